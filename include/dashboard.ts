@@ -49,6 +49,7 @@ export type MemberView = {
 /** What a member did between two looks: per second, and seconds. */
 export type MemberWork = {
   readonly appliedRate?: number;
+  readonly revisionRate?: number;
   readonly readRate?: number;
   readonly refusedRate?: number;
   /** Requests that wait at this moment. */

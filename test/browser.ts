@@ -27,7 +27,7 @@ export async function openBrowser(t: Test): Promise<Browser> {
 
 /**
  * Opens a page as somebody who was never here; whatever it complains of fails the test, as does a
- * script that a value brings. The page is closed with the test.
+ * script that a value brings, and a request to elsewhere. The page is closed with the test.
  */
 export async function openPage(t: Test, browser: Browser, address: string): Promise<Page> {
   const context = await browser.newContext();
@@ -36,6 +36,10 @@ export async function openPage(t: Test, browser: Browser, address: string): Prom
   const page = await context.newPage();
   page.on('pageerror', ({ message }) => t.fail(message));
   page.on('dialog', (dialog) => t.fail(`a script ran: ${dialog.message()}`));
+  page.on('request', (request) => {
+    const { protocol, origin } = new URL(request.url());
+    if (protocol !== 'data:' && origin !== new URL(address).origin) t.fail(`${origin} was asked`);
+  });
   await page.goto(address);
   return page;
 }

@@ -36,7 +36,7 @@ export function readKey(shown: string): Uint8Array {
   for (const part of parts) {
     if (/^\\x/i.test(part)) bytes.push(Number.parseInt(part.slice(2), 16));
     else if (part === '\\\\') bytes.push(0x5c);
-    else bytes.push(...new TextEncoder().encode(part));
+    else for (const byte of new TextEncoder().encode(part)) bytes.push(byte);
   }
   return Uint8Array.from(bytes);
 }

@@ -18,7 +18,7 @@ addEventListener('hashchange', () => {
 
 /** The pages by what follows the `#` of their address. */
 const PAGES: readonly (readonly [place: string, name: string, Page: () => ComponentChildren])[] = [
-  ['#', 'Overview', Overview],
+  ['#', 'Overview', () => <Overview wallMs={Date.now} />],
   ['#keys', 'Keys', Keys],
   ['#raft', 'Raft', LiveRaft],
   ['#operate', 'Operate', Operate],

@@ -7,13 +7,15 @@ import { Considered } from './considered.tsx';
 import { Leases } from './leases.tsx';
 import { Load } from './load.tsx';
 import { Logs } from './logs.tsx';
+import { NewMember } from './new-member.tsx';
 import { usePolled } from './polled.ts';
-import { Replace } from './replace.tsx';
 import { Trouble } from './trouble.tsx';
 import { showBytes, showNumber } from './words.ts';
 import './operate.css';
 
 const LOOK_MS = 3_000;
+
+const JOINING = 'The new one gets all data first and then its vote';
 
 type Member = {
   readonly ID: string;
@@ -138,7 +140,12 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
             <span class="steps">
               <Steps {...{ member, leader, voterCount, attempt }} />
               {members.length > 1 && hasStarted(member) && (
-                <Replace id={member.ID} attempt={attempt} />
+                <NewMember
+                  label="Replace"
+                  what={`${JOINING}; only then this one goes, for good.`}
+                  replaced={member.ID}
+                  attempt={attempt}
+                />
               )}
             </span>
             {!hasStarted(member) && (
@@ -150,13 +157,24 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
           </li>
         ))}
       </ul>
+      <div class="row">
+        <NewMember
+          label="Add a member"
+          what={`${JOINING}. ${sayFailures(voterCount + 1)}`}
+          attempt={attempt}
+        />
+      </div>
       <p class="quiet">
-        Another one joins by itself when it is started on its machine, at HOST:PORT:
+        Another one also joins by itself when it is started on its machine, at HOST:PORT:
         <br />
         <code>{startCommand(members, 'HOST:PORT')}</code>
       </p>
     </>
   );
+}
+
+function sayFailures(voterCount: number): string {
+  return `Of ${voterCount} that vote then, ${Math.floor((voterCount - 1) / 2) || 'none'} may fail.`;
 }
 
 function placeOf({ peerURLs }: Member): string {
@@ -178,8 +196,7 @@ type StepsProps = Pick<SectionProps, 'attempt'> & {
 function Steps({ member, leader, voterCount, attempt }: StepsProps) {
   const { ID, isLearner } = member;
   const left = voterCount - 1;
-  const spare = Math.floor((left - 1) / 2) || 'none';
-  const loss = isLearner === true ? '' : ` Of ${left} that vote then, ${spare} may fail.`;
+  const loss = isLearner === true ? '' : ` ${sayFailures(left)}`;
   return (
     <>
       {isLearner === true && hasStarted(member) && (
@@ -196,7 +213,7 @@ function Steps({ member, leader, voterCount, attempt }: StepsProps) {
           onDecided={() => attempt(() => change(`leader?to=${ID}`))}
         />
       )}
-      {left > 0 && (
+      {(isLearner === true || left > 0) && (
         <Considered
           label="Remove"
           what={`It stops, and cannot come back.${loss}`}

@@ -21,11 +21,15 @@ const LOOK_MS = 2_000;
 const LOOK_BACK_MS = 10_000;
 const LOOK_LOG_MS = 5_000;
 
+/** Clocks that differ by so much are told: no answer takes as long. */
+const OTHER_CLOCK_MINUTES = 2;
+
 /** What is said while nobody answers. */
 const UNKNOWN = { level: 'warning', text: 'How the cluster is now is not known.' } as const;
 
-export function Overview() {
-  const view = usePolled(LOOK_MS, () => read<ClusterView>('cluster'));
+/** @param wallMs what time it is on this computer */
+export function Overview({ wallMs }: { wallMs: () => number }) {
+  const view = usePolled(LOOK_MS, () => readCluster(wallMs));
   const past = usePolled(LOOK_BACK_MS, () => read<PastWork[]>('past'));
   // Not everybody may see it. Why nobody is answered is said above.
   const logs = usePolled(LOOK_LOG_MS, () => read<MemberLog[]>('log'));
@@ -41,6 +45,7 @@ export function Overview() {
         {text}
       </h1>
       <Trouble text={trouble === '' ? '' : `${trouble}: this is how it was.`} />
+      <OtherClock nodeId={nodeId} aheadSeconds={now.aheadSeconds} />
       <HeadedTable heads={COLUMNS.map(([head]) => head)}>
         {members.map((member) => (
           <Row key={member.address} member={member} pace={pace} />
@@ -55,6 +60,26 @@ export function Overview() {
         </div>
       )}
     </main>
+  );
+}
+
+/** With how far the clock of the member asked is ahead of the one here. */
+async function readCluster(
+  wallMs: () => number,
+): Promise<ClusterView & { readonly aheadSeconds: number }> {
+  const view = await read<ClusterView>('cluster');
+  return { ...view, aheadSeconds: view.atSeconds - wallMs() / 1_000 };
+}
+
+function OtherClock({ nodeId, aheadSeconds }: { nodeId: number; aheadSeconds: number }) {
+  const minutes = Math.round(Math.abs(aheadSeconds) / 60);
+  if (minutes < OTHER_CLOCK_MINUTES) return null;
+  return (
+    <p role="status">
+      The clock of node {nodeId} is {showNumber(minutes)} min{' '}
+      {aheadSeconds > 0 ? 'ahead of' : 'behind'} this computer's. Times are shown as the node has
+      them.
+    </p>
   );
 }
 
@@ -76,8 +101,9 @@ const COLUMNS: readonly Column[] = [
   ['Role', ({ role }) => role],
   ['Term', ({ term }) => shown(term, String)],
   ['Revision', ({ revision }) => shown(revision, showNumber)],
+  ['Applied', ({ applied }) => shown(applied, showNumber)],
   ['Behind', showLag],
-  ['Writes/s', (_, { appliedRate }) => shown(appliedRate, showNumber)],
+  ['Revisions/s', (_, { revisionRate }) => shown(revisionRate, showNumber)],
   ['Reads/s', (_, { readRate }) => shown(readRate, showNumber)],
   ['Put p99', (_, { putP99 }) => shown(putP99, showSeconds)],
   ['Sync p99', (_, { syncP99 }) => shown(syncP99, showSeconds)],

@@ -26,12 +26,16 @@ export function usePolled<Value>(periodMs: number, read: () => Promise<Value>): 
   }).current;
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout>;
+    let isShown = true;
     const turn = async () => {
       if (!document.hidden) await look();
-      timer = setTimeout(turn, periodMs);
+      if (isShown) timer = setTimeout(turn, periodMs);
     };
     void turn();
-    return () => clearTimeout(timer);
+    return () => {
+      isShown = false;
+      clearTimeout(timer);
+    };
   }, []);
   return { value, trouble, look };
 }

@@ -22,7 +22,8 @@ const isOurs = (path: string): boolean => /^(src|include)\//.test(path);
 
 /** Only these make a real clock or real chance; the rest gets them as arguments. */
 const makesReal = (path: string): boolean =>
-  ['src/clock.ts', 'src/random.ts'].includes(path) || path.startsWith('src/commands/');
+  ['src/clock.ts', 'src/random.ts', 'src/ui/main.tsx'].includes(path) ||
+  path.startsWith('src/commands/');
 
 /** A name of the global scope: not a property, a key, or part of a longer name. */
 function global(names: string): RegExp {

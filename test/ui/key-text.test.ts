@@ -33,3 +33,7 @@ t.test('a range ends where keys no longer begin so', async (t) => {
   t.strictSame(prefixEnd(bytes(0xff)), bytes(0), 'all that follow');
   t.strictSame(prefixEnd(bytes()), bytes(0));
 });
+
+t.test('a key may be as long as a request', async (t) => {
+  t.equal(readKey('k'.repeat(1_000_000)).length, 1_000_000);
+});

@@ -85,6 +85,7 @@ export function workOf(before: NodeSample | undefined, now: NodeSample): MemberW
   return known({
     ...present,
     appliedRate: rateOf(before, now, 'etcd_server_proposals_applied_total'),
+    revisionRate: rateOf(before, now, 'etcd_debugging_mvcc_current_revision'),
     readRate: rateOf(before, now, 'etcd_mvcc_range_total'),
     refusedRate: rateOf(before, now, 'kvorum_refused_requests_total'),
     putP50: quantile(REQUESTS, 0.5, 'put'),

@@ -2,13 +2,13 @@
  * What an operator does with members that etcd's API has no call for: any member may be asked.
  *
  * - `PUT /ui/leader?to=ID`: has a member lead, by etcd's id of it.
- * - `PUT /ui/member?replace=ID&by=HOST:PORT`: has another one take the place of a member.
+ * - `PUT /ui/member?at=HOST:PORT[&replace=ID]`: adds a member, maybe in the place of another.
  * - `PUT /ui/log?level=LEVEL`: sets how much all members log.
  */
 
 import { GATEWAY_TIMEOUT_MS, GrpcCode } from '../../../include/gateway.ts';
 import { LOG_LEVELS } from '../../../include/log.ts';
-import { FrameType, MemberStepKind } from '../../../include/rpc.ts';
+import { FrameType, type MemberStep, MemberStepKind } from '../../../include/rpc.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import type { Behalf } from '../calls/asker.ts';
 import { RpcError } from '../calls/call.ts';
@@ -26,15 +26,15 @@ export function moveLeader(node: NodeClient, exchange: Exchange): Promise<void> 
   });
 }
 
-/** Answers when the change has begun: the old one goes when the new one can vote. */
-export function replaceMember(node: NodeClient, exchange: Exchange): Promise<void> {
+/** Answers when the change has begun: an old one goes when the new one can vote. */
+export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
   return answerRoot(node, exchange, async (parameters, { asker }) => {
-    const id = await memberIn(node, parameters, 'replace');
-    const { host: address, port } = parseEndpoint(parameters.get('by') ?? '');
-    const steps = [
-      { ...NO_STEP, kind: MemberStepKind.Add, address, port },
-      { ...NO_STEP, kind: MemberStepKind.Remove, id },
-    ];
+    const { host: address, port } = parseEndpoint(parameters.get('at') ?? '');
+    const steps: MemberStep[] = [{ ...NO_STEP, kind: MemberStepKind.Add, address, port }];
+    if (parameters.has('replace')) {
+      const id = await memberIn(node, parameters, 'replace');
+      steps.push({ ...NO_STEP, kind: MemberStepKind.Remove, id });
+    }
     // It takes its course, whoever waits for it.
     await node.request({ type: FrameType.MemberChange, body: { steps, force: false } }, { asker });
   });

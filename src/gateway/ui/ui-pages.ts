@@ -14,7 +14,7 @@ import { ClusterPage } from './cluster-page.ts';
 import { answerFaults, type FaultSwitch } from './faults-page.ts';
 import { LivePage } from './live-page.ts';
 import { createLoadPage } from './load-page.ts';
-import { moveLeader, replaceMember, setLevel } from './member-pages.ts';
+import { addMember, moveLeader, setLevel } from './member-pages.ts';
 import { filePages } from './page-files.ts';
 
 /** What the pages tell of. */
@@ -55,7 +55,7 @@ export function createUiPages({ node, callers, streams, siblings, faults }: UiSo
     ['/ui/load', get(createLoadPage(node, callers, streams, siblings))],
     ['/ui/log', { methods: ['GET', 'PUT'], answer: answerLog }],
     ['/ui/leader', put((exchange) => void moveLeader(node, exchange))],
-    ['/ui/member', put((exchange) => void replaceMember(node, exchange))],
+    ['/ui/member', put((exchange) => void addMember(node, exchange))],
     ['/ui/session', put((exchange) => answerSession(exchange, isSecure))],
   ]);
   if (faults !== undefined) {

@@ -39,7 +39,7 @@ export function Changes({ range, from, onOpen }: ChangesProps) {
     };
     const tell = (events: readonly WatchEvent[]): void => {
       if (waiting.length === 0) requestAnimationFrame(draw);
-      waiting.push(...events.map(lineOf));
+      for (const event of events) waiting.push(lineOf(event));
     };
     const say = (why: string): void => {
       trouble.value = why;

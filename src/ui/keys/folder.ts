@@ -81,7 +81,7 @@ function addEntries(
     const path = isFolder ? key.slice(0, slash + 1) : key;
     entries.push({ path, isFolder });
     end = isFolder ? prefixEnd(path) : undefined;
-    next = end ?? Uint8Array.of(...key, 0);
+    next = end ?? Uint8Array.from([...key, 0]);
   }
   return more ? next : undefined;
 }

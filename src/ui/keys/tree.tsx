@@ -11,6 +11,9 @@ import { Permitted } from './permitted.tsx';
 /** Entries of a folder that are shown at first, and added by each `More`. */
 const ENTRIES = 200;
 
+/** Characters of a name that a row shows. */
+const NAME_LENGTH_MAX = 200;
+
 type TreeProps = {
   readonly prefix: Uint8Array;
   /** Another one when keys have come or gone. */
@@ -81,10 +84,10 @@ function Item({ entry: { path, isFolder }, ...props }: TreeProps & { readonly en
     if (isCurrent && isFlat) button.current?.focus();
   }, []);
   // The folder that it is in has been named above it.
-  const name = showKey(path.slice(prefix.at(-1) === 0x2f ? prefix.length : 0));
+  const name = nameOf(path.subarray(prefix.at(-1) === 0x2f ? prefix.length : 0));
   if (!isFolder) {
     return (
-      <li>
+      <li class="leaf">
         <button
           ref={button}
           type="button"
@@ -115,4 +118,9 @@ function Item({ entry: { path, isFolder }, ...props }: TreeProps & { readonly en
       {isOpen.value && <Tree {...props} prefix={path} />}
     </li>
   );
+}
+
+function nameOf(bytes: Uint8Array): string {
+  const name = showKey(bytes);
+  return name.length > NAME_LENGTH_MAX ? `${name.slice(0, NAME_LENGTH_MAX)}…` : name;
 }

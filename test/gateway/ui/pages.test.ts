@@ -65,8 +65,9 @@ t.test('pages have an address of their own, and tell what members log', async (t
   t.equal((await put('log?level=loud')).status, 400);
   t.equal((await put('log?level=warn')).status, 200);
   t.equal((await cluster.client().logTail()).level, 'warn');
-  t.equal((await put('member?replace=x&by=a:1')).status, 400);
-  t.equal((await put('member?replace=5&by=a:1')).status, 404, 'no member');
+  t.equal((await put('member?at=a:99999')).status, 400, 'no place');
+  t.equal((await put('member?replace=x&at=a:1')).status, 400);
+  t.equal((await put('member?replace=5&at=a:1')).status, 404, 'no member');
 });
 
 t.test('a node that is told so has none', async (t) => {

@@ -49,6 +49,15 @@ t.test('keys on a bad day', { skip: isWithoutBrowser }, async (t) => {
     t.equal(await value.inputValue(), '<script>alert(3)</script>');
   });
 
+  await t.test('a very long key hides no others', async (t) => {
+    await client.put(`long/${'k'.repeat(500_000)}`, '');
+    await client.put('long/short', '');
+    const page = await openPage(t, browser, address);
+    await page.getByRole('button', { name: 'long/' }).click();
+    await page.getByRole('button', { name: /^k{200}…$/ }).waitFor();
+    await page.getByRole('button', { name: 'short' }).waitFor();
+  });
+
   await t.test('a node that goes away comes back, and the page with it', async (t) => {
     await client.put('a', '1');
     const page = await openPage(t, browser, address);

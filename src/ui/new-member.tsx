@@ -1,17 +1,20 @@
-/** Another member in the place of one. How it is started is said among the members then. */
+/** One more member, or one in the place of another. How it is started is said in its row then. */
 
 import { useSignal } from '@preact/signals';
 import { change } from './ask.ts';
 import type { Attempt } from './attempts.ts';
 import { useFocus } from './focus.ts';
 
-type ReplaceProps = {
-  /** etcd's id of the one that goes. */
-  readonly id: string;
+type NewMemberProps = {
+  readonly label: string;
+  /** What will happen. */
+  readonly what: string;
+  /** etcd's id of the one that goes, if one does. */
+  readonly replaced?: string;
   readonly attempt: Attempt;
 };
 
-export function Replace({ id, attempt }: ReplaceProps) {
+export function NewMember({ label, what, replaced, attempt }: NewMemberProps) {
   const isAsked = useSignal(false);
   const place = useSignal('');
   const toggle = (): void => {
@@ -21,7 +24,7 @@ export function Replace({ id, attempt }: ReplaceProps) {
   if (!isAsked.value) {
     return (
       <button ref={focused} type="button" onClick={toggle}>
-        Replace
+        {label}
       </button>
     );
   }
@@ -30,13 +33,12 @@ export function Replace({ id, attempt }: ReplaceProps) {
       class="considered"
       onSubmit={(event) => {
         event.preventDefault();
-        const by = encodeURIComponent(place.value);
-        void attempt(() => change(`member?replace=${id}&by=${by}`)).then(
-          (isDone) => isDone && toggle(),
-        );
+        const query = new URLSearchParams({ at: place.value });
+        if (replaced !== undefined) query.set('replace', replaced);
+        void attempt(() => change(`member?${query}`)).then((isDone) => isDone && toggle());
       }}
     >
-      The new one gets all data first and then its vote; only then this one goes, for good.
+      {what}
       <span class="row">
         <input
           ref={focused}
@@ -50,7 +52,7 @@ export function Replace({ id, attempt }: ReplaceProps) {
           }}
         />
         <button type="submit" class="main">
-          Replace
+          {label}
         </button>
         <button type="button" onClick={toggle}>
           Leave it

@@ -1,0 +1,91 @@
+/** What holds for all pages, in a real browser. */
+
+import type { Page } from 'playwright-core';
+import t from 'tap';
+import { isWithoutBrowser, openBrowser, openPage } from '../browser.ts';
+import { startGateways } from '../conformance/servers.ts';
+
+t.setTimeout(180_000);
+
+/** Each with something that it shows when it is all there. */
+const PAGES = [
+  ['#', 'What has happened'],
+  ['#keys', 'app/'],
+  ['#raft', 'Node 0 leads'],
+  ['#operate', 'All members log from'],
+  ['#users', 'Add role'],
+] as const;
+
+/** Presses Tab until it has been everywhere; returns what can be used and never had the focus. */
+async function findUnreached(page: Page): Promise<readonly string[]> {
+  const count = await page.evaluate<number>(`
+    unreached = new Set([...document.querySelectorAll('a, button, input, select, [role=button]')]
+      .filter((each) => each.checkVisibility() && !each.disabled));
+    addEventListener('focusin', ({ target }) => unreached.delete(target));
+    unreached.size`);
+  for (let left = 2 * count; left > 0; left -= 1) await page.keyboard.press('Tab');
+  return page.evaluate('[...unreached].filter((each) => each.isConnected).map(String)');
+}
+
+t.test('every page', { skip: isWithoutBrowser }, async (t) => {
+  const { cluster, clientEndpoints } = await startGateways(t);
+  await cluster.client().put('app/colour', 'blue');
+  const browser = await openBrowser(t);
+  const address = `http://${clientEndpoints[0]}/ui/`;
+
+  for (const [place, text] of PAGES) {
+    await t.test(`${place} fits a desk and a phone, and needs no mouse`, async (t) => {
+      const page = await openPage(t, browser, address + place);
+      await page.getByText(text).first().waitFor();
+      for (const width of [1_440, 390]) {
+        await page.setViewportSize({ width, height: 800 });
+        t.strictSame(await findUnreached(page), []);
+        t.equal(await page.evaluate('document.documentElement.scrollWidth'), width);
+      }
+    });
+  }
+
+  await t.test('a clock that differs is told', async (t) => {
+    const page = await openPage(t, browser, address);
+    await page.getByText('All is well.').waitFor();
+    t.equal(await page.getByText('The clock of').count(), 0);
+    await page.clock.setSystemTime(Date.now() + 3_600_000);
+    await page.reload();
+    await page.getByText("The clock of node 0 is 60 min behind this computer's.").waitFor();
+  });
+
+  await t.test('one that is left while it asks does not ask again', async (t) => {
+    const page = await openPage(t, browser, `${address}#users`);
+    const left = Promise.withResolvers<void>();
+    let askedCount = 0;
+    await page.route('**/ui/cluster', async (route) => {
+      askedCount += 1;
+      await left.promise;
+      await route.continue();
+    });
+    const go = (name: string) => page.getByRole('link', { name }).click();
+    await Promise.all([page.waitForRequest('**/ui/cluster'), go('Overview')]);
+    await go('Operate');
+    await page.getByRole('heading', { name: 'Members' }).waitFor();
+    left.resolve();
+    // This one looks less often.
+    for (let looks = 0; looks < 2; looks += 1) await page.waitForRequest('**/member/list');
+    t.equal(askedCount, 1);
+  });
+
+  await t.test('a member is added to the only one, and taken back', async (t) => {
+    const page = await openPage(t, browser, `${address}#operate`);
+    const place = `127.0.0.1:${(await cluster.choosePlace()).port}`;
+    await page.getByRole('button', { name: 'Add a member' }).press('Enter');
+    await page.getByText('Of 2 that vote then, none may fail.').waitFor();
+    await page.getByLabel('Where the new one will be').fill(place);
+    await page.keyboard.press('Enter');
+    const row = page.getByRole('listitem').filter({ hasText: 'It waits to be started' });
+    t.match(await row.locator('code').innerText(), `--listen ${place}`);
+    await row.getByRole('button', { name: 'Remove' }).click();
+    await row.getByText('It stops').waitFor();
+    await row.getByRole('button', { name: 'Remove' }).click();
+    await row.waitFor({ state: 'detached' });
+    t.equal((await cluster.client().members()).members.length, 1);
+  });
+});
