@@ -21,6 +21,8 @@ export class NumberTable<T> {
   #numbers: number[] = new Array(PLACES_MIN).fill(FREE);
   #elements: (T | undefined)[] = new Array(PLACES_MIN).fill(undefined);
   #size = 0;
+  /** No element lies further behind the place of its number. */
+  #wayMax = 0;
 
   get size(): number {
     return this.#size;
@@ -43,8 +45,7 @@ export class NumberTable<T> {
         place = this.#placeOf(number);
       }
     }
-    this.#numbers[place] = number;
-    this.#elements[place] = element;
+    this.#lay(place, number, element);
   }
 
   /** Returns whether it was there. */
@@ -55,6 +56,7 @@ export class NumberTable<T> {
     this.#size -= 1;
     if (this.#size === 0 && numbers.length > PLACES_KEPT) this.clear();
     else this.#free(free);
+    if (this.#size === 0) this.#wayMax = 0;
     return true;
   }
 
@@ -62,6 +64,7 @@ export class NumberTable<T> {
     this.#numbers = new Array(PLACES_MIN).fill(FREE);
     this.#elements = new Array(PLACES_MIN).fill(undefined);
     this.#size = 0;
+    this.#wayMax = 0;
   }
 
   /** All numbers as they are now, in no order. */
@@ -83,6 +86,12 @@ export class NumberTable<T> {
     return place;
   }
 
+  #lay(place: number, number: number, element: T | undefined): void {
+    this.#numbers[place] = number;
+    this.#elements[place] = element;
+    this.#wayMax = Math.max(this.#wayMax, (place - number) & (this.#numbers.length - 1));
+  }
+
   /** Frees a place. What lies behind may have had to go past it: it moves up, and so on. */
   #free(from: number): void {
     const numbers = this.#numbers;
@@ -90,8 +99,9 @@ export class NumberTable<T> {
     const mask = numbers.length - 1;
     let free = from;
     for (let place = (free + 1) & mask; numbers[place] !== FREE; place = (place + 1) & mask) {
-      const way = (place - numbers[place]!) & mask;
-      if (way < ((place - free) & mask)) continue;
+      const distance = (place - free) & mask;
+      if (distance > this.#wayMax) break;
+      if (((place - numbers[place]!) & mask) < distance) continue;
       numbers[free] = numbers[place]!;
       elements[free] = elements[place];
       free = place;
@@ -105,12 +115,10 @@ export class NumberTable<T> {
     const elements = this.#elements;
     this.#numbers = new Array(2 * numbers.length).fill(FREE);
     this.#elements = new Array(2 * numbers.length).fill(undefined);
+    this.#wayMax = 0;
     for (let from = 0; from < numbers.length; from += 1) {
       const number = numbers[from]!;
-      if (number === FREE) continue;
-      const place = this.#placeOf(number);
-      this.#numbers[place] = number;
-      this.#elements[place] = elements[from];
+      if (number !== FREE) this.#lay(this.#placeOf(number), number, elements[from]);
     }
   }
 }

@@ -47,3 +47,12 @@ t.test('a table from which all is taken goes on empty', async (t) => {
   table.clear();
   t.equal(table.has(7), false);
 });
+
+// Were all behind the oldest looked at when it goes, this would take hours.
+t.test('millions that go in the order they came cost what a few do, each', async (t) => {
+  const table = new NumberTable<number>();
+  const count = 2_000_000;
+  for (let number = 0; number < count; number += 1) table.set(number, number);
+  for (let number = 0; number < count - 1; number += 1) table.delete(number);
+  t.same(table.values(), [count - 1]);
+});
