@@ -48,6 +48,12 @@ const refusals: readonly (readonly [line: string, exitCode: number, ...lines: st
   ['get a -x', 1, "unknown shorthand flag: 'x' in -x", helpOf('get')],
   ['get a --limit', 1, 'flag needs an argument: --limit', helpOf('get')],
   ['get a -w', 1, "flag needs an argument: 'w' in -w", helpOf('get')],
+  [
+    'put a b --max-request-bytes=-1',
+    1,
+    'invalid argument "-1" for "--max-request-bytes" flag: a size is not negative',
+    helpOf('put'),
+  ],
   ['serve my.conf --id 0', 128, 'serve accepts flags only, not "my.conf"'],
   ['dev my.conf', 128, 'dev accepts flags only, not "my.conf"'],
   ['put a b c', 128, `${VALUE_NEEDED}; one with spaces stands in quotes`],

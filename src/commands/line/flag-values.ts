@@ -15,6 +15,16 @@ export function integerFlag(name: string): (text: string) => number {
   return (text) => readFlag(name, text, () => parseInteger(text));
 }
 
+/** Likewise, for what cannot be less than nothing. */
+export function sizeFlag(name: string): (text: string) => number {
+  return (text) =>
+    readFlag(name, text, () => {
+      const size = parseInteger(text);
+      if (size < 0) throw new Error('a size is not negative');
+      return size;
+    });
+}
+
 /** A yargs `coerce` for a duration flag such as `5s`; milliseconds. */
 export function durationFlag(name: string): (text: string) => number {
   return (text) => readFlag(name, text, () => parseGoDuration(text));

@@ -9,7 +9,7 @@ import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../include/rpc.ts';
 import type { TlsClientSettings } from '../../../include/tls.ts';
 import { CommandError, ExitCode } from './errors.ts';
-import { durationFlag, integerFlag, parseBoolean, readFlag } from './flag-values.ts';
+import { durationFlag, parseBoolean, readFlag, sizeFlag } from './flag-values.ts';
 import { readTls, TLS_FLAGS } from './tls-flags.ts';
 
 /** Flags by name, as yargs takes them. */
@@ -140,7 +140,7 @@ export function readSettings(
     hex: boolean('hex'),
     dialTimeoutMs: duration('dial-timeout', DIAL_TIMEOUT_MS),
     requestTimeoutMs: duration('command-timeout', REQUEST_TIMEOUT_MS),
-    requestBytesMax: given === undefined ? REQUEST_BYTES_MAX : integerFlag(WRITES)(given),
+    requestBytesMax: given === undefined ? REQUEST_BYTES_MAX : sizeFlag(WRITES)(given),
     tls: readTls((name) => {
       const flag = argv[name];
       if (typeof flag === 'string' || typeof flag === 'boolean') return flag;
