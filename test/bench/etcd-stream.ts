@@ -8,6 +8,7 @@
 import { inEnvelope } from './etcd-messages.ts';
 import { H2Connection } from './http2-connection.ts';
 import { grpcHeaderBlocks, H2Flag, H2Type, h2Frame, h2Opening } from './http2-frames.ts';
+import { Rejoiner } from './rejoiner.ts';
 
 const STREAM = 1;
 const GRPC_ENVELOPE_BYTES = 5;
@@ -20,11 +21,7 @@ export class EtcdStream {
   /** What the connection starts with. */
   readonly opening: Buffer;
   readonly #connection: H2Connection;
-  /** Pieces of a message that goes on in the next frame, and how many bytes they are. */
-  #rest: Buffer[] = [];
-  #restBytes = 0;
-  /** Bytes at which they are worth a look: all of the message, once its length is there. */
-  #restWanted = 0;
+  readonly #messages = new Rejoiner((bytes) => this.#readMessages(bytes));
   #onMessage: OnMessage = () => undefined;
 
   constructor(method: string, authority: string) {
@@ -33,7 +30,7 @@ export class EtcdStream {
     this.opening = Buffer.concat([h2Opening(), headers]);
     this.#connection = new H2Connection(
       {
-        data: (_stream, bytes, start, end) => this.#onData(bytes, start, end),
+        data: (_stream, bytes, start, end) => this.#messages.push(bytes.subarray(start, end)),
         headers: (_stream, isLast, bytes, start, end) => {
           if (isLast) throw new Error(`etcd ended it: ${bytes.toString('latin1', start, end)}`);
         },
@@ -61,33 +58,16 @@ export class EtcdStream {
     return this.#connection.takeOwed();
   }
 
-  #onData(bytes: Buffer, start: number, end: number): void {
-    if (this.#restBytes > 0) {
-      this.#keep(bytes.subarray(start, end));
-      if (this.#restBytes < this.#restWanted) return;
-      const joined = Buffer.concat(this.#rest);
-      this.#rest = [];
-      this.#restBytes = 0;
-      this.#onData(joined, 0, joined.length);
-      return;
-    }
-    let at = start;
+  #readMessages(bytes: Buffer): number {
+    const end = bytes.length;
+    let at = 0;
     while (end - at >= GRPC_ENVELOPE_BYTES) {
       const messageEnd = at + GRPC_ENVELOPE_BYTES + bytes.readUInt32BE(at + 1);
       if (messageEnd > end) break;
       this.#onMessage(bytes, at + GRPC_ENVELOPE_BYTES, messageEnd);
       at = messageEnd;
     }
-    if (at === end) return;
-    const hasLength = end - at >= GRPC_ENVELOPE_BYTES;
-    const messageBytes = hasLength ? bytes.readUInt32BE(at + 1) : 0;
-    this.#restWanted = GRPC_ENVELOPE_BYTES + messageBytes;
-    this.#keep(bytes.subarray(at, end));
-  }
-
-  #keep(piece: Buffer): void {
-    this.#rest.push(Buffer.from(piece));
-    this.#restBytes += piece.length;
+    return at;
   }
 }
 

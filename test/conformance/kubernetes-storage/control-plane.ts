@@ -28,6 +28,9 @@ const NODE_BYTES = 6_000;
 const POD_BYTES = 4_000;
 const EVENT_BYTES = 800;
 
+/** What each of them is the start of. */
+const CONTENT = Buffer.alloc(NODE_BYTES, 'kvorum');
+
 /** Events that hang on one lease, and the seconds of their life. */
 const EVENTS_PER_LEASE = 1_000;
 const EVENT_SECONDS = 3_600;
@@ -246,7 +249,7 @@ export class ControlPlane {
     if (object.isBusy) return;
     object.isBusy = true;
     const startedMs = performance.now();
-    const value = sizeBytes === undefined ? undefined : Buffer.alloc(sizeBytes, 'kvorum');
+    const value = sizeBytes === undefined ? undefined : CONTENT.subarray(0, sizeBytes);
     const onWritten = (written: Written | undefined, failure: string): string => {
       object.isBusy = false;
       if (written === undefined) return failure;

@@ -6,7 +6,7 @@
  * so that it fits a frame, and the window of its stream, which is not counted.
  */
 
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { decode } from '../../../src/gateway/protobuf/decode.ts';
 import { encode } from '../../../src/gateway/protobuf/encode.ts';
 import type { Method } from '../../../src/gateway/protobuf/schema.ts';
@@ -20,6 +20,7 @@ import {
   h2Frame,
   h2Opening,
 } from '../../bench/http2-frames.ts';
+import { connectRejoining } from '../../bench/rejoiner.ts';
 
 /** Bytes before a message: whether it is compressed, and its length. */
 const ENVELOPE_BYTES = 5;
@@ -47,8 +48,6 @@ export class GrpcConnection {
   #out: Buffer[] = [];
   /** Calls for which the server has no room yet. */
   readonly #held: Ring<Buffer> = new Ring();
-  /** Bytes of a frame that has not arrived whole. */
-  #rest: Buffer | undefined;
   /** Of the next call. */
   #stream = 1;
   /** Headers of the methods that were called, as places in the server's table. */
@@ -56,7 +55,6 @@ export class GrpcConnection {
 
   /** @param endpoint `host:port` @param failed told when the connection ends by itself */
   constructor(endpoint: string, failed: (error: Error) => void) {
-    const [host = '', port] = endpoint.split(':');
     this.#authority = endpoint;
     this.#h2 = new H2Connection({
       data: (stream, bytes, start, end) => {
@@ -67,9 +65,8 @@ export class GrpcConnection {
       },
       reset: (stream, code) => this.#end(stream, `reset with code ${code}`),
     });
-    this.#socket = connect({ host, port: Number(port), noDelay: true });
+    this.#socket = connectRejoining(endpoint, (bytes) => this.#read(bytes));
     this.#socket.write(h2Opening());
-    this.#socket.on('data', (chunk) => this.#read(chunk));
     this.#socket.on('error', failed);
     this.#socket.on('end', () => failed(new Error(`${endpoint} closed the connection`)));
   }
@@ -125,13 +122,12 @@ export class GrpcConnection {
     this.#out = [];
   };
 
-  #read(chunk: Buffer): void {
-    const bytes = this.#rest === undefined ? chunk : Buffer.concat([this.#rest, chunk]);
+  #read(bytes: Buffer): number {
     const readBytes = this.#h2.read(bytes);
-    this.#rest = readBytes < bytes.length ? bytes.subarray(readBytes) : undefined;
     const owed = this.#h2.takeOwed();
     if (owed !== undefined) this.#socket.write(owed);
     if (this.#held.count > 0) this.#flush();
+    return readBytes;
   }
 
   #end(stream: number, told: string): void {

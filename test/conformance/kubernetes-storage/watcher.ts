@@ -6,12 +6,13 @@
  * one is missing, comes twice, or comes behind a bookmark of its revision.
  */
 
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { encode } from '../../../src/gateway/protobuf/encode.ts';
 import { WatchCreateRequest, WatchRequest } from '../../../src/gateway/schema/watch.ts';
 import { ETCD_WATCH_METHOD } from '../../bench/etcd-messages.ts';
 import { EtcdStream, messageFrame } from '../../bench/etcd-stream.ts';
 import { eachField, findField, readVarint } from '../../bench/protobuf.ts';
+import { connectRejoining } from '../../bench/rejoiner.ts';
 
 /** Fields of WatchResponse, of Event and of KeyValue. */
 const HEADER = 1;
@@ -37,7 +38,6 @@ export class Watcher {
   readonly #stream: EtcdStream;
   readonly #onEvent: OnEvent | undefined;
   #isCreated = false;
-  #rest: Buffer | undefined;
 
   /**
    * @param endpoint `host:port` of a member
@@ -48,8 +48,7 @@ export class Watcher {
     this.revision = from;
     this.#onEvent = onEvent;
     this.#stream = new EtcdStream(ETCD_WATCH_METHOD, endpoint);
-    const [host = '', port] = endpoint.split(':');
-    this.#socket = connect({ host, port: Number(port), noDelay: true });
+    this.#socket = connectRejoining(endpoint, (bytes) => this.#read(bytes));
     this.#socket.write(this.#stream.opening);
     this.#send({
       create_request: {
@@ -57,14 +56,6 @@ export class Watcher {
         ...{ key: EVERYTHING, range_end: EVERYTHING, start_revision: from + 1 },
         ...{ prev_kv: true, progress_notify: true },
       },
-    });
-    this.#socket.on('data', (chunk) => {
-      try {
-        this.#read(chunk);
-      } catch (error) {
-        this.#socket.destroy();
-        failed(error as Error);
-      }
     });
     this.#socket.on('error', failed);
     this.#socket.on('end', () => failed(new Error(`${endpoint} ended a watch`)));
@@ -86,12 +77,11 @@ export class Watcher {
     this.#socket.write(frame);
   }
 
-  #read(chunk: Buffer): void {
-    const bytes = this.#rest === undefined ? chunk : Buffer.concat([this.#rest, chunk]);
+  #read(bytes: Buffer): number {
     const readBytes = this.#stream.read(bytes, this.#onMessage);
-    this.#rest = readBytes < bytes.length ? bytes.subarray(readBytes) : undefined;
     const owed = this.#stream.takeOwed();
     if (owed !== undefined) this.#socket.write(owed);
+    return readBytes;
   }
 
   readonly #onMessage = (bytes: Buffer, start: number, end: number): void => {
