@@ -18,7 +18,7 @@ import { storedKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { asOf } from './candidate.ts';
 import { countLive } from './live-keys.ts';
-import { type Pace, type Steps, takeTurns } from './steps.ts';
+import { type Pace, type Steps, spendBytes, takeTurns } from './steps.ts';
 import { walkKeys } from './visit-keys.ts';
 
 /** Counting so many keys takes as long as visiting one. */
@@ -112,11 +112,10 @@ function* countChanges(
   while (from !== undefined) {
     const state = pace.state();
     if (revision < state.compactRevision || sizeBytes > CHANGES_BYTES_MAX) return undefined;
-    const changes = readChanges(pace, from, to);
-    for (const key of changes.keys) {
+    const changes = readChanges(pace, from, to, parts);
+    for (const [key, part] of changes.keys) {
       const text = key.toString('latin1');
-      const part = looked.has(text) ? undefined : partOf(key, parts);
-      if (part === undefined) continue;
+      if (looked.has(text)) continue;
       looked.add(text);
       change += exists(state, key, revision) - exists(state, key, part.revision);
     }
@@ -127,27 +126,30 @@ function* countChanges(
   return change;
 }
 
-/** Keys that were changed. */
+/** Keys that were changed, each with the part that it lies in. */
 type Changes = {
-  readonly keys: readonly Buffer[];
+  readonly keys: readonly (readonly [Buffer, Part])[];
   readonly sizeBytes: number;
   /** The first revision not looked at; undefined when all were. */
   readonly rest: Buffer | undefined;
 };
 
-/** Reads what some revisions changed. */
-function readChanges(pace: Pace, from: Buffer, to: Buffer): Changes {
-  const keys: Buffer[] = [];
+/** Reads what some revisions changed of the parts. Most are of other keys, and cost little. */
+function readChanges(pace: Pace, from: Buffer, to: Buffer, parts: readonly Part[]): Changes {
+  const keys: (readonly [Buffer, Part])[] = [];
   let sizeBytes = 0;
   let rest: Buffer | undefined;
   pace.state().map.scan(Table.Revisions, { from, to, reverse: false }, (revisionKey, record) => {
-    if (keys.length > 0 && (pace.visitsLeft <= 0 || sizeBytes > CHANGES_BYTES_MAX)) {
+    if (sizeBytes > 0 && (pace.visitsLeft <= 0 || sizeBytes > CHANGES_BYTES_MAX)) {
       rest = revisionKey;
       return false;
     }
-    keys.push(storedKey(record));
+    const key = storedKey(record);
+    const part = partOf(key, parts);
+    if (part !== undefined) keys.push([key, part]);
     sizeBytes += record.length;
-    pace.visitsLeft -= VISITS_PER_CHANGE;
+    pace.visitsLeft -= part === undefined ? 1 : VISITS_PER_CHANGE;
+    spendBytes(pace, record.length);
     return true;
   });
   return { keys, sizeBytes, rest };

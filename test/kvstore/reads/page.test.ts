@@ -149,3 +149,14 @@ t.test('pages one behind the other are the range', async (t) => {
   t.strictSame(found, names.sort());
   await store.close();
 });
+
+t.test('a page of the past takes no turns for what has changed elsewhere', async (t) => {
+  const store = await openStore(createMemoryHome());
+  for (let count = 0; count < 5_000; count += 1) put(store, `leases/${count}`, '');
+  for (const key of ['pods/a', 'pods/b', 'pods/c']) put(store, key, '');
+  const revision = store.revision();
+  for (let count = 0; count < 200; count += 1) put(store, `leases/${count}`, 'again');
+  put(store, 'pods/d', '');
+  t.match(store.beginRange(rangeOf('pods/', 'pods0', { revision, limit: 1 })), { count: 3 });
+  await store.close();
+});
