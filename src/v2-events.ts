@@ -10,9 +10,9 @@
  * Byte table: docs/PROTOCOL.md 6.
  */
 
-import { isUtf8 } from 'node:buffer';
 import { V2_ACTIONS, V2_PATH_NAMES_MAX, type V2Event, type V2Node } from '../include/v2.ts';
 import { assert } from './assert.ts';
+import { bytesOfText, readText, writeText } from './text.ts';
 
 const EventFlag = { hasPrev: 1, isRefresh: 2 } as const;
 const NodeFlag = { isDirectory: 1, hasExpiration: 2, hasValue: 4, hasNodes: 8 } as const;
@@ -59,14 +59,37 @@ function encode(event: V2Event): Buffer {
  */
 export function decodeV2Event(bytes: Buffer): V2Event | undefined {
   const cursor: Cursor = { bytes, offset: 0, isBad: false };
+  const event = takeEvent(cursor);
+  return cursor.offset === bytes.length ? event : undefined;
+}
+
+/**
+ * Decodes events that lie one behind the other.
+ *
+ * @param visit gets each, and the bytes that it is of; values are views of them
+ * @returns whether that was all there is, and one at least
+ */
+export function visitV2Events(
+  bytes: Buffer,
+  visit: (event: V2Event, record: Buffer) => void,
+): boolean {
+  const cursor: Cursor = { bytes, offset: 0, isBad: false };
+  do {
+    const start = cursor.offset;
+    const event = takeEvent(cursor);
+    if (event === undefined) return false;
+    visit(event, bytes.subarray(start, cursor.offset));
+  } while (cursor.offset < bytes.length);
+  return true;
+}
+
+function takeEvent(cursor: Cursor): V2Event | undefined {
   const action = V2_ACTIONS[takeByte(cursor)];
   const flags = takeByte(cursor);
   const timeMs = takeCounter(cursor);
   const node = takeNode(cursor, 1);
   const prevNode = (flags & EventFlag.hasPrev) === 0 ? undefined : takeNode(cursor, 1);
-  if (cursor.isBad || action === undefined || flags > 3 || cursor.offset !== bytes.length) {
-    return undefined;
-  }
+  if (cursor.isBad || action === undefined || flags > 3) return undefined;
   return { action, timeMs, node, prevNode, isRefresh: (flags & EventFlag.isRefresh) !== 0 };
 }
 
@@ -76,7 +99,7 @@ export function bytesOfV2Node(keyBytes: number, valueBytes: number): number {
 }
 
 function bytesOf({ key, value, nodes, expirationMs }: V2Node): number {
-  let sizeBytes = NODE_HEAD_BYTES + Buffer.byteLength(key);
+  let sizeBytes = NODE_HEAD_BYTES + bytesOfText(key);
   if (expirationMs !== undefined) sizeBytes += 8;
   if (value !== undefined) sizeBytes += 4 + value.length;
   if (nodes === undefined) return sizeBytes;
@@ -96,7 +119,7 @@ function putNode(cursor: Cursor, node: V2Node): void {
   );
   putCounter(cursor, node.modifiedIndex);
   putCounter(cursor, node.createdIndex);
-  const keyBytes = bytes.write(key, cursor.offset + 2);
+  const keyBytes = writeText(bytes, cursor.offset + 2, key);
   bytes.writeUInt16BE(keyBytes, cursor.offset);
   cursor.offset += 2 + keyBytes;
   if (expirationMs !== undefined) putCounter(cursor, expirationMs);
@@ -115,11 +138,10 @@ function takeNode(cursor: Cursor, depth: number): V2Node {
   if (flags > 15 || depth > DEPTH_MAX) cursor.isBad = true;
   const modifiedIndex = takeCounter(cursor);
   const createdIndex = takeCounter(cursor);
-  const keyBytes = takeBytes(cursor, takeNumber(cursor, 2));
-  if (!isUtf8(keyBytes)) cursor.isBad = true;
+  const key = takeText(cursor, takeNumber(cursor, 2));
   const has = (flag: number): boolean => (flags & flag) !== 0;
   return {
-    key: keyBytes.toString(),
+    key,
     isDirectory: has(NodeFlag.isDirectory),
     expirationMs: has(NodeFlag.hasExpiration) ? takeCounter(cursor) : undefined,
     value: has(NodeFlag.hasValue) ? takeBytes(cursor, takeNumber(cursor, 4)) : undefined,
@@ -143,14 +165,17 @@ function putByte(cursor: Cursor, value: number): void {
 }
 
 function putWord(cursor: Cursor, value: number): void {
-  cursor.bytes.writeUInt32BE(value, cursor.offset);
+  const { bytes, offset } = cursor;
+  bytes[offset] = value >>> 24;
+  bytes[offset + 1] = value >>> 16;
+  bytes[offset + 2] = value >>> 8;
+  bytes[offset + 3] = value;
   cursor.offset += 4;
 }
 
 function putCounter(cursor: Cursor, value: number): void {
-  cursor.bytes.writeUInt32BE(Math.floor(value / HIGH), cursor.offset);
-  cursor.bytes.writeUInt32BE(value >>> 0, cursor.offset + 4);
-  cursor.offset += 8;
+  putWord(cursor, Math.floor(value / HIGH));
+  putWord(cursor, value >>> 0);
 }
 
 function takeByte(cursor: Cursor): number {
@@ -159,13 +184,11 @@ function takeByte(cursor: Cursor): number {
 
 /** Takes a number of 1, 2 or 4 bytes; 0 when it is not there. */
 function takeNumber(cursor: Cursor, sizeBytes: number): number {
-  const { bytes, offset } = cursor;
-  if (cursor.isBad || offset + sizeBytes > bytes.length) {
-    cursor.isBad = true;
-    return 0;
+  let number = 0;
+  for (let at = advance(cursor, sizeBytes); at < cursor.offset; at += 1) {
+    number = (number << 8) | cursor.bytes[at]!;
   }
-  cursor.offset += sizeBytes;
-  return bytes.readUIntBE(offset, sizeBytes);
+  return number >>> 0;
 }
 
 function takeCounter(cursor: Cursor): number {
@@ -175,9 +198,19 @@ function takeCounter(cursor: Cursor): number {
 }
 
 function takeBytes(cursor: Cursor, sizeBytes: number): Buffer {
+  return cursor.bytes.subarray(advance(cursor, sizeBytes), cursor.offset);
+}
+
+function takeText(cursor: Cursor, sizeBytes: number): string {
+  const text = readText(cursor.bytes, advance(cursor, sizeBytes), cursor.offset);
+  if (text === undefined) cursor.isBad = true;
+  return text ?? '';
+}
+
+/** Goes past so many bytes, if they are there; returns where it was. */
+function advance(cursor: Cursor, sizeBytes: number): number {
   const { bytes, offset } = cursor;
   if (offset + sizeBytes > bytes.length) cursor.isBad = true;
-  if (cursor.isBad) return bytes.subarray(0, 0);
-  cursor.offset += sizeBytes;
-  return bytes.subarray(offset, cursor.offset);
+  if (!cursor.isBad) cursor.offset += sizeBytes;
+  return offset;
 }

@@ -11,12 +11,12 @@ export interface Import {
 }
 
 /**
- * The shared leaves: files in src/ itself that everyone may import and that import only assert and
- * headers.
+ * The shared leaves: files in src/ itself that everyone may import and that import only headers
+ * and BELOW_LEAVES.
  */
 const LEAVES = [
   ...['assert', 'bag', 'clock', 'configuration', 'metrics', 'number-table', 'random', 'ring'],
-  ...['thread', 'v2-events'],
+  ...['text', 'thread', 'v2-events'],
 ];
 
 /** The modules, and which of them each may import besides itself. */
@@ -42,8 +42,8 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   raft: ['include', 'node/raft'],
 };
 
-/** Even a leaf asserts. */
-const ASSERT = 'src/assert.ts';
+/** Even a leaf asserts, and writes texts. */
+const BELOW_LEAVES = ['src/assert.ts', 'src/text.ts'];
 
 /** The modules that are a file in src/ itself: what starts there is said at ENTRIES. */
 const ENTRY_MODULES = ['main', 'kvorum', 'raft'];
@@ -109,7 +109,7 @@ export function findDirections(sources: readonly Source[]): string[] {
         continue;
       }
       const to = moduleOf(target);
-      if (from === 'leaf' && target === ASSERT) continue;
+      if (from === 'leaf' && BELOW_LEAVES.includes(target)) continue;
       const isAllowed =
         to !== undefined && (to === from ? !SINGLE.includes(from) : ALLOWED[from]!.includes(to));
       if (!isAllowed) findings.push(`${where}: ${from} imports ${target}`);

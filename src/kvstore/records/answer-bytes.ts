@@ -35,7 +35,9 @@ export class AnswerWriter {
 
   /** A copy of what was written. */
   copy(): Buffer {
-    return Buffer.from(this.#bytes.subarray(0, this.#used));
+    const copy = Buffer.allocUnsafe(this.#used);
+    this.#bytes.copy(copy, 0, 0, this.#used);
+    return copy;
   }
 
   byte(value: number): void {

@@ -147,7 +147,8 @@ function writeV2({ revision, v2 }: V2Result): void {
   writer.counter(v2.index);
   writer.counter(v2.logIndex);
   writer.word(v2.refusal?.errorCode ?? 0);
-  writer.sized(Buffer.from(v2.refusal?.cause ?? ''));
+  if (v2.refusal === undefined) writer.word(0);
+  else writer.sized(Buffer.from(v2.refusal.cause));
   writer.word(v2.events.length);
   for (const event of v2.events) writer.sized(encodeV2Event(event));
 }

@@ -192,12 +192,10 @@ function saveBlock(map: ByteMap, arena: Arena, session: OpenSession, block: numb
 }
 
 /** The writes of a block whose answers are remembered, ascending. */
-function sequencesOf({ answers }: OpenSession, block: number): number[] {
+function sequencesOf({ answers, acknowledged }: OpenSession, block: number): number[] {
+  if (block < blockOf(acknowledged)) return [];
   if (answers.size < BLOCK_WRITES) {
-    const sequences: number[] = [];
-    for (const sequence of answers.keys()) {
-      if (blockOf(sequence) === block) sequences.push(sequence);
-    }
+    const sequences = answers.keys().filter((sequence) => blockOf(sequence) === block);
     return sequences.sort((a, b) => a - b);
   }
   const all = Array.from({ length: BLOCK_WRITES }, (_, slot) => block * BLOCK_WRITES + slot);

@@ -30,7 +30,7 @@ import { loadOutsized, type Outsized, saveOutsized } from '../records/outsized.t
 import { type AuthTable, loadAuth } from './auth-table.ts';
 import { RecentRevisions } from './recent-revisions.ts';
 import { loadSessions, type Sessions, saveSessions } from './session-table.ts';
-import { loadV2, saveTime, type V2Table } from './v2-table.ts';
+import { loadV2, saveV2, type V2Table } from './v2-table.ts';
 
 /** The state of a store beside its tables. */
 export type StoreState = {
@@ -139,7 +139,7 @@ export function loadState(
   if (alarms === undefined) throw malformed(path, 'names alarms');
   const auth = loadAuth(map);
   if (auth === undefined) throw malformed(path, 'names users');
-  const v2 = loadV2(map);
+  const v2 = loadV2(map, limits);
   if (v2 === undefined) throw malformed(path, 'names events of v2');
   const outsized = loadOutsized(map);
   if (outsized === undefined) throw malformed(path, 'counts long keys');
@@ -186,7 +186,7 @@ export function isStateKey(key: Buffer): boolean {
 export function saveState(state: StoreState): void {
   assert(!state.hasOpenEffects, 'every effect belongs to an applied entry before it is flushed');
   saveSessions(state.sessions, state.map, state.arena, 0);
-  saveTime(state);
+  saveV2(state);
   saveOutsized(state.map, state.outsized);
   state.map.put(Table.Meta, STATE_KEY, encodeState(state));
 }

@@ -2,7 +2,7 @@
  * The tree of etcd's v2 API (include/v2.ts) as it is kept:
  *
  *   V2   'e', time u64, path      -> nothing: runs out then
- *        'h', index u64           -> an event (src/v2-events.ts)
+ *        'h', index u64           -> events (v2-history.ts)
  *        'n', names u8, path      -> directory u8 | modified u64 | created u64 | runs out u64, or 0
  *                                    | value
  *        't'                      -> the last time that an entry said: clock u64 | wall clock u64
@@ -12,7 +12,7 @@
  * does each level of all that is below one.
  *
  * Invariants: what is above a node is a directory; a node that runs out has its pair under 'e', and
- * there is no other; the events kept are the last ones, without a gap, and the newest always.
+ * there is no other.
  */
 
 import { crc32 } from 'node:zlib';
@@ -21,15 +21,23 @@ import {
   NO_V2_TIME,
   type ScanBounds,
   Table,
-  type V2Event,
   type V2Time,
 } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
-import { decodeV2Event, encodeV2Event } from '../../v2-events.ts';
+import { bytesOfText, writeText } from '../../text.ts';
 import type { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { areCounters, isCounter, readCounter, writeCounter } from '../records/key.ts';
 import { NO_VALUE } from '../records/revision.ts';
+import {
+  BLOCK_KIND,
+  createHistory,
+  hashHistory,
+  isBlockPair,
+  loadHistory,
+  saveHistory,
+  type V2History,
+  type V2HistoryLimits,
+} from './v2-history.ts';
 
 /** What is kept of a file or directory. */
 export type V2Record = {
@@ -47,43 +55,22 @@ export type V2State = {
   readonly map: ByteMap;
   readonly arena: Arena;
   readonly v2: V2Table;
-  readonly limits: {
-    readonly v2HistoryEventsMax: number;
-    readonly v2HistoryBytesMax: number;
-  };
-};
-
-/** What is remembered of an event, to see whom it concerns. */
-export type RecentEvent = {
-  readonly key: string;
-  readonly sizeBytes: number;
-  /** A directory went, with all that was in it. */
-  readonly isDirectoryGone: boolean;
-  readonly isRefresh: boolean;
+  readonly limits: V2HistoryLimits;
 };
 
 /** What is held in memory of the tree. */
-export type V2Table = {
-  /** That of the newest event. */
-  index: number;
-  /** That of the oldest event kept; one above `index` when there is none. */
-  oldestIndex: number;
-  /** Bytes of the events kept. */
-  keptBytes: number;
-  /** The events kept, by their indexes. */
-  readonly recent: Map<number, RecentEvent>;
+export type V2Table = V2History & {
   /** The last that an entry said: written when a flush begins. */
   time: V2Time;
   /** When the next one runs out, infinite for never; undefined when nobody has looked. */
   nextExpirationMs: number | undefined;
 };
 
-const KIND = { expiration: 0x65, event: 0x68, node: 0x6e, time: 0x74 } as const;
+const KIND = { expiration: 0x65, events: BLOCK_KIND, node: 0x6e, time: 0x74 } as const;
 const TIME_KEY = Buffer.of(KIND.time);
 const SLASH = 0x2f;
 
 const EXPIRATION_HEAD_BYTES = 9;
-const EVENT_KEY_BYTES = 9;
 const NODE_KEY_HEAD_BYTES = 2;
 const NODE_HEAD_BYTES = 25;
 const NODE_COUNTERS = [1, 9, 17];
@@ -100,27 +87,9 @@ const ROOT_RECORD: V2Record = {
 };
 
 /** Reads the table of a map that was just opened; undefined when it holds something else. */
-export function loadV2(map: ByteMap): V2Table | undefined {
-  const table: V2Table = {
-    index: 0,
-    oldestIndex: 1,
-    keptBytes: 0,
-    recent: new Map(),
-    time: loadTime(map),
-    nextExpirationMs: undefined,
-  };
-  let isWhole = true;
-  const events = { from: Buffer.of(KIND.event), to: Buffer.of(KIND.event + 1), reverse: false };
-  map.scan(Table.V2, events, (key, record) => {
-    const event = decodeV2Event(record);
-    const index = readCounter(key, 1);
-    isWhole = event !== undefined && (table.index === 0 || index === table.index + 1);
-    if (event === undefined || !isWhole) return false;
-    if (table.index === 0) table.oldestIndex = index;
-    remember(table, index, event, record.length);
-    return true;
-  });
-  return isWhole ? table : undefined;
+export function loadV2(map: ByteMap, limits: V2HistoryLimits): V2Table | undefined {
+  const v2 = createTable(loadTime(map));
+  return loadHistory({ map, v2, limits }) ? v2 : undefined;
 }
 
 /** Whether a pair can be one of the table. */
@@ -128,9 +97,8 @@ export function isV2Pair(key: Buffer, record: Buffer): boolean {
   switch (key[0]) {
     case KIND.expiration:
       return key.length > EXPIRATION_HEAD_BYTES && isCounter(key, 1) && record.length === 0;
-    case KIND.event:
-      if (key.length !== EVENT_KEY_BYTES || !isCounter(key, 1)) return false;
-      return readCounter(key, 1) > 0 && decodeV2Event(record) !== undefined;
+    case KIND.events:
+      return isBlockPair(key, record);
     case KIND.node:
       if (key.length <= NODE_KEY_HEAD_BYTES || record.length < NODE_HEAD_BYTES) return false;
       return (
@@ -143,16 +111,16 @@ export function isV2Pair(key: Buffer, record: Buffer): boolean {
   }
 }
 
-/** Writes what time it is, if an entry has said so. */
-export function saveTime(state: Pick<V2State, 'map' | 'v2'>): void {
+/** Writes what is in memory alone: the newest events, and the time if an entry has said it. */
+export function saveV2(state: V2State): void {
+  saveHistory(state);
   if (state.v2.time !== NO_V2_TIME) state.map.put(Table.V2, TIME_KEY, encodeTime(state.v2.time));
 }
 
 /** Whether there is any file or directory. */
 export function hasNodes(map: ByteMap): boolean {
-  const nodes = { from: Buffer.of(KIND.node), to: Buffer.of(KIND.node + 1), reverse: false };
   let isThere = false;
-  map.scan(Table.V2, nodes, () => {
+  map.scan(Table.V2, boundsOfKind(KIND.node), () => {
     isThere = true;
     return false;
   });
@@ -167,19 +135,20 @@ export function dropV2({ map, v2 }: Pick<V2State, 'map' | 'v2'>): void {
     return true;
   });
   for (const key of keys) map.delete(Table.V2, key);
-  v2.recent.clear();
-  Object.assign(v2, { index: 0, oldestIndex: 1, keptBytes: 0, nextExpirationMs: undefined });
-  v2.time = NO_V2_TIME;
+  Object.assign(v2, createTable(NO_V2_TIME));
 }
 
 /** CRC-32 of the table, on top of another one. */
-export function hashV2({ map, v2 }: Pick<V2State, 'map' | 'v2'>, before: number): number {
+export function hashV2(state: V2State, before: number): number {
   let hash = before;
-  map.scan(Table.V2, { ...ALL_PAIRS, to: TIME_KEY }, (key, record) => {
+  const add = (key: Buffer, record: Buffer): boolean => {
     hash = crc32(record, crc32(key, hash));
     return true;
-  });
-  return crc32(encodeTime(v2.time), hash);
+  };
+  state.map.scan(Table.V2, boundsOfKind(KIND.expiration), add);
+  hash = hashHistory(state, hash);
+  state.map.scan(Table.V2, boundsOfKind(KIND.node), add);
+  return crc32(encodeTime(state.v2.time), hash);
 }
 
 /** What is at a path; undefined for nothing. */
@@ -243,13 +212,8 @@ export function nextExpiring(
 ): { readonly path: string; readonly expirationMs: number } | undefined {
   const { v2, map } = state;
   if (v2.nextExpirationMs === Number.POSITIVE_INFINITY) return undefined;
-  const bounds = {
-    from: Buffer.of(KIND.expiration),
-    to: Buffer.of(KIND.expiration + 1),
-    reverse: false,
-  };
   let next: { readonly path: string; readonly expirationMs: number } | undefined;
-  map.scan(Table.V2, bounds, (key) => {
+  map.scan(Table.V2, boundsOfKind(KIND.expiration), (key) => {
     next = {
       path: key.toString('utf8', EXPIRATION_HEAD_BYTES),
       expirationMs: readCounter(key, 1),
@@ -260,32 +224,8 @@ export function nextExpiring(
   return next;
 }
 
-/** Keeps an event, whose index is the next, and lets go the oldest that are too many. */
-export function addEvent(state: V2State, event: V2Event): void {
-  const { map, v2, limits } = state;
-  const index = event.node.modifiedIndex;
-  assert(index === v2.index + 1, 'each event has the next index', index, v2.index);
-  const record = encodeV2Event(event);
-  map.put(Table.V2, eventKey(state, index), record);
-  remember(v2, index, event, record.length);
-  while (
-    v2.oldestIndex < index &&
-    (v2.recent.size > limits.v2HistoryEventsMax || v2.keptBytes > limits.v2HistoryBytesMax)
-  ) {
-    v2.keptBytes -= v2.recent.get(v2.oldestIndex)?.sizeBytes ?? 0;
-    v2.recent.delete(v2.oldestIndex);
-    map.delete(Table.V2, eventKey(state, v2.oldestIndex));
-    v2.oldestIndex += 1;
-  }
-}
-
-/** An event that is kept. */
-export function eventAt(state: V2State, index: number): V2Event {
-  const { map } = state;
-  const record = map.get(Table.V2, eventKey(state, index));
-  const event = record === undefined ? undefined : decodeV2Event(record);
-  if (event === undefined) throw map.noteDamage(`event ${index} of v2 is not there`);
-  return event;
+function createTable(time: V2Time): V2Table {
+  return { ...createHistory(), time, nextExpirationMs: undefined };
 }
 
 function encodeTime({ clockMs, wallMs }: V2Time): Buffer {
@@ -301,13 +241,8 @@ function loadTime(map: ByteMap): V2Time {
   return { clockMs: readCounter(record, 0), wallMs: readCounter(record, 8) };
 }
 
-function remember(table: V2Table, index: number, event: V2Event, sizeBytes: number): void {
-  const { node, action, isRefresh } = event;
-  const isGone = action === 'delete' || action === 'expire';
-  const isDirectoryGone = isGone && node.isDirectory;
-  table.recent.set(index, { key: node.key, sizeBytes, isDirectoryGone, isRefresh });
-  table.keptBytes += sizeBytes;
-  table.index = index;
+function boundsOfKind(kind: number): ScanBounds {
+  return { from: Buffer.of(kind), to: Buffer.of(kind + 1), reverse: false };
 }
 
 function levelBounds(directory: string, levels: number): ScanBounds {
@@ -321,37 +256,24 @@ function levelBounds(directory: string, levels: number): ScanBounds {
   return { from, to, reverse: false };
 }
 
-function nodeKey(state: V2State, path: string): Buffer {
-  return keyOf(state, KIND.node, NODE_KEY_HEAD_BYTES, path, (offset) => {
-    state.arena.bytes[offset] = namesOf(path);
-  });
-}
-
-function expirationKey(state: V2State, expirationMs: number, path: string): Buffer {
-  return keyOf(state, KIND.expiration, EXPIRATION_HEAD_BYTES, path, (offset) =>
-    writeCounter(state.arena.view, offset, expirationMs),
-  );
-}
-
-function eventKey(state: V2State, index: number): Buffer {
-  return keyOf(state, KIND.event, EVENT_KEY_BYTES, '', (offset) =>
-    writeCounter(state.arena.view, offset, index),
-  );
-}
-
-/** A key, made in the arena. @param fill writes what is between the kind and the path */
-function keyOf(
-  { arena }: V2State,
-  kind: number,
-  headBytes: number,
-  path: string,
-  fill: (offset: number) => void,
-): Buffer {
-  const offset = arena.reserve(headBytes + Buffer.byteLength(path));
-  arena.bytes[offset] = kind;
-  fill(offset + 1);
-  arena.bytes.write(path, offset + headBytes);
+function nodeKey({ arena }: V2State, path: string): Buffer {
+  const offset = beginKey(arena, KIND.node, NODE_KEY_HEAD_BYTES, path);
+  arena.bytes[offset] = namesOf(path);
   return arena.piece();
+}
+
+function expirationKey({ arena }: V2State, expirationMs: number, path: string): Buffer {
+  const offset = beginKey(arena, KIND.expiration, EXPIRATION_HEAD_BYTES, path);
+  writeCounter(arena.view, offset, expirationMs);
+  return arena.piece();
+}
+
+/** Makes a key in the arena; returns where that goes which is between the kind and the path. */
+function beginKey(arena: Arena, kind: number, headBytes: number, path: string): number {
+  const offset = arena.reserve(headBytes + bytesOfText(path));
+  arena.bytes[offset] = kind;
+  writeText(arena.bytes, offset + headBytes, path);
+  return offset + 1;
 }
 
 function encodeNode({ arena }: V2State, record: V2Record): Buffer {

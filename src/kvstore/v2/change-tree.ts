@@ -21,8 +21,8 @@ import {
 } from '../../../include/kvstore.ts';
 import { NO_VALUE } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
+import { addEvent } from '../state/v2-history.ts';
 import {
-  addEvent,
   findNode,
   nextExpiring,
   replaceNode,
@@ -120,16 +120,27 @@ function make(
   const { state } = ground;
   const { isDirectory, isRefresh } = request;
   const index = state.v2.index + 1;
-  const indexes = { modifiedIndex: index, createdIndex: index };
   if (before === undefined) {
     const missing = missingAbove(state, path);
     if (!Array.isArray(missing)) return missing;
-    const made = { isDirectory: true, ...indexes, expirationMs: 0, value: NO_VALUE };
+    const made = {
+      isDirectory: true,
+      modifiedIndex: index,
+      createdIndex: index,
+      expirationMs: 0,
+      value: NO_VALUE,
+    };
     for (const directory of missing) replaceNode(state, directory, undefined, made);
   }
   const kept = before !== undefined && isRefresh ? before.value : request.value;
   const value = isDirectory ? NO_VALUE : kept;
-  const after = { isDirectory, ...indexes, expirationMs: expirationOf(request), value };
+  const after = {
+    isDirectory,
+    modifiedIndex: index,
+    createdIndex: index,
+    expirationMs: expirationOf(request),
+    value,
+  };
   replaceNode(state, path, before, after);
   return conclude(ground, request, path, before, after, action);
 }

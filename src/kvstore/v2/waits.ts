@@ -20,7 +20,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { eventAt, type RecentEvent } from '../state/v2-table.ts';
+import { eventAt, type RecentEvent } from '../state/v2-history.ts';
 import { parentOf } from './tree.ts';
 
 /** One that waits. */

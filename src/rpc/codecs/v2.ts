@@ -108,8 +108,13 @@ export function readV2Write(body: BodyReader): V2WriteRequest {
 
 /** Says when a write was proposed, in its bytes, be it in a session or not: they end with it. */
 export function stampV2Write(data: Buffer, { clockMs, wallMs }: V2Time): void {
-  data.writeBigUInt64BE(BigInt(clockMs), data.length - TIME_BYTES);
-  data.writeBigUInt64BE(BigInt(wallMs), data.length - TIME_BYTES / 2);
+  stamp(data, data.length - TIME_BYTES, clockMs);
+  stamp(data, data.length - TIME_BYTES / 2, wallMs);
+}
+
+function stamp(data: Buffer, offset: number, timeMs: number): void {
+  data.writeUInt32BE(Math.floor(timeMs / 0x1_0000_0000), offset);
+  data.writeUInt32BE(timeMs >>> 0, offset + 4);
 }
 
 /** Puts the body of a V2_READ. */
@@ -176,6 +181,7 @@ function readPath(body: BodyReader): string {
     throw new KvorumError(ErrorCode.KeyTooLong, why);
   }
   if (!CLEAN_PATH.test(path)) throw malformed('path', 'not clean');
+  if (sizeBytes <= V2_PATH_NAMES_MAX) return path; // too short to be too deep
   const names = path.split('/').length - 1;
   if (names > V2_PATH_NAMES_MAX) {
     const why = `kvorum: a path of ${names} names is above ${V2_PATH_NAMES_MAX}`;

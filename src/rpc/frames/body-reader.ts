@@ -3,9 +3,9 @@
  * one the field may have, so that what a decoder returns cannot be wrong; a bad field is named.
  */
 
-import { isUtf8 } from 'node:buffer';
 import { NO_NODE, type NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { readText } from '../../text.ts';
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
@@ -163,7 +163,7 @@ export class BodyReader {
   /** So many bytes, as a view of the body. */
   bytes(field: string, count: number): Buffer {
     const at = this.#advance(count, field);
-    return this.#buffer.subarray(at, at + count);
+    return count === 0 ? NO_BYTES : this.#buffer.subarray(at, at + count);
   }
 
   /** Bytes behind their length as u32, as a view of the body. */
@@ -186,9 +186,10 @@ export class BodyReader {
 
   /** Text as UTF-8 of so many bytes. */
   textOf(field: string, count: number): string {
-    const bytes = this.bytes(field, count);
-    if (!isUtf8(bytes)) throw malformed(field, 'not UTF-8');
-    return bytes.toString('utf8');
+    const at = this.#advance(count, field);
+    const text = readText(this.#buffer, at, at + count);
+    if (text === undefined) throw malformed(field, 'not UTF-8');
+    return text;
   }
 
   /**

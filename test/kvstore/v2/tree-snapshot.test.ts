@@ -4,7 +4,9 @@ import t from 'tap';
 import { type Store, V2ErrorCode } from '../../../include/kvstore.ts';
 import { fillFromSnapshot, restoreStore } from '../../../src/kvstore/snapshots/restore.ts';
 import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
+import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { createRandom } from '../../../src/random.ts';
 import { createMemoryHome } from '../memory-base.ts';
 import { putOf } from '../store-requests.ts';
 import { eventText, nodeText } from './tree-model.ts';
@@ -129,4 +131,33 @@ t.test('a compaction of v3 leaves the tree and its events alone', async (t) => {
   while (store.compactStep());
   t.strictSame(show(store), before);
   t.strictSame(events(), told);
+});
+
+t.test('members have the same events, whenever they flush and start again', async (t) => {
+  const limits = { ...STORE_LIMITS, v2HistoryEventsMax: 60, v2HistoryBytesMax: 150_000 };
+  const random = createRandom(5);
+  const home = createMemoryHome();
+  const calm = await openStore(createMemoryHome(), limits);
+  let restless = await openStore(home, limits);
+  const made: string[] = [];
+  for (let index = 1; index <= 600; index += 1) {
+    const value = 'v'.repeat(random.below(random.below(15) === 0 ? 30_000 : 900));
+    const request = treePut(`/${index % 7}`, value, { time: timeAt(index) });
+    made.push(eventText(entry(calm, () => calm.v2.write(request)).v2.events[0]!));
+    entry(restless, () => restless.v2.write(request));
+    if (random.below(4) === 0) await restless.flush();
+    if (random.below(6) > 0) continue;
+    await restless.close();
+    restless = await openStore(home, limits);
+    t.equal(restless.hash(), calm.hash());
+    const fromIndex = Math.max(1, index - 5);
+    const told = restless.v2.wait(
+      { path: '/', isRecursive: true, eventsMax: 100, fromIndex },
+      undefined,
+    );
+    t.strictSame(typeof told === 'object' && told.events.map(eventText), made.slice(fromIndex - 1));
+  }
+  const stream = Buffer.concat(await streamOf(restless));
+  t.ok(stream.equals(Buffer.concat(await streamOf(calm))), 'their snapshots are the same');
+  t.ok(stream.length < 2 * limits.v2HistoryBytesMax, 'blocks go with their events');
 });

@@ -7,7 +7,8 @@ import {
   STORE_LIMITS,
   type StoreState,
 } from '../../../src/kvstore/state/store-state.ts';
-import { eventAt, scanLevel } from '../../../src/kvstore/state/v2-table.ts';
+import { eventAt } from '../../../src/kvstore/state/v2-history.ts';
+import { scanLevel } from '../../../src/kvstore/state/v2-table.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { tell } from '../../../src/kvstore/v2/tree.ts';
 import { createRandom } from '../../../src/random.ts';

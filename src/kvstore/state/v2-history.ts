@@ -1,0 +1,219 @@
+/**
+ * The last changes of the tree of v2, for who comes late. They lie in blocks, so that a change
+ * costs no pair of its own, neither when it comes nor when it goes:
+ *
+ *   V2   'h', index u64   -> the event of that index and those behind it (src/v2-events.ts)
+ *
+ * The last block gathers in memory, and is written when it is full, and as far as it is when a
+ * flush begins. A block goes with the last of its events.
+ *
+ * Invariants: the events kept are the last ones, without a gap, as many as the limits allow and the
+ * newest always. Where a block ends depends on its events alone: members have the same ones.
+ */
+
+import { crc32 } from 'node:zlib';
+import { type ByteMap, type ScanBounds, Table, type V2Event } from '../../../include/kvstore.ts';
+import { assert } from '../../assert.ts';
+import { NumberTable } from '../../number-table.ts';
+import { decodeV2Event, encodeV2Event, visitV2Events } from '../../v2-events.ts';
+import { isCounter, readCounter } from '../records/key.ts';
+
+/** What the keys of blocks begin with. */
+export const BLOCK_KIND = 0x68;
+
+const KEY_BYTES = 9;
+
+/** Bytes from which on a block is full. It is read whole for each of its events. */
+const BLOCK_BYTES = 15 * 1024;
+
+const BLOCKS: ScanBounds = {
+  from: Buffer.of(BLOCK_KIND),
+  to: Buffer.of(BLOCK_KIND + 1),
+  reverse: false,
+};
+
+/** How much is kept. */
+export type V2HistoryLimits = {
+  readonly v2HistoryEventsMax: number;
+  readonly v2HistoryBytesMax: number;
+};
+
+/** What is remembered of an event: whom it concerns, and where it lies. */
+export type RecentEvent = {
+  readonly key: string;
+  /** A directory went, with all that was in it. */
+  readonly isDirectoryGone: boolean;
+  readonly isRefresh: boolean;
+  /** The index that its block begins with. */
+  readonly block: number;
+  readonly offset: number;
+  readonly sizeBytes: number;
+};
+
+/** What is held in memory of the history. */
+export type V2History = {
+  /** That of the newest event. */
+  index: number;
+  /** That of the oldest event kept; one above `index` when there is none. */
+  oldestIndex: number;
+  /** Bytes of the events kept. */
+  keptBytes: number;
+  /** The events kept, by their indexes. */
+  readonly recent: NumberTable<RecentEvent>;
+  /** That of the newest event that the map has. */
+  savedIndex: number;
+  /** The events of the last block while it is not full, and their bytes. */
+  gathered: Buffer[];
+  gatheredBytes: number;
+};
+
+/** What a store lends its history. */
+export type HistoryState = {
+  readonly map: ByteMap;
+  readonly v2: V2History;
+  readonly limits: V2HistoryLimits;
+};
+
+/** Makes the history of a tree that was never changed. */
+export function createHistory(): V2History {
+  const recent = new NumberTable<RecentEvent>();
+  return {
+    index: 0,
+    oldestIndex: 1,
+    keptBytes: 0,
+    recent,
+    savedIndex: 0,
+    gathered: [],
+    gatheredBytes: 0,
+  };
+}
+
+/** Fills a new history from its map; returns whether that holds one. */
+export function loadHistory(state: HistoryState): boolean {
+  const { map, v2 } = state;
+  let isWhole = true;
+  map.scan(Table.V2, BLOCKS, (key, bytes) => {
+    const block = readCounter(key, 1);
+    if (v2.index === 0) {
+      v2.oldestIndex = block;
+      v2.index = block - 1;
+    }
+    beginBlock(v2);
+    isWhole = block === v2.index + 1 && visitV2Events(bytes, (...each) => gather(v2, ...each));
+    return isWhole;
+  });
+  if (!isWhole) return false;
+  v2.savedIndex = v2.index;
+  if (v2.gatheredBytes >= BLOCK_BYTES) beginBlock(v2);
+  forgetOldest(state);
+  return true;
+}
+
+/** Whether a pair can be a block. */
+export function isBlockPair(key: Buffer, bytes: Buffer): boolean {
+  if (key.length !== KEY_BYTES || !isCounter(key, 1)) return false;
+  return readCounter(key, 1) > 0 && visitV2Events(bytes, () => {});
+}
+
+/** Keeps an event, whose index is the next, and lets go the oldest that are too many. */
+export function addEvent(state: HistoryState, event: V2Event): void {
+  const { v2 } = state;
+  const index = event.node.modifiedIndex;
+  assert(index === v2.index + 1, 'each event has the next index', index, v2.index);
+  const record = encodeV2Event(event);
+  // Who reads a small one is not to read a large one with it.
+  if (record.length >= BLOCK_BYTES) endBlock(state);
+  gather(v2, event, record);
+  if (v2.gatheredBytes >= BLOCK_BYTES) endBlock(state);
+  forgetOldest(state);
+}
+
+/** Writes the last block as far as it is. */
+export function saveHistory({ map, v2 }: HistoryState): void {
+  if (v2.savedIndex === v2.index) return;
+  map.put(Table.V2, keyOf(gatheringBlock(v2)), Buffer.concat(v2.gathered));
+  v2.savedIndex = v2.index;
+}
+
+/** An event that is kept. */
+export function eventAt({ map, v2 }: HistoryState, index: number): V2Event {
+  const { block, offset, sizeBytes } = recentAt(v2, index);
+  const record =
+    block === gatheringBlock(v2)
+      ? v2.gathered[index - block]
+      : map.get(Table.V2, keyOf(block))?.subarray(offset, offset + sizeBytes);
+  const event = record === undefined ? undefined : decodeV2Event(record);
+  if (event === undefined) throw map.noteDamage(`event ${index} of v2 is not there`);
+  return event;
+}
+
+/** CRC-32 of the events kept, wherever they lie, on top of another one. */
+export function hashHistory({ map, v2 }: HistoryState, before: number): number {
+  let hash = before;
+  let index = 0;
+  const add = (record: Buffer): void => {
+    if (index >= v2.oldestIndex) hash = crc32(record, crc32(keyOf(index), hash));
+    index += 1;
+  };
+  map.scan(Table.V2, { ...BLOCKS, to: keyOf(gatheringBlock(v2)) }, (key, bytes) => {
+    index = readCounter(key, 1);
+    return visitV2Events(bytes, (_, record) => add(record));
+  });
+  index = gatheringBlock(v2);
+  for (const record of v2.gathered) add(record);
+  return hash;
+}
+
+function endBlock(state: HistoryState): void {
+  saveHistory(state);
+  beginBlock(state.v2);
+}
+
+function beginBlock(history: V2History): void {
+  history.gathered = [];
+  history.gatheredBytes = 0;
+}
+
+function gather(history: V2History, { node, action, isRefresh }: V2Event, record: Buffer): void {
+  const block = gatheringBlock(history);
+  const offset = history.gatheredBytes;
+  const sizeBytes = record.length;
+  const { key } = node;
+  const isDirectoryGone = node.isDirectory && (action === 'delete' || action === 'expire');
+  history.index += 1;
+  history.recent.set(history.index, { key, isDirectoryGone, isRefresh, block, offset, sizeBytes });
+  history.keptBytes += sizeBytes;
+  history.gathered.push(record);
+  history.gatheredBytes += sizeBytes;
+}
+
+function forgetOldest({ map, v2, limits }: HistoryState): void {
+  while (
+    v2.oldestIndex < v2.index &&
+    (v2.recent.size > limits.v2HistoryEventsMax || v2.keptBytes > limits.v2HistoryBytesMax)
+  ) {
+    const { block, sizeBytes } = recentAt(v2, v2.oldestIndex);
+    v2.keptBytes -= sizeBytes;
+    v2.recent.delete(v2.oldestIndex);
+    v2.oldestIndex += 1;
+    if (recentAt(v2, v2.oldestIndex).block !== block) map.delete(Table.V2, keyOf(block));
+  }
+}
+
+function recentAt({ recent }: V2History, index: number): RecentEvent {
+  const event = recent.get(index);
+  assert(event !== undefined, 'the events kept have no gap', index);
+  return event;
+}
+
+/** The index that the block in memory begins with. */
+function gatheringBlock({ index, gathered }: V2History): number {
+  return index + 1 - gathered.length;
+}
+
+function keyOf(index: number): Buffer {
+  const key = Buffer.allocUnsafe(KEY_BYTES);
+  key[0] = BLOCK_KIND;
+  key.writeBigUInt64BE(BigInt(index), 1);
+  return key;
+}

@@ -1,0 +1,19 @@
+import t from 'tap';
+import { bytesOfText, readText, writeText } from '../src/text.ts';
+
+t.test('texts are the bytes that Node makes of them', async (t) => {
+  const long = ['a'.repeat(64), 'a'.repeat(65)];
+  for (const text of ['', '/a/b', '\0\x7f', 'a\x80', '/ä/€/😀', '\ufffd', '\ufeffa', ...long]) {
+    const expected = Buffer.from(`--${text}-`);
+    const bytes = Buffer.alloc(bytesOfText(text) + 3, '-');
+    t.equal(writeText(bytes, 2, text), expected.length - 3);
+    t.strictSame(bytes, expected);
+    t.equal(readText(bytes, 2, bytes.length - 1), text);
+  }
+});
+
+t.test('what is not UTF-8 is no text', async (t) => {
+  for (const hex of ['ff', '61c3', 'c080', 'eda080', 'efbfbdff']) {
+    t.equal(readText(Buffer.from(hex, 'hex'), 0, hex.length / 2), undefined, hex);
+  }
+});
