@@ -21,6 +21,7 @@ import {
 import { decode, ProtobufError } from '../../src/gateway/protobuf/decode.ts';
 import { encode } from '../../src/gateway/protobuf/encode.ts';
 import { fromJson, JsonError, toJson } from '../../src/gateway/protobuf/json.ts';
+import { SegmentPool } from '../../src/rpc/frames/segment-pool.ts';
 import { clientFrame } from '../gateway/http/web-socket-client.ts';
 import { frame, headersFrame, OPENING, REQUEST, u32 } from '../gateway/http2/raw-http2.ts';
 import { drawMessage, MESSAGE_TYPES } from '../gateway/protobuf/draw-messages.ts';
@@ -121,7 +122,7 @@ const http2: Target = {
     const connection = new Http2Connection(socket, bytes, {
       limits: LIMITS,
       clock: STILL,
-      flushQueue: { add: () => {} },
+      flushQueue: { add: () => {}, pool: new SegmentPool() },
       outboxes: new Outboxes(STILL),
       onStream: (stream) => {
         stream.listener = {

@@ -46,8 +46,12 @@ function isList(value: object): value is readonly Json[] {
 const OTHERWISE = /[<>&\b\f\u2028\u2029]/;
 const EACH_OTHERWISE = /[<>&\u2028\u2029]|\\b|\\f|\\\\/g;
 
+/** What stands for itself in both: printable ASCII but for `"`, `&`, `<`, `>` and `\`. */
+const PLAIN = /^[ !#-%'-;=?-[\]-~]*$/;
+
 /** Prints a text. */
 export function quote(text: string): string {
+  if (PLAIN.test(text)) return `"${text}"`;
   const json = JSON.stringify(text);
   return OTHERWISE.test(text) ? json.replace(EACH_OTHERWISE, escapeOne) : json;
 }

@@ -12,6 +12,7 @@ import {
   type ConnectionsMax,
 } from '../../rpc/connections/quota.ts';
 import { addTraffic, createTraffic, type Traffic } from '../../rpc/connections/traffic.ts';
+import { sentBytesOf } from '../../rpc/connections/write-socket.ts';
 
 /** Counts connections and their bytes. */
 export class ClientTraffic {
@@ -62,6 +63,6 @@ export class ClientTraffic {
   }
 }
 
-function trafficOf({ bytesRead, bytesWritten }: Socket): Traffic {
-  return { receivedBytes: bytesRead, sentBytes: bytesWritten };
+function trafficOf(socket: Socket): Traffic {
+  return { receivedBytes: socket.bytesRead, sentBytes: sentBytesOf(socket) };
 }

@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net';
 import { ErrorCode, type KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
+import { SegmentPool } from '../../rpc/frames/segment-pool.ts';
 import { H2Error, H2Frame } from '../http2/frames.ts';
 import { Output } from '../http2/output.ts';
 
@@ -36,7 +37,7 @@ function answerOf({ code, message }: KvorumError): string {
 
 /** HTTP/2: the server's preface, then GOAWAY, whose text clients of gRPC show. */
 function sayGoodbye(socket: Socket, text: string): void {
-  const output = new Output(socket);
+  const output = new Output(socket, new SegmentPool());
   output.frame(H2Frame.Settings, 0, 0, 0);
   const bytes = Buffer.from(text);
   output.frame(H2Frame.GoAway, 0, 0, 8 + bytes.length);

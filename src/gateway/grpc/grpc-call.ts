@@ -38,7 +38,7 @@ const TRAILER_OK: Buffer = writeHeaderBlock([
 const PREFIX_BYTES = 5;
 
 /** Fields that are written already go out by themselves from here on; fewer bytes are copied. */
-const APART_BYTES_MIN = 4 * 1024;
+const APART_BYTES_MIN = 512;
 
 /** What the headers of a call say: the same for most calls of a connection. */
 export type CallHead = {

@@ -53,7 +53,8 @@ export function serveHttp(options: HttpServerOptions, exchange: Exchange): void 
     else answerText(exchange, 405, 'Method Not Allowed\n', { allow: page.methods[0]! });
     return;
   }
-  if (options.v2?.(exchange, path.replace(/^\/ui\/v2\//, '/v2/')) === true) return;
+  const v2Path = path.startsWith('/ui/v2/') ? path.slice('/ui'.length) : path;
+  if (options.v2?.(exchange, v2Path) === true) return;
 
   const isServed = options.hasJson || path.startsWith('/ui/');
   const entry = isServed ? options.methods.findHttp(path.replace(PREFIXES, '/v3/')) : undefined;

@@ -17,13 +17,14 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../clock.ts';
 import { readSocket } from '../../rpc/connections/read-socket.ts';
+import { writeWholeText } from '../../rpc/connections/write-socket.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { type Exchange, type ExchangeListener, type HttpHeaders, splitTarget } from './exchange.ts';
 import type { KeptAnswers } from './kept-answers.ts';
 import { dateHeader, PlainAnswer } from './plain-answer.ts';
 import { HEAD_BYTES_MAX, type RequestHead, readHead } from './request-head.ts';
 
-/** Milliseconds a connection without a request is kept. */
+/** Milliseconds a connection without a request is kept at least; twice as long at most. */
 const IDLE_MS = 180_000;
 
 /** Bytes of a body that are read although nobody wants them, so that its connection can go on. */
@@ -91,6 +92,8 @@ class PlainConnection {
   /** What came and is not looked at yet. */
   #ahead: Buffer = NOTHING;
   #isLeaving = false;
+  /** Whether something has left since the socket's timeout rang, which does not see that. */
+  #hasSent = false;
 
   constructor(socket: Socket, options: PlainHttp1Options, onGone: () => void) {
     this.socket = socket;
@@ -127,7 +130,8 @@ class PlainConnection {
 
   /** Sends a part of an answer. */
   send(text: string): void {
-    this.socket.write(text);
+    this.#hasSent = true;
+    writeWholeText(this.socket, text);
     this.#noteQueued();
   }
 
@@ -213,9 +217,11 @@ class PlainConnection {
     this.#exchange?.listener?.onDrain();
   };
 
-  /** An answer may take longer; when it leaves, the time begins anew. */
+  /** An answer may take longer; a connection is idle when none has left for all the time. */
   readonly #onTimeout = (): void => {
-    if (this.#exchange === undefined) this.socket.destroy();
+    if (this.#exchange === undefined && !this.#hasSent) this.socket.destroy();
+    else this.socket.setTimeout(IDLE_MS);
+    this.#hasSent = false;
   };
 
   readonly #onClose = (): void => {

@@ -17,7 +17,7 @@ export type RequestHead = {
 /** Most bytes of a head (Node.js has the same). */
 export const HEAD_BYTES_MAX = 16_384;
 
-const LINE = /^(GET|HEAD|PUT|POST|DELETE) (\/[!-~\x80-\xff]*) HTTP\/1\.1$/;
+const LINE = /^(GET|HEAD|PUT|POST|DELETE) (\/[!-~\x80-\xff]*) HTTP\/1\.1\r\n/;
 const HEADER = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):[ \t]*([\t -~\x80-\xff]*)$/;
 
 /** Headers that change how a request goes on, or where it ends. */
@@ -25,16 +25,29 @@ const UNUSUAL: ReadonlySet<string> = new Set([
   ...['transfer-encoding', 'expect', 'upgrade', 'connection', 'trailer', 'te', 'keep-alive'],
 ]);
 
+/** What the lines behind the first say. */
+type Fields = Pick<RequestHead, 'headers' | 'bodyBytes'>;
+
+/** Those that were read last: whatever clients ask for, they mostly say the same there. */
+let last: { readonly text: string; readonly fields: Fields | undefined } | undefined;
+
 /** @param text without the empty line at its end, one character a byte */
 export function readHead(text: string): RequestHead | undefined {
-  const lines = text.split('\r\n');
-  const line = LINE.exec(lines[0]!);
+  const line = LINE.exec(text);
   if (line === null) return undefined;
+  const rest = text.slice(line[0].length);
+  if (last?.text !== rest) last = { text: rest, fields: readFields(rest.split('\r\n')) };
+  if (last.fields === undefined) return undefined;
+  const { headers, bodyBytes } = last.fields;
+  return { method: line[1]!, target: line[2]!, headers, bodyBytes };
+}
+
+function readFields(lines: readonly string[]): Fields | undefined {
   const headers: string[] = [];
   let bodyBytes: number | undefined;
   let hasHost = false;
-  for (let slot = 1; slot < lines.length; slot += 1) {
-    const header = HEADER.exec(lines[slot]!);
+  for (const line of lines) {
+    const header = HEADER.exec(line);
     if (header === null) return undefined;
     const name = header[1]!.toLowerCase();
     const value = header[2]!.trimEnd();
@@ -47,8 +60,7 @@ export function readHead(text: string): RequestHead | undefined {
     } else if (UNUSUAL.has(name) && !isKeptAlive(name, value)) return undefined;
     headers.push(name, value);
   }
-  if (!hasHost) return undefined;
-  return { method: line[1]!, target: line[2]!, headers, bodyBytes: bodyBytes ?? 0 };
+  return hasHost ? { headers, bodyBytes: bodyBytes ?? 0 } : undefined;
 }
 
 /** That is what happens anyway. */

@@ -43,7 +43,7 @@ const LINGER_MS = 1_000;
 export type Http2Options = {
   readonly limits: Pick<Limits, 'streamsMax' | 'pingMinMs'>;
   readonly clock: Clock;
-  readonly flushQueue: Pick<FlushQueue, 'add'>;
+  readonly flushQueue: Pick<FlushQueue, 'add' | 'pool'>;
   readonly outboxes: Outboxes;
   /** A request begins: set its listener. */
   readonly onStream: (stream: Http2Stream) => void;

@@ -1,17 +1,17 @@
 /**
- * What a connection has to say to its socket: frames gathered in one buffer, so that a turn of the
- * event loop costs one write. Large payloads are not copied but written beside it.
+ * What a connection has to say to its socket: frames gathered in pooled segments, so that a turn of
+ * the event loop costs one write. Large payloads are not copied but written beside them.
  *
- * Invariant: what was given to the socket is never written to again.
+ * Invariant: segments go back to their pool with each flush. Of what the kernel has not taken by
+ * then the socket gets a copy: who does not read holds no more than what is counted for him.
  */
 
 import type { Duplex } from 'node:stream';
+import { writeAtOnce, writeRest } from '../../rpc/connections/write-socket.ts';
+import type { Segment, SegmentPool } from '../../rpc/frames/segment-pool.ts';
 import { FRAME_HEAD_BYTES } from './frames.ts';
 
-const START_BYTES = 512;
-const START_BYTES_MAX = 64 * 1024;
-
-/** Payloads above this are written beside the buffer. */
+/** Payloads above this are written beside the segments; others fit into any. */
 const COPY_BYTES_MAX = 4 * 1024;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
@@ -19,21 +19,25 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 /** Frames on their way to a socket. */
 export class Output {
   readonly #socket: Duplex;
+  readonly #pool: SegmentPool;
+  readonly #segments: Segment[] = [];
+  /** The last of them, filled up to `#position`; from `#start` on that is in no part yet. */
   #bytes: Buffer = NO_BYTES;
+  #start = 0;
   #position = 0;
-  /** What comes before the buffer. */
+  /** What comes before, and which of it lies in segments. */
   #parts: Buffer[] = [];
+  #pooledSlots: number[] = [];
   #partBytes = 0;
-  /** Bytes of the last flush, which the next one may need as well. */
-  #startBytes = START_BYTES;
 
-  constructor(socket: Duplex) {
+  constructor(socket: Duplex, pool: SegmentPool) {
     this.#socket = socket;
+    this.#pool = pool;
   }
 
   /** Bytes that were not given to the socket yet. */
   get pendingBytes(): number {
-    return this.#partBytes + this.#position;
+    return this.#partBytes + this.#position - this.#start;
   }
 
   /** Begins a frame whose payload of `count` bytes follows. */
@@ -83,35 +87,38 @@ export class Output {
   flush(): void {
     const count = this.pendingBytes;
     if (count === 0) return;
-    if (this.#parts.length === 0) {
-      this.#socket.write(this.#bytes.subarray(0, this.#position));
-    } else {
-      this.#seal();
-      this.#socket.cork();
-      for (const part of this.#parts) this.#socket.write(part);
-      this.#socket.uncork();
-      this.#parts = [];
-      this.#partBytes = 0;
-    }
-    this.#bytes = NO_BYTES;
-    this.#position = 0;
-    this.#startBytes = Math.min(Math.max(START_BYTES, count), START_BYTES_MAX);
+    this.#seal();
+    const parts = this.#parts;
+    const taken = writeAtOnce(this.#socket, parts);
+    if (taken < count)
+      for (const slot of this.#pooledSlots) parts[slot] = Buffer.from(parts[slot]!);
+    while (this.#segments.length > 0) this.#pool.give(this.#segments.pop()!);
+    this.#goOnIn(NO_BYTES);
+    this.#parts = [];
+    this.#pooledSlots = [];
+    this.#partBytes = 0;
+    if (taken < count) writeRest(this.#socket, parts, taken);
   }
 
   #seal(): void {
-    if (this.#position === 0) return;
-    this.#parts.push(this.#bytes.subarray(0, this.#position));
-    this.#partBytes += this.#position;
-    this.#bytes = this.#bytes.subarray(this.#position);
-    this.#position = 0;
+    if (this.#position === this.#start) return;
+    this.#pooledSlots.push(this.#parts.length);
+    this.#parts.push(this.#bytes.subarray(this.#start, this.#position));
+    this.#partBytes += this.#position - this.#start;
+    this.#start = this.#position;
   }
 
   #reserve(count: number): void {
-    const needed = this.#position + count;
-    if (needed <= this.#bytes.length) return;
-    const size = Math.max(needed, this.#bytes.length * 2, this.#startBytes);
-    const grown = Buffer.allocUnsafe(size);
-    if (this.#position > 0) grown.set(this.#bytes.subarray(0, this.#position));
-    this.#bytes = grown;
+    if (this.#position + count <= this.#bytes.length) return;
+    this.#seal();
+    const segment = this.#segments.length === 0 ? this.#pool.takeSmall() : this.#pool.takeLarge();
+    this.#segments.push(segment);
+    this.#goOnIn(segment.bytes);
+  }
+
+  #goOnIn(bytes: Buffer): void {
+    this.#bytes = bytes;
+    this.#start = 0;
+    this.#position = 0;
   }
 }

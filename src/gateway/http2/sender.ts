@@ -41,11 +41,11 @@ export class Sender {
   #isSocketFull = false;
   #isClosed = false;
 
-  constructor(socket: Duplex, flushQueue: Pick<FlushQueue, 'add'>, nuisance: Nuisance) {
+  constructor(socket: Duplex, flushQueue: Pick<FlushQueue, 'add' | 'pool'>, nuisance: Nuisance) {
     this.#socket = socket;
     this.#flushQueue = flushQueue;
     this.#nuisance = nuisance;
-    this.#output = new Output(socket);
+    this.#output = new Output(socket, flushQueue.pool);
     socket.on('drain', () => this.#onDrain());
   }
 

@@ -11,7 +11,7 @@ import { type Field, Kind, type Message, type MessageType } from './schema.ts';
 const START_BYTES = 1024;
 
 /** Messages from so many bytes on are given away as they were written, not copied. */
-const GIVEN_BYTES_MIN = 16 * 1024;
+const GIVEN_BYTES_MIN = 256 * 1024;
 
 /** Bytes that are set aside at most for a message, before it turns out to be larger. */
 const ROOM_BYTES_MAX = 4 * 1024 * 1024;

@@ -18,26 +18,24 @@ export function readBody(
   onTooLong: () => void,
 ): void {
   const share = new Share(budget);
-  let parts: Buffer[] = [];
-  let sizeBytes = 0;
+  let body = '';
   let isDone = false;
   const finish = (): void => {
     isDone = true;
-    parts = [];
+    body = '';
     share.hold(0);
   };
   exchange.listener = {
     onBody: (chunk) => {
       if (isDone) return;
-      sizeBytes += chunk.length;
-      parts.push(chunk);
-      if (sizeBytes > bytesMax) {
+      body += chunk.toString('latin1');
+      if (body.length > bytesMax) {
         finish();
         onTooLong();
         return;
       }
       try {
-        share.hold(sizeBytes);
+        share.hold(body.length);
       } catch (error) {
         if (!(error instanceof RpcError)) throw error;
         finish();
@@ -46,9 +44,9 @@ export function readBody(
     },
     onEnd: () => {
       if (isDone) return;
-      const body = parts.map((part) => part.toString('latin1')).join('');
+      const whole = body;
       finish();
-      onWhole(body);
+      onWhole(whole);
     },
     onClosed: finish,
     onDrain: () => {},

@@ -27,9 +27,6 @@ const TOKEN = /^[!#$%&'*+.^_`{|}~0-9A-Za-z-]*/;
 
 const BAD_ESCAPE = /%(?![0-9a-fA-F]{2})/;
 
-/** What has to be decoded. */
-const ENCODED = /[%+]/;
-
 const NOTHING: Form = new Map();
 
 /**
@@ -104,6 +101,6 @@ function badEscape(text: string): string | undefined {
 }
 
 function decode(text: string): string {
-  if (!ENCODED.test(text)) return text;
+  if (!text.includes('%') && !text.includes('+')) return text;
   return unescapeBytes(text.replaceAll('+', ' ')).toString('latin1');
 }

@@ -48,6 +48,8 @@ const WRITES: Readonly<Partial<Record<KeysMethod, V2Method>>> = {
  */
 const TTL_SECONDS_MAX = 250_000_000_000;
 
+const NO_BYTES: Buffer = Buffer.alloc(0);
+
 /** The end of what 64 bits hold. */
 const UINT64_END = 2n ** 64n;
 
@@ -100,12 +102,22 @@ export function readKeysRequest(
   }
   const request: V2WriteRequest = {
     method: write,
-    value: Buffer.from(form.get('value') ?? '', 'latin1'),
-    prevValue: Buffer.from(prevValue, 'latin1'),
-    ...{ path, isDirectory, isRecursive, isRefresh, prevExist, prevIndex, ttlSeconds },
+    value: bytesOf(form.get('value') ?? ''),
+    prevValue: bytesOf(prevValue),
+    path,
+    isDirectory,
+    isRecursive,
+    isRefresh,
+    prevExist,
+    prevIndex,
+    ttlSeconds,
     time: NO_V2_TIME,
   };
   return { kind: 'write', write: request, isQuiet };
+}
+
+function bytesOf(text: string): Buffer {
+  return text === '' ? NO_BYTES : Buffer.from(text, 'latin1');
 }
 
 function plainRead(path: string): KeysRequest {
@@ -121,12 +133,12 @@ function formOf(query: string, body: string): Form {
   }
 }
 
-function flagOf(form: Form, name: string, wrong = `invalid value for "${name}"`): boolean {
+function flagOf(form: Form, name: string, wrong?: string): boolean {
   const text = form.get(name);
   if (text === undefined) return false;
   const value = BOOLEANS.get(text);
-  if (value === undefined) throw new RequestError(Refused.InvalidField, wrong);
-  return value;
+  if (value !== undefined) return value;
+  throw new RequestError(Refused.InvalidField, wrong ?? `invalid value for "${name}"`);
 }
 
 /** An index; one that no tree reaches is the largest there is. */

@@ -9,19 +9,15 @@ import type { Event } from '../schema/mvccpb.ts';
 import { WatchResponse } from '../schema/watch.ts';
 import { pairOf } from './kv-responses.ts';
 
-/** The list asked for last, and its bytes once it was asked for twice. Pins that one list. */
-let lastEvents: readonly WatchEvent[] | undefined;
-let lastBytes: Buffer | undefined;
+/** The list asked for last, and its bytes. Pins that one list. */
+let last: { readonly events: readonly WatchEvent[]; readonly bytes: Buffer } | undefined;
 
-/** The bytes of a list that others are told as well; undefined for the first who asks. */
-export function sharedEvents(events: readonly WatchEvent[]): Buffer | undefined {
-  if (events !== lastEvents) {
-    lastEvents = events;
-    lastBytes = undefined;
-    return undefined;
+/** The bytes of a node's list, as a field of WatchResponse: to be read only. */
+export function encodeEvents(events: readonly WatchEvent[]): Buffer {
+  if (last?.events !== events) {
+    last = { events, bytes: encodeField(WatchResponse, 'events', eventsOf(events)) };
   }
-  lastBytes ??= encodeField(WatchResponse, 'events', eventsOf(events));
-  return lastBytes;
+  return last.bytes;
 }
 
 /** The events of a node's list. */

@@ -17,7 +17,7 @@ import {
   WatchResponse,
   WatchService,
 } from '../schema/watch.ts';
-import { eventsOf, sharedEvents } from './events.ts';
+import { encodeEvents, eventsOf } from './events.ts';
 import { Backlog, ServedWatch, type WatchOwner } from './served-watch.ts';
 
 /** The id in answers that are no watch's. */
@@ -121,9 +121,9 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
       watch_id: watch.id,
       fragment: isFragment,
     };
-    const shared = this.#call.sendEncoded && sharedEvents(events);
-    if (shared === undefined) this.#call.send({ ...response, events: eventsOf(events) });
-    else this.#call.sendEncoded?.(response, shared);
+    const call = this.#call;
+    if (call.sendEncoded === undefined) call.send({ ...response, events: eventsOf(events) });
+    else call.sendEncoded(response, encodeEvents(events));
     this.#askProgress();
   }
 

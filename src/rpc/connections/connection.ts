@@ -34,6 +34,7 @@ import type { Segment } from '../frames/segment-pool.ts';
 import { FrameWriter } from '../frames/writer.ts';
 import type { ConnectionLimits } from './limits.ts';
 import { readSocket } from './read-socket.ts';
+import { writeAtOnce, writeRest } from './write-socket.ts';
 
 /**
  * Takes a frame that is not about the connection itself; its body is buffer[bodyStart, bodyEnd).
@@ -178,16 +179,11 @@ export class Connection {
   /** Gives the socket what is pending, unless it still has an earlier batch. */
   flush(): void {
     if (this.#batchBytes > 0 || this.#isDestroyed) return;
-    const first = this.writer.take();
-    if (first === undefined) return;
-
-    this.#batch.push(first);
-    this.#batchBytes = first.usedBytes;
-    if (this.writer.pendingBytes === 0) {
-      this.#socket.write(first.bytes.subarray(0, first.usedBytes), this.#onWritten);
-    } else {
-      this.#writeBatch(first);
-    }
+    const parts = this.#takeBatch();
+    if (parts.length === 0) return;
+    const taken = writeAtOnce(this.#socket, parts);
+    if (taken < this.#batchBytes) writeRest(this.#socket, parts, taken, this.#onWritten);
+    else process.nextTick(this.#onWritten, null);
     // Answers that left may have made room for further requests.
     if (this.#isPaused) this.#resumeReading();
   }
@@ -329,20 +325,16 @@ export class Connection {
     if (!this.#isPaused) this.#socket.resume();
   };
 
-  #writeBatch(first: Segment): void {
-    this.#socket.cork();
-    this.#socket.write(first.bytes.subarray(0, first.usedBytes));
-    let last: Segment | undefined;
+  #takeBatch(): Buffer[] {
+    const parts: Buffer[] = [];
     while (this.#batchBytes < WRITE_BATCH_BYTES) {
       const segment = this.writer.take();
       if (segment === undefined) break;
-      if (last !== undefined) this.#socket.write(last.bytes.subarray(0, last.usedBytes));
       this.#batch.push(segment);
       this.#batchBytes += segment.usedBytes;
-      last = segment;
+      parts.push(segment.bytes.subarray(0, segment.usedBytes));
     }
-    this.#socket.write(last!.bytes.subarray(0, last!.usedBytes), this.#onWritten);
-    this.#socket.uncork();
+    return parts;
   }
 
   readonly #onWritten = (error: Error | null | undefined): void => {

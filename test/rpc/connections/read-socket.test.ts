@@ -1,22 +1,9 @@
 import { once } from 'node:events';
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { PassThrough } from 'node:stream';
-import t, { type Test } from 'tap';
+import t from 'tap';
 import { isDirect, readSocket } from '../../../src/rpc/connections/read-socket.ts';
-
-/** Two ends of a connection: who connected, and who was connected to. */
-async function openPair(t: Test): Promise<readonly [near: Socket, far: Socket]> {
-  const server = createServer().listen(0, '127.0.0.1');
-  t.teardown(() => server.close());
-  await once(server, 'listening');
-  const address = server.address();
-  const port = typeof address === 'object' ? (address?.port ?? 0) : 0;
-  const near = connect(port, '127.0.0.1');
-  const [far]: Socket[] = await once(server, 'connection');
-  t.teardown(() => near.destroy());
-  t.teardown(() => far!.destroy());
-  return [near, far!];
-}
+import { openPair } from './socket-pair.ts';
 
 /** What was read, and a way to await so many bytes of it. */
 function gather(): {

@@ -1,0 +1,19 @@
+/** For tests of how sockets are read and written. */
+
+import { once } from 'node:events';
+import { connect, createServer, type Socket } from 'node:net';
+import type { Test } from 'tap';
+
+/** Two ends of a connection: who connected, and who was connected to. */
+export async function openPair(t: Test): Promise<readonly [near: Socket, far: Socket]> {
+  const server = createServer().listen(0, '127.0.0.1');
+  t.teardown(() => server.close());
+  await once(server, 'listening');
+  const address = server.address();
+  const port = typeof address === 'object' ? (address?.port ?? 0) : 0;
+  const near = connect(port, '127.0.0.1');
+  const [far]: Socket[] = await once(server, 'connection');
+  t.teardown(() => near.destroy());
+  t.teardown(() => far!.destroy());
+  return [near, far!];
+}

@@ -1,0 +1,58 @@
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import t from 'tap';
+import {
+  sentBytesOf,
+  writeAtOnce,
+  writeRest,
+  writeWholeText,
+} from '../../../src/rpc/connections/write-socket.ts';
+import { openPair } from './socket-pair.ts';
+
+const PARTS = [Buffer.from('ab'), Buffer.from('c'), Buffer.from('def')];
+
+t.test('with this Node the kernel takes bytes at once, and they are counted', async (t) => {
+  const [near, far] = await openPair(t);
+  t.equal(writeAtOnce(far, PARTS), 6);
+  far.end('g');
+  t.equal(writeAtOnce(far, PARTS), 0, 'none behind the end');
+  t.equal(sentBytesOf(far), 7);
+  t.equal(String(await buffer(near)), 'abcdefg');
+});
+
+t.test('who reads late gets all, in order', async (t) => {
+  const [near, far] = await openPair(t);
+  let sent = '';
+  while (far.writableLength < 100_000) {
+    const text = `€${randomBytes(4_001).toString('hex')}`;
+    writeWholeText(far, text);
+    sent += text;
+  }
+  far.end();
+  t.ok(String(await buffer(near)) === sent);
+});
+
+t.test('nothing overtakes what a socket holds', async (t) => {
+  const [, far] = await openPair(t);
+  far.cork();
+  far.write('first');
+  t.equal(writeAtOnce(far, PARTS), 0);
+});
+
+t.test('a socket that is broken says so itself', async (t) => {
+  const [near, far] = await openPair(t);
+  const failing = once(far, 'error');
+  near.resetAndDestroy();
+  while (far.writable && far.writableLength === 0) writeWholeText(far, 'anybody there?');
+  t.match(await failing, [{ code: /^(EPIPE|ECONNRESET)$/ }]);
+});
+
+t.test('the rest begins at any byte', async (t) => {
+  for (let taken = 0; taken < 6; taken += 1) {
+    const stream = new PassThrough();
+    writeRest(stream, PARTS, taken, () => stream.end());
+    t.equal(String(await buffer(stream)), 'abcdef'.slice(taken));
+  }
+});
