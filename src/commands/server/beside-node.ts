@@ -9,7 +9,7 @@ import { parentPort } from 'node:worker_threads';
 import type { Log, LogEvent } from '../../../include/log.ts';
 import { createPairMemory, End, openEnd } from '../../rpc/connections/memory-pair.ts';
 import { OpenMessage } from '../line/context.ts';
-import { tuneHeap } from './heap.ts';
+import { Ballast, tuneHeap } from './heap.ts';
 import type { ThreadMessage } from './run-gateway.ts';
 
 /** What the parent lends. */
@@ -27,7 +27,7 @@ export async function serveBesideNode(
   // What is said while this thread loads waits until it is listened to.
   if ((await nextMessage()) !== OpenMessage) return;
   const started = await start({ log, openOwn });
-  tuneHeap();
+  tuneHeap(Ballast.BesideNode);
   say({ kind: 'started' });
   await nextMessage();
   await started.stop();

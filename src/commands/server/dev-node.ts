@@ -23,7 +23,7 @@ import {
 } from '../line/context.ts';
 import { auditOfNode } from './audit-flags.ts';
 import { readServerSettings } from './flags.ts';
-import { tuneHeap } from './heap.ts';
+import { Ballast, tuneHeap } from './heap.ts';
 import { createServerLog } from './log.ts';
 import { openNode } from './run-server.ts';
 
@@ -46,7 +46,7 @@ export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
   const audit = settings.audit && auditOfNode(settings.audit, data.id);
   const own = { ...settings, dataDir, audit, secret: data.secret };
   node = await openNode(data.id, own, log, { openStream: way.open });
-  tuneHeap();
+  tuneHeap(Ballast.Node);
   parentPort?.postMessage(StartedMessage);
   await stopped;
   // All nodes stop together, or it is to look like a crash: there is nobody to hand leadership to.

@@ -1,27 +1,40 @@
 /**
- * How V8 keeps the heap of a thread that serves.
+ * How V8 keeps the heap of a thread that serves. Its sizes can be set on Node's command line only,
+ * which a packaged binary does not have; how they grow can be set here.
  *
- * It lets the part where new objects are made grow to 128 MiB under load and keeps it. A node makes
- * little that lives on, so a quarter of that is collected as cheaply and leaves the memory to the
- * page cache. The size can be limited on Node's command line only, which a packaged binary does not
- * have; its growth can be stopped.
- *
- * And whenever buffers have taken some more memory, most of it garbage in a moment, it marks the
- * whole heap, in steps of 5 to 10 ms. Buffers may count like other objects instead: a node that
- * removes a million keys then collects its whole heap once, not ten times, and takes no such steps.
+ * - The part where new objects are made would grow to 128 MiB. A node makes little that lives on,
+ *   so an eighth of that is collected as cheaply, and by one thread: others take longer to wake.
+ * - Whenever buffers have taken some more memory, most of it garbage in a moment, the whole heap
+ *   would be marked, in steps of 5 to 10 ms. They count like other objects instead.
+ * - The heap would grow to four times what lives before it is marked, and what buffers took once
+ *   the process keeps. It grows by GROWTH_PERCENT.
+ * - Where little lives, that share is used up at once. A ballast, which counts and is never
+ *   touched, so that it takes no memory, adds a fixed amount to it.
  */
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/** Bytes from which on the young generation grows no more. */
-const YOUNG_BYTES_MAX = 32 * 1024 * 1024;
+const MIB = 1024 * 1024;
 
-/** Bytes of a young generation that has grown since the start: the thread has work. */
-const YOUNG_BYTES_AT_WORK = 8 * 1024 * 1024;
+/** Bytes of ballast. In a node's thread the log weighs as well; in those beside it nothing does. */
+export const Ballast = { Node: 32 * MIB, BesideNode: 160 * MIB } as const;
+/** One of the values of Ballast. */
+export type Ballast = (typeof Ballast)[keyof typeof Ballast];
+
+const GROWTH_PERCENT = 35;
+
+/** Bytes from which on the young generation grows no more. */
+const YOUNG_BYTES_MAX = 16 * MIB;
+
+/** A thread has work once its young generation has so many bytes, or was collected so often. */
+const YOUNG_BYTES_AT_WORK = 8 * MIB;
+const COLLECTIONS_AT_WORK = 50;
 
 /** Whether V8 can count buffers like other objects: an older one complains on the terminal. */
 const KNOWS_BUFFERS = Number.parseInt(process.versions.node, 10) >= 24;
+
+const kept: { ballast?: ArrayBuffer } = {};
 
 /**
  * Looks at the young generation whenever it was collected, which is when it grows, and sets what
@@ -30,18 +43,30 @@ const KNOWS_BUFFERS = Number.parseInt(process.versions.node, 10) >= 24;
  * Not before: what V8 has compiled earlier, Node's own code and that of the binary, is good for the
  * flags that it was compiled under. A thread that starts later compiles anew.
  */
-export function tuneHeap(): void {
-  let isAtWork = false;
+export function tuneHeap(ballast: Ballast): void {
+  settleGlobals();
+  let collectionCount = 0;
   const observer = new PerformanceObserver(() => {
+    collectionCount += 1;
     const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
     const sizeBytes = young?.space_size ?? YOUNG_BYTES_MAX;
-    if (sizeBytes >= YOUNG_BYTES_AT_WORK && !isAtWork) {
-      isAtWork = true;
-      if (KNOWS_BUFFERS) setFlagsFromString('--external-memory-accounted-in-global-limit');
+    const isAtWork = sizeBytes >= YOUNG_BYTES_AT_WORK || collectionCount >= COLLECTIONS_AT_WORK;
+    if (isAtWork && KNOWS_BUFFERS && kept.ballast === undefined) {
+      setFlagsFromString('--no-parallel-scavenge');
+      setFlagsFromString('--external-memory-accounted-in-global-limit');
+      setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
+      kept.ballast = new ArrayBuffer(ballast);
     }
     if (sizeBytes < YOUNG_BYTES_MAX) return;
     setFlagsFromString('--semi-space-growth-factor=1');
     observer.disconnect();
   });
   observer.observe({ entryTypes: ['gc'] });
+}
+
+/** Node has these as getters: a call wherever they are named, past which nothing is compiled. */
+function settleGlobals(): void {
+  for (const name of ['Buffer', 'performance'] as const) {
+    Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
+  }
 }

@@ -45,7 +45,7 @@ import {
   readSwitch,
   type ServerSettings,
 } from './flags.ts';
-import { tuneHeap } from './heap.ts';
+import { Ballast, tuneHeap } from './heap.ts';
 import { joinCluster, nameMember, readJoinSettings, showProgress } from './join.ts';
 import { KeptEvents } from './kept-events.ts';
 import { createServerLog } from './log.ts';
@@ -162,7 +162,7 @@ export async function runServer(
   });
   const manager = findServiceManager(environment, createSystemClock(), log);
   const { node, fronts } = await openAll(start, startWorker);
-  tuneHeap();
+  tuneHeap(Ballast.Node);
   manager?.ready();
   const stopping = new AbortController();
   onServing(stopping.signal, node.openStream);

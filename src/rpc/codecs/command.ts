@@ -19,6 +19,7 @@ import {
 } from '../../../include/rpc.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import { encodeBody } from '../frames/encode-body.ts';
+import { takeEntryMemory } from '../frames/entry-memory.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putAlarmRequest, readAlarmRequest } from './alarm.ts';
 import { putAuthRequest, readAuthRequest } from './auth.ts';
@@ -90,7 +91,7 @@ export function isWriteType(type: number): boolean {
  */
 export function commandFromFrame(type: number, buffer: Buffer, start: number, end: number): Buffer {
   if (!isWriteType(type)) throw noWrite(type);
-  const data = Buffer.allocUnsafe(1 + end - start);
+  const data = takeEntryMemory(1 + end - start);
   data[0] = type;
   buffer.copy(data, 1, start, end);
   return data;
@@ -127,7 +128,7 @@ export function encodeCommand(command: LoggedCommand): Buffer {
   return encodeBody((writer) => {
     writer.u8(command.type);
     putCommand(writer, command);
-  });
+  }, takeEntryMemory);
 }
 
 /** Puts the body of a write into the open frame. */

@@ -17,6 +17,7 @@ import {
 } from '../../../include/rpc.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import { encodeBody } from '../frames/encode-body.ts';
+import { takeEntryMemory } from '../frames/entry-memory.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putName, readName } from './auth.ts';
 
@@ -139,7 +140,7 @@ export function dataAs(asker: Identity | typeof CLUSTER, data: Buffer): Buffer {
     writer.u8(FrameType.As);
     putAsker(writer, asker);
     writer.bytes(data);
-  });
+  }, takeEntryMemory);
 }
 
 /** What an AS frame says, and where in its buffer the request's own body begins. */

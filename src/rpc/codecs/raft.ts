@@ -15,6 +15,7 @@ import {
 } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
+import { takeEntryMemory } from '../frames/entry-memory.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
 const body = new BodyReader();
@@ -123,7 +124,8 @@ function decodeEntries(
   logTerm: number,
   term: number,
 ): Entry[] {
-  const owned = Buffer.from(body.rest());
+  const owned = takeEntryMemory(body.leftBytes);
+  owned.set(body.rest());
   const entries: Entry[] = [];
   body.open(owned, 0, owned.length);
   let leastTerm = Math.max(logTerm, 1);
