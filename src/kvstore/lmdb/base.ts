@@ -66,6 +66,8 @@ class LmdbBase implements MapBase {
   readonly #untilRoom: UntilRoom;
   readonly #findings: Findings;
   #view: View;
+  /** As of the view; undefined until somebody asks. LMDB's statistics cost as much as 50 puts. */
+  #size: StoreSize | undefined;
   /** What other threads are reading. */
   readonly #readings = new Set<Promise<void>>();
   /** Started by the first write: a store that is only read needs none. */
@@ -114,6 +116,7 @@ class LmdbBase implements MapBase {
   readonly refresh = (): void => {
     const last = this.#view;
     this.#view = this.#openView();
+    this.#size = undefined;
     last.close();
   };
 
@@ -129,12 +132,14 @@ class LmdbBase implements MapBase {
   };
 
   readonly size = (): StoreSize => {
+    if (this.#size !== undefined) return this.#size;
     const stats: unknown = this.#file.root.getStats();
     const pageBytes = readNumber(stats, ['root', 'pageSize']);
     const pages = readNumber(stats, ['lastPageNumber']) + 1;
     let usedPages = META_PAGES + treePages(stats, ['root']) + treePages(stats, ['free']);
     for (const tree of this.#file.trees) usedPages += treePages(tree.getStats(), []);
-    return { dbSizeBytes: pages * pageBytes, dbSizeInUseBytes: usedPages * pageBytes };
+    this.#size = { dbSizeBytes: pages * pageBytes, dbSizeInUseBytes: usedPages * pageBytes };
+    return this.#size;
   };
 
   readonly damage = (): StoreDamage | undefined => this.#findings.first;

@@ -3,9 +3,10 @@
  * records, and becomes one LMDB transaction, synced when it is reported.
  */
 
+import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
-import { type SharedRecords, visitRecords } from '../map/slabs.ts';
+import { copyInto, type SharedRecords, visitRecords } from '../map/slabs.ts';
 import { SEAL_BYTES, sealOf } from './seal.ts';
 import { type LmdbTrees, openLmdbTrees, type Tree } from './trees.ts';
 
@@ -24,6 +25,10 @@ export type LmdbReport = { readonly message: string; readonly code: unknown } | 
 /** Room for a record; it grows with them. */
 const ROOM_BYTES = 16 * 1024;
 
+/** By how much this thread is nicer than the others: nobody waits for it while it keeps up. */
+const NICENESS = 5;
+
+giveWay();
 const { path } = workerData as LmdbWriterData;
 const file = openLmdbTrees(path);
 let room = Buffer.allocUnsafeSlow(ROOM_BYTES);
@@ -41,6 +46,16 @@ parentPort?.on('message', (order: LmdbOrder) => {
     report({ message, code: error instanceof Error && 'code' in error ? error.code : undefined });
   }
 });
+
+/** On Linux a priority is that of a thread; elsewhere of the process. */
+function giveWay(): void {
+  if (process.platform !== 'linux') return;
+  try {
+    setPriority(Math.min(getPriority() + NICENESS, constants.priority.PRIORITY_LOW));
+  } catch {
+    // Where that is not allowed it runs as the others do.
+  }
+}
 
 function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): void {
   root.transactionSync(() => {
@@ -62,7 +77,7 @@ function sealed(table: Table, key: Uint8Array, value: Uint8Array): Buffer {
   const sizeBytes = SEAL_BYTES + value.length;
   if (room.length < sizeBytes) room = Buffer.allocUnsafeSlow(2 * sizeBytes);
   room.writeUInt32BE(sealOf(table, key, value), 0);
-  room.set(value, SEAL_BYTES);
+  copyInto(room, SEAL_BYTES, value);
   return room.subarray(0, sizeBytes);
 }
 

@@ -41,6 +41,12 @@ const DELETED = -1;
 /** Copies of at most so many bytes are made one by one: a call costs more. */
 const LOOP_BYTES_MAX = 24;
 
+/**
+ * From so many bytes on a copy is made by `fill`: to and from shared memory `set` goes byte by byte
+ * where the two are not aligned alike, which for 4 kB takes thirteen times as long.
+ */
+const FILL_BYTES_MIN = 192;
+
 /** Records as another thread gets them. */
 export type SharedRecords = {
   /** How many there are, stale ones included. */
@@ -225,7 +231,7 @@ export class Records {
     let at = 0;
     for (let next = slot; at < value.length; next += 1) {
       const piece = value.subarray(at, at + SLAB_BYTES - offset);
-      this.#slabs[next]!.bytes.set(piece, offset);
+      copyInto(this.#slabs[next]!.bytes, offset, piece);
       at += piece.length;
       offset = 0;
     }
@@ -237,13 +243,13 @@ function join(
   slabAt: (slot: number) => Uint8Array,
   first: number,
   start: number,
-  value: Uint8Array,
+  value: Buffer,
 ): void {
   let offset = start;
   let at = 0;
   for (let slot = first; at < value.length; slot += 1) {
     const piece = slabAt(slot).subarray(offset, offset + value.length - at);
-    value.set(piece, at);
+    copyInto(value, at, piece);
     at += piece.length;
     offset = 0;
   }
@@ -258,7 +264,7 @@ function keyStart(address: number): number {
 export function visitRecords({ slabs, usedWords }: SharedRecords, visit: VisitRecord): void {
   const slabAt = (slot: number): Uint8Array => new Uint8Array(slabs[slot]!);
   /** Room for a value that was cut. */
-  let whole = new Uint8Array(0);
+  let whole = Buffer.alloc(0);
   /** Where the first record of a slab starts: behind the end of one that was cut. */
   let word = 0;
   for (const [slot, slab] of slabs.entries()) {
@@ -273,9 +279,10 @@ export function visitRecords({ slabs, usedWords }: SharedRecords, visit: VisitRe
         const key = new Uint8Array(slab, start, keyBytes);
         let value: Uint8Array | undefined;
         if (start + keyBytes + valueBytes > SLAB_BYTES) {
-          if (whole.length < valueBytes) whole = new Uint8Array(valueBytes);
-          value = whole.subarray(0, valueBytes);
-          join(slabAt, slot, start + keyBytes, value);
+          if (whole.length < valueBytes) whole = Buffer.alloc(valueBytes);
+          const joined = whole.subarray(0, valueBytes);
+          join(slabAt, slot, start + keyBytes, joined);
+          value = joined;
         } else if (valueBytes !== DELETED) {
           value = new Uint8Array(slab, start + keyBytes, valueBytes);
         }
@@ -303,7 +310,8 @@ function wordsOf(keyBytes: number, valueBytes: number): number {
 
 /** Copies bytes to a place. */
 export function copyInto(bytes: Buffer, start: number, from: Uint8Array): void {
-  if (from.length > LOOP_BYTES_MAX) bytes.set(from, start);
+  if (from.length >= FILL_BYTES_MIN) bytes.fill(from, start, start + from.length);
+  else if (from.length > LOOP_BYTES_MAX) bytes.set(from, start);
   else for (let at = 0; at < from.length; at += 1) bytes[start + at] = from[at]!;
 }
 

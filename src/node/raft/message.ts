@@ -43,7 +43,7 @@ export function post(raft: Raft, message: Draft): void {
   const { messagesAfterSync } = raft.outbox;
   // One acknowledgement covers those before it: a follower that took many Appends in a turn of
   // its loop answers once.
-  const last = messagesAfterSync[messagesAfterSync.length - 1];
+  const last = messagesAfterSync.at(-1);
   if (last !== undefined && isSameAcknowledgement(last, message)) {
     if (message.index > last.index) messagesAfterSync[messagesAfterSync.length - 1] = message;
     return;

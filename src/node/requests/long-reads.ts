@@ -113,6 +113,7 @@ export class LongReads {
 
   /** Goes on with one of them; returns whether one could go on. */
   step(): boolean {
+    if (this.#waiting.length === 0) return false;
     const slot = this.#pick();
     const waiting = this.#waiting[slot];
     if (waiting === undefined) return false;

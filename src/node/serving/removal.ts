@@ -13,8 +13,11 @@ import type { Store } from '../../kvstore/store.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Throttle } from './throttle.ts';
 
-/** Milliseconds of rest for each that a step took, while others are served. */
-const REST_FACTOR = 1;
+/**
+ * Milliseconds of rest for each that a step took, while others are served. Writes may wait for a
+ * deletion; for a compaction none does, and all members make it at once.
+ */
+const REST_FACTORS = { deletion: 1, compaction: 3 } as const;
 
 /** What a member lends. */
 export type RemovalOptions = {
@@ -54,7 +57,8 @@ export class Removal {
     if (this.#isStepDue || store.isHalted() || !isOpen() || !this.#hasWork()) return;
     if (store.unflushedBytes() >= FLUSH_BYTES) return;
     this.#isStepDue = true;
-    throttle.after(REST_FACTOR * this.#tookMs, () => {
+    const factor = store.deletions.count() > 0 ? REST_FACTORS.deletion : REST_FACTORS.compaction;
+    throttle.after(factor * this.#tookMs, () => {
       this.#isStepDue = false;
       if (!isOpen()) return;
       const startMs = clock.nowMs();
