@@ -8,8 +8,8 @@
 
 import type { Clock } from '../../clock.ts';
 
-/** A member that served nobody for so many milliseconds is idle: a busy one has shorter gaps. */
-const IDLE_MS = 30;
+/** A member that served nobody for so many milliseconds is idle. */
+const IDLE_MS = 10;
 
 /** Says when a step follows the one before. */
 export class Throttle {

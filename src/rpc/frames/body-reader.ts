@@ -163,7 +163,7 @@ export class BodyReader {
   /** So many bytes, as a view of the body. */
   bytes(field: string, count: number): Buffer {
     const at = this.#advance(count, field);
-    return count === 0 ? NO_BYTES : this.#buffer.subarray(at, at + count);
+    return this.#buffer.subarray(at, at + count);
   }
 
   /** Bytes behind their length as u32, as a view of the body. */
