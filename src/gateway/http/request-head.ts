@@ -50,7 +50,7 @@ function readFields(lines: readonly string[]): Fields | undefined {
     const header = HEADER.exec(line);
     if (header === null) return undefined;
     const name = header[1]!.toLowerCase();
-    const value = header[2]!.trimEnd();
+    const value = withoutPadding(header[2]!);
     if (name === 'content-length') {
       if (bodyBytes !== undefined || !/^\d{1,15}$/.test(value)) return undefined;
       bodyBytes = Number(value);
@@ -61,6 +61,13 @@ function readFields(lines: readonly string[]): Fields | undefined {
     headers.push(name, value);
   }
   return hasHost ? { headers, bodyBytes: bodyBytes ?? 0 } : undefined;
+}
+
+/** Spaces and tabs alone (RFC 9110 5.5): `trimEnd` takes the byte 0xa0 for one too. */
+function withoutPadding(value: string): string {
+  let end = value.length;
+  while (end > 0 && (value[end - 1] === ' ' || value[end - 1] === '\t')) end -= 1;
+  return value.slice(0, end);
 }
 
 /** That is what happens anyway. */

@@ -183,3 +183,9 @@ t.test('a connection is wanted by the target that it begins with', async (t) => 
     t.notOk(wants(head), head);
   }
 });
+
+t.test('only spaces and tabs are no part of a value', async (t) => {
+  const read = (line: string) => readHead(`PUT / HTTP/1.1\r\nHost: a\r\n${line}`);
+  t.equal(read('X: a\xa0 \t')?.headers.at(-1), 'a\xa0');
+  t.equal(read('Content-Length: 5\xa0'), undefined);
+});
