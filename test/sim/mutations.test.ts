@@ -9,11 +9,11 @@ import { allSeeds, CATCH_SEEDS_MAX, findCatch, MUTATION_NAMES } from './find-cat
 /** Seeds that caught them when this was written, where it was not one of the first: tried first. */
 const CAUGHT_BY: Readonly<Record<string, number>> = {
   'a leader commits what earlier terms left by counting copies': 11,
-  'a member that starts has forgotten its term and its vote': 93,
-  'a stranger is taken for a member': 5,
+  'a member that starts has forgotten its term and its vote': 80,
+  'a stranger is taken for a member': 48,
   'a write is applied although its user may not write there any more': 5,
   'a leader reads without asking whether it still leads': 35,
-  'a read does not wait until its index is applied': 5,
+  'a read does not wait until its index is applied': 6,
   'each member ends what runs out of v2 by a clock of its own': 3,
   'a leader counts the time of v2 by its own wall clock': 3,
   'what is written to v2 has half its time to live': 3,
@@ -25,8 +25,8 @@ const CAUGHT_BY: Readonly<Record<string, number>> = {
   'a snapshot says that the members are those of nodes.conf': 6,
   'a store does not look at the seals of its records': 11,
   'a start takes damage at the end of the log for a torn write': 13,
-  'reads go by clocks that run apart': 24,
-  'a member whose leader is lost forgets what it has promised it': 8,
+  'reads go by clocks that run apart': 7,
+  'a member whose leader is lost forgets what it has promised it': 4,
 };
 
 t.setTimeout(1_200_000);
