@@ -3,6 +3,7 @@
  * A process of its own, so that reading tables and logs never steals time from the requests.
  */
 
+import { Ballast, tuneHeap } from '../../src/commands/server/heap.ts';
 import { type FanOutJob, type FanOutResult, runFanOut } from './fan-out.ts';
 import { type LoadJob, type LoadResult, runLoad } from './load.ts';
 import { type NodesJob, type NodesResult, runNodes } from './nodes-load.ts';
@@ -17,6 +18,9 @@ export type GeneratorJob =
 
 /** What the process answers. */
 export type GeneratorReply<T> = { readonly result: T } | { readonly error: string };
+
+// A pause of its collector would count as the latency of whoever is measured.
+tuneHeap(Ballast.BesideNode);
 
 let finishing = new AbortController();
 

@@ -3,6 +3,7 @@
  * than HELD_P99_MS, no call fails, and every watcher hears of a write within HELD_TOLD_MS.
  *
  * The number is doubled until they are too many, then halved in between; the systems take turns.
+ * Two windows of three decide each number: one stall of the machine would end the search far below.
  */
 
 import { type Bench, progress, undisturbed } from './bench.ts';
@@ -24,6 +25,9 @@ const PRECISION = 1.2;
 /** Windows of a step, in those of the other parts. */
 const STEP_WINDOWS = 4;
 
+/** Windows that have to agree about a number. */
+const AGREEING_WINDOWS = 2;
+
 /** What is held, and how it was with so many. */
 export type Held = { readonly nodeCount: number; readonly result: NodesResult | undefined };
 
@@ -32,6 +36,8 @@ class Search {
   readonly cluster: Cluster;
   held: Held = { nodeCount: 0, result: undefined };
   #tooMany = Number.POSITIVE_INFINITY;
+  /** Whether the number that is being tried was held, window by window. */
+  #verdicts: boolean[] = [];
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
@@ -48,11 +54,14 @@ class Search {
   tried(nodeCount: number, result: NodesResult): void {
     const { p99Micros, toldMs, failedCount } = result;
     const isHeld = p99Micros < HELD_P99_MS * 1_000 && toldMs < HELD_TOLD_MS && failedCount === 0;
-    if (isHeld) this.held = { nodeCount, result };
-    else this.#tooMany = nodeCount;
     const name = this.cluster.system.name;
     const times = `p99 ${(p99Micros / 1_000).toFixed(1)} ms, told after ${Math.round(toldMs)} ms`;
     progress(`${name}: ${nodeCount} nodes ${isHeld ? 'held' : 'are too many'}: ${times}`);
+    this.#verdicts.push(isHeld);
+    if (this.#verdicts.filter((each) => each === isHeld).length < AGREEING_WINDOWS) return;
+    this.#verdicts = [];
+    if (isHeld) this.held = { nodeCount, result };
+    else this.#tooMany = nodeCount;
   }
 }
 
