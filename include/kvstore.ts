@@ -347,6 +347,8 @@ export type Store = {
    * way.
    */
   readonly compactedPhysically: () => number;
+  /** Whether a physical compaction, a hash or a downgrade waits for what is left to remove. */
+  readonly isCompactionAwaited: () => boolean;
   /**
    * Starts a flush when FLUSH_BYTES or FLUSH_MS say so and none is in flight. Call it after each
    * batch and each tick. The promise of the flush begun, undefined when none was. A rejection is

@@ -47,7 +47,13 @@ import { createReads } from './store-reads.ts';
 import { createV2, type StoreV2 } from './store-v2.ts';
 import { createWatchHub, type StoreWatches } from './watch/hub.ts';
 import { setAlarm } from './writes/alarms.ts';
-import { compact, compactStep, isSwept, sweptRevision } from './writes/compaction.ts';
+import {
+  compact,
+  compactStep,
+  isSweepAwaited,
+  isSwept,
+  sweptRevision,
+} from './writes/compaction.ts';
 import { deleteRange, deleteStep, touches, touchesLease } from './writes/deletions.ts';
 import { downgrade, markDowngrading } from './writes/downgrade.ts';
 import { checkpointLeases, expire, grantLease, revokeLease } from './writes/leases.ts';
@@ -121,6 +127,7 @@ export async function openStore(home: StoreHome, limits = STORE_LIMITS): Promise
     compactStep: () => store.compactStep(),
     compactedCount: () => store.compactedCount,
     compactedPhysically: () => sweptRevision(store.state),
+    isCompactionAwaited: () => isSweepAwaited(store.state),
     flushIfDue: (nowMs) => store.flushIfDue(nowMs),
     flush: () => store.flush(),
     unflushedBytes: () => store.state.map.unflushedBytes(),

@@ -31,7 +31,10 @@ export function* hashRevisions(pace: Pace, asked: number): Steps<HashResult | Er
     if (isSettled(state, revision)) {
       const hash = yield* hashUpTo(pace, state, revision);
       if (hash !== undefined) return { revision, compactRevision, hash };
-    } else yield;
+    } else {
+      state.awaitedCompaction = compactRevision;
+      yield;
+    }
   }
 }
 

@@ -71,6 +71,8 @@ export type StoreState = {
   applied: AppliedPosition;
   /** Effects were applied that setApplied has not accounted for: no moment for a flush. */
   hasOpenEffects: boolean;
+  /** The last compaction for whose removal somebody waited, or -1. In memory alone. */
+  awaitedCompaction: number;
 };
 
 /** What is done in one turn of the event loop. */
@@ -165,6 +167,7 @@ export function loadState(
     limits,
     applied: NOTHING_APPLIED,
     hasOpenEffects: false,
+    awaitedCompaction: -1,
     ...saved,
   };
 }
@@ -233,6 +236,7 @@ export function decodeState(
   | 'outsized'
   | 'limits'
   | 'hasOpenEffects'
+  | 'awaitedCompaction'
 > {
   const version = bytes.length < 4 ? 0 : bytes.readUInt32BE(0);
   if (version !== FORMAT_VERSION) {

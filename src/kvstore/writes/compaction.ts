@@ -29,11 +29,13 @@ import { type StoreState, SUB_MAX } from '../state/store-state.ts';
 export function compact(state: StoreState, request: CompactRequest): CompactResult | ErrorCode {
   if (request.revision <= state.compactRevision) return ErrorCode.Compacted;
   if (request.revision > state.revision) return ErrorCode.FutureRevision;
+  if (isSwept(state)) state.awaitedCompaction = -1;
   if (state.sweptMain > 0 && state.sweptMain === state.compactRevision) {
     state.sweptMain -= 1;
     state.sweptSub = SUB_MAX;
   }
   state.compactRevision = request.revision;
+  if (request.physical) state.awaitedCompaction = request.revision;
   return { revision: state.revision };
 }
 
@@ -50,6 +52,12 @@ export function isSwept(state: Sweep): boolean {
 export function sweptRevision(state: Sweep): number {
   if (isSwept(state)) return state.compactRevision;
   return state.sweptSub === SUB_MAX ? state.sweptMain : state.sweptMain - 1;
+}
+
+/** Whether something is left to remove that somebody waits for. */
+export function isSweepAwaited(state: StoreState): boolean {
+  const awaited = state.isDowngrading ? state.compactRevision : state.awaitedCompaction;
+  return sweptRevision(state) < awaited;
 }
 
 /** What the sweep has before it: keys of Revisions. */

@@ -3,7 +3,8 @@
  * in a turn of the event loop of its own, as long as there is something.
  *
  *   step --> more to delete: rest, next step
- *        --> more to compact: is it in memory? rest, next step
+ *        --> more to compact: is it ahead of its pace? a later pump goes on
+ *                             is it in memory? rest, next step
  *                             else read ahead in another thread, then the next step
  */
 
@@ -11,6 +12,7 @@ import { FLUSH_BYTES } from '../../../include/kvstore.ts';
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import { CompactionPace } from './compaction-pace.ts';
 import type { Throttle } from './throttle.ts';
 
 /**
@@ -39,6 +41,7 @@ export type RemovalOptions = {
 /** The removal of one member. */
 export class Removal {
   readonly #options: RemovalOptions;
+  readonly #pace: CompactionPace;
   #isStepDue = false;
   #isReadingAhead = false;
   /** What the last step took. */
@@ -46,6 +49,7 @@ export class Removal {
 
   constructor(options: RemovalOptions) {
     this.#options = options;
+    this.#pace = new CompactionPace(options.store);
   }
 
   /**
@@ -70,9 +74,11 @@ export class Removal {
   }
 
   #hasWork(): boolean {
-    const { store } = this.#options;
+    const { store, clock } = this.#options;
     if (store.deletions.count() > 0) return true;
-    return !this.#isReadingAhead && store.compactedPhysically() < store.compactRevision();
+    if (this.#isReadingAhead || store.compactedPhysically() >= store.compactRevision())
+      return false;
+    return store.isCompactionAwaited() || this.#pace.isDue(clock.nowMs());
   }
 
   #compact(): boolean {

@@ -133,3 +133,19 @@ t.test('a revision that is compacted in the middle is refused', async (t) => {
   });
   t.equal(result, ErrorCode.Compacted);
 });
+
+t.test('a hash waits for a compaction, as who asks for a physical one does', async (t) => {
+  const store = await openStore(createMemoryHome(), LIMITS);
+  for (let count = 0; count < 30; count += 1) put(store, 'k', `v${count}`);
+  compact(store, 10);
+  t.notOk(store.isCompactionAwaited());
+  store.beginHash(0);
+  t.ok(store.isCompactionAwaited());
+  while (store.compactStep());
+  compact(store, 20);
+  t.notOk(store.isCompactionAwaited(), 'not for the next one');
+  store.compact({ revision: 25, physical: true });
+  t.ok(store.isCompactionAwaited());
+  while (store.compactStep());
+  t.notOk(store.isCompactionAwaited());
+});

@@ -15,6 +15,8 @@ function createRemoval() {
     deletions: 0,
     compactions: 0,
     unflushedBytes: 0,
+    revision: 1,
+    isAwaited: false,
     steps: [] as string[],
     /** Ends what is being read. */
     arrive: undefined as (() => void) | undefined,
@@ -25,6 +27,8 @@ function createRemoval() {
     deletions: { count: () => state.deletions },
     compactedPhysically: () => -state.compactions,
     compactRevision: () => 0,
+    revision: () => state.revision,
+    isCompactionAwaited: () => state.isAwaited,
     isHalted: () => false,
     unflushedBytes: () => state.unflushedBytes,
     readAhead: () => {
@@ -58,7 +62,18 @@ function createRemoval() {
     onStep: () => {},
     onFatal: (cause) => t.fail(String(cause)),
   });
-  return { state, removal };
+  /** Lets all steps be taken that are due. @returns how many there were so far */
+  const sweep = async (): Promise<number> => {
+    removal.run();
+    for (let before = -1; before < state.steps.length; ) {
+      before = state.steps.length;
+      await settle();
+      state.arrive?.();
+      await settle();
+    }
+    return state.steps.length;
+  };
+  return { state, removal, clock, sweep };
 }
 
 /** Lets steps be taken as long as they follow each other. */
@@ -105,4 +120,44 @@ t.test('nothing is removed before what was is flushed', async (t) => {
   removal.run();
   await settle();
   t.strictSame(state.steps, ['delete']);
+});
+
+/** A compaction of 120 revisions, one a step, behind which four more were made. */
+function beginBesideWrites(): ReturnType<typeof createRemoval> {
+  const made = createRemoval();
+  made.state.compactions = 120;
+  made.removal.run();
+  made.state.revision += 4;
+  return made;
+}
+
+t.test('beside writes history is swept a little faster than it is made', async (t) => {
+  const { state, sweep } = beginBesideWrites();
+  t.equal(await sweep(), 6);
+  state.revision += 40;
+  t.equal(await sweep(), 56);
+});
+
+t.test('beside few writes a compaction takes a minute', async (t) => {
+  const { state, clock, sweep } = beginBesideWrites();
+  for (const expected of [61, 120]) {
+    clock.advance(30_000);
+    state.revision += 1;
+    t.equal(await sweep(), expected);
+  }
+});
+
+t.test('a compaction hurries when writes have ended, not when they stall', async (t) => {
+  const { clock, sweep } = beginBesideWrites();
+  await sweep();
+  clock.advance(249);
+  t.equal(await sweep(), 6);
+  clock.advance(1);
+  t.equal(await sweep(), 120);
+});
+
+t.test('a compaction that somebody waits for is not spread', async (t) => {
+  const { state, sweep } = beginBesideWrites();
+  state.isAwaited = true;
+  t.equal(await sweep(), 120);
 });
