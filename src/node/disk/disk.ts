@@ -11,7 +11,9 @@
  */
 
 import * as fs from 'node:fs';
+import { open, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { callbackify, promisify } from 'node:util';
 
 /** An open file; what the number means is the disk's affair. */
 export type FileId = number;
@@ -48,6 +50,9 @@ const { O_CREAT, O_DIRECTORY, O_DSYNC, O_RDONLY, O_RDWR, O_TRUNC } = fs.constant
 /** Only what the owner of the data directory needs: the log holds every value ever written. */
 const FILE_MODE = 0o600;
 
+/** Bytes of a removed file that are given back at a time. */
+const FREED_BYTES_MAX = 2 * 1024 * 1024;
+
 /**
  * Makes the disk of the machine.
  *
@@ -82,12 +87,7 @@ export function createSystemDisk(syncs = true): Disk {
         else syncDirectory(dirname(to), done);
       });
     },
-    remove: (path, done) => {
-      fs.unlink(path, (error) => {
-        if (error !== null) done(error);
-        else syncDirectory(dirname(path), done);
-      });
-    },
+    remove: callbackify(removeByPieces),
   };
 }
 
@@ -135,6 +135,27 @@ function without(chunks: readonly Buffer[], written: number): readonly Buffer[] 
     written = Math.max(0, written - chunk.length);
   }
   return rest;
+}
+
+/**
+ * Removes a file's name at once and its bytes piece by piece, as RocksDB does: while a file system
+ * frees a whole segment, the log's writes wait, on all members at the same place of the log.
+ */
+async function removeByPieces(path: string): Promise<void> {
+  const file = await open(path, O_RDWR);
+  try {
+    await unlink(path);
+    // Before it is cut: no crash may leave a part of it under its name.
+    await promisify(syncDirectory)(dirname(path));
+    const { size, nlink } = await file.stat();
+    if (nlink > 0) return; // It is somebody's under another name.
+    for (let left = size - FREED_BYTES_MAX; left > 0; left -= FREED_BYTES_MAX) {
+      // A full disk may refuse even that. What is left goes when the file is closed.
+      await file.truncate(left).catch(() => {});
+    }
+  } finally {
+    await file.close();
+  }
 }
 
 function syncDirectoryNow(directory: string): void {

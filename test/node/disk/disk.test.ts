@@ -214,3 +214,18 @@ t.test('a disk that syncs nothing opens its files without O_DSYNC', async (t) =>
   t.equal(flagsOf(createSystemDisk()) & fs.constants.O_DSYNC, fs.constants.O_DSYNC);
   t.equal(flagsOf(createSystemDisk(false)) & fs.constants.O_DSYNC, 0);
 });
+
+t.test('a large file gives its bytes back by pieces, unless it has another name', async (t) => {
+  const subject = system(t);
+  const [one, two] = [join(subject.directory, 'one'), join(subject.directory, 'two')];
+  const sizeBytes = 5 * 1024 * 1024;
+  fs.writeFileSync(one, Buffer.alloc(sizeBytes, 'x'));
+  fs.linkSync(one, two);
+  const file = fs.openSync(one, 'r');
+  t.teardown(() => fs.closeSync(file));
+  t.equal(await promised(subject, (done) => subject.disk.remove(one, done)), null);
+  t.equal(fs.fstatSync(file).size, sizeBytes);
+  t.equal(await promised(subject, (done) => subject.disk.remove(two, done)), null);
+  t.equal(fs.fstatSync(file).size, sizeBytes / 5);
+  t.strictSame(fs.readdirSync(subject.directory), []);
+});
