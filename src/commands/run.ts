@@ -28,7 +28,11 @@ const BODIES = {
   node: new URL('./server/node-thread.ts', import.meta.url),
 } as const;
 
-const startWorker: StartWorker = (data) => startThread(BODIES[data.kind], { workerData: data });
+/** Their young generation, as server/heap.ts has that of the main thread; V8 counts it 1.5 times. */
+const resourceLimits = { maxYoungGenerationSizeMb: 24 };
+
+const startWorker: StartWorker = (data) =>
+  startThread(BODIES[data.kind], { workerData: data, resourceLimits });
 
 /** Runs the command line of this process and sets its exit code. */
 export async function runProcess(): Promise<void> {

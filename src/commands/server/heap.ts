@@ -4,6 +4,9 @@
  *
  * - The part where new objects are made would grow to 128 MiB. A node makes little that lives on,
  *   so an eighth of that is collected as cheaply, and by one thread: others take longer to wake.
+ *   At rest V8 shrinks it to 1 MiB: then it must be let grow again.
+ * - Once many requests were under way at a collection, their objects would be made among the old
+ *   ones for good (pretenuring), and keep all they point at until the heap is marked. None is.
  * - Whenever buffers have taken some more memory, most of it garbage in a moment, the whole heap
  *   would be marked, in steps of 5 to 10 ms. They count like other objects instead.
  * - The heap would grow to four times what lives before it is marked, and what buffers took once
@@ -14,6 +17,7 @@
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { isMainThread } from 'node:worker_threads';
 
 const MIB = 1024 * 1024;
 
@@ -24,8 +28,11 @@ export type Ballast = (typeof Ballast)[keyof typeof Ballast];
 
 const GROWTH_PERCENT = 35;
 
-/** Bytes from which on the young generation grows no more. */
-const YOUNG_BYTES_MAX = 16 * MIB;
+/** Bytes from which on the young generation grows no more. Workers are told at their start. */
+export const YOUNG_BYTES_MAX = 16 * MIB;
+
+/** By how much it grows below that: V8's own. A flag is that of all threads. */
+const YOUNG_GROWTH_FACTOR = 2;
 
 /** A thread has work once its young generation has so many bytes, or was collected so often. */
 const YOUNG_BYTES_AT_WORK = 8 * MIB;
@@ -46,22 +53,34 @@ const kept: { ballast?: ArrayBuffer } = {};
 export function tuneHeap(ballast: Ballast): void {
   settleGlobals();
   let collectionCount = 0;
+  let factor = YOUNG_GROWTH_FACTOR;
   const observer = new PerformanceObserver(() => {
     collectionCount += 1;
-    const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
-    const sizeBytes = young?.space_size ?? YOUNG_BYTES_MAX;
+    const sizeBytes = youngBytes();
     const isAtWork = sizeBytes >= YOUNG_BYTES_AT_WORK || collectionCount >= COLLECTIONS_AT_WORK;
     if (isAtWork && KNOWS_BUFFERS && kept.ballast === undefined) {
       setFlagsFromString('--no-parallel-scavenge');
+      setFlagsFromString('--no-allocation-site-pretenuring');
       setFlagsFromString('--external-memory-accounted-in-global-limit');
       setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
       kept.ballast = new ArrayBuffer(ballast);
     }
-    if (sizeBytes < YOUNG_BYTES_MAX) return;
-    setFlagsFromString('--semi-space-growth-factor=1');
-    observer.disconnect();
+    if (!isMainThread) {
+      if (isAtWork) observer.disconnect();
+      return;
+    }
+    const wanted = sizeBytes < YOUNG_BYTES_MAX ? YOUNG_GROWTH_FACTOR : 1;
+    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
+    factor = wanted;
   });
   observer.observe({ entryTypes: ['gc'] });
+}
+
+/** Bytes of both halves of the young generation, whether the empty one takes memory or not. */
+function youngBytes(): number {
+  const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
+  if (young === undefined) return YOUNG_BYTES_MAX;
+  return 2 * MIB * Math.round((young.space_used_size + young.space_available_size) / MIB);
 }
 
 /** Node has these as getters: a call wherever they are named, past which nothing is compiled. */
