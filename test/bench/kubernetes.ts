@@ -56,7 +56,8 @@ class Search {
     const isHeld = p99Micros < HELD_P99_MS * 1_000 && toldMs < HELD_TOLD_MS && failedCount === 0;
     const name = this.cluster.system.name;
     const times = `p99 ${(p99Micros / 1_000).toFixed(1)} ms, told after ${Math.round(toldMs)} ms`;
-    progress(`${name}: ${nodeCount} nodes ${isHeld ? 'held' : 'are too many'}: ${times}`);
+    const failed = failedCount > 0 ? `; ${failedCount} calls failed: ${result.lastFailure}` : '';
+    progress(`${name}: ${nodeCount} nodes ${isHeld ? 'held' : 'are too many'}: ${times}${failed}`);
     this.#verdicts.push(isHeld);
     if (this.#verdicts.filter((each) => each === isHeld).length < AGREEING_WINDOWS) return;
     this.#verdicts = [];
