@@ -10,9 +10,11 @@
  *   changes    revisions 5 to 9 of a count as of 4: each key once, in the part it lies in
  *
  * Where too much changed, or a deletion under way is newer than the revision, keys are visited.
+ * A later page of a list counts only the keys since the page before (recent-counts.ts).
  */
 
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';
+import { isEmptyRange } from '../map/pair-cursor.ts';
 import { encodeRevisionKey } from '../records/key.ts';
 import { storedKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
@@ -33,6 +35,9 @@ const CHANGES_MIN = 16;
 /** Bytes of revisions to look through at most: their values come along. */
 const CHANGES_BYTES_MAX = 4 * 1024 * 1024;
 
+/** Keys between two pages that are visited at most: the others may have gone to other members. */
+const PASSED_KEYS_MAX = 50_000;
+
 /** A part of a range, counted at a moment. */
 type Part = {
   readonly from: Buffer;
@@ -50,14 +55,54 @@ export function* countKeys(
   ranges: readonly ScanBounds[],
   revision: number,
 ): Steps<number | undefined> {
+  const { counts, revision: newest } = pace.state();
+  const [range] = ranges;
+  // The newest revision may be that of a transaction which goes on.
+  if (range === undefined || ranges.length > 1 || isEmptyRange(range) || revision >= newest) {
+    return yield* countAnew(pace, ranges, revision);
+  }
+  const count =
+    (yield* countRest(pace, range, revision)) ?? (yield* countAnew(pace, ranges, revision));
+  if (count !== undefined) counts.add(range, revision, count);
+  return count;
+}
+
+/** Counts by what an earlier page was told; undefined when there was none, or none near. */
+function* countRest(pace: Pace, range: ScanBounds, revision: number): Steps<number | undefined> {
+  const before = pace.state().counts.find(range, revision);
+  if (before === undefined) return undefined;
+  const between = [{ from: before.from, to: range.from, reverse: false }];
+  const hasChangedLittle = pace.state().revision - revision <= CHANGES_MIN;
+  const passed = yield* hasChangedLittle
+    ? countAnew(pace, between, revision)
+    : countVisiting(pace, between, revision, PASSED_KEYS_MAX);
+  return passed === undefined ? undefined : before.count - passed;
+}
+
+function* countAnew(
+  pace: Pace,
+  ranges: readonly ScanBounds[],
+  revision: number,
+): Steps<number | undefined> {
   const count = yield* countParts(pace, ranges, revision);
-  if (count !== undefined) return count;
+  return count ?? (yield* countVisiting(pace, ranges, revision, Number.POSITIVE_INFINITY));
+}
+
+/** Counts key by key; undefined when they are more than `countMax`, or were compacted. */
+function* countVisiting(
+  pace: Pace,
+  ranges: readonly ScanBounds[],
+  revision: number,
+  countMax: number,
+): Steps<number | undefined> {
   let visited = 0;
   const take = (): boolean => {
     visited += 1;
-    return true;
+    return visited <= countMax;
   };
-  return (yield* walkKeys(pace, ranges, revision, take)) ? visited : undefined;
+  return (yield* walkKeys(pace, ranges, revision, take)) && visited <= countMax
+    ? visited
+    : undefined;
 }
 
 /** Counts without visiting keys; undefined when that is no use. */

@@ -28,6 +28,7 @@ import { loadDowngrade } from '../records/downgrade.ts';
 import { areCounters, readCounter, writeCounter } from '../records/key.ts';
 import { loadOutsized, type Outsized, saveOutsized } from '../records/outsized.ts';
 import { type AuthTable, loadAuth } from './auth-table.ts';
+import { RecentCounts } from './recent-counts.ts';
 import { RecentRevisions } from './recent-revisions.ts';
 import { loadSessions, type Sessions, saveSessions } from './session-table.ts';
 import { loadV2, saveV2, type V2Table } from './v2-table.ts';
@@ -38,6 +39,8 @@ export type StoreState = {
   readonly arena: Arena;
   /** What lists have read. */
   readonly recent: RecentRevisions;
+  /** What they were told is left. */
+  readonly counts: RecentCounts;
   /** The newest revision. An empty store is at 1. */
   revision: number;
   /** The oldest revision that can be read. */
@@ -149,6 +152,7 @@ export function loadState(
     map,
     arena: new Arena({ keepsLarge: true }),
     recent: new RecentRevisions(),
+    counts: new RecentCounts(),
     revision: 1,
     compactRevision: NEVER_COMPACTED,
     sweptMain: 0,
@@ -226,6 +230,7 @@ export function decodeState(
   | 'map'
   | 'arena'
   | 'recent'
+  | 'counts'
   | 'sessions'
   | 'auth'
   | 'v2'

@@ -1,10 +1,10 @@
 /** The young generation of a thread that serves grows with its work, up to a bound, each time. */
 
 import { once } from 'node:events';
-import { Worker } from 'node:worker_threads';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { Ballast, tuneHeap, YOUNG_BYTES_MAX } from '../../../src/commands/server/heap.ts';
 
