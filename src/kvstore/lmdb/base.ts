@@ -24,13 +24,13 @@ import {
   StoreDamage,
   StoreError,
   type StoreSize,
-  Table,
+  type Table,
   type TableSize,
 } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
 import type { MapBase } from '../map/base.ts';
-import { ALL_PAIRS, isEmptyRange, NO_PAIRS, type PairCursor } from '../map/pair-cursor.ts';
-import { compareBytes, type SharedRecords } from '../map/slabs.ts';
+import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
+import type { SharedRecords } from '../map/slabs.ts';
 import { reserve, transactionBytesMax, type UntilRoom } from './file-room.ts';
 import { scrubLeaf } from './scrub.ts';
 import { Findings, SEAL_BYTES } from './seal.ts';
@@ -174,8 +174,6 @@ class View implements ByteMapSnapshot {
   readonly #transaction: Transaction;
   readonly #options: { readonly transaction: Transaction };
   readonly #findings: Findings;
-  /** The last key of Revisions, empty without any; undefined until somebody asks. */
-  #lastRevisionKey: Buffer | undefined;
 
   constructor(file: LmdbTrees, transaction: Transaction, findings: Findings) {
     this.#file = file;
@@ -198,7 +196,6 @@ class View implements ByteMapSnapshot {
   readonly has = (table: Table, key: Buffer): boolean => this.#find(table, key) !== undefined;
 
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
-    if (this.#isNewer(table, bounds.from)) return NO_PAIRS;
     const { trees, lending, lastSeal } = this.#file;
     const tree = (bounds.lends === true ? lending : trees)[table]!;
     return readPages(this.#findings, () => {
@@ -234,18 +231,8 @@ class View implements ByteMapSnapshot {
 
   readonly close = (): void => this.#transaction.done();
 
-  /** Whether a key is of a revision behind all that are here: watches ask for such in each turn. */
-  #isNewer(table: Table, key: Buffer): boolean {
-    if (table !== Table.Revisions) return false;
-    this.#lastRevisionKey ??=
-      this.keys(table, { ...ALL_PAIRS, reverse: true }, 1)[0] ?? Buffer.alloc(0);
-    const last = this.#lastRevisionKey;
-    return compareBytes(key, 0, key.length, last, 0, last.length) > 0;
-  }
-
   /** A record with its seal, in a buffer that the next read overwrites; its length is set. */
   #find(table: Table, key: Buffer): Buffer | undefined {
-    if (this.#isNewer(table, key)) return undefined;
     try {
       return this.#trees[table]!.getBinaryFast(key, this.#options);
     } catch (cause) {

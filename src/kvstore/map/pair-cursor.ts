@@ -92,11 +92,3 @@ function visitMerged(
     if (!(value === undefined ? visitDeleted(key) : visit(key, value))) return;
   }
 }
-
-/** A cursor that is at its end. */
-export const NO_PAIRS: PairCursor = {
-  key: undefined,
-  value: undefined,
-  advance: () => {},
-  close: () => {},
-};
