@@ -74,7 +74,7 @@ export type StoreState = {
   applied: AppliedPosition;
   /** Effects were applied that setApplied has not accounted for: no moment for a flush. */
   hasOpenEffects: boolean;
-  /** The last compaction for whose removal somebody waited, or -1. In memory alone. */
+  /** The last compaction for whose removal somebody waited, or NEVER_COMPACTED. In memory alone. */
   awaitedCompaction: number;
 };
 
@@ -171,7 +171,7 @@ export function loadState(
     limits,
     applied: NOTHING_APPLIED,
     hasOpenEffects: false,
-    awaitedCompaction: -1,
+    awaitedCompaction: NEVER_COMPACTED,
     ...saved,
   };
 }

@@ -17,6 +17,7 @@ import {
   COMPACT_STEP_REVISIONS_MAX,
   type CompactRequest,
   type CompactResult,
+  NEVER_COMPACTED,
   type ScanBounds,
   Table,
 } from '../../../include/kvstore.ts';
@@ -29,7 +30,7 @@ import { type StoreState, SUB_MAX } from '../state/store-state.ts';
 export function compact(state: StoreState, request: CompactRequest): CompactResult | ErrorCode {
   if (request.revision <= state.compactRevision) return ErrorCode.Compacted;
   if (request.revision > state.revision) return ErrorCode.FutureRevision;
-  if (isSwept(state)) state.awaitedCompaction = -1;
+  if (isSwept(state)) state.awaitedCompaction = NEVER_COMPACTED;
   if (state.sweptMain > 0 && state.sweptMain === state.compactRevision) {
     state.sweptMain -= 1;
     state.sweptSub = SUB_MAX;
