@@ -87,7 +87,7 @@ export function createSystemDisk(syncs = true): Disk {
         else syncDirectory(dirname(to), done);
       });
     },
-    remove: callbackify(removeByPieces),
+    remove: (path, done) => callbackify(removeByPieces)(path, done),
   };
 }
 
