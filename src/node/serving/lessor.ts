@@ -18,8 +18,8 @@
  * costs a look-up. A session's use is not even noted: when its timer rings, the store says whether
  * it was used, and its full time starts then.
  *
- * Limits: one Expire a tick of at most EXPIRE_BATCH_MAX with DELETE_AT_ONCE_KEYS_MAX keys in all,
- * EXPIRING_MAX proposed and not yet applied.
+ * Limits: one Expire a tick, with DELETE_AT_ONCE_KEYS_MAX keys in all. EXPIRE_BATCH_MAX are
+ * proposed and not yet applied: each write of a client waits behind them.
  */
 
 import {
@@ -49,9 +49,6 @@ import { TimerHeap } from './timer-heap.ts';
 
 /** What a lessor follows while its member does not lead. */
 export const NO_TERM: Term = 0;
-
-/** Leases and sessions proposed to end and not yet ended, at which no more are proposed. */
-export const EXPIRING_MAX = 4 * EXPIRE_BATCH_MAX;
 
 /** Leases and sessions that a new leader starts to count in one tick: a millisecond or two. */
 const LOAD_SLICE = 1_000;
@@ -298,7 +295,7 @@ export class Lessor {
   /** Takes the timers that ring out of the heap; those that ring in vain are set again. */
   #takeDue(nowMs: number): Due {
     const due: Due = { expired: [], checkpointed: [] };
-    const room = Math.min(EXPIRE_BATCH_MAX, EXPIRING_MAX - this.#expiringCount);
+    const room = EXPIRE_BATCH_MAX - this.#expiringCount;
     let keysLeft = DELETE_AT_ONCE_KEYS_MAX;
     for (let visited = 0; visited < CHECKPOINT_BATCH_MAX; visited += 1) {
       const time = this.#timers.peek();

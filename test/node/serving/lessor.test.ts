@@ -9,7 +9,7 @@ import {
   type Session,
 } from '../../../include/kvstore.ts';
 import { FrameType, type InternalCommand } from '../../../include/rpc.ts';
-import { EXPIRING_MAX, Lessor, NO_TERM } from '../../../src/node/serving/lessor.ts';
+import { Lessor, NO_TERM } from '../../../src/node/serving/lessor.ts';
 
 const TICK_MS = 10;
 
@@ -304,7 +304,7 @@ t.test('100,000 leases that run out at once end in bounded steps', async (t) => 
   stage.jump(10);
   t.equal(stage.expiring().length, EXPIRE_BATCH_MAX, 'one batch a tick');
   stage.pass(1);
-  t.equal(stage.expiring().length, EXPIRING_MAX, 'no more while these are not applied');
+  t.equal(stage.expiring().length, EXPIRE_BATCH_MAX, 'no more while these are not applied');
   for (let ticks = 0; ticks < 100_000 / EXPIRE_BATCH_MAX; ticks += 1) {
     stage.apply();
     stage.pass(TICK_MS / 1_000);
