@@ -60,7 +60,7 @@ export async function undisturbed<T extends { readonly stillMs: number }>(
 }
 
 /** Writes every one of `keyCount` keys once; the store is empty before. */
-export async function fill(bench: Bench, cluster: Cluster, keyCount: number): Promise<void> {
+export async function fill(bench: Bench, cluster: Cluster, keyCount: number): Promise<LoadResult> {
   const { valueBytes } = bench.options;
   const asked = { operation: Operation.Put, keyCount, firstKey: 0, valueBytes };
   const result = await askOnceEach(bench, cluster, asked);
@@ -70,6 +70,7 @@ export async function fill(bench: Bench, cluster: Cluster, keyCount: number): Pr
     throw new Error(`${cluster.system.name} holds ${found} of ${keyCount} keys; ${failures}`);
   }
   tellFilled(cluster, keyCount, result);
+  return result;
 }
 
 /** Makes the state large: pairs that nobody asks about, behind the keys of `fill`. */

@@ -46,20 +46,7 @@ export async function measureEffect(
 ): Promise<Effect> {
   const { warmupMs, windowMs } = bench.options;
   const leaderSlot = await cluster.settled();
-  const job: LoadJob = {
-    system: cluster.system.name,
-    operation,
-    ports: [cluster.ports[leaderSlot]!],
-    connectionCount: CLIENTS,
-    inflightPerConnection: 1,
-    keyCount: bench.options.keyCount,
-    firstKey: 0,
-    valueBytes: bench.options.valueBytes,
-    warmupMs,
-    windowMs: BEFORE_WINDOWS * windowMs,
-    seed: 1,
-    serverPids: cluster.pids,
-  };
+  const job = jobOf(bench, cluster, leaderSlot, operation);
   await bench.generator.run({ ...job, windowMs: SETTLE_WINDOWS * windowMs });
   const before = await undisturbed(() => bench.generator.run(job));
   await begins();
@@ -73,6 +60,34 @@ export async function measureEffect(
   return { before, meanwhile, eventMs };
 }
 
+/** What that client does before an event. */
+export function jobOf(
+  { options }: Bench,
+  cluster: Cluster,
+  leaderSlot: number,
+  operation: Operation,
+): LoadJob {
+  return {
+    system: cluster.system.name,
+    operation,
+    ports: [cluster.ports[leaderSlot]!],
+    connectionCount: CLIENTS,
+    inflightPerConnection: 1,
+    keyCount: options.keyCount,
+    firstKey: 0,
+    valueBytes: options.valueBytes,
+    warmupMs: options.warmupMs,
+    windowMs: BEFORE_WINDOWS * options.windowMs,
+    seed: 1,
+    serverPids: cluster.pids,
+  };
+}
+
+/** Rate and p99, for whoever waits. */
+export function summaryOf(result: LoadResult): string {
+  return `${Math.round(perSecond(result))}/s, p99 ${(result.p99Micros / 1_000).toFixed(1)} ms`;
+}
+
 /** Answers in a second. */
 export function perSecond({ answeredCount, elapsedMs }: LoadResult): number {
   return (answeredCount / elapsedMs) * 1_000;
@@ -80,8 +95,8 @@ export function perSecond({ answeredCount, elapsedMs }: LoadResult): number {
 
 function tell({ system }: Cluster, operation: Operation, effect: Effect): void {
   const { before, meanwhile, eventMs } = effect;
-  const [usual, less] = [before, meanwhile].map((result) => Math.round(perSecond(result)));
+  const [usual, less] = [before, meanwhile].map(summaryOf);
   const failed = meanwhile.failedCount > 0 ? `; the last failure: ${meanwhile.lastFailure}` : '';
   const took = `${(eventMs / 1_000).toFixed(1)} s`;
-  progress(`${system.name}: ${operation} ${usual}/s, meanwhile ${less}/s (${took})${failed}`);
+  progress(`${system.name}: ${operation} ${usual}; meanwhile ${less} (${took})${failed}`);
 }

@@ -7,7 +7,14 @@ import { request as askSecurely } from 'node:https';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { Certificates } from './certificates.ts';
-import { type Command, compaction, type Layout, STATE_TIMEOUT_MS, type System } from './system.ts';
+import {
+  COUNT_TIMEOUT_MS,
+  type Command,
+  compaction,
+  type Layout,
+  STATE_TIMEOUT_MS,
+  type System,
+} from './system.ts';
 import type { SystemName } from './wires.ts';
 
 /** Far beyond what a run writes, so that the space quota (2 GiB by default) plays no part. */
@@ -89,7 +96,7 @@ export function createEtcd({ name, file }: Installation, certificates?: Certific
     countKeys: async (port) => {
       const everything = Buffer.from([0]).toString('base64');
       const request = { key: everything, range_end: everything, count_only: true };
-      const answer = await post(port, '/v3/kv/range', request, STATE_TIMEOUT_MS, caFile);
+      const answer = await post(port, '/v3/kv/range', request, COUNT_TIMEOUT_MS, caFile);
       return Number(answer.count ?? 0);
     },
   };

@@ -17,7 +17,14 @@ import { writeRequest } from '../../src/rpc/codecs/request.ts';
 import { type Certificates, openSocket } from './certificates.ts';
 import { framesOf, helloFrame } from './kvorum-frames.ts';
 import { plainRange } from './kvorum-wire.ts';
-import { type Command, compaction, type Layout, STATE_TIMEOUT_MS, type System } from './system.ts';
+import {
+  COUNT_TIMEOUT_MS,
+  type Command,
+  compaction,
+  type Layout,
+  STATE_TIMEOUT_MS,
+  type System,
+} from './system.ts';
 
 const MAIN = new URL('../../src/main.ts', import.meta.url).pathname;
 
@@ -94,7 +101,8 @@ export function createKvorum(options: KvorumOptions): System {
 
     countKeys: async (port) => {
       const range = { ...plainRange(FROM_KEY), rangeEnd: FROM_KEY, countOnly: true };
-      const { body: answer } = await ask(port, caFile, { type: FrameType.Range, body: range });
+      const request = { type: FrameType.Range, body: range } as const;
+      const { body: answer } = await ask(port, caFile, request, COUNT_TIMEOUT_MS);
       return answer.count;
     },
   };
@@ -131,6 +139,7 @@ function ask<R extends Extract<Request, { type: Reply['type'] }>>(
   port: number,
   caFile: string | undefined,
   request: R,
+  timeoutMs = STATE_TIMEOUT_MS,
 ): Promise<Extract<Reply, { type: R['type'] }>> {
   const asked = framesOf((writer) => writeRequest(writer, 1, request));
   const type: R['type'] = request.type;
@@ -139,7 +148,7 @@ function ask<R extends Extract<Request, { type: Reply['type'] }>>(
       socket.write(Buffer.concat([helloFrame(), asked]));
     });
     let bytes: Buffer = Buffer.alloc(0);
-    socket.setTimeout(STATE_TIMEOUT_MS, () => socket.destroy(new Error('no answer in time')));
+    socket.setTimeout(timeoutMs, () => socket.destroy(new Error('no answer in time')));
     socket.on('error', reject);
     socket.on('close', () => reject(new Error('kvorum closed the connection')));
     socket.on('data', (chunk) => {

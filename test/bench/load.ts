@@ -37,6 +37,9 @@ const CHUNK = Buffer.allocUnsafe(64 * 1024);
  */
 const KEY_STRIDE = 611_953;
 
+/** Keys that are scattered among each other: more come in runs of so many. */
+const RUN_KEYS = 1_000_000;
+
 /** What to ask, of whom, for how long. Plain data: it travels to the generator's process. */
 export type LoadJob = {
   readonly system: SystemName;
@@ -302,8 +305,9 @@ function nextKey(load: Load, connection: Connection, slot: number): number {
   if (load.job.operation === Operation.CompareAndSwap) return ownKey(load, connection, slot);
   if (windowMs > 0) return load.random.below(keyCount);
   if (load.askedCount === keyCount) return -1;
+  const first = load.askedCount - (load.askedCount % RUN_KEYS);
   load.askedCount += 1;
-  return (load.askedCount * KEY_STRIDE) % keyCount;
+  return first + ((load.askedCount * KEY_STRIDE) % Math.min(RUN_KEYS, keyCount - first));
 }
 
 /**

@@ -57,6 +57,7 @@ const THROUGHPUT_PARTS = ['puts', 'txns', 'keepalives', 'gets'] as const;
 const EXTRAS: Partial<Record<Part, Extra>> = {
   removal: 'gateways',
   'many-watches': 'alone',
+  'many-leases': 'gateways',
   large: 'alone',
 };
 
@@ -209,7 +210,13 @@ async function measureEvent<T>(
 ): Promise<void> {
   if (!bench.options.parts.has(part)) return;
   const cluster = await bench.startCluster(system, EXTRAS[part]);
-  results.set(system, await measure(bench, cluster));
+  try {
+    results.set(system, await measure(bench, cluster));
+  } catch (error) {
+    // What is too much for an etcd is a finding, and no reason to lose the others.
+    if (system === 'kvorum') throw error;
+    progress(`${part} has no column for ${system}: ${error}`);
+  }
   await cluster.stopAll();
   bench.destroyCluster(cluster);
 }

@@ -8,7 +8,7 @@ import type { Cluster } from './cluster.ts';
 import { type Effect, measureEffect } from './effect.ts';
 import { Operation } from './wire.ts';
 
-/** Milliseconds between two counts of the keys: counting costs something too. */
+/** Milliseconds between two looks at the number of keys. */
 const LOOK_MS = 500;
 
 /** Fills a fresh cluster with keys that end. */
@@ -20,11 +20,9 @@ export async function measureManyLeases(bench: Bench, cluster: Cluster): Promise
     await askAll(bench, cluster, { operation, keyCount, firstKey });
   }
   progress(`${cluster.system.name}: ${keyCount} leases, each with a key`);
-  const port = cluster.ports[await cluster.settled()]!;
+  const port = cluster.etcdPorts[await cluster.settled()]!;
   const untilAtMost = async (count: number): Promise<void> => {
-    while ((await cluster.system.countKeys(port).catch(() => Infinity)) > count) {
-      await sleep(LOOK_MS);
-    }
+    while ((await keysHeld(port)) > count) await sleep(LOOK_MS);
   };
   let begunMs = 0;
   return await measureEffect(
@@ -40,4 +38,10 @@ export async function measureManyLeases(bench: Bench, cluster: Cluster): Promise
       begunMs = performance.now();
     },
   );
+}
+
+/** By the metrics: to count keys while so many change is a load of its own. Infinity: not told. */
+async function keysHeld(port: number): Promise<number> {
+  const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+  return Number(/^etcd_debugging_mvcc_keys_total (\S+)/m.exec(metrics)?.[1] ?? Infinity);
 }

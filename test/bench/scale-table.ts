@@ -1,7 +1,7 @@
 /** What very many of something cost, as text. */
 
 import { align, headsOf, pair, type Results, short, whole } from './columns.ts';
-import type { Effect } from './effect.ts';
+import { type Effect, perSecond } from './effect.ts';
 import type { FanOutResult } from './fan-out.ts';
 import type { Large } from './large.ts';
 import type { ManyWatches } from './many-watches.ts';
@@ -53,10 +53,15 @@ export function largeTable(larges: Results<Large>, keyCount: number): string {
   add('written, anon MiB', ({ memoryFilled }) => memoryFilled.anonBytes / MIB, whole);
   add('restarted, RSS MiB', ({ memoryRestarted }) => memoryRestarted.rssBytes / MIB, whole);
   add('restarted, anon MiB', ({ memoryRestarted }) => memoryRestarted.anonBytes / MIB, whole);
+  for (const what of ['gets', 'puts'] as const) {
+    add(`${what} of any key/s`, (large) => perSecond(large[`${what}OfAll`]), whole);
+    add('  p99 ms', (large) => large[`${what}OfAll`].p99Micros / 1_000);
+  }
   rows.push(
     ...effectRows(larges, 'backup while a client gets', 'gets', (r) => r.getsWhileBackingUp),
     ...effectRows(larges, 'backup while a client puts', 'puts', (r) => r.putsWhileBackingUp),
-    ...effectRows(larges, 'compaction while a client puts', 'puts', (r) => r.putsWhileCompacting),
+    ...effectRows(larges, 'first half compacted', 'gets', (r) => r.getsWhileCompacting),
+    ...effectRows(larges, 'second half compacted', 'puts', (r) => r.putsWhileCompacting),
   );
   add('a new member has it all, s', ({ joinMs }) => joinMs / 1_000);
   return align(rows);

@@ -56,7 +56,10 @@ export type System = {
 /** Milliseconds a question to a node may take. */
 export const STATE_TIMEOUT_MS = 2_000;
 
+/** And one about all its keys, which may be tens of millions, on the disk. */
+export const COUNT_TIMEOUT_MS = 600_000;
+
 /** Words of the command of both tools that compacts. */
 export function compaction(revision: number): string[] {
-  return ['compaction', String(revision), '--physical', '--command-timeout=600s'];
+  return ['compaction', String(revision), '--physical', '--command-timeout=900s'];
 }

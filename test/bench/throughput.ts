@@ -194,6 +194,7 @@ export async function measureCells(
     for (const [slot, cluster] of clusters.entries()) {
       const times = { warmupMs, windowMs, seed: window + 2 };
       const result = await runWindow(bench, cluster, workload, placements[slot]!, times);
+      if (result.failedCount > 0) progress(`${cluster.system.name} failed: ${result.lastFailure}`);
       results[slot]!.push(result);
     }
   }
@@ -253,8 +254,6 @@ async function runWindow(
 
 function cellOf(results: readonly LoadResult[], placement: Placement, memory: Memory): Cell {
   const middle = (value: (result: LoadResult) => number): number => median(results.map(value));
-  const failed = results.find((result) => result.failedCount > 0);
-  if (failed !== undefined) progress(`a request failed: ${failed.lastFailure}`);
   return {
     placement,
     perSecond: middle(perSecond),
