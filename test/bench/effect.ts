@@ -12,7 +12,7 @@ import type { Operation } from './wire.ts';
 export const CLIENTS = 100;
 
 /** Milliseconds after which nobody waits for the end of something. */
-const EVENT_MAX_MS = 900_000;
+const EVENT_MAX_MS = 3_600_000;
 
 /**
  * After a restart of the nodes the client is faster for a while than what it keeps up: so many

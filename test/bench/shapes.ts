@@ -51,7 +51,7 @@ export async function measureShapes(bench: Bench): Promise<Throughput> {
     await fill(bench, cluster, bench.options.keyCount);
     clusters.push(cluster);
   }
-  const idleCpuPercent = await measureIdle(clusters);
+  const idleCpuPercent = await measureIdle(bench, clusters);
   const rows: Row[] = [];
   for (const { workload, placement } of ASKED) {
     const placements = clusters.map(() => placement);

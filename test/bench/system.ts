@@ -61,5 +61,5 @@ export const COUNT_TIMEOUT_MS = 600_000;
 
 /** Words of the command of both tools that compacts. */
 export function compaction(revision: number): string[] {
-  return ['compaction', String(revision), '--physical', '--command-timeout=900s'];
+  return ['compaction', String(revision), '--physical', '--command-timeout=1h'];
 }

@@ -74,10 +74,10 @@ const SHAPES = [
 /** Keys that are swapped, and leases that are renewed. */
 const HOT_KEYS = 1_000;
 
-/** Milliseconds for what filling left behind: flushes, garbage. */
-const SETTLE_MS = 300;
+/** Windows for what filling left behind: flushes, and V8 gives back the memory of each thread. */
+const SETTLE_WINDOWS = 10;
 
-const IDLE_MS = 2_000;
+const IDLE_WINDOWS = 4;
 
 const PUTS = SHAPES.map((shape) => workloadOf('puts', Operation.Put, shape));
 const GETS_AFTER_PUTS = workloadOf(
@@ -120,7 +120,7 @@ export async function measureThroughput(bench: Bench): Promise<Throughput> {
     clusters.push(cluster);
     await fill(bench, cluster, bench.options.keyCount);
   }
-  const idleCpuPercent = await measureIdle(clusters);
+  const idleCpuPercent = await measureIdle(bench, clusters);
 
   const rows: Row[] = [];
   const { parts } = bench.options;
@@ -155,14 +155,18 @@ function workloadOf(label: string, operation: Operation, shape: (typeof SHAPES)[
 }
 
 /** What the nodes use while nobody asks anything. */
-export async function measureIdle(clusters: readonly Cluster[]): Promise<Map<SystemName, number>> {
-  await sleep(SETTLE_MS);
+export async function measureIdle(
+  bench: Bench,
+  clusters: readonly Cluster[],
+): Promise<Map<SystemName, number>> {
+  const idleMs = IDLE_WINDOWS * bench.options.windowMs;
+  await sleep(SETTLE_WINDOWS * bench.options.windowMs);
   const started = clusters.map((cluster) => cpuMicros(cluster.pids));
-  await sleep(IDLE_MS);
+  await sleep(idleMs);
   return new Map(
     clusters.map((cluster, slot) => {
       const micros = cpuMicros(cluster.pids) - started[slot]!;
-      return [cluster.system.name, micros / 10 / IDLE_MS];
+      return [cluster.system.name, micros / 10 / idleMs];
     }),
   );
 }
