@@ -48,7 +48,7 @@ export const USAGE = `usage: node test/bench/main.ts [options]
   --etcd=PATH,...       etcds to measure beside kvorum, a column each (default: the one of PATH)
   --check               tell what fell behind the ratios in expected.json, and end with 1
   --record              note the ratios there, of the lines that are measured
-  --keys=COUNT          keys of the part large (default 10000000): 1.5 kB of the disk each
+  --keys=COUNT          keys of the part large (default 10000000): 2.5 kB of the disk each
   --binary=PATH         measure the packaged binary, not node on src/main.ts
   --dir=PATH            where data directories are made (default ${tmpdir()})
   --windows=COUNT       measured windows a line, of which the median is shown
