@@ -77,7 +77,7 @@ export function tuneHeap(ballast: Ballast): void {
 }
 
 /** Bytes of both halves of the young generation, whether the empty one takes memory or not. */
-function youngBytes(): number {
+export function youngBytes(): number {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
   if (young === undefined) return YOUNG_BYTES_MAX;
   return 2 * MIB * Math.round((young.space_used_size + young.space_available_size) / MIB);

@@ -2,19 +2,24 @@
 
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
-import { Ballast, tuneHeap, YOUNG_BYTES_MAX } from '../../../src/commands/server/heap.ts';
+import {
+  Ballast,
+  tuneHeap,
+  YOUNG_BYTES_MAX,
+  youngBytes,
+} from '../../../src/commands/server/heap.ts';
 
 setFlagsFromString('--expose-gc');
 const collect: (how: object) => void = runInNewContext('gc');
 
-/** Behind a minor collection both halves take memory. */
-function youngBytes(): number {
+/** While the heap is marked it overflows, and this collection is a full one: so only behind it. */
+function collectedBytes(): number {
   collect({ type: 'minor', execution: 'sync' });
-  return getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')!.space_size;
+  return youngBytes();
 }
 
 /** Makes objects that live for a while, as entries do: some 300 MB. */
@@ -33,9 +38,9 @@ t.test('a young generation that has shrunk at rest grows again, as far as before
   for (const time of ['first', 'second']) {
     // What V8 does by itself after some seconds without work.
     collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-    t.ok(youngBytes() < YOUNG_BYTES_MAX / 2, `it has shrunk a ${time} time`);
+    t.ok(collectedBytes() < YOUNG_BYTES_MAX / 2, `it has shrunk a ${time} time`);
     await work();
-    t.equal(youngBytes(), YOUNG_BYTES_MAX);
+    t.equal(collectedBytes(), YOUNG_BYTES_MAX);
   }
 });
 
