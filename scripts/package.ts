@@ -35,6 +35,7 @@ import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import pkg from '@yao-pkg/pkg/lib-es5/sea.js';
 import { buildSync } from 'esbuild';
+import { NODE_FLAGS } from '../src/commands/server/heap.ts';
 import { writeChunks } from './package-chunks.ts';
 import { record } from './package-record.ts';
 import { strip } from './package-strip.ts';
@@ -105,15 +106,14 @@ async function makeExecutable(node: string, loader: string): Promise<void> {
   const names = globSync(['*', '*/*.js'], { cwd: staging }).filter((name) => name.includes('.'));
   const assets = Object.fromEntries(names.map((name) => [name, join(staging, name)]));
   const target = { nodeRange: 'node24', platform: 'linux', arch: 'x64', output } as const;
-  await sea(entry, {
-    targets: [target],
-    nodePath: node,
-    seaConfig: {
-      assets,
-      useCodeCache: true,
-      useSnapshot: false,
-      disableExperimentalSEAWarning: true,
-    },
-  });
+  // pkg passes on what its types do not know.
+  const seaConfig = {
+    assets,
+    execArgv: NODE_FLAGS,
+    useCodeCache: true,
+    useSnapshot: false,
+    disableExperimentalSEAWarning: true,
+  };
+  await sea(entry, { targets: [target], nodePath: node, seaConfig });
   chmodSync(output, 0o755);
 }

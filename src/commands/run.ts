@@ -28,7 +28,7 @@ const BODIES = {
   node: new URL('./server/node-thread.ts', import.meta.url),
 } as const;
 
-/** Their young generation, as server/heap.ts has the main thread's; V8 counts it 1.5 times. */
+/** Their young generation where Node lacks the flags of server/heap.ts; V8 counts it 1.5 times. */
 const resourceLimits = { maxYoungGenerationSizeMb: 24 };
 
 const startWorker: StartWorker = (data) =>

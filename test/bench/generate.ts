@@ -1,6 +1,7 @@
 /** The parent's side of the load generator's process. */
 
 import { type ChildProcess, fork } from 'node:child_process';
+import { NODE_FLAGS } from '../../src/commands/server/heap.ts';
 import type { FanOutJob, FanOutResult } from './fan-out.ts';
 import type { GeneratorJob, GeneratorReply } from './generator.ts';
 import type { LoadJob, LoadResult } from './load.ts';
@@ -12,7 +13,10 @@ export class Generator {
 
   /** Starts the process. */
   constructor() {
-    this.#child = fork(new URL('./generator.ts', import.meta.url), { stdio: 'inherit' });
+    this.#child = fork(new URL('./generator.ts', import.meta.url), {
+      stdio: 'inherit',
+      execArgv: [...NODE_FLAGS],
+    });
   }
 
   /**

@@ -11,6 +11,7 @@ import {
   type Reply,
   type Request,
 } from '../../include/rpc.ts';
+import { NODE_FLAGS } from '../../src/commands/server/heap.ts';
 import { decodeError } from '../../src/rpc/codecs/connection.ts';
 import { decodeReply } from '../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
@@ -125,7 +126,7 @@ function endpointOf(layout: Layout, slot: number): string {
 /** @param nodeFlags of node, where no binary is run */
 function command({ binary }: KvorumOptions, args: string[], nodeFlags: string[]): Command {
   if (binary !== undefined) return { file: binary, args, env: {} };
-  return { file: process.execPath, args: [...nodeFlags, MAIN, ...args], env: {} };
+  return { file: process.execPath, args: [...NODE_FLAGS, ...nodeFlags, MAIN, ...args], env: {} };
 }
 
 function profileFlags(options: KvorumOptions, slot: number): string[] {

@@ -1,10 +1,12 @@
 /**
- * How V8 keeps the heap of a thread that serves. Its sizes can be set on Node's command line only,
- * which a packaged binary does not have; how they grow can be set here.
+ * How V8 keeps the heap of a thread that serves.
  *
  * - The part where new objects are made would grow to 128 MiB. A node makes little that lives on,
  *   so an eighth of that is collected as cheaply, and by one thread: others take longer to wake.
- *   At rest V8 shrinks it to 1 MiB: then it must be let grow again.
+ *   That size can be set at a start only: the binary has NODE_FLAGS built in. To stop its growth
+ *   later would stop that of all threads, and a gateway with a small one costs twice as much.
+ * - Buffers count for nothing there: those of lists would gather until the whole heap is marked.
+ *   New objects are collected whenever there are YOUNG_BYTES_MAX of new buffers, too.
  * - Once many requests were under way at a collection, their objects would be made among the old
  *   ones for good (pretenuring), and keep all they point at until the heap is marked. None is.
  * - Whenever buffers have taken some more memory, most of it garbage in a moment, the whole heap
@@ -17,7 +19,6 @@
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { isMainThread } from 'node:worker_threads';
 
 const MIB = 1024 * 1024;
 
@@ -28,11 +29,14 @@ export type Ballast = (typeof Ballast)[keyof typeof Ballast];
 
 const GROWTH_PERCENT = 35;
 
-/** Bytes from which on the young generation grows no more. Workers are told at their start. */
+/** Bytes of the young generation at most, both halves of it. */
 export const YOUNG_BYTES_MAX = 16 * MIB;
 
-/** By how much it grows below that: V8's own. A flag is that of all threads. */
-const YOUNG_GROWTH_FACTOR = 2;
+/** What Node is to be started with. */
+export const NODE_FLAGS: readonly string[] = [`--max-semi-space-size=${YOUNG_BYTES_MAX / 2 / MIB}`];
+
+/** V8 lets new buffers take four times this. In a thread that runs it changes nothing else. */
+const SCAVENGER_MIB = YOUNG_BYTES_MAX / 4 / MIB;
 
 /** A thread has work once its young generation has so many bytes, or was collected so often. */
 const YOUNG_BYTES_AT_WORK = 8 * MIB;
@@ -44,40 +48,31 @@ const KNOWS_BUFFERS = Number.parseInt(process.versions.node, 10) >= 24;
 const kept: { ballast?: ArrayBuffer } = {};
 
 /**
- * Looks at the young generation whenever it was collected, which is when it grows, and sets what
- * can be set when it has.
+ * Sets what can be set, once the thread has work.
  *
  * Not before: what V8 has compiled earlier, Node's own code and that of the binary, is good for the
  * flags that it was compiled under. A thread that starts later compiles anew.
  */
 export function tuneHeap(ballast: Ballast): void {
   settleGlobals();
+  if (!KNOWS_BUFFERS) return;
   let collectionCount = 0;
-  let factor = YOUNG_GROWTH_FACTOR;
   const observer = new PerformanceObserver(() => {
     collectionCount += 1;
-    const sizeBytes = youngBytes();
-    const isAtWork = sizeBytes >= YOUNG_BYTES_AT_WORK || collectionCount >= COLLECTIONS_AT_WORK;
-    if (isAtWork && KNOWS_BUFFERS && kept.ballast === undefined) {
-      setFlagsFromString('--no-parallel-scavenge');
-      setFlagsFromString('--no-allocation-site-pretenuring');
-      setFlagsFromString('--external-memory-accounted-in-global-limit');
-      setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
-      kept.ballast = new ArrayBuffer(ballast);
-    }
-    if (!isMainThread) {
-      if (isAtWork) observer.disconnect();
-      return;
-    }
-    const wanted = sizeBytes < YOUNG_BYTES_MAX ? YOUNG_GROWTH_FACTOR : 1;
-    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
-    factor = wanted;
+    if (youngBytes() < YOUNG_BYTES_AT_WORK && collectionCount < COLLECTIONS_AT_WORK) return;
+    observer.disconnect();
+    setFlagsFromString('--no-parallel-scavenge');
+    setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${SCAVENGER_MIB}`);
+    setFlagsFromString('--no-allocation-site-pretenuring');
+    setFlagsFromString('--external-memory-accounted-in-global-limit');
+    setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
+    kept.ballast = new ArrayBuffer(ballast);
   });
   observer.observe({ entryTypes: ['gc'] });
 }
 
 /** Bytes of both halves of the young generation, whether the empty one takes memory or not. */
-export function youngBytes(): number {
+function youngBytes(): number {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
   if (young === undefined) return YOUNG_BYTES_MAX;
   return 2 * MIB * Math.round((young.space_used_size + young.space_available_size) / MIB);

@@ -1,26 +1,13 @@
-/** The young generation of a thread that serves grows with its work, up to a bound, each time. */
+/** The heaps of a process that serves, once its main thread has had work. */
 
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
-import { Worker } from 'node:worker_threads';
+import { Worker, type WorkerOptions } from 'node:worker_threads';
 import t from 'tap';
-import {
-  Ballast,
-  tuneHeap,
-  YOUNG_BYTES_MAX,
-  youngBytes,
-} from '../../../src/commands/server/heap.ts';
+import { Ballast, tuneHeap, YOUNG_BYTES_MAX } from '../../../src/commands/server/heap.ts';
 
-setFlagsFromString('--expose-gc');
-const collect: (how: object) => void = runInNewContext('gc');
-
-/** While the heap is marked it overflows, and this collection is a full one: so only behind it. */
-function collectedBytes(): number {
-  collect({ type: 'minor', execution: 'sync' });
-  return youngBytes();
-}
+const MIB = 1024 * 1024;
 
 /** Makes objects that live for a while, as entries do: some 300 MB. */
 async function work(): Promise<void> {
@@ -31,17 +18,49 @@ async function work(): Promise<void> {
   }
 }
 
+/** What a thread comes to. @param body of a function */
+async function inWorker(body: string, options: WorkerOptions): Promise<number> {
+  const code = `require('node:worker_threads').parentPort.postMessage((() => { ${body} })());`;
+  const [result] = await once(new Worker(code, { ...options, eval: true }), 'message');
+  return result;
+}
+
 tuneHeap(Ballast.Node);
 t.before(work);
 
-t.test('a young generation that has shrunk at rest grows again, as far as before', async (t) => {
-  for (const time of ['first', 'second']) {
-    // What V8 does by itself after some seconds without work.
-    collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-    t.ok(collectedBytes() < YOUNG_BYTES_MAX / 2, `it has shrunk a ${time} time`);
-    await work();
-    t.equal(collectedBytes(), YOUNG_BYTES_MAX);
-  }
+/**
+ * Tells the most memory that its young generation had behind a collection. One look says little:
+ * a collection of the whole heap, which comes when it likes, gives the empty half back.
+ */
+const GROWING = `
+  const profiler = new (require('node:v8').GCProfiler)();
+  profiler.start();
+  const kept = [];
+  for (let count = 0; count < 300000; count += 1) kept[count % 20000] = new Array(128).fill(count);
+  const spaces = profiler.stop().statistics.flatMap(({ afterGC }) => afterGC.heapSpaceStatistics);
+  const young = spaces.filter(({ spaceName }) => spaceName === 'new_space');
+  return Math.max(...young.map(({ spaceSize }) => spaceSize));`;
+
+t.test("a worker's young generation grows, though the main thread's is full", async (t) => {
+  const resourceLimits = { maxYoungGenerationSizeMb: (1.5 * YOUNG_BYTES_MAX) / MIB };
+  const sizeBytes = await inWorker(GROWING, { resourceLimits });
+  t.ok(sizeBytes >= YOUNG_BYTES_MAX, 'as far as it may', { sizeBytes });
+});
+
+/** Makes 48 MiB of buffers, and nothing else: tells how often new objects were collected. */
+const LISTING = `
+  globalThis.ballast = new ArrayBuffer(${Ballast.BesideNode});
+  gc();
+  gc();
+  const profiler = new (require('node:v8').GCProfiler)();
+  profiler.start();
+  for (let count = 0; count < 48; count += 1) Buffer.allocUnsafeSlow(${MIB});
+  return profiler.stop().statistics.filter(({ gcType }) => gcType === 'Scavenge').length;`;
+
+t.test('buffers that are garbage go before the whole heap is marked', async (t) => {
+  setFlagsFromString('--expose-gc');
+  const count = await inWorker(LISTING, {});
+  t.ok(count >= 2, 'with the new objects', { count });
 });
 
 /** Keeps 3,000 batches of objects, and tells of how many the last was old at once. */
@@ -53,11 +72,11 @@ const KEEPING = `
     take();
     if (!%InYoungGeneration(underWay.at(-1))) oldCount += 1;
   }
-  require('node:worker_threads').parentPort.postMessage(oldCount);`;
+  return oldCount;`;
 
 t.test('a worker makes objects young, though many of their kind have lived long', async (t) => {
   setFlagsFromString('--allow-natives-syntax');
   const resourceLimits = { maxYoungGenerationSizeMb: 3 };
-  const [oldCount] = await once(new Worker(KEEPING, { eval: true, resourceLimits }), 'message');
+  const oldCount = await inWorker(KEEPING, { resourceLimits });
   t.ok(oldCount < 300, 'but for those that a collection has just moved', { oldCount });
 });
