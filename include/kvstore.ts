@@ -96,7 +96,7 @@ export const FLUSH_BYTES = 16 * 1024 * 1024;
  */
 export const UNFLUSHED_BYTES_MAX = 2 * FLUSH_BYTES;
 
-/** Bytes of records that lists have read lately, kept in memory: some 25,000 objects. */
+/** Bytes of values that lists have read lately, kept in memory: some 25,000 objects. */
 export const RECENT_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Milliseconds after which unflushed writes are flushed, however few. */

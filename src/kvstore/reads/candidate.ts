@@ -9,8 +9,8 @@ import {
   createRevisionOf,
   headKey,
   headMain,
+  headSub,
   leaseOf,
-  readCounter,
   versionOf,
 } from '../records/key.ts';
 import {
@@ -31,10 +31,11 @@ export type Candidate = {
   readonly modRevision: number;
   readonly createRevision: number;
   readonly version: number;
+  readonly lease: bigint;
   /** What Keys holds of the key, where its newest revision is the one meant. */
   readonly keyRecord: Buffer | undefined;
-  /** What Revisions holds of the revision, once fetched. */
-  revisionRecord: Buffer | undefined;
+  /** Undefined until it is fetched. */
+  value: Buffer | undefined;
 };
 
 /** The key as of its newest revision. */
@@ -44,8 +45,9 @@ export function newestOf(key: Buffer, keyRecord: Buffer): Candidate {
     modRevision: headMain(keyRecord),
     createRevision: createRevisionOf(keyRecord),
     version: versionOf(keyRecord),
+    lease: leaseOf(keyRecord),
     keyRecord,
-    revisionRecord: undefined,
+    value: undefined,
   };
 }
 
@@ -65,15 +67,10 @@ export function asOf(
   if (headMain(chain) <= revision) return isDeleted ? undefined : newestOf(key, chain);
   const found = findInChain(state, chain, revision);
   if (found === undefined || isDeletion(found.record)) return undefined;
-  const { createRevision, version } = toKeyValue(found.record, found.main, NO_VALUE);
-  return {
-    key,
-    modRevision: found.main,
-    createRevision,
-    version,
-    keyRecord: undefined,
-    revisionRecord: found.record,
-  };
+  const { record, main: modRevision } = found;
+  const { createRevision, version, lease } = toKeyValue(record, modRevision, NO_VALUE);
+  const value = storedValue(record);
+  return { key, modRevision, createRevision, version, lease, keyRecord: undefined, value };
 }
 
 /**
@@ -86,12 +83,12 @@ function findInChain(
 ): { readonly record: Buffer; readonly main: number } | undefined {
   let key = headKey(chain);
   for (;;) {
-    const record = readRecent(state, key);
+    const record = state.map.get(Table.Revisions, key);
     if (record === undefined) throw lostRevision(state);
     const prev = prevMain(record);
     if (prev === 0) return undefined;
     if (prev <= revision) {
-      const found = readRecent(state, prevKey(record));
+      const found = state.map.get(Table.Revisions, prevKey(record));
       // A deletion that is compacted may be gone: then the key was not there.
       return found === undefined ? undefined : { record: found, main: prev };
     }
@@ -104,26 +101,18 @@ export function lostRevision({ map }: StoreState): StoreDamage {
   return map.noteDamage('a revision is gone that others lead to');
 }
 
-/** What Revisions holds of a revision, by its key; what is read so is kept for the next list. */
-function readRecent({ map, recent }: StoreState, key: Buffer): Buffer | undefined {
-  if (key.readUInt32BE(8) !== 0) return map.get(Table.Revisions, key);
-  const main = readCounter(key, 0);
-  const known = recent.get(main);
-  if (known !== undefined) return known;
-  const record = map.get(Table.Revisions, key);
-  if (record !== undefined) recent.add(main, record);
-  return record;
-}
-
-/** The candidate with its revision's record, which holds the value. */
+/** The value of a candidate; what is read so is kept for the next list. */
 export function fetch(state: StoreState, candidate: Candidate): Buffer {
-  if (candidate.revisionRecord === undefined) {
-    assert(candidate.keyRecord !== undefined, 'a candidate has one of its records');
-    const record = readRecent(state, headKey(candidate.keyRecord));
-    if (record === undefined) throw lostRevision(state);
-    candidate.revisionRecord = record;
+  if (candidate.value !== undefined) return candidate.value;
+  const { keyRecord, modRevision } = candidate;
+  assert(keyRecord !== undefined, 'a candidate has its value, or what leads to it');
+  const isFirst = headSub(keyRecord) === 0;
+  candidate.value = isFirst ? state.recent.get(modRevision) : undefined;
+  if (candidate.value === undefined) {
+    candidate.value = storedValue(newestRevision(state, keyRecord));
+    if (isFirst) state.recent.add(modRevision, candidate.value);
   }
-  return candidate.revisionRecord;
+  return candidate.value;
 }
 
 /** What Revisions holds of the newest revision of a key. */
@@ -133,20 +122,8 @@ export function newestRevision(state: StoreState, keyRecord: Buffer): Buffer {
   return record;
 }
 
-/** The answer's pair with its value. */
-export function toPair(state: StoreState, candidate: Candidate): KeyValue {
-  const record = fetch(state, candidate);
-  return toKeyValue(record, candidate.modRevision, storedValue(record));
-}
-
-/** The answer's pair without its value, which need not be fetched. */
-export function toKeyOnly(candidate: Candidate): KeyValue {
-  const { key, modRevision, createRevision, version, keyRecord, revisionRecord } = candidate;
-  const lease =
-    keyRecord === undefined ? leaseOfRevision(revisionRecord, modRevision) : leaseOf(keyRecord);
-  return { key, value: NO_VALUE, createRevision, modRevision, version, lease };
-}
-
-function leaseOfRevision(record: Buffer | undefined, modRevision: number): bigint {
-  return record === undefined ? 0n : toKeyValue(record, modRevision, NO_VALUE).lease;
+/** The answer's pair. */
+export function toPair(candidate: Candidate, value: Buffer): KeyValue {
+  const { key, createRevision, modRevision, version, lease } = candidate;
+  return { key, value, createRevision, modRevision, version, lease };
 }

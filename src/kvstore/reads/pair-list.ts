@@ -2,8 +2,9 @@
 
 import type { KeyValue, RangeRequest } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
+import { NO_VALUE } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { type Candidate, toKeyOnly, toPair } from './candidate.ts';
+import { type Candidate, fetch, toPair } from './candidate.ts';
 
 /** Bytes an answer takes a pair besides key and value. */
 export const PAIR_BYTES = 64;
@@ -53,7 +54,7 @@ export class PairList {
       this.hasMore = true;
       return false;
     }
-    const kv = keysOnly ? toKeyOnly(candidate) : toPair(state, candidate);
+    const kv = toPair(candidate, keysOnly ? NO_VALUE : fetch(state, candidate));
     const pairBytes = this.pairBytes + kv.key.length + kv.value.length;
     if (pageBytes > 0 && pairBytes > pageBytes && kvs.length > 0) {
       this.hasMore = true;

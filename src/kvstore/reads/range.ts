@@ -17,6 +17,7 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
+import { storedValue } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { asOf, type Candidate, fetch, newestRevision } from './candidate.ts';
 import { countKeys } from './count.ts';
@@ -93,7 +94,7 @@ function readKey(
   if (isWanted) {
     // Not by what lists have read: single keys would take their room.
     if (candidate.keyRecord !== undefined && !request.keysOnly) {
-      candidate.revisionRecord = newestRevision(state, candidate.keyRecord);
+      candidate.value = storedValue(newestRevision(state, candidate.keyRecord));
     }
     pairs.add(state, candidate);
   }
@@ -158,9 +159,9 @@ function* readSorted(
     visited += 1;
     if (!passes(request, candidate)) return true;
     candidates.push(candidate);
-    const recordBytes = needsValues ? fetch(pace.state(), candidate).length : 0;
-    spendBytes(pace, recordBytes);
-    sizeBytes += candidate.key.length + recordBytes + PAIR_BYTES;
+    const valueBytes = needsValues ? fetch(pace.state(), candidate).length : 0;
+    spendBytes(pace, valueBytes);
+    sizeBytes += candidate.key.length + valueBytes + PAIR_BYTES;
     if (sizeBytes > bytesMax) pairs.refusal = ErrorCode.ReplyTooLarge;
     return pairs.refusal === 0 && candidates.length < most;
   };

@@ -2,7 +2,6 @@
 
 import { SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
-import { storedValue } from '../records/revision.ts';
 import type { Candidate } from './candidate.ts';
 import { type Pace, type Steps, takeTurns } from './steps.ts';
 
@@ -76,7 +75,7 @@ function comparison(target: SortTarget): Compare {
   }
 }
 
-function fetchedValue({ revisionRecord }: Candidate): Buffer {
-  assert(revisionRecord !== undefined, 'values are fetched before they are compared');
-  return storedValue(revisionRecord);
+function fetchedValue({ value }: Candidate): Buffer {
+  assert(value !== undefined, 'values are fetched before they are compared');
+  return value;
 }

@@ -29,7 +29,7 @@ import { areCounters, readCounter, writeCounter } from '../records/key.ts';
 import { loadOutsized, type Outsized, saveOutsized } from '../records/outsized.ts';
 import { type AuthTable, loadAuth } from './auth-table.ts';
 import { RecentCounts } from './recent-counts.ts';
-import { RecentRevisions } from './recent-revisions.ts';
+import { RecentValues } from './recent-values.ts';
 import { loadSessions, type Sessions, saveSessions } from './session-table.ts';
 import { loadV2, saveV2, type V2Table } from './v2-table.ts';
 
@@ -38,7 +38,7 @@ export type StoreState = {
   readonly map: ByteMap;
   readonly arena: Arena;
   /** What lists have read. */
-  readonly recent: RecentRevisions;
+  readonly recent: RecentValues;
   /** What they were told is left. */
   readonly counts: RecentCounts;
   /** The newest revision. An empty store is at 1. */
@@ -151,7 +151,7 @@ export function loadState(
   return {
     map,
     arena: new Arena({ keepsLarge: true }),
-    recent: new RecentRevisions(),
+    recent: new RecentValues(),
     counts: new RecentCounts(),
     revision: 1,
     compactRevision: NEVER_COMPACTED,
