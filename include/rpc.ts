@@ -47,6 +47,12 @@ export const PEER_FRAME_LENGTH_MAX = 16 * 1024 * 1024;
 /** Largest length a frame of a node to a client may announce: a range's answer. */
 export const REPLY_FRAME_LENGTH_MAX = 1024 * 1024 * 1024;
 
+/**
+ * Bytes of a reply for which a client takes memory when it begins: a list is then copied once. For
+ * more, and for what a node reads, memory grows with the bytes that have come.
+ */
+export const REPLY_BELIEVED_BYTES = 8 * 1024 * 1024;
+
 /** Largest length of a connection's first frame: a HELLO, or an ERROR with its text. */
 export const HELLO_LENGTH_MAX = 2_048;
 

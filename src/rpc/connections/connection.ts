@@ -131,6 +131,7 @@ export class Connection {
       flushQueue.add(this),
     );
     this.#reader = new FrameReader(limits.readLengthMax, this.#dispatch);
+    this.#reader.believedBytes = limits.believedBytes;
     readSocket(socket, this.#onData);
     socket.on('end', this.#onEnd);
     socket.on('error', this.#onError);
@@ -162,6 +163,7 @@ export class Connection {
   setLimits(limits: ConnectionLimits): void {
     this.#limits = limits;
     this.#reader.lengthMax = limits.readLengthMax;
+    this.#reader.believedBytes = limits.believedBytes;
   }
 
   /** Hands over no further frame until `resume`. */

@@ -14,15 +14,19 @@ import {
   PEER_QUEUED_BYTES_MAX,
   PEER_SILENCE_MAX_MS,
   PING_INTERVAL_MS,
+  REPLY_BELIEVED_BYTES,
   REPLY_FRAME_LENGTH_MAX,
   SNAPSHOT_SILENCE_MAX_MS,
   WATCHER_STALL_MAX_MS,
 } from '../../../include/rpc.ts';
+import { BELIEVED_BYTES_MIN } from '../frames/reader.ts';
 
 /** What a connection may cost, and when it is given up. Ticks are those of Connection.tick. */
 export type ConnectionLimits = {
   /** Largest length the other side's frames may announce. */
   readonly readLengthMax: number;
+  /** Bytes of such a frame for which there is memory before they have come. */
+  readonly believedBytes: number;
   /** Largest length of this side's frames. */
   readonly writeLengthMax: number;
   /** Thrown when a frame of this side is larger. */
@@ -49,6 +53,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 /** A node's limits on a client. */
 export const CLIENT_LIMITS: ConnectionLimits = {
   readLengthMax: CLIENT_FRAME_LENGTH_MAX,
+  believedBytes: BELIEVED_BYTES_MIN,
   writeLengthMax: REPLY_FRAME_LENGTH_MAX,
   tooLong: ErrorCode.ReplyTooLarge,
   queuedBytesPause: CLIENT_QUEUED_BYTES_PAUSE,
@@ -82,6 +87,7 @@ export const STRANGER_LIMITS: ConnectionLimits = {
 /** What holds between members whatever their flags say. */
 const MEMBER_LIMITS: Omit<ConnectionLimits, 'stallTicksMax' | 'silenceTicksMax'> = {
   readLengthMax: PEER_FRAME_LENGTH_MAX,
+  believedBytes: BELIEVED_BYTES_MIN,
   writeLengthMax: PEER_FRAME_LENGTH_MAX,
   tooLong: ErrorCode.FrameTooLong,
   queuedBytesPause: PEER_QUEUED_BYTES_MAX,
@@ -123,6 +129,7 @@ export const SNAPSHOT_RECEIVER_LIMITS: ConnectionLimits = {
 /** A client's limits on a node: what it asks is bounded by whoever asks. */
 export const NODE_LIMITS: ConnectionLimits = {
   readLengthMax: REPLY_FRAME_LENGTH_MAX,
+  believedBytes: REPLY_BELIEVED_BYTES,
   writeLengthMax: CLIENT_FRAME_LENGTH_MAX,
   tooLong: ErrorCode.RequestTooLarge,
   queuedBytesPause: NEVER,

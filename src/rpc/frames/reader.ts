@@ -3,7 +3,8 @@
  *
  * All frames of a chunk are handed over in one synchronous loop, as offsets into the chunk, nothing
  * copied. Only a frame that spans chunks is gathered in a buffer of its own, which grows with the
- * bytes that have arrived (at most twice as many), never with the length announced.
+ * bytes that have arrived (at most twice as many), not with the length announced, unless the reader
+ * is told to believe that.
  *
  * Invariants: a buffer that was handed over is never written to again, so a view of it that
  * outlives the call stays right (and pins the chunk: copy what is kept for long). While stopped, at
@@ -24,8 +25,8 @@ export type FrameHandler = (
   bodyEnd: number,
 ) => void;
 
-/** Bytes set aside at least for a frame that spans chunks, if it is that long. */
-const CARRY_BYTES_MIN = 1024;
+/** What anybody is believed. */
+export const BELIEVED_BYTES_MIN = 1024;
 
 const NOTHING: Buffer = Buffer.alloc(0);
 
@@ -33,6 +34,8 @@ const NOTHING: Buffer = Buffer.alloc(0);
 export class FrameReader {
   /** The largest length a frame may announce, in bytes; may change between frames. */
   lengthMax: number;
+  /** Bytes set aside at once for a frame that spans chunks, if it is that long. */
+  believedBytes: number = BELIEVED_BYTES_MIN;
 
   readonly #onFrame: FrameHandler;
   /** The start of a frame that spans chunks: the first #carryBytes of #carry. */
@@ -113,7 +116,7 @@ export class FrameReader {
   #startCarry(chunk: Buffer, start: number, total: number): void {
     const bytes = chunk.length - start;
     const most = total === 0 ? FRAME_HEADER_BYTES : total;
-    this.#carry = Buffer.allocUnsafe(Math.min(most, Math.max(2 * bytes, CARRY_BYTES_MIN)));
+    this.#carry = Buffer.allocUnsafe(Math.min(most, Math.max(2 * bytes, this.believedBytes)));
     chunk.copy(this.#carry, 0, start);
     this.#carryBytes = bytes;
     this.#carryTotal = total;
@@ -144,7 +147,8 @@ export class FrameReader {
     const bytes = Math.min(target - this.#carryBytes, chunk.length - start);
     const needed = this.#carryBytes + bytes;
     if (needed > this.#carry.length) {
-      const grown = Buffer.allocUnsafe(Math.min(target, Math.max(needed, 2 * this.#carry.length)));
+      const wanted = Math.max(needed, 2 * this.#carry.length, this.believedBytes);
+      const grown = Buffer.allocUnsafe(Math.min(target, wanted));
       this.#carry.copy(grown, 0, 0, this.#carryBytes);
       this.#carry = grown;
     }

@@ -83,6 +83,24 @@ t.test('memory grows with the bytes that came, not with the length announced', a
   }
 });
 
+t.test('a frame whose length is believed is gathered at once, and no more of one', async (t) => {
+  const believedBytes = 100_000;
+  for (const length of [60_000, 900_000]) {
+    for (const firstBytes of [2, 10]) {
+      const frame = Buffer.alloc(4 + length, 'frame');
+      frame.writeUInt32BE(length);
+      const frames: Buffer[] = [];
+      const reader = new FrameReader(length, (_type, _flags, _id, buffer) => frames.push(buffer));
+      reader.believedBytes = believedBytes;
+      reader.read(frame.subarray(0, firstBytes));
+      reader.read(frame.subarray(firstBytes, 20));
+      t.equal(reader.heldBytes, Math.min(frame.length, believedBytes));
+      reader.read(frame.subarray(20));
+      t.ok(frames.length === 1 && frames[0]!.equals(frame), `${length} bytes come whole`);
+    }
+  }
+});
+
 t.test('nothing is held between whole frames', async (t) => {
   const frame = bytesOf((writer) => {
     writer.begin(FrameType.Status, 1);
