@@ -100,8 +100,9 @@ export async function askAll(
   bench: Bench,
   cluster: Cluster,
   keys: Pick<LoadJob, 'operation' | 'keyCount' | 'firstKey'>,
+  valueBytes = 0,
 ): Promise<void> {
-  const result = await askOnceEach(bench, cluster, { ...keys, valueBytes: 0 });
+  const result = await askOnceEach(bench, cluster, { ...keys, valueBytes });
   if (result.failedCount === 0) return;
   throw new Error(`${cluster.system.name}: ${keys.operation}: ${result.lastFailure}`);
 }

@@ -32,6 +32,13 @@ export function etcdRequestBody(operation: Operation, value: Buffer): Buffer {
   return inEnvelope(messageOf(operation, value));
 }
 
+/** The body of a list: RangeRequest {key=1, range_end=2, revision=4}. */
+export function etcdListBody(from: Buffer, to: Buffer, revision: number): Buffer {
+  return inEnvelope(
+    Buffer.concat([bytesField(1, from), bytesField(2, to), varintField(4, revision)]),
+  );
+}
+
 /** WatchRequest {create_request=1 {key=1}}. */
 export function etcdWatchMessage(key: Buffer): Buffer {
   return bytesField(1, bytesField(1, key));

@@ -1,16 +1,17 @@
 /**
  * etcd's APIs at kvorum's client port beside etcd's own: gRPC as h2load drives it, JSON and v2 as
  * wrk does.
- * One key is put and read again and again, at the leader; the systems take turns, window by window.
+ * One key is put and read again and again, or many are listed, at the leader; the systems take
+ * turns, window by window.
  */
 
 import { execFile, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type Bench, median, progress, sleep } from './bench.ts';
+import { askAll, type Bench, median, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
-import { etcdRequestBody } from './etcd-messages.ts';
+import { etcdListBody, etcdRequestBody } from './etcd-messages.ts';
 import { cpuMicros } from './proc.ts';
 import type { Window } from './ratios.ts';
 import { keyOf, Operation } from './wire.ts';
@@ -22,11 +23,20 @@ const run = promisify(execFile);
 const TOOLS = { grpc: 'h2load', json: 'wrk', v2: 'wrk' } as const;
 type Api = keyof typeof TOOLS;
 
+/** What Kubernetes asks for: objects as of a revision, behind which others were written. */
+const LIST = 'list';
+const LISTED = { operation: Operation.Put, keyCount: 2_000, firstKey: 1 } as const;
+const LISTED_BYTES = 1_024;
+const UNLISTED = { ...LISTED, keyCount: 50, firstKey: LISTED.firstKey + LISTED.keyCount };
+
+/** A store begins at revision 1, and what is listed is the first that is written to it. */
+const LISTED_REVISION = 1 + LISTED.keyCount;
+
 /** One line. */
 type GatewayLoad = {
   readonly label: string;
   readonly api: Api;
-  readonly operation: typeof Operation.Put | typeof Operation.GetLinearizable;
+  readonly operation: typeof Operation.Put | typeof Operation.GetLinearizable | typeof LIST;
   readonly connectionCount: number;
   readonly inflightPerConnection: number;
 };
@@ -66,6 +76,11 @@ const GRPC_LOADS: readonly GatewayLoad[] = OPERATIONS.flatMap(([what, operation]
   })),
 );
 
+const LIST_LOADS: readonly GatewayLoad[] = [1, 4].map((connectionCount) => ({
+  label: `lists of 2,000 objects, ${connectionCount} at a time`,
+  ...{ api: 'grpc' as const, operation: LIST, connectionCount, inflightPerConnection: 1 },
+}));
+
 /** HTTP/1.1 has one request in flight. */
 const JSON_LOADS: readonly GatewayLoad[] = OPERATIONS.map(([what, operation]) => ({
   ...{ label: `JSON ${what}, 100 clients`, api: 'json' as const, operation },
@@ -96,6 +111,7 @@ const SETTLE_MS = 300;
 export async function measureGateways(bench: Bench): Promise<GatewayRow[]> {
   const { parts, systems } = bench.options;
   const asked = [
+    ...(parts.has('lists') ? LIST_LOADS : []),
     ...(parts.has('grpc') ? GRPC_LOADS : []),
     ...(parts.has('json') ? JSON_LOADS : []),
     ...(parts.has('v2') ? V2_LOADS : []),
@@ -105,6 +121,9 @@ export async function measureGateways(bench: Bench): Promise<GatewayRow[]> {
   const clusters: Cluster[] = [];
   for (const system of systems) clusters.push(await bench.startCluster(system, 'gateways'));
   for (const cluster of clusters) await Promise.all(cluster.etcdPorts.map(gatewayServes));
+  for (const cluster of parts.has('lists') ? clusters : []) {
+    for (const keys of [LISTED, UNLISTED]) await askAll(bench, cluster, keys, LISTED_BYTES);
+  }
   const rows: GatewayRow[] = [];
   for (const load of loads) rows.push(await measureLoad(bench, clusters, load));
   for (const cluster of clusters) bench.destroyCluster(cluster);
@@ -204,7 +223,11 @@ async function driveGrpc(
     ...['-d', bodyPath, '-H', 'content-type: application/grpc', '-H', 'te: trailers'],
     `http://127.0.0.1:${port}/etcdserverpb.KV/${method}`,
   ]);
-  return { count: countIn(text, / (\d+) succeeded, 0 failed, 0 errored/), usedMicros };
+  const count = countIn(text, / (\d+) succeeded, 0 failed, 0 errored/);
+  // To h2load a refusal of gRPC is a success as well.
+  const listedBytes = operation === LIST ? count * LISTED.keyCount * LISTED_BYTES : 0;
+  if (countIn(text, /\((\d+)\) data/) < listedBytes) throw new Error(`lists are short: ${text}`);
+  return { count, usedMicros };
 }
 
 /** Requests that wrk had answered well. */
@@ -235,7 +258,10 @@ function countIn(report: string, pattern: RegExp): number {
 function writeBody(directory: string, { api, operation }: GatewayLoad, valueBytes: number): string {
   const value = Buffer.alloc(valueBytes, 'v');
   const path = join(directory, `${api}-${operation}`);
-  if (api === 'grpc') writeFileSync(path, etcdRequestBody(operation, value));
+  if (operation === LIST) {
+    const body = etcdListBody(keyOf(LISTED.firstKey), keyOf(UNLISTED.firstKey), LISTED_REVISION);
+    writeFileSync(path, body);
+  } else if (api === 'grpc') writeFileSync(path, etcdRequestBody(operation, value));
   else if (api === 'json') writeFileSync(path, jsonScript(operation, value));
   else writeFileSync(path, operation === Operation.Put ? formScript(value) : '');
   return path;

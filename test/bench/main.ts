@@ -50,8 +50,9 @@ import type { SystemName } from './wires.ts';
 
 const GIB = 1024 ** 3;
 
-/** Parts that are lines of one table. */
+/** Parts that are lines of one table, and of another. */
 const THROUGHPUT_PARTS = ['puts', 'txns', 'keepalives', 'gets'] as const;
+const GATEWAY_PARTS = ['grpc', 'lists', 'json', 'v2'] as const;
 
 /** How clusters are started to which something happens. */
 const EXTRAS: Partial<Record<Part, Extra>> = {
@@ -153,7 +154,7 @@ async function measureLines(bench: Bench): Promise<Line[]> {
     console.log(watchersTable(cells));
     lines.push({ label: 'watchers told', cells });
   }
-  if (parts.has('grpc') || parts.has('json') || parts.has('v2')) {
+  if (GATEWAY_PARTS.some((part) => parts.has(part))) {
     const rows = await measureGateways(bench);
     console.log(gatewaysTable(rows));
     lines.push(...rows);

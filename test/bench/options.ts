@@ -14,6 +14,7 @@ export const PARTS = [
   'tls',
   'watches',
   'grpc',
+  'lists',
   'json',
   'v2',
   'kubernetes',
