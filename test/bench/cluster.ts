@@ -108,8 +108,12 @@ export class Cluster {
     });
     closeSync(log);
     child.once('error', (error) => console.error(`${file}: ${error.message}`));
-    child.once('exit', () => {
+    child.once('exit', (code, signal) => {
       this.#children[slot] = undefined;
+      // Its log goes with the run, which fails of this in some other place.
+      if (child.killed) return;
+      const what = `${this.system.name} node ${slot} ended by itself (${signal ?? code})`;
+      console.error(`${what}${this.#lastLogLines(slot)}`);
     });
     this.#children[slot] = child;
   }
