@@ -17,7 +17,7 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { storedValue } from '../records/revision.ts';
+import { revisionBytes, storedValue } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { asOf, type Candidate, fetch, newestRevision } from './candidate.ts';
 import { countKeys } from './count.ts';
@@ -159,9 +159,11 @@ function* readSorted(
     visited += 1;
     if (!passes(request, candidate)) return true;
     candidates.push(candidate);
-    const valueBytes = needsValues ? fetch(pace.state(), candidate).length : 0;
-    spendBytes(pace, valueBytes);
-    sizeBytes += candidate.key.length + valueBytes + PAIR_BYTES;
+    // A value may be a view of its record, and keeps all of that.
+    const value = needsValues ? fetch(pace.state(), candidate) : undefined;
+    const recordBytes = value === undefined ? 0 : revisionBytes(candidate.key, value);
+    spendBytes(pace, recordBytes);
+    sizeBytes += candidate.key.length + recordBytes + PAIR_BYTES;
     if (sizeBytes > bytesMax) pairs.refusal = ErrorCode.ReplyTooLarge;
     return pairs.refusal === 0 && candidates.length < most;
   };

@@ -69,7 +69,7 @@ export function encodeRevision(
   const { main, sub } = change;
   const isLater = chain === undefined || isHeadBefore(chain, main, sub);
   assert(isLater, 'a revision leads to older ones', main, sub);
-  const offset = arena.reserve(KEY_OFFSET + key.length + value.length);
+  const offset = arena.reserve(revisionBytes(key, value));
   const { bytes, view } = arena;
   view.setUint8(offset, kind | ((key.length >>> 16) << 1));
   view.setUint16(offset + KEY_LENGTH_OFFSET, key.length & 0xffff);
@@ -82,6 +82,11 @@ export function encodeRevision(
   bytes.set(key, offset + KEY_OFFSET);
   bytes.set(value, offset + KEY_OFFSET + key.length);
   return arena.piece();
+}
+
+/** Bytes of the record that has a key and a value. */
+export function revisionBytes(key: Buffer, value: Buffer): number {
+  return KEY_OFFSET + key.length + value.length;
 }
 
 function copyRevisionKey(
