@@ -85,7 +85,7 @@ target/kvorum: build/.compiled $(pages) $(wildcard scripts/package*.ts)
 run: $(deps) $(pages)
 	node src/main.ts dev --conf '$(CONF)' --data-dir '$(DATA)' $(if $(TLS),--tls)
 
-# Tests start the program thousands of times: its types are stripped, and it is compiled, once.
+# Tests start the program again and again: its types are stripped, and it is compiled, once.
 test: export NODE_COMPILE_CACHE := $(CURDIR)/build/compile-cache
 test: $(deps) $(pages)
 	tap $(tests)
