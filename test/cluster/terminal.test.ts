@@ -40,7 +40,12 @@ function coloursByNode(output: string): Map<string, Set<string>> {
 t.test('make run tells the story of three nodes in short lines, a colour a node', async (t) => {
   const { directory, ports } = await prepare(t, 3);
   const run = `${MAKE} run CONF='${directory}/nodes.conf' DATA='${directory}/data'`;
-  const terminal = new PseudoTerminal(t, run, { cwd: directory });
+  // No part of the story: how slow the machine is, and who else on it has the usual port for DNS.
+  const environment = {
+    KVORUM_WARNING_UNARY_REQUEST_DURATION: '1h',
+    KVORUM_LISTEN_DNS: `127.0.0.1:${(await freePorts(1))[0]}`,
+  };
+  const terminal = new PseudoTerminal(t, run, { cwd: directory, environment });
   await terminal.shown('Ready. ');
   await terminal.shown('\n');
   const { output } = terminal;
@@ -64,8 +69,9 @@ t.test('make run tells the story of three nodes in short lines, a colour a node'
   for (const port of ports.slice(0, 3)) t.match(output, `node started at 127.0.0.1:${port}`);
   t.match(output, `gateway started at 127.0.0.1:${ports[3]}`);
   const events = lines.map((line) => line.replace(/^\S+ node \d+ +/, ''));
+  // A node that starts long before the others asks for pre-votes before any of them is online.
+  t.ok(events.some((event) => /^peer online: node \d at 127\.0\.0\.1:\d+$/.test(event)));
   const story = [
-    /^peer online: node \d at 127\.0\.0\.1:\d+$/,
     /^pre-vote started: no leader was heard of$/,
     /^pre-vote for node \d in term \d+$/,
     /^election started in term \d+, it votes for itself$/,
