@@ -10,10 +10,11 @@
  *
  * A campaign that the hint began may fail because others have not noticed yet, because the
  * candidate's log is behind, or because votes split. It is then repeated after a random delay of
- * one to 1 + voters staggers instead of an election timeout. This cannot go on for ever: after
- * HASTY_CAMPAIGNS_MAX campaigns, after a vote for another, and when a leader is heard of, ordinary
- * timeouts are back, and with them the liveness of ordinary Raft. It cannot unseat a leader that
- * works either: those who hear from it refuse (election.ts), and a pre-vote changes no term.
+ * one to 1 + voters staggers instead of an election timeout; an election that is only slow is not
+ * (campaignTicks). This cannot go on for ever: after HASTY_CAMPAIGNS_MAX campaigns, after a vote
+ * for another, and when a leader is heard of, ordinary timeouts are back, and with them the
+ * liveness of ordinary Raft. It cannot unseat a leader that works either: those who hear from it
+ * refuse (election.ts), and a pre-vote changes no term.
  *
  * A leader that was promised not to be replaced yet (read-lease.ts) is waited for until then.
  *

@@ -236,14 +236,19 @@ export function drawElectionTimeout(raft: Raft): void {
 }
 
 /**
- * The ticks after which this member, which does not lead, campaigns. Never in haste while its own
- * vote is on its way to the disk: another campaign would wait for the same disk, and end the votes
- * that others gave.
+ * The ticks after which this member, which does not lead, campaigns. Never in haste while its
+ * election is only slow: another would wait for the same disks, and end the votes that others gave.
  */
 export function campaignTicks(raft: Raft): number {
-  const { role, votes, id, electionTimeoutTicks, settings } = raft;
-  const isWriting = role === Role.Candidate && !votes.has(id);
-  return isWriting ? Math.max(electionTimeoutTicks, settings.electionTicks) : electionTimeoutTicks;
+  const { electionTimeoutTicks, settings } = raft;
+  if (!awaitsVotes(raft)) return electionTimeoutTicks;
+  return Math.max(electionTimeoutTicks, settings.electionTicks);
+}
+
+/** Whether a candidate's own vote is on its way to the disk, or nobody has refused it yet. */
+function awaitsVotes({ role, votes, id }: Raft): boolean {
+  if (role !== Role.Candidate) return false;
+  return !votes.has(id) || ![...votes.values()].includes(false);
 }
 
 /** Makes the last configuration of the log the one in force, if it is not yet. */
