@@ -12,6 +12,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { NODE_FLAGS } from '../src/commands/server/heap.ts';
 
 const NODE_COUNT = 3;
 const VERSION_MS_MAX = 1_000;
@@ -38,6 +39,7 @@ async function main(): Promise<void> {
   writeFileSync(conf, nodesConf(ports));
 
   await step('version answers at once in an empty environment', versionAnswers);
+  await step('its Node has the flags that a server needs', hasNodeFlags);
   await step("a node starts by etcd's flags and answers its clients", () => {
     return startsAsEtcd(ports.slice(2 * NODE_COUNT));
   });
@@ -81,6 +83,13 @@ function versionAnswers(): void {
   if (elapsedMs > VERSION_MS_MAX) throw new Error(`took ${elapsedMs} ms`);
 }
 
+function hasNodeFlags(): void {
+  const script = join(directory, 'flags.cjs');
+  writeFileSync(script, 'console.log(process.execArgv.join(" "));');
+  const { text } = kvorum(['version'], { NODE_OPTIONS: `--require ${script}` });
+  if (!text.startsWith(`${NODE_FLAGS.join(' ')}\n`)) throw new Error(`printed ${text}`);
+}
+
 function makesCertificates(): void {
   for (const command of ['init', 'issue', 'show']) {
     const { code, text } = kvorum(['cert', command]);
@@ -88,11 +97,11 @@ function makesCertificates(): void {
   }
 }
 
-/** Runs one command; the environment is empty, as is the working directory save for nodes.conf. */
-function kvorum(args: readonly string[]): Outcome {
+/** Runs one command, with no variables but those given. */
+function kvorum(args: readonly string[], env: NodeJS.ProcessEnv = {}): Outcome {
   const { error, status, stdout, stderr } = spawnSync(binary, args, {
     cwd: directory,
-    env: {},
+    env,
     encoding: 'utf8',
     timeout: COMMAND_MS_MAX,
   });

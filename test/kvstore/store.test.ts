@@ -13,6 +13,7 @@ import {
   type Store,
   type StoreHome,
 } from '../../include/kvstore.ts';
+import { ErrorCode } from '../../include/rpc.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { HOMES } from './map/map-homes.ts';
 import { createMemoryHome } from './memory-base.ts';
@@ -266,6 +267,20 @@ for (const home of HOMES) {
     t.equal(ask({ keysOnly: true }, 10_000), '@21 count=20 ');
     t.equal(ask({ countOnly: true }, 0), '@21 count=20 ');
     t.equal(ask({ sortTarget: SortTarget.Value, keysOnly: true }, 10_000), 'ReplyTooLarge');
+    await store.close();
+  });
+
+  t.test(`${home.name}: a sort by value counts the whole records that it holds`, async (t) => {
+    const store = await openStore(await home.create(t));
+    // A record has its key again: 20 of them and their keys are 40 kB, keys and values 20.
+    for (let count = 0; count < 20; count += 1) apply(store, `put ${'k'.repeat(1000)}${count} v`);
+    const first = rangeOf('k', 'l', {
+      sortTarget: SortTarget.Value,
+      sortOrder: SortOrder.Ascend,
+      limit: 1,
+    });
+    t.equal(store.range(first, 30_000), ErrorCode.ReplyTooLarge);
+    t.match(store.range(first, 50_000), { count: 20, more: true });
     await store.close();
   });
 }
