@@ -6,11 +6,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Script } from 'node:vm';
+import { freePorts } from '../test/free-ports.ts';
 
 /** The script that is run. */
 const MAIN = 'recording.cjs';
@@ -53,7 +53,7 @@ export async function record(node: string, directory: string): Promise<void> {
   const start = (words: readonly string[]): ChildProcess =>
     spawn(node, [MAIN, ...words], { cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] });
   try {
-    const [peerPort, clientPort] = [await freePort(), await freePort()];
+    const [peerPort, clientPort] = await freePorts(2);
     const [peer, client] = [peerPort, clientPort].map((port) => `http://127.0.0.1:${port}`);
     const urls = `--listen-peer-urls=${peer} --initial-advertise-peer-urls=${peer}
       --listen-client-urls=${client} --advertise-client-urls=${client}
@@ -112,13 +112,4 @@ async function end(child: ChildProcess): Promise<void> {
 async function ask(url: string, body: string): Promise<void> {
   const response = await fetch(url, body === '' ? {} : { method: 'POST', body });
   if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`);
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
 }

@@ -8,11 +8,11 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NODE_FLAGS } from '../src/commands/server/heap.ts';
+import { freePorts } from '../test/free-ports.ts';
 
 const NODE_COUNT = 3;
 const VERSION_MS_MAX = 1_000;
@@ -187,17 +187,4 @@ function nodesConf(ports: readonly number[]): string {
   const line = (_: unknown, id: number): string =>
     `${id} 127.0.0.1 ${ports[id]} client=${ports[NODE_COUNT + id]}\n`;
   return Array.from({ length: NODE_COUNT }, line).join('');
-}
-
-/** Ports that were free a moment ago, all different: they are held together, then let go. */
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => {
-    const address = server.address();
-    if (address === null || typeof address === 'string') throw new Error('no port');
-    return address.port;
-  });
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
 }

@@ -1,7 +1,14 @@
-/** TCP ports that nobody listens on. */
+/**
+ * TCP ports that nobody listens on, and that no other test is given.
+ *
+ * A port that was found free stays unused until its server has started, and again while that is
+ * restarted. So a process takes ports from blocks of its own, each port once. A block is its own
+ * while it listens at the block's first port, which it does until it ends.
+ */
 
 import { randomInt } from 'node:crypto';
-import { createServer } from 'node:net';
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:net';
 
 /**
  * Where they are looked for: below the ports that the system gives to outgoing connections, of
@@ -10,21 +17,42 @@ import { createServer } from 'node:net';
 const FIRST_PORT = 10_240;
 const PORTS_END = 32_768;
 
-/** Finds `count` different free ports of 127.0.0.1: all are held at once, then let go. */
+const BLOCK_PORTS = 64;
+
+/** Ports of this process's blocks that were not given yet. */
+const unused: number[] = [];
+
+/** Finds `count` different free ports of 127.0.0.1. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
-  const release: (() => Promise<void>)[] = [];
   while (ports.length < count) {
-    const port = randomInt(FIRST_PORT, PORTS_END);
-    const server = createServer();
-    const isFree = await new Promise<boolean>((resolve) => {
-      server.once('error', () => resolve(false));
-      server.listen(port, '127.0.0.1', () => resolve(true));
-    });
-    if (!isFree) continue;
-    ports.push(port);
-    release.push(() => new Promise((resolve) => server.close(() => resolve())));
+    const port = unused.pop();
+    if (port === undefined) await tryBlock();
+    else if (await isFree(port)) ports.push(port);
   }
-  for (const run of release) await run();
   return ports;
+}
+
+/** Takes some block, unless somebody has it. */
+async function tryBlock(): Promise<void> {
+  const first = FIRST_PORT + BLOCK_PORTS * randomInt((PORTS_END - FIRST_PORT) / BLOCK_PORTS);
+  const claim = await listenAt(first);
+  if (claim === undefined) return;
+  claim.unref();
+  for (let port = first + BLOCK_PORTS - 1; port > first; port -= 1) unused.push(port);
+}
+
+async function isFree(port: number): Promise<boolean> {
+  const server = await listenAt(port);
+  if (server !== undefined) await once(server.close(), 'close');
+  return server !== undefined;
+}
+
+/** Undefined where the port is in use. */
+function listenAt(port: number): Promise<Server | undefined> {
+  const server = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
+  return once(server, 'listening').then(
+    () => server,
+    () => undefined,
+  );
 }

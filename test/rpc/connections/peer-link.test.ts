@@ -18,6 +18,7 @@ import { writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { CONNECTION_TICK_MS } from '../../../src/rpc/connections/limits.ts';
 import { PeerLink, type PeerLinkOptions } from '../../../src/rpc/connections/peer-link.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
+import { freePorts } from '../../free-ports.ts';
 import { drawMessage } from '../draw.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { RawClient } from '../raw-client.ts';
@@ -84,15 +85,6 @@ async function openLink(t: Test, port: number): Promise<TestLink> {
   return made;
 }
 
-/** A port that nobody listens on. */
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  return address !== null && typeof address === 'object' ? address.port : 0;
-}
-
 const vote = { ...drawMessage(createRandom(1), MessageType.Vote), from: 2, to: 1 };
 
 t.test('a link goes online, and its messages arrive in order', async (t) => {
@@ -146,7 +138,8 @@ t.test('a PING of a link in use waits for the next message, one tick at most', a
 t.test(
   'a peer that is not there is redialled with growing pauses, and warned of once when it is late',
   async (t) => {
-    const { link, clock, signal, lines, transitions } = createLink(t, await freePort());
+    const [port = 0] = await freePorts(1);
+    const { link, clock, signal, lines, transitions } = createLink(t, port);
     link.start();
     await signal.until(() => lines.length === 1);
     t.match(lines, [{ level: 'info', event: 'peer not there yet', fields: { peer: 1 } }]);
@@ -202,7 +195,7 @@ t.test('a peer that dies is reported once, and found again when it is back', asy
 });
 
 t.test('a peer that was gone for long is dialled at once when it shows up', async (t) => {
-  const port = await freePort();
+  const [port = 0] = await freePorts(1);
   const { link, clock, signal, lines } = createLink(t, port);
   link.start();
   await signal.until(() => lines.length === 1);
@@ -256,7 +249,7 @@ t.test('two members find each other within milliseconds of a restart', async (t)
   const clock = createSystemClock();
   const links: PeerLink[] = [];
   const first = await startServer(t, { onPeer: () => links[0]!.wake() });
-  const port = await freePort();
+  const [port = 0] = await freePorts(1);
   const there = createLink(t, port, { clock, selfId: 1, peerId: 2 });
   links.push(there.link);
   there.link.start();

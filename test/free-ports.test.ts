@@ -1,0 +1,20 @@
+/** Tests that run side by side never get the same port. */
+
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import t from 'tap';
+import { freePorts } from './free-ports.ts';
+
+/** By chance alone so many of two takers would have eleven in common. */
+const COUNT = 500;
+
+t.test('no port is given twice, to this process or to another', async (t) => {
+  const own = [...(await freePorts(COUNT)), ...(await freePorts(COUNT))];
+  const module = JSON.stringify(import.meta.resolve('./free-ports.ts'));
+  const script = `import(${module}).then((it) => it.freePorts(${COUNT})).then(JSON.stringify)`;
+  const args = ['-e', `${script}.then(console.log)`];
+  const { stdout } = await promisify(execFile)(process.execPath, args);
+  const all: number[] = [...own, ...JSON.parse(stdout)];
+  t.equal(new Set(all).size, 3 * COUNT);
+  t.ok(Math.max(...all) < 32_768, 'none that an outgoing connection may get');
+});
