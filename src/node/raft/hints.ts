@@ -51,6 +51,8 @@ export function peerLost(raft: Raft, id: NodeId): void {
 
 /** Messages to `id` may have been dropped, though the connection stands or is new. */
 export function peerUnreachable(raft: Raft, id: NodeId): void {
+  // It has its rank again. No message would say so: followers do not talk to each other.
+  raft.lostPeers.delete(id);
   if (raft.role !== Role.Leader) {
     // The question for a read index may be among them.
     if (raft.leader === id && raft.reads.running.length > 0) refuseRunning(raft);

@@ -128,7 +128,7 @@ export type Raft = {
   hasReportedTerm: boolean;
   /** Campaigns that may still follow each other quickly; 0 outside a hinted election. */
   hastyCampaignsLeft: number;
-  /** Members whose connection broke and that were not heard of since. */
+  /** Members whose connection broke and that were neither reached nor heard of since. */
   readonly lostPeers: Set<NodeId>;
 
   /** It holds other entries than its leader, or as a leader than most voters: agreement.ts. */
