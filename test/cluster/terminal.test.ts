@@ -69,8 +69,6 @@ t.test('make run tells the story of three nodes in short lines, a colour a node'
   for (const port of ports.slice(0, 3)) t.match(output, `node started at 127.0.0.1:${port}`);
   t.match(output, `gateway started at 127.0.0.1:${ports[3]}`);
   const events = lines.map((line) => line.replace(/^\S+ node \d+ +/, ''));
-  // A node that starts long before the others asks for pre-votes before any of them is online.
-  t.ok(events.some((event) => /^peer online: node \d at 127\.0\.0\.1:\d+$/.test(event)));
   const story = [
     /^pre-vote started: no leader was heard of$/,
     /^pre-vote for node \d in term \d+$/,
@@ -85,6 +83,11 @@ t.test('make run tells the story of three nodes in short lines, a colour a node'
     places.toSorted((one, other) => one - other),
     'in the order in which it came',
   );
+  // A node that starts long before the others asks before any of them is online, but in vain.
+  const online = events.findIndex((event) =>
+    /^peer online: node \d at 127\.0\.0\.1:\d+$/.test(event),
+  );
+  t.ok(online >= 0 && online < places[1]!, 'a peer is online before a pre-vote is given');
   t.equal(lines.at(-2), `Raft at work: http://127.0.0.1:${ports[3]}/ui/raft`);
   const next = `make && target/kvorum --endpoints 127.0.0.1:${ports[0]} put a 10`;
   t.match(lines.at(-1), next, 'what to try next is the last line');
