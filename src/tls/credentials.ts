@@ -91,7 +91,8 @@ export class Credentials {
     const nowMs = this.#clock.wallMs();
     if (nowMs - this.#warnedMs < DAY_MS) return;
     this.#warnedMs = nowMs;
-    const leftMs = (certificate?.validToDate.getTime() ?? Number.POSITIVE_INFINITY) - nowMs;
+    const endMs = certificate ? Date.parse(certificate.validTo) : Number.POSITIVE_INFINITY;
+    const leftMs = endMs - nowMs;
     if (leftMs < CERTIFICATE_WARNING_DAYS * DAY_MS) {
       const daysLeft = Math.floor(leftMs / DAY_MS);
       this.#log.warn('certificate ends soon', { file: this.#files.certFile?.path, daysLeft });

@@ -1,6 +1,16 @@
-/** Node's own TLS, loaded when it is first needed: most starts do without its 4 ms. */
+/** Node's TLS and crypto modules, loaded on first use: most starts need neither. */
+
+import { createRequire } from 'node:module';
+
+/** Any path will do for a built-in module, and a bundle may have no import.meta.url. */
+const load = (name: string) => createRequire(process.execPath)(name);
 
 /** The module `node:tls`. */
 export function nodeTls(): typeof import('node:tls') {
-  return process.getBuiltinModule('node:tls');
+  return load('node:tls');
+}
+
+/** The module `node:crypto`. */
+export function nodeCrypto(): typeof import('node:crypto') {
+  return load('node:crypto');
 }

@@ -3,10 +3,11 @@
  * one is said in a line that names the file, the setting it stands in, and what to do.
  */
 
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import type { KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { TLS_FILE_BYTES_MAX } from '../../include/tls.ts';
+import { nodeCrypto } from './node-tls.ts';
 
 /** A file, and what the setting is called that names it: `--cert-file`. */
 export type PemFile = { readonly path: string; readonly setting: string };
@@ -41,7 +42,7 @@ export function readCertificates(file: PemFile): X509Certificate[] {
   if (blocks === null) refuseFile(file, 'holds no certificate: give a PEM file');
   return blocks.map((block, slot) => {
     try {
-      return new X509Certificate(block);
+      return new (nodeCrypto().X509Certificate)(block);
     } catch (cause) {
       return refuseFile(file, `certificate ${slot + 1} is damaged: write the file anew`, cause);
     }
@@ -76,9 +77,9 @@ export function readKeyPair(certFile: PemFile, keyFile: PemFile): KeyPair {
   return { certificates, key };
 }
 
-function parseKey(file: PemFile, key: Buffer): ReturnType<typeof createPrivateKey> {
+function parseKey(file: PemFile, key: Buffer): KeyObject {
   try {
-    return createPrivateKey(key);
+    return nodeCrypto().createPrivateKey(key);
   } catch (cause) {
     const why = key.includes('ENCRYPTED')
       ? 'is encrypted: write it without a passphrase, mode 0600'
@@ -89,7 +90,8 @@ function parseKey(file: PemFile, key: Buffer): ReturnType<typeof createPrivateKe
 
 /** Refuses a certificate whose time is over or has not come. */
 export function checkTime(file: PemFile, certificate: X509Certificate, wallMs: number): void {
-  const { validFromDate, validToDate } = certificate;
+  const validFromDate = new Date(certificate.validFrom);
+  const validToDate = new Date(certificate.validTo);
   if (wallMs > validToDate.getTime()) {
     refuseFile(file, `expired on ${validToDate.toISOString()}: renew the certificate`);
   }

@@ -3,12 +3,12 @@
  * that a broken file never takes the place of one that works.
  */
 
-import { constants, type X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { TLS_VERSIONS, type TlsProtocol } from '../../include/tls.ts';
 import { cipherList } from './cipher-suites.ts';
-import { nodeTls } from './node-tls.ts';
+import { nodeCrypto, nodeTls } from './node-tls.ts';
 import {
   checkTime,
   type PemFile,
@@ -18,6 +18,7 @@ import {
   refuseFile,
 } from './pem-files.ts';
 import { type Revocations, readRevocations } from './revocation.ts';
+import { systemAuthorities } from './system-authorities.ts';
 
 /** Whom one side believes. */
 export const Trust = {
@@ -53,7 +54,10 @@ export type LoadedCredentials = {
  * A session that is taken up again would not be verified again, and so outlive a revocation: there
  * are no tickets. Who asks for a new handshake in the middle of a connection asks for work.
  */
-const SECURE_OPTIONS = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
+function secureOptions(): number {
+  const { constants } = nodeCrypto();
+  return constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
+}
 
 /**
  * Reads the files.
@@ -79,7 +83,7 @@ export function loadCredentials(files: CredentialFiles, wallMs: number): LoadedC
     ...(pair === undefined ? {} : { cert: readPemFile(certFile!), key: pair.key }),
     ca: authoritiesOf(files, authorities),
     honorCipherOrder: true,
-    secureOptions: SECURE_OPTIONS,
+    secureOptions: secureOptions(),
   };
   return {
     options,
@@ -110,7 +114,5 @@ function authoritiesOf(
 ): string[] {
   if (trust === Trust.Anybody) return [];
   if (trustedCaFile !== undefined) return authorities.map((each) => each.toString());
-  const { getCACertificates } = nodeTls();
-  const system = getCACertificates('system');
-  return system.length > 0 ? system : getCACertificates('bundled');
+  return systemAuthorities();
 }

@@ -74,6 +74,14 @@ export const BANS: readonly Ban[] = [
     example: ['src/kvorum.ts', "import manifest from '../package.json' with { type: 'json' };"],
   },
   {
+    name: 'an API that Node.js 20.15 lacks',
+    applies: isOurs,
+    // Newer ones are found by tsconfig.oldest.json, whose types are those of 20.19.
+    pattern: /\bgetBuiltinModule\b/g,
+    instead: 'an import, or createRequire',
+    example: ['src/tls/door.ts', "const tls = process.getBuiltinModule('node:tls');"],
+  },
+  {
     name: 'a real clock',
     applies: (path) => isOurs(path) && !makesReal(path),
     pattern: /\b(?:performance\.now|Date\.now|process\.hrtime)\b|\bnew Date\(\s*\)/g,

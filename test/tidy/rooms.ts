@@ -11,7 +11,7 @@ const TOP = '.';
  * it has another place than the rest of its folder.
  */
 export const ROOMS: Readonly<Record<string, readonly string[]>> = {
-  tls: [TOP, 'certificates'],
+  tls: [TOP, 'certificates', 'node-tls.ts'],
   rpc: ['snapshots', 'connections', 'codecs', 'frames'],
   kvstore: [
     ...[TOP, 'snapshots', 'watch', 'v2', 'auth', 'writes', 'reads', 'state', 'records'],

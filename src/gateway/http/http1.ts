@@ -1,6 +1,6 @@
 /** HTTP/1.1 of the gateway's port: node:http on sockets whose first bytes were read already. */
 
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { HEADER_LIST_BYTES_MAX } from '../http2/hpack.ts';
@@ -9,6 +9,24 @@ import { openWebSocket, type WebSocket, wantsWebSocket } from './web-socket.ts';
 
 /** Milliseconds a connection without a request is kept. */
 const IDLE_MS = 180_000;
+
+/**
+ * A request that is upgraded only to a WebSocket. Any other upgrade offer, such as the h2c of
+ * `curl --http2` and Java's HttpClient, is ignored and the request is served as usual. node:http
+ * decides by this property; its `shouldUpgradeCallback` does not exist before Node 22.21.
+ */
+class GatewayRequest extends IncomingMessage {
+  /** Not initialised here: the base constructor sets `upgrade` first. */
+  declare private isUpgradeOffered: boolean;
+
+  get upgrade(): boolean {
+    return this.isUpgradeOffered && (this.method === 'CONNECT' || wantsWebSocket(this));
+  }
+
+  set upgrade(isOffered: boolean) {
+    this.isUpgradeOffered = isOffered;
+  }
+}
 
 /** An HTTP/1.1 server without a port of its own. */
 export class Http1Server {
@@ -21,7 +39,7 @@ export class Http1Server {
     this.#outboxes = outboxes;
     // As over HTTP/2; whoever sends more is told 431.
     this.#server = createServer(
-      { shouldUpgradeCallback: wantsWebSocket, maxHeaderSize: HEADER_LIST_BYTES_MAX },
+      { IncomingMessage: GatewayRequest, maxHeaderSize: HEADER_LIST_BYTES_MAX },
       (request, response) =>
         onExchange(new Http1Exchange(this.#pipelineOf(request.socket), request, response)),
     );

@@ -45,8 +45,10 @@ function certificateFamily({ client, peer }: PortTls): MetricFamily {
     ['peer', peer],
   ] as const;
   const samples = sides.flatMap(([shownTo, side]) => {
-    const end = side?.credentials.current.certificate?.validToDate.getTime();
-    return end === undefined ? [] : [{ labels: [['to', shownTo]] as const, value: end / 1_000 }];
+    const end = side?.credentials.current.certificate?.validTo;
+    return end === undefined
+      ? []
+      : [{ labels: [['to', shownTo]] as const, value: Date.parse(end) / 1_000 }];
   });
   const help = 'When the certificate shown ends, in seconds since 1970.';
   return gauge('kvorum_certificate_end_seconds', help, samples);

@@ -12,7 +12,7 @@
  * to read at once. `end`, `error`, `close` and timeouts are as ever.
  */
 
-import { Socket } from 'node:net';
+import { Socket, type SocketConstructorOpts } from 'node:net';
 import type { Duplex } from 'node:stream';
 
 /** Takes the next bytes, which are its own. */
@@ -82,7 +82,9 @@ function findPlaces(): Places | undefined {
   const onRead = (): boolean => true;
   const next = (): Buffer => shared;
   const find = (value: Buffer | (() => Buffer), sought: unknown): symbol | undefined => {
-    const probe = new Socket({ onread: { buffer: value, callback: onRead } });
+    const probe = new Socket({
+      onread: { buffer: value, callback: onRead },
+    } as SocketConstructorOpts);
     const symbols = Object.getOwnPropertySymbols(probe);
     return symbols.find((each) => Reflect.get(probe, each) === sought);
   };

@@ -1,12 +1,13 @@
 /** What a certificate says, and how long it will do. Node's own parser does; nothing is loaded. */
 
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import { SocketAddress } from 'node:net';
 import type {
   CertificateFacts,
   CertificatePair,
   CertificateUsage,
 } from '../../../include/certificates.ts';
+import { nodeCrypto, nodeTls } from '../node-tls.ts';
 import { signingAlgorithm } from './signing-algorithm.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
@@ -24,9 +25,9 @@ const USAGES: ReadonlyMap<string, CertificateUsage> = new Map([
  * @throws Error when it is none
  */
 export function describeCertificate(certificate: string | Buffer): CertificateFacts {
-  const parsed = new X509Certificate(certificate);
+  const parsed = parse(certificate);
   // Loaded by toLegacyObject, node:tls would lack functions for as long as the process lives.
-  process.getBuiltinModule('node:tls');
+  nodeTls();
   const { subject, issuer } = parsed.toLegacyObject();
   // `undefined` where there are none, whatever the type says.
   const extended: readonly string[] | undefined = parsed.keyUsage;
@@ -49,9 +50,9 @@ export function daysLeft({ endsAtMs }: Pick<CertificateFacts, 'endsAtMs'>, nowMs
 
 /** Why a pair cannot sign certificates, or undefined when it can. */
 export function findAuthorityFault(pair: CertificatePair, nowMs: number): string | undefined {
-  const certificate = new X509Certificate(pair.certificate);
+  const certificate = parse(pair.certificate);
   if (!certificate.ca) return 'is not the certificate of an authority';
-  const key = createPrivateKey(pair.key);
+  const key = nodeCrypto().createPrivateKey(pair.key);
   if (!certificate.checkPrivateKey(key)) return 'does not fit its key';
   if (signingAlgorithm(key) === undefined) {
     return 'has a key that is neither RSA nor ECDSA on P-256, P-384 or P-521';
@@ -63,7 +64,7 @@ export function findAuthorityFault(pair: CertificatePair, nowMs: number): string
 
 /** Whether the key of an authority signed a certificate. */
 export function isSignedBy(certificate: string, authority: string): boolean {
-  return new X509Certificate(certificate).verify(new X509Certificate(authority).publicKey);
+  return parse(certificate).verify(parse(authority).publicKey);
 }
 
 /** Certificates may have several common names: the first one counts. */
@@ -94,4 +95,8 @@ function readHosts(names: string): string[] {
     const family = name.includes(':') ? 'ipv6' : 'ipv4';
     return new SocketAddress({ address: name, family }).address;
   });
+}
+
+function parse(certificate: string | Buffer): X509Certificate {
+  return new (nodeCrypto().X509Certificate)(certificate);
 }
