@@ -32,6 +32,11 @@ export async function runChild(options: ChildOptions): Promise<ChildFailure | un
   const [program = '', ...args] = words;
   const isOnScreen = terminal.output === process.stdout;
   const output = isOnScreen ? 'inherit' : 'pipe';
+  // Listen before the command starts: a signal sent once it runs must not end this process.
+  const passOn = (name: NodeJS.Signals): void => {
+    child.kill(name);
+  };
+  for (const name of passedOn) process.on(name, passOn);
   const child = spawn(program, args, {
     stdio: [isOnScreen ? options.input : 'ignore', output, output],
     env: { ...terminal.environment, ...environment },
@@ -46,10 +51,6 @@ export async function runChild(options: ChildOptions): Promise<ChildFailure | un
     child.kill('SIGTERM');
   };
   signal?.addEventListener('abort', end);
-  const passOn = (name: NodeJS.Signals): void => {
-    child.kill(name);
-  };
-  for (const name of passedOn) process.on(name, passOn);
   if (signal?.aborted === true) end();
   try {
     return await ending(child, program);
