@@ -1,6 +1,6 @@
 /**
  * How the JSON gateway tells errors: as the proxy of the release that it claims to be. 3.6 has a
- * newer one, which says the text once, and has JSON for what no method answers as well.
+ * newer one, which also answers unknown paths and methods in JSON.
  */
 
 import { STATUS_CODES } from 'node:http';
@@ -26,16 +26,18 @@ export function httpStatusOf(code: GrpcCode, { isBefore36 }: EtcdRelease): numbe
 /** Answers a call with an error. */
 export function answerError(exchange: Exchange, release: EtcdRelease, status: RpcStatus): void {
   const { code, message } = status;
-  const body = release.isBefore36 ? { error: message, message, code } : { code, message };
+  // etcd 3.6 dropped `error`, but callers written for kvorum 0.1 or etcd 3.5 test for it.
+  const body = { error: message, message, code };
   answerWith(exchange, httpStatusOf(code, release), JSON_TYPE, JSON.stringify(body));
 }
 
 /** The last line of a stream that ends with an error. */
 export function errorLine({ code, message }: RpcStatus, release: EtcdRelease): string {
-  if (!release.isBefore36) return `${JSON.stringify({ error: { code, message } })}\n`;
   const httpStatus = httpStatusOf(code, release);
   const http = { http_code: httpStatus, message, http_status: STATUS_CODES[httpStatus] };
-  return `${JSON.stringify({ error: { grpc_code: code, ...http } })}\n`;
+  // etcd 3.6 has only `code` and `message`; the other fields stay for older callers.
+  const newer = release.isBefore36 ? {} : { code };
+  return `${JSON.stringify({ error: { ...newer, grpc_code: code, ...http } })}\n`;
 }
 
 /** Says that nothing is at a path: the JSON gateway, or Go's HTTP server around it. */

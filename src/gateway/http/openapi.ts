@@ -27,7 +27,7 @@ const KINDS: Readonly<Record<Exclude<Kind, typeof Kind.Message>, Part>> = {
 
 /** Writes the document of all methods that JSON reaches. */
 export function openApiText(methods: Methods, release: EtcdRelease): string {
-  const schemas = new Map<string, Part>([[ERROR, errorSchema(release)]]);
+  const schemas = new Map<string, Part>([[ERROR, errorSchema()]]);
   const paths: Record<string, Part> = {};
   for (const method of methods.list()) {
     for (const [at, path] of method.httpPaths.entries()) {
@@ -97,8 +97,7 @@ function fieldSchema(field: Field, schemas: Map<string, Part>): Part {
   return isRepeated ? { type: 'array', items: one } : one;
 }
 
-function errorSchema({ isBefore36 }: EtcdRelease): Part {
+function errorSchema(): Part {
   const [text, code] = [{ type: 'string' }, { type: 'integer', format: 'int32' }];
-  const properties = { code, message: text };
-  return { type: 'object', properties: isBefore36 ? { error: text, ...properties } : properties };
+  return { type: 'object', properties: { error: text, code, message: text } };
 }

@@ -29,15 +29,19 @@ const IN_TIME = { 'grpc-timeout': '2S' };
 
 const NO_KEY = 'etcdserver: key is not provided';
 
-t.test('a gateway that claims 3.6 tells errors as 3.6 does', async (t) => {
+t.test('a gateway that claims 3.6 sends the error fields of 3.6 and the older ones', async (t) => {
   const ask = await openRelease(t, '3.6.0');
-  t.strictSame(await ask('/v3/kv/put', {}), { status: 400, body: { code: 3, message: NO_KEY } });
-  const notFound = { code: 5, message: 'Not Found' };
+  t.strictSame(await ask('/v3/kv/put', {}), {
+    status: 400,
+    body: { error: NO_KEY, code: 3, message: NO_KEY },
+  });
+  const notFound = { error: 'Not Found', code: 5, message: 'Not Found' };
   t.strictSame(await ask('/v3/nothing', {}), { status: 404, body: notFound });
-  const notAllowed = { code: 12, message: 'Method Not Allowed' };
+  const notAllowed = { error: 'Method Not Allowed', code: 12, message: 'Method Not Allowed' };
   t.strictSame(await ask('/v3/kv/put'), { status: 501, body: notAllowed });
   t.strictSame(await ask('/nothing'), { status: 404, body: '404 page not found\n' });
-  const late = { error: { code: 4, message: 'context deadline exceeded' } };
+  const older = { grpc_code: 4, http_code: 504, http_status: 'Gateway Timeout' };
+  const late = { error: { code: 4, message: 'context deadline exceeded', ...older } };
   t.strictSame(await ask('/v3/election/observe', {}), { status: 504, body: late });
 });
 
