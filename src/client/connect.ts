@@ -99,7 +99,7 @@ export type Machine = {
   readonly random: Random;
   readonly openStream: OpenStream;
   /** What the files of `tls` are called in errors; as in the library when left out. */
-  readonly fileSettings: FileSettings;
+  readonly fileSettings?: FileSettings;
 };
 
 /** The parts of a client that its requests are made with. */

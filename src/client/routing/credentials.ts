@@ -114,9 +114,3 @@ export function ownRequest(
 export function madeFor(asker: SpokenFor | undefined, request: AsRequest['request']): Request {
   return asker === undefined ? request : { type: FrameType.As, asker, request };
 }
-
-/** A node of a release without users is not told who asks. */
-export function knownTo({ hello }: Connection, request: Request): Request {
-  if (request.type !== FrameType.As) return request;
-  return (hello?.version ?? 0) < sinceVersion(FrameType.As) ? request.request : request;
-}

@@ -29,7 +29,6 @@ import {
   type Redirect,
   type Reply,
   Retry,
-  sinceVersion,
 } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 import type { Clock } from '../../clock.ts';
@@ -47,8 +46,9 @@ import { dial, type OpenStream } from '../../rpc/connections/dial.ts';
 import { type ConnectionLimits, makingRequests } from '../../rpc/connections/limits.ts';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { answeredAs, type Call, CallState } from './call.ts';
-import { beginLogin, type Credentials, endLogin, knownTo, LOGIN_ID } from './credentials.ts';
+import { beginLogin, type Credentials, endLogin, LOGIN_ID } from './credentials.ts';
 import type { Endpoint } from './endpoint.ts';
+import { adaptRequest, knows } from './older-nodes.ts';
 import { unreachedPeers } from './unreached-peers.ts';
 import { type WatchListener, WatchListeners } from './watch-listeners.ts';
 
@@ -200,9 +200,7 @@ export class Link {
     assert(slot >= 0, 'a call that was sent is in the table', this.endpoint.name);
     this.#table[slot] = ABANDONED;
     const connection = this.#connection;
-    const version = connection?.hello?.version ?? 0;
-    if (connection === undefined || version < sinceVersion(FrameType.Cancel)) return;
-    writeCancel(connection.writer, slot + 1);
+    if (connection && knows(connection, FrameType.Cancel)) writeCancel(connection.writer, slot + 1);
   }
 
   /** Listens to a watch that the node has accepted on this connection. */
@@ -342,7 +340,7 @@ export class Link {
     this.#table[slot] = call;
     call.state = CallState.Sent;
     try {
-      writeRequest(connection.writer, slot + 1, knownTo(connection, call.request));
+      writeRequest(connection.writer, slot + 1, adaptRequest(connection, call.request));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       this.#release(slot);

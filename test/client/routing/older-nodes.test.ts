@@ -1,0 +1,24 @@
+/** A client of a node that speaks an older version of the protocol. */
+
+import t from 'tap';
+import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { connect } from '../../../src/client/connect.ts';
+import { RELEASES } from '../../released/releases.ts';
+import { serve, startFakeNode } from '../fake-node.ts';
+
+t.test('a request that the node does not know fails clearly and is not sent', async (t) => {
+  const node = await startFakeNode(0, serve(0), 0, RELEASES['0.1'].protocolVersion);
+  const client = connect({ endpoints: [node.endpoint] });
+  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const tooOld = { code: ErrorCode.ClusterTooOld, message: /upgrade all of them/ };
+  await t.rejects(client.addRole('r'), tooOld);
+  await t.rejects(client.users(), tooOld);
+  await t.rejects(client.v2.put('/a', '1'), tooOld);
+  await t.rejects(client.v2.get('/a'), tooOld);
+  await t.rejects(client.logTail(), tooOld);
+  await client.put('a', '1');
+  t.strictSame(
+    node.requests.map(({ type }) => type),
+    [FrameType.Put],
+  );
+});
