@@ -6,7 +6,7 @@
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { KvorumError } from '../../include/rpc.ts';
 import { formatByteSize } from '../client/terminal/byte-size.ts';
-import { chooseEndpoints, ENDPOINT_FLAGS } from './endpoint.ts';
+import { chooseEndpoints, ENDPOINT_FLAGS, targetOf } from './endpoint.ts';
 import { refuseWords } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { ExitCode, ReportedFailure } from './line/errors.ts';
@@ -37,7 +37,7 @@ export function defragCommand(
         context.terminal.writeError(`${directory}: nothing was moved: free room is used first\n`);
         return;
       }
-      const invocation = await openInvocation(context, argv, undefined);
+      const invocation = await openInvocation(context, argv, undefined, targetOf(argv));
       const { terminal } = context;
       let failedCount = 0;
       for (const endpoint of await chooseEndpoints(invocation, argv.cluster ?? false)) {

@@ -17,12 +17,16 @@ export const DEV_FLAGS = {
   'listen-dns': DEV_DNS_FLAG,
 } as const satisfies Flags;
 
+const USAGE = `$0 dev
+
+Runs every node of nodes.conf, or three nodes on ports 7001 to 7003 if there is no such file.`;
+
 /** Makes the command. */
 export function devCommand(context: CommandContext): CommandModule {
   return {
     command: 'dev',
-    describe: 'run every node of nodes.conf in this process, for development',
-    builder: (yargs) => yargs.usage('$0 dev').options(DEV_FLAGS),
+    describe: 'run a development cluster in this process',
+    builder: (yargs) => yargs.usage(USAGE).options(DEV_FLAGS),
     handler: async (argv) => {
       refuseWords(argv);
       const { runDev } = await import('./server/run-dev.ts');

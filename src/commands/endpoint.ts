@@ -60,7 +60,7 @@ function endpointStatusCommand(context: CommandContext): EndpointModule {
     builder: (yargs) => yargs.usage('$0 endpoint status [flags]').options(ENDPOINT_FLAGS),
     handler: async (argv) => {
       refuseWords(argv, 2);
-      const invocation = await openInvocation(context, argv, 'endpointStatus');
+      const invocation = await openInvocation(context, argv, 'endpointStatus', targetOf(argv));
       const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
       const { answers, failures } = await askEach(
         context,
@@ -85,7 +85,7 @@ function endpointHealthCommand(context: CommandContext): EndpointModule {
     builder: (yargs) => yargs.usage('$0 endpoint health [flags]').options(ENDPOINT_FLAGS),
     handler: async (argv) => {
       refuseWords(argv, 2);
-      const invocation = await openInvocation(context, argv, 'endpointHealth');
+      const invocation = await openInvocation(context, argv, 'endpointHealth', targetOf(argv));
       const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
       const healths = await Promise.all(
         endpoints.map((endpoint) => checkHealth(context, invocation, endpoint)),
@@ -107,7 +107,7 @@ function endpointHashkvCommand(
     builder: (yargs) => yargs.usage('$0 endpoint hashkv [flags]').options(ENDPOINT_HASHKV_FLAGS),
     handler: async (argv) => {
       refuseWords(argv, 2);
-      const invocation = await openInvocation(context, argv, 'endpointHash');
+      const invocation = await openInvocation(context, argv, 'endpointHash', targetOf(argv));
       const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
       const revision = argv.rev ?? 0;
       const { answers, failures } = await askEach(
@@ -164,6 +164,11 @@ export async function checkHealth(
     const tookMs = performance.now() - startedMs;
     return { endpoint, isHealthy: false, tookMs, error: describeFailure(failure) };
   }
+}
+
+/** Returns what a command with `--cluster` is about. */
+export function targetOf(argv: { readonly cluster?: boolean | undefined }): 'cluster' | 'node' {
+  return argv.cluster === true ? 'cluster' : 'node';
 }
 
 /** The endpoints given, or all members they know of. */

@@ -3,7 +3,7 @@
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { LOG_LEVELS } from '../../include/log.ts';
 import { surveyCluster } from '../client/operations/survey.ts';
-import { ENDPOINT_FLAGS } from './endpoint.ts';
+import { ENDPOINT_FLAGS, targetOf } from './endpoint.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { ExitCode, ReportedFailure, refuseArguments } from './line/errors.ts';
@@ -23,7 +23,7 @@ export function logLevelCommand(
       if (level === undefined || more.length > 0) {
         refuseArguments(`log-level command needs one of ${LOG_LEVELS.join(', ')}`);
       }
-      const { client } = await openInvocation(context, argv, undefined);
+      const { client } = await openInvocation(context, argv, undefined, targetOf(argv));
       const isCluster = argv.cluster ?? false;
       const endpoints = isCluster
         ? (await surveyCluster(client)).map(({ endpoint }) => endpoint)

@@ -99,11 +99,12 @@ async function parse(args: readonly string[], context: CommandContext): Promise<
     if ('answer' in meant) return terminal.write(meant.answer);
     return parse(meant.args, {
       ...context,
+      isEtcdctl: true,
       terminal: withEnvironment(terminal, meant.environment),
     });
   }
   let help = '';
-  const line = await readSwitches(translate(args));
+  const line = context.isEtcdctl ? await readSwitches(translate(args)) : translate(args);
   const parser = await createParser(line, context);
   await parser.parseAsync([...line], {}, (_error, _argv, output) => {
     help = output;
@@ -118,7 +119,7 @@ function translate(args: readonly string[]): readonly string[] {
   return first === '--version' ? ['version', ...rest] : args;
 }
 
-/** The line with its switches as they are meant; the flags of all commands are loaded if needed. */
+/** Reads boolean flags as etcdctl does. Loads the flags of all commands only if it must. */
 async function readSwitches(line: readonly string[]): Promise<readonly string[]> {
   if (!line.some((_, place) => isSwitchGuess(line, place))) return line;
   const { PROGRAM_COMMANDS } = await import('./table/command-words.ts');

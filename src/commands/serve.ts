@@ -26,15 +26,19 @@ export const SERVE_FLAGS = {
   },
 } as const satisfies Flags;
 
+const USAGE = `$0 serve
+$0 serve --id N
+$0 serve --join host:port --listen host:port
+
+Without --id and without a nodes.conf, runs a single node at 127.0.0.1:7001 that serves
+etcd clients on port 2379.`;
+
 /** Makes the command. */
 export function serveCommand(context: CommandContext): CommandModule {
   return {
     command: 'serve',
-    describe: 'run one node of a cluster',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 serve --id N\n$0 serve --join host:port --listen host:port')
-        .options(SERVE_FLAGS),
+    describe: 'run a single node, or one node of a cluster',
+    builder: (yargs) => yargs.usage(USAGE).options(SERVE_FLAGS),
     handler: async (argv) => {
       refuseWords(argv);
       const { serve } = await import('./server/run-server.ts');

@@ -31,7 +31,7 @@ import { isScreen, type Terminal } from './terminal/terminal.ts';
 const EXIT_WORDS = ['exit', 'quit'];
 
 /** Commands that make no sense within a shell. */
-const REFUSED_WORDS = ['shell', 'serve', 'dev', ETCD_WORD, 'completion'];
+const REFUSED_WORDS = ['shell', 'init', 'serve', 'dev', ETCD_WORD, 'completion'];
 
 const HELP = `Type a command as behind kvorum: put a 10, get a, status. Tab completes commands,
 flags and keys. exit or the end of input leaves the shell.

@@ -1,6 +1,7 @@
 /** `kvorum snapshot save|status|restore|hashkv`: backups of a cluster, and what to make of them. */
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
+import { ENDPOINT_DEFAULT } from '../../include/client.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { refuseArguments } from './line/errors.ts';
@@ -26,6 +27,12 @@ export const SNAPSHOT_RESTORE_FLAGS = {
     requiresArg: true,
     describe: 'the members of the new cluster',
     defaultDescription: 'nodes.conf',
+  },
+  listen: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'for a single node without a nodes.conf: the host:port it will listen on',
+    defaultDescription: ENDPOINT_DEFAULT,
   },
   'data-dir': {
     type: 'string',
@@ -108,7 +115,7 @@ function saveCommand(
     builder: (yargs) => yargs.usage('$0 snapshot save <file> [flags]').options(SNAPSHOT_SAVE_FLAGS),
     handler: async (argv) => {
       const path = onlyPath(argv, 'save');
-      const { client } = await openInvocation(context, argv, undefined);
+      const { client } = await openInvocation(context, argv, undefined, 'node');
       if (client.endpoints.length !== 1) {
         const given = client.endpoints.join(' ');
         refuseArguments(`snapshot must be requested to one selected node, not multiple [${given}]`);
@@ -126,7 +133,7 @@ function snapshotStatusCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage('$0 snapshot status <file> [flags]'),
     handler: async (argv) => {
       const path = onlyPath(argv, 'status');
-      const { printer } = await openInvocation(context, argv, 'snapshotStatus');
+      const { printer } = await openInvocation(context, argv, 'snapshotStatus', 'node');
       const { readSnapshotStatus } = await import('./snapshot/open-snapshot.ts');
       printer.snapshotStatus(await readSnapshotStatus(path));
     },
@@ -160,7 +167,7 @@ function hashkvCommand(
       yargs.usage('$0 snapshot hashkv <file> [flags]').options(SNAPSHOT_HASHKV_FLAGS),
     handler: async (argv) => {
       const path = onlyPath(argv, 'hashkv');
-      const { printer } = await openInvocation(context, argv, 'snapshotHash');
+      const { printer } = await openInvocation(context, argv, 'snapshotHash', 'node');
       const { readSnapshotHash } = await import('./snapshot/open-snapshot.ts');
       printer.snapshotHash(await readSnapshotHash(path, argv.rev ?? 0));
     },

@@ -49,6 +49,7 @@ export function txnCommand(
       await untilInterrupted(context, async (signal) => {
         const transaction = await readTransaction({
           rest: isPiped ? 'skip' : 'leave',
+          isEtcdctl: context.isEtcdctl ?? false,
           nextLine: () => terminal.nextLine(signal),
           ...(argv.interactive === true ? { prompt } : {}),
         });

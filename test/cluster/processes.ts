@@ -9,13 +9,13 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Test } from 'tap';
-import type { Client } from '../../include/client.ts';
+import type { Client, ClientOptions } from '../../include/client.ts';
 import { Role } from '../../include/node.ts';
 import type { StatusReply } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
 import { freePorts } from '../free-ports.ts';
+import { PROGRAM } from '../program.ts';
 
-const MAIN = resolve(import.meta.dirname, '../../src/main.ts');
 const OLDER_NODE = resolve(import.meta.dirname, 'older-node.ts');
 
 /** One line of a node's log. */
@@ -40,7 +40,7 @@ export class NodeProcess {
     args: readonly string[],
     cwd: string,
     environment: Readonly<Record<string, string>> = {},
-    program = MAIN,
+    program = PROGRAM,
   ) {
     this.id = id;
     this.endpoint = endpoint;
@@ -134,6 +134,8 @@ export class ProcessCluster {
   readonly directory: string;
   readonly endpoints: string[];
   readonly nodes: (NodeProcess | undefined)[] = [];
+  /** TLS settings and a login for its clients. */
+  clientOptions: Partial<ClientOptions> = {};
   /** How many nodes nodes.conf names; those after them joined. */
   readonly #bornCount: number;
   readonly #flags: readonly string[];
@@ -157,7 +159,7 @@ export class ProcessCluster {
     id: number,
     more: readonly string[] = [],
     environment: Readonly<Record<string, string>> = {},
-    program = MAIN,
+    program = PROGRAM,
   ): Promise<NodeProcess> {
     const endpoint = this.endpoints[id] ?? '';
     const isBorn = id < this.#bornCount;
@@ -194,7 +196,7 @@ export class ProcessCluster {
   }
 
   /** Starts one more node, maybe of another release, which joins the running ones. */
-  async join(program = MAIN): Promise<NodeProcess> {
+  async join(program = PROGRAM): Promise<NodeProcess> {
     const { id } = await this.choosePlace();
     return this.start(id, [], {}, program);
   }
@@ -204,6 +206,22 @@ export class ProcessCluster {
     const node = this.node(id);
     node.kill('SIGKILL');
     await node.ended;
+  }
+
+  /** Stops a node in order, and waits until it is gone. */
+  stop(id: number): Promise<Ending> {
+    this.node(id).kill('SIGTERM');
+    return this.node(id).ended;
+  }
+
+  /** Waits until these nodes report a cluster version. */
+  async untilVersion(ids: readonly number[], version: number): Promise<void> {
+    const client = this.client(ids);
+    for (const id of ids) {
+      // A node rejects the request while it installs a snapshot.
+      const ask = () => client.status({ endpoint: this.endpoints[id]! }).catch(() => undefined);
+      while ((await ask())?.clusterVersion !== version) await nextTick();
+    }
   }
 
   /** A node that was started. */
@@ -216,7 +234,7 @@ export class ProcessCluster {
   /** A client of some nodes, or of all; closed with the cluster. */
   client(ids?: readonly number[], requestTimeoutMs = 10_000): Client {
     const endpoints = (ids ?? [...this.endpoints.keys()]).map((id) => this.endpoints[id] ?? '');
-    const client = connect({ endpoints, requestTimeoutMs });
+    const client = connect({ ...this.clientOptions, endpoints, requestTimeoutMs });
     this.#clients.push(client);
     return client;
   }
@@ -272,13 +290,13 @@ export async function startCluster(t: Test, options: ClusterOptions = {}): Promi
 /** Runs a command of the terminal client to its end. */
 export async function runCommand(
   args: readonly string[],
-  options: { readonly cwd?: string; readonly input?: string } = {},
+  options: { readonly cwd?: string; readonly input?: string; readonly program?: string } = {},
 ): Promise<{
   readonly code: number | null;
   readonly output: string;
   readonly errorOutput: string;
 }> {
-  const child = spawn(process.execPath, [MAIN, ...args], {
+  const child = spawn(process.execPath, [options.program ?? PROGRAM, ...args], {
     stdio: ['pipe', 'pipe', 'pipe'],
     cwd: options.cwd,
   });

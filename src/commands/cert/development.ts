@@ -5,9 +5,9 @@
 
 import { join } from 'node:path';
 import { AUTHORITY_DAYS, CERTIFICATE_DAYS } from '../../../include/certificates.ts';
-import { parseNodesConf } from '../../node/peers/nodes-conf.ts';
 import { refuseArguments } from '../line/errors.ts';
-import { flagReader, readConf, readDataDir, readSwitch } from '../server/flags.ts';
+import { readDevCluster } from '../server/conf-file.ts';
+import { flagReader, readDataDir, readSwitch } from '../server/flags.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { AUTHORITY, certificatePath, isTaken, keyPath } from './files.ts';
 import { initAuthority, issueCertificates } from './issue.ts';
@@ -36,8 +36,7 @@ export async function makeOwnCertificates(
   const flag = flagReader(argv, terminal.environment);
   const given = ['cert-file', 'key-file', 'trusted-ca-file'].find((name) => flag(name));
   if (given !== undefined) refuseArguments(`--tls makes certificates: leave out --${given}`);
-  const confPath = flag('conf') ?? 'nodes.conf';
-  const { nodes } = parseNodesConf(confPath, readConf(confPath));
+  const { nodes } = readDevCluster(flag);
   const dir = join(readDataDir(flag), 'certs');
   const silent = { ...terminal, write: () => {} };
   const nowMs = Date.now();

@@ -7,6 +7,7 @@
 
 import { createPrivateKey } from 'node:crypto';
 import {
+  appendFileSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -27,6 +28,9 @@ export const AUTHORITY = 'ca';
 const DIRECTORY_MODE = 0o700;
 const KEY_MODE = 0o600;
 const CERTIFICATE_MODE = 0o644;
+
+/** Private keys, and those that a crash left half written, as .gitignore patterns. */
+const KEY_PATTERNS = ['/*.key', '/*.key.new'];
 
 /** The file of a certificate. */
 export function certificatePath(directory: string, name: string): string {
@@ -96,6 +100,7 @@ export function readText(path: string): string {
 /** Writes a certificate and its key. @throws CommandError */
 export function writePair(directory: string, name: string, pair: CertificatePair): void {
   attempt(directory, 'made', () => mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE }));
+  ignoreKeysInGit(directory);
   replaceFile(keyPath(directory, name), pair.key, KEY_MODE);
   writeCertificate(directory, name, pair.certificate);
 }
@@ -103,6 +108,17 @@ export function writePair(directory: string, name: string, pair: CertificatePair
 /** Writes a certificate whose key is there. @throws CommandError */
 export function writeCertificate(directory: string, name: string, certificate: string): void {
   replaceFile(certificatePath(directory, name), certificate, CERTIFICATE_MODE);
+}
+
+/** Adds the keys to the directory's .gitignore, and keeps the lines that it already has. */
+function ignoreKeysInGit(directory: string): void {
+  const path = join(directory, '.gitignore');
+  const text = existsSync(path) ? readText(path) : '';
+  const missing = KEY_PATTERNS.filter((pattern) => !text.split(/\r?\n/).includes(pattern));
+  if (missing.length === 0) return;
+  const start = text === '' || text.endsWith('\n') ? '' : '\n';
+  const lines = [`${start}# Private keys written by kvorum cert.`, ...missing, ''];
+  attempt(path, 'written', () => appendFileSync(path, lines.join('\n')));
 }
 
 function replaceFile(path: string, text: string, mode: number): void {

@@ -8,11 +8,12 @@ import {
   COMMON_NAME_CHARACTERS_MAX,
   type Validity,
 } from '../../../include/certificates.ts';
-import { isAddress, nodeOf, parseNodesConf } from '../../node/peers/nodes-conf.ts';
+import { isAddress, nodeOf } from '../../node/peers/nodes-conf.ts';
 import { daysLeft, describeCertificate, isSignedBy } from '../../tls/certificates/describe.ts';
 import { createAuthority, issueCertificate } from '../../tls/certificates/issue.ts';
 import { CommandError, ExitCode, refuseArguments } from '../line/errors.ts';
-import { flagReader, readConf, readNodeId } from '../server/flags.ts';
+import { readCluster } from '../server/conf-file.ts';
+import { flagReader, readNodeId } from '../server/flags.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import {
   AUTHORITY,
@@ -117,8 +118,7 @@ function readRequests(terminal: Terminal, options: IssueOptions): CertificateReq
     }
     return [request(fileName('server', server), [])];
   }
-  const confPath = flagReader({ conf }, terminal.environment)('conf') ?? 'nodes.conf';
-  const cluster = parseNodesConf(confPath, readConf(confPath));
+  const cluster = readCluster(flagReader({ conf }, terminal.environment));
   const nodes = id === undefined ? cluster.nodes : [nodeOf(cluster, readNodeId(id))];
   return nodes.map((node) => request(`node-${node.id}`, [node.address]));
 }

@@ -7,7 +7,7 @@ import type { Worker } from 'node:worker_threads';
 import type { Client, ClientEvent, ClientOptions } from '../../../include/client.ts';
 import type { AccessRules, EtcdRelease } from '../../../include/gateway.ts';
 import type { Limits } from '../../../include/limits.ts';
-import type { NodeId } from '../../../include/node.ts';
+import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { Tracing } from '../../../include/tracing.ts';
 import { connect } from '../../client/connect.ts';
@@ -31,6 +31,7 @@ import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
 import type { MarkMemory } from '../../rpc/connections/state-mark.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
 import type { LogStyle, Terminal } from '../terminal/terminal.ts';
+import { chooseDefaultEndpoints } from './default-endpoints.ts';
 import { CommandError, ExitCode } from './errors.ts';
 import type { Interrupts } from './interrupts.ts';
 import { readSettings, type Settings } from './settings.ts';
@@ -42,6 +43,7 @@ export type NodeWorkerData = {
   readonly id: NodeId;
   /** What its log is to look like: a worker thread does not know the terminal. */
   readonly logStyle: LogStyle;
+  readonly cluster: ClusterConfig;
   /** The flags of the command that started it. */
   readonly argv: Readonly<Record<string, unknown>>;
   /** What its gateway says first. */
@@ -145,6 +147,8 @@ export type CommandContext = {
   readonly interrupts?: Interrupts;
   /** Absent in a shell, whose lines start no servers. */
   readonly startWorker?: StartWorker;
+  /** True under `kvorum etcdctl` and `etcdutl`, which read boolean flags as Go programs do. */
+  readonly isEtcdctl?: boolean;
 };
 
 /** A command's flags, the cluster they point to and the format they ask for. */
@@ -162,12 +166,15 @@ export type Invocation = {
  * user if that is not given.
  *
  * @param answer what the command prints by the printer; undefined when it prints by itself
+ * @param target `node` for a command about one particular node, or about none: it never turns to
+ *   the other members when the default endpoint is down
  * @throws CommandError, KvorumError for flags that make no sense, before any node is asked
  */
 export async function openInvocation(
   context: CommandContext,
   argv: Readonly<Record<string, unknown>>,
   answer: Answer | undefined,
+  target: 'cluster' | 'node' = 'cluster',
 ): Promise<Invocation> {
   const given = readSettings(argv, context.terminal.environment);
   const printer = await createPrinter(context.terminal, given);
@@ -175,7 +182,9 @@ export async function openInvocation(
     const why = `${given.format} not supported as output format`;
     throw new CommandError(ExitCode.BadFeature, why);
   }
-  const settings = await completeLogin(context, given);
+  const mayFallBack = target === 'cluster' && given.hasDefaultEndpoints;
+  const endpoints = mayFallBack ? await chooseDefaultEndpoints(given) : given.endpoints;
+  const settings = await completeLogin(context, { ...given, endpoints });
   return {
     settings,
     client: openClient(context, settings, settings.endpoints),

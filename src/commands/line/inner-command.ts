@@ -7,9 +7,14 @@ import type { Flags } from './settings.ts';
 /**
  * Reads the words of a command within a command: its own flags only, no global ones.
  *
+ * @param isEtcdctl whether boolean flags are read as etcdctl reads them
  * @throws Error with yargs' words for a flag that it does not have
  */
-export function parseInnerCommand<T extends Flags>(words: readonly string[], flags: T) {
+export function parseInnerCommand<T extends Flags>(
+  words: readonly string[],
+  flags: T,
+  isEtcdctl: boolean,
+) {
   return yargs()
     .parserConfiguration(PARSER_CONFIGURATION)
     .locale('en')
@@ -22,5 +27,5 @@ export function parseInnerCommand<T extends Flags>(words: readonly string[], fla
     .fail((text, failure) => {
       throw failure ?? new Error(text);
     })
-    .parseSync(bindSwitches(words, (word) => isValued(word, flags)));
+    .parseSync(isEtcdctl ? bindSwitches(words, (word) => isValued(word, flags)) : words);
 }

@@ -20,8 +20,9 @@ export function isSwitchGuess(words: readonly string[], place: number): boolean 
 }
 
 /**
- * Says of each switch that it is on where yargs would take the argument behind it for its value: in
- * `put --prev-kv true x` the key is `true`. A switch's own value stands behind `=`.
+ * Rewrites a line so that yargs reads its boolean flags as etcdctl does: a value must follow `=`,
+ * so the key in `put --prev-kv true x` is `true`. kvorum's own commands do not use this. There,
+ * `true` or `false` directly after a boolean flag is the flag's value.
  *
  * @param takesValue whether a word is a flag whose value is the next word
  */

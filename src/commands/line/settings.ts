@@ -34,7 +34,7 @@ export const GLOBAL_FLAGS = {
     type: 'string',
     requiresArg: true,
     describe: 'nodes to ask, comma separated',
-    defaultDescription: ENDPOINT_DEFAULT,
+    defaultDescription: `${ENDPOINT_DEFAULT}; if it is down, the members in ./nodes.conf`,
   },
   'write-out': {
     alias: 'w',
@@ -88,6 +88,8 @@ export const GLOBAL_FLAGS = {
 /** What the global flags and the environment say. */
 export type Settings = {
   readonly endpoints: readonly string[];
+  /** True if neither a flag nor a variable gives the endpoints. */
+  readonly hasDefaultEndpoints: boolean;
   readonly format: Format;
   readonly hex: boolean;
   readonly dialTimeoutMs: number;
@@ -136,6 +138,7 @@ export function readSettings(
 
   return {
     endpoints: readEndpoints(text('endpoints') ?? ENDPOINT_DEFAULT),
+    hasDefaultEndpoints: text('endpoints') === undefined,
     format: readFormat(text('write-out') ?? 'simple'),
     hex: boolean('hex'),
     dialTimeoutMs: duration('dial-timeout', DIAL_TIMEOUT_MS),

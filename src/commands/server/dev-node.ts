@@ -29,7 +29,7 @@ import { openNode } from './run-server.ts';
 
 /** Runs one node. It says when it has started. */
 export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
-  const settings = readServerSettings(data.argv, process.env);
+  const settings = readServerSettings(data.argv, process.env, data.cluster);
   const log = createServerLog(data.id, settings.logLevel, data.logStyle);
   const way = new BreakableWay(settings.cluster.nodes);
   let node: Node | undefined;

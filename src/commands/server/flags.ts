@@ -4,7 +4,6 @@
  * give.
  */
 
-import { readFileSync } from 'node:fs';
 import type { AccessRules, EtcdRelease } from '../../../include/gateway.ts';
 import type { Limits } from '../../../include/limits.ts';
 import { LOG_LEVELS, type LogLevel } from '../../../include/log.ts';
@@ -32,13 +31,13 @@ import { parseGoDuration } from '../../client/terminal/go-duration.ts';
 import type { ListenPlace } from '../../gateway/connections/listen.ts';
 import type { GateOptions } from '../../node/clients/gate.ts';
 import type { LogKept } from '../../node/member/log-trim.ts';
-import { parseNodesConf } from '../../node/peers/nodes-conf.ts';
 import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { environmentName, type Flags } from '../line/settings.ts';
 import { ACCESS_FLAGS, readAccess } from './access-flags.ts';
 import { AUDIT_FLAGS, readAudit } from './audit-flags.ts';
 import { AUTH_FLAGS, readBcryptCost, readGate } from './auth-flags.ts';
+import { readCluster } from './conf-file.ts';
 import {
   CONNECTION_FLAGS,
   readClientPortConnections,
@@ -141,7 +140,6 @@ export const SERVER_FLAGS = {
 
 /** What a server is started with. */
 export type ServerSettings = {
-  readonly confPath: string;
   readonly cluster: ClusterConfig;
   readonly dataDir: string;
   readonly logLevel: LogLevel;
@@ -218,14 +216,12 @@ export function readServerSettings(
   cluster?: ClusterConfig,
 ): ServerSettings {
   const text = flagReader(argv, environment);
-  const confPath = text('conf') ?? 'nodes.conf';
   const heartbeatMs = readMs('heartbeat-interval', text('heartbeat-interval'), HEARTBEAT_MS);
   const electionMs = readMs('election-timeout', text('election-timeout'), ELECTION_MS);
   checkTimes(heartbeatMs, electionMs);
   const entriesMax = readCount('log-entries-kept', text('log-entries-kept'), LOG_KEPT_ENTRIES_MAX);
   return {
-    confPath,
-    cluster: cluster ?? parseNodesConf(confPath, readConf(confPath)),
+    cluster: cluster ?? readCluster(text),
     dataDir: readDataDir(text),
     logLevel: readLogLevel(text('log-level') ?? 'info'),
     heartbeatMs,
@@ -311,16 +307,6 @@ export function readNodeId(text: string | undefined): NodeId {
   }
   const given = text === undefined ? 'is not given' : `"${text}" is not a node id`;
   throw refusal(`--id ${given}: expected the number of a node in nodes.conf`);
-}
-
-/** The text of a nodes.conf. @throws CommandError */
-export function readConf(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (cause) {
-    const why = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
-    throw refusal(`cannot read ${path} (${why}): give the cluster's nodes.conf with --conf`);
-  }
 }
 
 function readMs(name: string, text: string | undefined, defaultMs: number): number {

@@ -32,12 +32,12 @@ export const JOIN_FLAGS = {
   listen: {
     type: 'string',
     requiresArg: true,
-    describe: 'with --join: host:port where this node is reached, and listens',
+    describe: 'with --join, or for a single node: host:port where this node listens and is reached',
   },
   'client-port': {
     type: 'string',
     requiresArg: true,
-    describe: 'with --join: the etcd-compatible port',
+    describe: 'with --join, or for a single node: the port for etcd clients',
   },
   name: { type: 'string', requiresArg: true, describe: 'with --join: what the member is called' },
   learner: { type: 'boolean', describe: 'with --join: receive the log, but never vote' },

@@ -9,6 +9,7 @@ import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import type { CommandContext } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { isScreen, logStyleOf, type Terminal } from '../terminal/terminal.ts';
+import { readDevCluster } from './conf-file.ts';
 import { Faults } from './dev-faults.ts';
 import { startMember } from './dev-member.ts';
 import { serveSwitch } from './dev-switch.ts';
@@ -31,10 +32,12 @@ export async function runDev(
   if (startWorker === undefined) {
     throw new CommandError(ExitCode.Error, 'dev runs from the command line only');
   }
-  const read = readServerSettings(argv, terminal.environment);
-  const settings = { ...read, dns: readDns(flagReader(argv, terminal.environment), true) };
+  const flag = flagReader(argv, terminal.environment);
+  const cluster = readDevCluster(flag);
+  const read = readServerSettings(argv, terminal.environment, cluster);
+  const settings = { ...read, dns: readDns(flag, true) };
   const logStyle = logStyleOf(terminal.output, terminal);
-  const shared = { kind: 'node', logStyle, argv: plainFlags(argv) } as const;
+  const shared = { kind: 'node', logStyle, cluster, argv: plainFlags(argv) } as const;
   const members = settings.cluster.nodes.map(({ id }) =>
     startMember(
       { ...shared, id, secret: drawSecret(), frozen: new SharedArrayBuffer(4) },

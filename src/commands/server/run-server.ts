@@ -35,12 +35,15 @@ import type {
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { isScreen, logStyleOf } from '../terminal/terminal.ts';
 import { refuseBusyPorts } from './busy-ports.ts';
+import { singleNode } from './conf-file.ts';
 import { discoverCluster } from './discovery.ts';
 import type { DnsSettings } from './dns-flags.ts';
 import {
+  type FlagReader,
   flagReader,
   readDataDir,
   readNodeId,
+  readPort,
   readServerSettings,
   readSwitch,
   type ServerSettings,
@@ -110,10 +113,11 @@ export async function serve(
     joining === undefined
       ? await discoverCluster(flag, dataDir, terminal)
       : await joinCluster(joining, dataDir);
-  const read = readServerSettings(argv, environment, joined?.cluster);
+  const single = joined === undefined ? readSingleNode(argv, flag) : undefined;
+  const read = readServerSettings(argv, environment, (joined ?? single)?.cluster);
   const { restoredCluster } = await import('../../node/start/restore.ts');
   const settings = { ...read, cluster: restoredCluster(read.cluster, read.dataDir) };
-  const id = joined?.id ?? readNodeId(flag('id'));
+  const id = joined?.id ?? single?.self.id ?? readNodeId(flag('id'));
   const logPath = flag('log-file');
   const logFile = logPath === undefined ? undefined : new LogFile(logPath);
   const style = logFile === undefined ? logStyleOf(terminal.output, terminal) : 'json';
@@ -140,6 +144,19 @@ export async function serve(
     },
   };
   await runServer(start, context);
+}
+
+/** Returns the cluster of a node that runs alone, or undefined if it has a nodes.conf or an id. */
+function readSingleNode(
+  argv: Readonly<Record<string, unknown>>,
+  flag: FlagReader,
+): ReturnType<typeof singleNode> {
+  const single = singleNode(flag, readPort('client-port', flag('client-port')));
+  if (single !== undefined && (flag('name') !== undefined || readSwitch(argv, flag, 'learner'))) {
+    const why = '--name and --learner do not apply to a single node: add --join, or remove them';
+    throw new CommandError(ExitCode.Error, why);
+  }
+  return single;
 }
 
 function placeOf({ address, port }: NodeConfig): MemberPlace {

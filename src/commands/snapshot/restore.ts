@@ -1,12 +1,13 @@
 /** `kvorum snapshot restore FILE`: the data directory of a member of a new cluster. */
 
 import type { ClusterConfig, NodeConfig } from '../../../include/node.ts';
-import { nodeOf, parseNodesConf } from '../../node/peers/nodes-conf.ts';
+import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
 import { restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
 import type { CommandContext } from '../line/context.ts';
 import { refuseArguments } from '../line/errors.ts';
-import { type FlagReader, flagReader, readConf, readDataDir, readNodeId } from '../server/flags.ts';
+import { readCluster, singleNode } from '../server/conf-file.ts';
+import { type FlagReader, flagReader, readDataDir, readNodeId } from '../server/flags.ts';
 import { ProgressLine, progressBar } from '../terminal/progress-line.ts';
 import { openSnapshot } from './open-snapshot.ts';
 
@@ -24,13 +25,13 @@ export type RestoreArguments = {
  * @throws CommandError, NodeFault, StoreError (as rejection)
  */
 export async function restoreSnapshot(
-  { terminal }: CommandContext,
+  { terminal, isEtcdctl = false }: CommandContext,
   path: string,
   { bumpRevision, marksCompacted, argv }: RestoreArguments,
 ): Promise<void> {
   checkBump(bumpRevision, marksCompacted);
   const flag = flagReader(argv, terminal.environment);
-  const { cluster: born, self } = await readMembers(argv, flag);
+  const { cluster: born, self } = await readMembers(argv, flag, isEtcdctl);
   const { nodes, clusterId: bornId } = born;
   const nodeId = self.id;
   const dataDir = readDataDir(flag);
@@ -55,14 +56,20 @@ export async function restoreSnapshot(
   line.end();
 }
 
-/** The members of the new cluster, and who of them is restored: by nodes.conf or etcd flags. */
+/** Returns the new cluster and the member to restore: by nodes.conf, by etcd's flags, or alone. */
 async function readMembers(
   argv: Readonly<Record<string, unknown>>,
   flag: FlagReader,
+  isEtcdctl: boolean,
 ): Promise<{ readonly cluster: ClusterConfig; readonly self: NodeConfig }> {
   if (flag('initial-cluster') === undefined) {
-    const confPath = flag('conf') ?? 'nodes.conf';
-    const cluster = parseNodesConf(confPath, readConf(confPath));
+    const namesEtcdMember =
+      isEtcdctl || (flag('name') ?? flag('initial-advertise-peer-urls')) !== undefined;
+    const single = namesEtcdMember ? undefined : singleNode(flag);
+    if (single !== undefined) return single;
+    if (argv.listen !== undefined)
+      refuseArguments('--listen applies only to a single node without a nodes.conf');
+    const cluster = readCluster(flag);
     return { cluster, self: nodeOf(cluster, readNodeId(flag('id'))) };
   }
   if (argv.id !== undefined || argv.conf !== undefined) {

@@ -16,6 +16,7 @@ import { ENDPOINT_FLAGS, ENDPOINT_HASHKV_FLAGS } from '../endpoint.ts';
 import { ETCD_COMMAND_FLAGS } from '../etcd.ts';
 import { EXPORT_FLAGS } from '../export.ts';
 import { GET_COMMAND_FLAGS } from '../get.ts';
+import { INIT_FLAGS } from '../init.ts';
 import { LEASE_KEEP_ALIVE_FLAGS, LEASE_TIMETOLIVE_FLAGS } from '../lease.ts';
 import type { CommandWords, KnownWords } from '../line/next-words.ts';
 import { ETCD_WORD } from '../line/program-words.ts';
@@ -143,6 +144,7 @@ export const SHELL_COMMANDS: CommandWords = new Map<string, Flags>([
 export const PROGRAM_COMMANDS: CommandWords = new Map([
   ...[...SHELL_COMMANDS].filter(([word]) => word !== 'exit'),
   ['shell', NO_FLAGS],
+  ['init', INIT_FLAGS],
   ['serve', SERVE_FLAGS],
   ['dev', DEV_FLAGS],
   [ETCD_WORD, ETCD_COMMAND_FLAGS],

@@ -107,6 +107,7 @@ const COMMANDS: ReadonlyMap<string, AddCommand> = new Map([
     },
   ],
   ['cert', async (to, context) => to.command((await import('../cert.ts')).certCommand(context))],
+  ['init', async (to, context) => to.command((await import('../init.ts')).initCommand(context))],
   ['serve', async (to, context) => to.command((await import('../serve.ts')).serveCommand(context))],
   ['dev', async (to, context) => to.command((await import('../dev.ts')).devCommand(context))],
   [

@@ -20,7 +20,10 @@ import type { Complaint } from './compare.ts';
  *
  * @throws CommandError of the command named, for arguments that it would refuse as well
  */
-export function readOperation(line: string): { readonly operation: Operation } | Complaint {
+export function readOperation(
+  line: string,
+  isEtcdctl: boolean,
+): { readonly operation: Operation } | Complaint {
   const invalid = (expected: string): Complaint => ({
     text: `invalid txn request: ${line}`,
     expected,
@@ -35,7 +38,7 @@ export function readOperation(line: string): { readonly operation: Operation } |
     };
   }
   try {
-    const operation = operationOf(command, cut.words);
+    const operation = operationOf(command, cut.words, isEtcdctl);
     return operation === undefined ? invalid('get, put or del') : { operation };
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
@@ -43,20 +46,24 @@ export function readOperation(line: string): { readonly operation: Operation } |
   }
 }
 
-function operationOf(command: string, words: readonly string[]): Operation | undefined {
+function operationOf(
+  command: string,
+  words: readonly string[],
+  isEtcdctl: boolean,
+): Operation | undefined {
   switch (command) {
     case 'get': {
-      const argv = readFlags(words, GET_FLAGS);
+      const argv = readFlags(words, GET_FLAGS, isEtcdctl);
       const { key, options } = readRange(commandArguments(argv), argv);
       return { get: key, ...options };
     }
     case 'put': {
-      const argv = readFlags(words, PUT_FLAGS);
+      const argv = readFlags(words, PUT_FLAGS, isEtcdctl);
       const { key, value, options } = readPut(commandArguments(argv), argv);
       return { put: key, value: value ?? refuseArguments(VALUE_NEEDED), ...options };
     }
     case 'del': {
-      const argv = readFlags(words, DEL_FLAGS);
+      const argv = readFlags(words, DEL_FLAGS, isEtcdctl);
       const { key, options } = readDeletion(commandArguments(argv), argv);
       return { delete: key, ...options };
     }
@@ -72,9 +79,9 @@ class FlagError extends CommandError {
   }
 }
 
-function readFlags<T extends Flags>(words: readonly string[], flags: T) {
+function readFlags<T extends Flags>(words: readonly string[], flags: T, isEtcdctl: boolean) {
   try {
-    return parseInnerCommand(words, flags);
+    return parseInnerCommand(words, flags, isEtcdctl);
   } catch (error) {
     throw new FlagError(error instanceof Error ? error.message : String(error));
   }

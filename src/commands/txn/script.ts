@@ -15,6 +15,8 @@ import { readOperation } from './operation.ts';
 export type ScriptSource = {
   /** The next line, without its end; undefined at the end of the input. */
   readonly nextLine: () => Promise<string | undefined>;
+  /** Whether boolean flags are read as etcdctl reads them; false if omitted. */
+  readonly isEtcdctl?: boolean;
   /** Told before each part what is to be typed; nobody when left out. */
   readonly prompt?: (text: string) => void;
   /** What becomes of the lines behind one that is refused: skipped, where they would run alone. */
@@ -37,7 +39,7 @@ const PROMPTS = {
  * @throws CommandError BadInput; with the code of get, put or del for what these would refuse
  */
 export async function readTransaction(source: ScriptSource): Promise<Transaction> {
-  const { nextLine, prompt, rest } = source;
+  const { nextLine, prompt, rest, isEtcdctl = false } = source;
   let lineNumber = 0;
   let partCount = 0;
 
@@ -68,9 +70,10 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
     }
   };
 
+  const readLine = (line: string) => readOperation(line, isEtcdctl);
   const when = await readPart<{ readonly condition: Condition }>('compares', readCompare);
-  const then = await readPart<{ readonly operation: Operation }>('success', readOperation);
-  const otherwise = await readPart<{ readonly operation: Operation }>('failure', readOperation);
+  const then = await readPart<{ readonly operation: Operation }>('success', readLine);
+  const otherwise = await readPart<{ readonly operation: Operation }>('failure', readLine);
   return {
     when: when.map(({ condition }) => condition),
     then: then.map(({ operation }) => operation),

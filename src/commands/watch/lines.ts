@@ -43,7 +43,7 @@ export async function watchLines(
         const why = 'Error reading watch request line: EOF';
         throw new CommandError(ExitCode.BadInput, why);
       }
-      const request = readLine(line.trim(), terminal.environment);
+      const request = readLine(line.trim(), context);
       if (request.kind === 'watch') await startWatch(request.wanted);
       else if (request.kind === 'progress') askProgress(watchers);
       else terminal.writeError(`Invalid command ${line.trim()} (${request.why})\n`);
@@ -58,18 +58,15 @@ function askProgress(watchers: readonly Watcher[]): void {
   for (const watcher of watchers) watcher.progress().catch(() => {}); // its iteration is told
 }
 
-function readLine(
-  line: string,
-  environment: Readonly<Record<string, string | undefined>>,
-): LineRequest {
+function readLine(line: string, { terminal, isEtcdctl = false }: CommandContext): LineRequest {
   const cut = cutLineWords(line);
   if ('expected' in cut) return { kind: 'invalid', why: `expected ${cut.expected}` };
   const [first] = cut.words;
   if (first === 'progress' && cut.words.length === 1) return { kind: 'progress' };
   if (first !== 'watch') return { kind: 'invalid', why: 'only support watch' };
   try {
-    const argv = parseInnerCommand(cut.words, WATCH_LINE_FLAGS);
-    return { kind: 'watch', wanted: readWatch(argv, environment) };
+    const argv = parseInnerCommand(cut.words, WATCH_LINE_FLAGS, isEtcdctl);
+    return { kind: 'watch', wanted: readWatch(argv, terminal.environment) };
   } catch (error) {
     return { kind: 'invalid', why: error instanceof Error ? error.message : String(error) };
   }

@@ -1,0 +1,47 @@
+/** `kvorum init`: writes a commented nodes.conf. */
+
+import { writeFileSync } from 'node:fs';
+import type { CommandModule, InferredOptionTypes } from 'yargs';
+import { NODES_CONF_DEFAULT } from '../../include/client.ts';
+import { refuseWords } from './line/arguments.ts';
+import type { CommandContext } from './line/context.ts';
+import { CommandError, ExitCode } from './line/errors.ts';
+import { environmentName, type Flags } from './line/settings.ts';
+import { DEV_NODES_CONF } from './server/conf-file.ts';
+
+/** Flags of init. */
+export const INIT_FLAGS = {
+  conf: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'file to create',
+    defaultDescription: NODES_CONF_DEFAULT,
+  },
+} as const satisfies Flags;
+
+/** Makes the command. */
+export function initCommand({
+  terminal,
+}: CommandContext): CommandModule<object, InferredOptionTypes<typeof INIT_FLAGS>> {
+  return {
+    command: 'init',
+    describe: 'write a commented nodes.conf for three nodes',
+    builder: (yargs) => yargs.usage('$0 init [flags]').options(INIT_FLAGS),
+    handler: (argv) => {
+      refuseWords(argv);
+      const path = argv.conf || terminal.environment[environmentName('conf')] || NODES_CONF_DEFAULT;
+      createFile(path);
+      terminal.write(`Wrote ${path}: three nodes on this machine. Edit it to list your servers.\n`);
+    },
+  };
+}
+
+function createFile(path: string): void {
+  try {
+    writeFileSync(path, DEV_NODES_CONF, { flag: 'wx' });
+  } catch (cause) {
+    const code = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    const what = code === 'EEXIST' ? `${path} already exists` : `cannot write ${path} (${code})`;
+    throw new CommandError(ExitCode.BadFile, `${what}: choose another path with --conf`);
+  }
+}

@@ -1,0 +1,85 @@
+/** Finds the nodes.conf that a command uses, and the built-in clusters for when there is none. */
+
+import { lstatSync, readFileSync } from 'node:fs';
+import { ENDPOINT_DEFAULT, NODES_CONF_DEFAULT } from '../../../include/client.ts';
+import type { ClusterConfig, NodeConfig } from '../../../include/node.ts';
+import { parseEndpoint } from '../../client/routing/endpoint.ts';
+import { parseNodesConf } from '../../node/peers/nodes-conf.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
+
+/** Returns the value of a flag or of its variable. */
+type Flag = (name: string) => string | undefined;
+
+/** What `kvorum init` writes, and the cluster of `kvorum dev` when there is no nodes.conf. */
+export const DEV_NODES_CONF = `# The initial members of a kvorum cluster.
+#
+# These three nodes run on one machine: start them with "kvorum dev". For a real cluster, list each
+# server's address, copy this file to every server, and run "kvorum serve --id N" on each.
+#
+# One node per line: id, address, port, then optional key=value attributes.
+#
+#   id       a unique number; never reuse it for another node
+#   address  the host name or IP address where peers and clients reach the node
+#   port     the port for peers and native clients (kvorum put, kvorum get, ...)
+#   client   the port for etcd clients and the web UI; none if omitted
+#   role     voter (the default), or learner, which replicates the log but does not vote
+#
+# Do not change ids, addresses or ports after the first start: a node rejects a file that lists
+# other members than its data directory was created with. Use "kvorum member" for later changes.
+
+0 127.0.0.1 7001 client=2379
+1 127.0.0.1 7002 client=2479
+2 127.0.0.1 7003 client=2579
+`;
+
+/** The client port of a single node (etcd's default). */
+const CLIENT_PORT_DEFAULT = 2379;
+
+/**
+ * Reads the file named by `--conf`, or nodes.conf in the working directory.
+ *
+ * @throws CommandError, NodeFault
+ */
+export function readCluster(flag: Flag): ClusterConfig {
+  const path = flag('conf') ?? NODES_CONF_DEFAULT;
+  return parseNodesConf(path, readText(path));
+}
+
+/** Like `readCluster`, but returns three local nodes if there is no file. */
+export function readDevCluster(flag: Flag): ClusterConfig {
+  return hasConf(flag) ? readCluster(flag) : parseNodesConf('built-in cluster', DEV_NODES_CONF);
+}
+
+/**
+ * Returns a cluster of one node, or undefined if there is a nodes.conf or `--id` is given.
+ * With `--id`, a missing file stays an error, so that a member of a larger cluster that is started
+ * in the wrong directory does not form a cluster of its own.
+ *
+ * @param clientPort the value of `--client-port`
+ * @throws KvorumError, NodeFault if `--listen` is not a valid address
+ */
+export function singleNode(
+  flag: Flag,
+  clientPort = CLIENT_PORT_DEFAULT,
+): { readonly cluster: ClusterConfig; readonly self: NodeConfig } | undefined {
+  if (flag('id') !== undefined || hasConf(flag)) return undefined;
+  const { host, port } = parseEndpoint(flag('listen') ?? ENDPOINT_DEFAULT);
+  const cluster = parseNodesConf('--listen', `0 ${host} ${port} client=${clientPort}`);
+  return { cluster, self: cluster.nodes[0]! };
+}
+
+/** A broken link counts as a file: reading it then reports the error. */
+function hasConf(flag: Flag): boolean {
+  if (flag('conf') !== undefined) return true;
+  return lstatSync(NODES_CONF_DEFAULT, { throwIfNoEntry: false }) !== undefined;
+}
+
+function readText(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (cause) {
+    const why = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    const remedy = "give the cluster's nodes.conf with --conf, or create one with `kvorum init`";
+    throw new CommandError(ExitCode.Error, `cannot read ${path} (${why}): ${remedy}`);
+  }
+}
