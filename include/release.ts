@@ -3,10 +3,10 @@
 import { PROTOCOL_VERSION } from './rpc.ts';
 
 /**
- * The version of this release, as package.json has it: a program that bundles the library, and the
- * binary, have no such file to read, and Node.js 20 warns of it when it is imported.
+ * The version of this release. Do not edit it: `npm version` copies it from package.json, which the
+ * binary and bundles of the library cannot read at run time.
  */
-export const RELEASE = '0.1.0';
+export const RELEASE = '0.3.0';
 
 /** A minor release, and the version of the protocol that its members speak. */
 export type MinorRelease = { readonly name: string; readonly protocolVersion: number };
@@ -14,7 +14,8 @@ export type MinorRelease = { readonly name: string; readonly protocolVersion: nu
 /** All minor releases, oldest first; the last is that which this code is, or becomes. */
 export const MINOR_RELEASES: readonly MinorRelease[] = [
   { name: '0.1', protocolVersion: 2 },
-  { name: '0.2', protocolVersion: PROTOCOL_VERSION },
+  { name: '0.2', protocolVersion: 5 },
+  { name: RELEASE.split('.', 2).join('.'), protocolVersion: PROTOCOL_VERSION },
 ];
 
 /**
@@ -29,7 +30,14 @@ export function protocolVersionOf(name: string): number {
   return known?.protocolVersion ?? 0;
 }
 
-/** The release that a cluster of some version can go back to; undefined for none. */
+/** Returns whether a cluster can be downgraded to a protocol version: that of an older release. */
+export function isDowngradeTarget(version: number, clusterVersion: number): boolean {
+  return (
+    version < clusterVersion && MINOR_RELEASES.some((each) => each.protocolVersion === version)
+  );
+}
+
+/** The newest release that a cluster of some version can be downgraded to; undefined for none. */
 export function releaseBefore(clusterVersion: number): MinorRelease | undefined {
   return MINOR_RELEASES.findLast(({ protocolVersion }) => protocolVersion < clusterVersion);
 }

@@ -24,7 +24,7 @@ export const HELLO_MAGIC = 0x4b56_524d;
  * The version of this protocol. Two sides speak the lower of theirs, so that members of adjacent
  * releases work together; frame-types.ts says since when a frame is there.
  */
-export const PROTOCOL_VERSION = 5;
+export const PROTOCOL_VERSION = 6;
 
 /** The lowest version that is still spoken. */
 export const PROTOCOL_VERSION_MIN = 1;

@@ -64,7 +64,7 @@ type Take = (piece: Buffer) => Promise<void> | void;
 export async function downloadSnapshot(
   options: DownloadOptions,
   take: Take,
-  { signal, timeoutMs, format = new SnapshotFileWriter() }: SnapshotOptions,
+  { signal, timeoutMs, format }: SnapshotOptions,
 ): Promise<SavedSnapshot> {
   signal?.throwIfAborted();
   const { clock } = options;
@@ -89,7 +89,8 @@ class Download {
   readonly saved: Promise<SavedSnapshot>;
   readonly #options: DownloadOptions;
   readonly #take: Take;
-  readonly #file: SnapshotFormat;
+  /** The caller's format, or kvorum's own once the cluster's version is known. */
+  #file: SnapshotFormat | undefined;
   #clusterId = 0n;
   #isBegun = false;
   #resolve: (saved: SavedSnapshot) => void = () => {};
@@ -102,7 +103,7 @@ class Download {
   #streamBytes = 0;
   #checksum = 0;
 
-  constructor(options: DownloadOptions, take: Take, file: SnapshotFormat) {
+  constructor(options: DownloadOptions, take: Take, file: SnapshotFormat | undefined) {
     const { endpoint, dialTimeoutMs, clock, openStream } = options;
     this.#options = options;
     this.saved = new Promise((resolve, reject) => {
@@ -180,7 +181,8 @@ class Download {
   }
 
   /** The file begins with whose state it is. */
-  #ask({ clusterId }: StatusReply): void {
+  #ask({ clusterId, clusterVersion }: StatusReply): void {
+    this.#file ??= new SnapshotFileWriter(clusterVersion);
     this.#clusterId = clusterId;
     this.#request(SAVE_ID, { type: FrameType.SnapshotSave });
   }
@@ -189,14 +191,14 @@ class Download {
   #start(sizes: readonly TableSize[]): void {
     if (this.#isBegun) return;
     this.#isBegun = true;
-    this.#give(() => this.#file.begin(this.#clusterId, sizes));
+    this.#give(() => this.#file!.begin(this.#clusterId, sizes));
   }
 
   #chunk(bytes: Buffer): void {
     this.#streamBytes += bytes.length;
     this.#checksum = crc32(bytes, this.#checksum);
     this.#start([]);
-    this.#give(() => this.#file.chunk(bytes));
+    this.#give(() => this.#file!.chunk(bytes));
   }
 
   #end(reply: SnapshotSaveReply): void {
@@ -205,8 +207,8 @@ class Download {
       return this.fail(new KvorumError(ErrorCode.SnapshotFailed, why));
     }
     const { clusterId, nodeId, revision } = reply;
-    this.#give(() => this.#file.end()).then(() => {
-      this.#resolve({ clusterId, nodeId, revision, sizeBytes: this.#file.sizeBytes });
+    this.#give(() => this.#file!.end()).then(() => {
+      this.#resolve({ clusterId, nodeId, revision, sizeBytes: this.#file!.sizeBytes });
     }, this.fail);
   }
 

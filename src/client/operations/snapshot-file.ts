@@ -14,10 +14,19 @@
 import { createHash, type Hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { SnapshotFormat } from '../../../include/client.ts';
-import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 
-/** Version of the file's layout. What is in the stream has a version of its own. */
-export const SNAPSHOT_FILE_VERSION = 1;
+/**
+ * The newest format version. It covers the layout and everything that the stream may hold, so that
+ * an older release rejects a newer backup by its head.
+ *
+ *   1  written by 0.1 and 0.2; those of 0.2 may hold tables that 0.1 does not know
+ *   2  the same layout; may hold users, v2 keys and long keys, and needs protocol version 6
+ */
+export const SNAPSHOT_FILE_VERSION = 2;
+
+/** The first cluster version whose backups have format 2. */
+const FORMAT_2_CLUSTER_VERSION = 6;
 
 /** Bytes of the head. */
 export const SNAPSHOT_HEAD_BYTES = 24;
@@ -43,12 +52,21 @@ export class SnapshotFileWriter implements SnapshotFormat {
   readonly #hash: Hash = createHash('sha256');
   /** Bytes so far. */
   sizeBytes = 0;
+  readonly #version: number;
+
+  /**
+   * @param clusterVersion of the source. A cluster that is not fully upgraded, or was downgraded,
+   *   gets the format that its older release can restore.
+   */
+  constructor(clusterVersion: number = PROTOCOL_VERSION) {
+    this.#version = clusterVersion < FORMAT_2_CLUSTER_VERSION ? 1 : SNAPSHOT_FILE_VERSION;
+  }
 
   /** The head. */
   begin(clusterId: bigint): Buffer[] {
     const head = Buffer.alloc(SNAPSHOT_HEAD_BYTES);
     MAGIC.copy(head);
-    head.writeUInt32BE(SNAPSHOT_FILE_VERSION, 8);
+    head.writeUInt32BE(this.#version, 8);
     head.writeBigUInt64BE(clusterId, 12);
     head.writeUInt32BE(crc32(head.subarray(0, 20)), 20);
     return [this.#add(head)];
@@ -90,8 +108,9 @@ export function decodeSnapshotHead(bytes: Buffer): bigint {
   if (!bytes.subarray(0, MAGIC.length).equals(MAGIC)) throw wrong('it is something else');
   if (crc32(bytes.subarray(0, 20)) !== bytes.readUInt32BE(20)) throw wrong('its head is damaged');
   const version = bytes.readUInt32BE(8);
-  if (version !== SNAPSHOT_FILE_VERSION) {
-    throw wrong(`it has format ${version}, this kvorum knows ${SNAPSHOT_FILE_VERSION}`);
+  if (version < 1 || version > SNAPSHOT_FILE_VERSION) {
+    const what = `it has format ${version}, this kvorum reads 1 to ${SNAPSHOT_FILE_VERSION}`;
+    throw new KvorumError(ErrorCode.FrameMalformed, `${what}: use the release that saved it`);
   }
   return bytes.readBigUInt64BE(12);
 }

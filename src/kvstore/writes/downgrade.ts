@@ -5,12 +5,13 @@
  */
 
 import {
+  ANSWERS_BOUND_VERSION,
   DowngradeAction,
   type DowngradeRequest,
   type DowngradeResult,
   LONG_KEYS_VERSION,
 } from '../../../include/kvstore.ts';
-import { releaseBefore } from '../../../include/release.ts';
+import { isDowngradeTarget } from '../../../include/release.ts';
 import { ErrorCode, FrameType, sinceVersion } from '../../../include/rpc.ts';
 import { isKnownAnswer } from '../records/answer.ts';
 import { saveClusterVersion } from '../records/cluster-version.ts';
@@ -34,7 +35,7 @@ export function downgrade(
     markDowngrading(state, false);
     return { revision, clusterVersion };
   }
-  if (version !== releaseBefore(clusterVersion)?.protocolVersion) {
+  if (!isDowngradeTarget(version, clusterVersion)) {
     return ErrorCode.DowngradeTargetInvalid;
   }
   const refusal = whatIsNewer(state, version);
@@ -49,7 +50,7 @@ export function downgrade(
       state.outsized = noOutsized();
       dropOutsized(state.map);
     }
-    dropNewerOfSessions(state);
+    if (version < ANSWERS_BOUND_VERSION) dropNewerOfSessions(state);
   }
   return { revision, clusterVersion };
 }

@@ -77,17 +77,15 @@ export class Versions {
     const write = writeOf(command);
     const isEnd =
       write.type === FrameType.Downgrade && write.body.action === DowngradeAction.Cancel;
-    return this.admitsVersion(wanted, isEnd);
+    const next = Math.max(wanted, this.#options.store.clusterVersion() + 1);
+    return (isEnd && this.#reaches(next)) || this.admitsVersion(wanted);
   }
 
-  /**
-   * The same of whatever came with a version.
-   * @param isEnd whether it ends a downgrade
-   */
-  admitsVersion(wanted: number, isEnd = false): boolean {
+  /** The same of whatever came with a version. */
+  admitsVersion(wanted: number): boolean {
     const { store } = this.#options;
     if (wanted <= store.clusterVersion()) return !this.#isAboutToFall();
-    return (isEnd || !store.isDowngrading()) && this.#reaches(wanted);
+    return !store.isDowngrading() && this.#reaches(wanted);
   }
 
   /** Why a downgrade is refused before it is put into the log; 0 when it is not. */

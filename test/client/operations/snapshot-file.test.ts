@@ -1,6 +1,7 @@
 /** The file of a snapshot: its ends say what it is, whatever is in the middle. */
 
 import { createHash } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import t from 'tap';
 import { ErrorCode } from '../../../include/rpc.ts';
 import {
@@ -51,6 +52,28 @@ for (const [name, bytes, message] of wrongHeads) {
     t.throws(() => decodeSnapshotHead(bytes), { code: ErrorCode.FrameMalformed, message });
   });
 }
+
+t.test('a backup has the format that the oldest possible member can restore', async (t) => {
+  for (const [clusterVersion, format] of [
+    [2, 1],
+    [5, 1],
+    [6, 2],
+  ] as const) {
+    const [bytes] = new SnapshotFileWriter(clusterVersion).begin(0xabcn);
+    t.equal(bytes!.readUInt32BE(8), format, `cluster version ${clusterVersion}`);
+    t.equal(decodeSnapshotHead(bytes!), 0xabcn);
+  }
+});
+
+t.test('a backup of a newer format is not called damaged', async (t) => {
+  const newer = changed((bytes) => {
+    bytes.writeUInt32BE(99, 8);
+    bytes.writeUInt32BE(crc32(bytes.subarray(0, 20)), 20);
+  });
+  t.throws(() => decodeSnapshotHead(newer), {
+    message: /^it has format 99.*the release that saved it$/,
+  });
+});
 
 t.test('a file cut anywhere is refused by its size or its tail', async (t) => {
   const file = fileOf(Buffer.alloc(700, 'x'));

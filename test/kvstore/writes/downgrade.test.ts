@@ -9,7 +9,7 @@ import {
   type Store,
   Table,
 } from '../../../include/kvstore.ts';
-import { releaseBefore } from '../../../include/release.ts';
+import { protocolVersionOf } from '../../../include/release.ts';
 import { ErrorCode, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { SnapshotPairs } from '../../../src/kvstore/snapshots/pairs.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
@@ -18,7 +18,7 @@ import { deleteOf, putOf, showAnswer } from '../store-requests.ts';
 import { treeDelete, treePut } from '../v2/tree-requests.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
-const BEFORE = releaseBefore(PROTOCOL_VERSION)?.protocolVersion ?? 0;
+const BEFORE = protocolVersionOf('0.1');
 
 function apply<T>(store: Store, run: () => T): T {
   const answer = run();
@@ -77,6 +77,17 @@ t.test('what the release before does not know is refused, or gone from all table
 
   ask(store, DowngradeAction.Cancel, 0);
   t.notOk(store.isDowngrading());
+});
+
+t.test('a downgrade to 0.2 keeps users and v2 keys', async (t) => {
+  const store = await openNewest();
+  apply(store, () => store.auth.apply({ action: AuthAction.RoleAdd, role: 'r' }));
+  apply(store, () => store.v2.write(treePut('/a', '1')));
+  const before = await pairsOf(store);
+  t.equal(ask(store, DowngradeAction.Enable, PROTOCOL_VERSION), ErrorCode.DowngradeTargetInvalid);
+  ask(store, DowngradeAction.Enable, protocolVersionOf('0.2'));
+  t.equal(store.clusterVersion(), protocolVersionOf('0.2'));
+  t.strictSame(await pairsOf(store), before);
 });
 
 t.test('keys and pairs that are too large are to be gone from the history too', async (t) => {

@@ -13,7 +13,7 @@ import {
   type TxnOp,
 } from '../../../include/kvstore.ts';
 import type { LogFields } from '../../../include/log.ts';
-import { releaseBefore } from '../../../include/release.ts';
+import { protocolVersionOf } from '../../../include/release.ts';
 import {
   type Command,
   ErrorCode,
@@ -36,7 +36,8 @@ import {
 import { createTestLog, type LogLine, Signal } from '../../rpc/test-server.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
-const OLDER = PROTOCOL_VERSION - 1;
+/** The last version without v2 keys and long keys. */
+const OLDER = sinceVersion(FrameType.V2Write) - 1;
 
 t.setTimeout(240_000);
 
@@ -127,7 +128,7 @@ t.test('what is newer is not put behind a downgrade in the log, applied or not',
   // From here on writes have a session, and leave at once.
   await client.v2.put('/a', '1');
   await client.v2.delete('/a');
-  const version = releaseBefore(PROTOCOL_VERSION)?.protocolVersion ?? 0;
+  const version = protocolVersionOf('0.1');
   const [back, late] = await Promise.allSettled([
     client.downgrade({ action: DowngradeAction.Enable, version }),
     client.v2.put('/a', '1'),
