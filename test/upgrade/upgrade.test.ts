@@ -2,8 +2,8 @@
 
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { findLost, startLoad } from './load.ts';
-import { createCluster, nextTick } from './processes.ts';
+import { findLost, startLoad } from '../cluster/load.ts';
+import { createCluster, nextTick } from '../cluster/processes.ts';
 
 const OLDER = PROTOCOL_VERSION - 1;
 

@@ -4,9 +4,10 @@ import t, { type Test } from 'tap';
 import type { Client } from '../../include/client.ts';
 import { DowngradeAction, REQUEST_BYTES_MAX } from '../../include/kvstore.ts';
 import { ErrorCode, PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { findLost, startLoad } from './load.ts';
-import { createCluster, nextTick, type ProcessCluster } from './processes.ts';
-import { unpackRelease } from './release.ts';
+import { findLost, startLoad } from '../cluster/load.ts';
+import { createCluster, nextTick } from '../cluster/processes.ts';
+import { RELEASES } from '../released/releases.ts';
+import { needsHistory, unpackRelease } from './releases.ts';
 
 /** What members of 0.1 speak. */
 const OLDER = 2;
@@ -25,21 +26,6 @@ const enable = { action: DowngradeAction.Enable, version: OLDER };
 const REQUEST_MS = 120_000;
 
 t.setTimeout(900_000);
-
-/** Waits until nodes are told that the cluster has a version. */
-async function untilVersion(
-  cluster: ProcessCluster,
-  ids: readonly number[],
-  version: number,
-): Promise<void> {
-  const client = cluster.client(ids, REQUEST_MS);
-  for (const id of ids) {
-    const endpoint = cluster.endpoints[id]!;
-    // One that gets a snapshot says so, and is asked again.
-    const ask = () => client.status({ endpoint }).catch(() => undefined);
-    while ((await ask())?.clusterVersion !== version) await nextTick();
-  }
-}
 
 async function untilVoters(client: Client, wanted: readonly number[]): Promise<void> {
   for (;;) {
@@ -74,7 +60,7 @@ async function goBack(t: Test, program: string): Promise<void> {
   const cluster = await createCluster(t);
   await Promise.all([0, 1, 2].map((id) => cluster.start(id, FLAGS)));
   const client = cluster.client(undefined, REQUEST_MS);
-  await untilVersion(cluster, [0, 1, 2], PROTOCOL_VERSION);
+  await cluster.untilVersion([0, 1, 2], PROTOCOL_VERSION);
 
   await makeWay(t, client);
   await t.rejects(client.downgrade({ ...enable, version: OLDER - 1 }), {
@@ -106,17 +92,58 @@ async function goBack(t: Test, program: string): Promise<void> {
   }
 
   for (const id of members) {
-    cluster.node(id).kill('SIGTERM');
-    await cluster.node(id).ended;
+    await cluster.stop(id);
     await cluster.start(id);
     await load.nextAcknowledgement();
   }
-  await untilVersion(cluster, members, PROTOCOL_VERSION);
+  await cluster.untilVersion(members, PROTOCOL_VERSION);
   await load.stop();
   t.strictSame(load.failures, [], 'the client has tried again by itself');
   for (const id of members) t.strictSame(await findLost(cluster.client([id]), load), []);
 }
 
-const program = unpackRelease(t, '0.1');
-if (program === undefined) t.comment('there is no history: nodes of 0.1 were not tried');
-else t.test('nodes of 0.1 take over under load, and lose nothing', (t) => goBack(t, program));
+t.test('nodes of 0.1 take over under load, and lose nothing', needsHistory(), (t) =>
+  goBack(t, unpackRelease('0.1').program),
+);
+
+t.test(
+  'members roll back to 0.2 in their own directories, with all data',
+  needsHistory(),
+  async (t) => {
+    const { program } = unpackRelease('0.2');
+    const { protocolVersion } = RELEASES['0.2'];
+    const ids = [0, 1, 2];
+    const cluster = await createCluster(t);
+    await Promise.all(ids.map((id) => cluster.start(id)));
+    await cluster.untilVersion(ids, PROTOCOL_VERSION);
+    const client = cluster.client(undefined, REQUEST_MS);
+    await client.addUser('u', { password: 'p' });
+    await client.v2.put('/a', '1');
+    await client.put(LONG_KEYS[1]!, '1');
+    const load = startLoad([client], 4);
+
+    await cluster.stop(0);
+    await t.rejects(cluster.start(0, [], {}, program), /cluster speaks protocol version/);
+    await cluster.start(0);
+    await client.downgrade({ action: DowngradeAction.Enable, version: protocolVersion });
+    await cluster.untilVersion(ids, protocolVersion);
+    for (const id of ids) {
+      await cluster.stop(id);
+      await cluster.start(id, [], {}, program);
+      await load.nextAcknowledgement();
+    }
+    await load.stop();
+    t.strictSame(load.failures, []);
+    for (const id of ids) t.strictSame(await findLost(cluster.client([id], REQUEST_MS), load), []);
+    t.strictSame((await client.users()).names, ['u']);
+    t.match(await client.v2.get('/a'), { refusal: undefined });
+    t.ok(await client.get(LONG_KEYS[1]!));
+
+    for (const id of ids) {
+      await cluster.stop(id);
+      await cluster.start(id);
+    }
+    await client.downgrade({ action: DowngradeAction.Cancel, version: 0 });
+    await cluster.untilVersion(ids, PROTOCOL_VERSION);
+  },
+);

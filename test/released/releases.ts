@@ -1,0 +1,20 @@
+/** The earlier releases, whose programs must keep working and whose data must keep opening. */
+
+import { join } from 'node:path';
+
+/** The last commit of each release, and the protocol version that it speaks. */
+export const RELEASES = {
+  '0.1': { commit: '400233853f1e29e94bd6b0d5462a39a605153cd7', protocolVersion: 2 },
+  '0.2': { commit: '9309ca0144392af55b5c0796bf474f66c640d955', protocolVersion: 5 },
+} as const;
+
+/** The name of an earlier release. */
+export type ReleaseName = keyof typeof RELEASES;
+
+/** The names of all earlier releases, oldest first. */
+export const RELEASE_NAMES = Object.keys(RELEASES) as ReleaseName[];
+
+/** Returns the path of a file that `test/upgrade/record.ts` recorded from a release. */
+export function recordPath(name: ReleaseName, ...file: readonly string[]): string {
+  return join(import.meta.dirname, name, ...file);
+}

@@ -1,0 +1,119 @@
+/** The library, the command line and the types of each earlier release, against today's code. */
+
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import t, { type Test } from 'tap';
+import { PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { type ProcessCluster, runCommand, startCluster } from '../cluster/processes.ts';
+import { exportedNames } from '../released/exported-names.ts';
+import { RELEASE_NAMES } from '../released/releases.ts';
+import { needsHistory, type Unpacked, unpackRelease } from './releases.ts';
+
+const ROOT = resolve(import.meta.dirname, '../..');
+
+/** Objects that only kvorum creates. They gain members, so a program's own copy is not checked. */
+const HANDLES = ['Client', 'EmbeddedNode', 'Raft'];
+
+/** Results whose unions have gained cases, or that are or hold the state of the Raft core. */
+const GROWN = ['Raft', 'RaftEvent', 'Ready', 'createRaft', 'ready'];
+
+t.setTimeout(600_000);
+
+async function useLibrary(t: Test, { library }: Unpacked, follower: string): Promise<void> {
+  const old: typeof import('../../src/kvorum.ts') = await import(library);
+  const client = old.connect({ endpoints: [follower], requestTimeoutMs: 60_000 });
+  t.teardown(() => client.close());
+  const { revision } = await client.put('a', '1');
+  t.match(await client.compareAndSwap('a', { value: '1' }, '2'), { succeeded: true });
+  t.equal(String((await client.get('a', { revision }))?.value), '1');
+  for await (const { events } of client.watch('a', { startRevision: revision + 1 })) {
+    t.equal(String(events[0]?.kv.value), '2');
+    break;
+  }
+  const lease = await client.holdLease(60);
+  await client.put('leased', '1', { lease: lease.id });
+  await lease.release();
+  t.equal(await client.get('leased'), undefined);
+  const held = await old.createLock(client, 'lock').acquire();
+  t.ok(held.token > revision);
+  await held.release();
+  await old.transact(client, async (memory) => memory.put('b', `${await memory.get('a')}!`));
+  t.equal(String((await client.get('b'))?.value), '2!');
+  t.equal((await client.members()).members.length, 3);
+  await t.rejects(client.revokeLease(1n), { code: old.ErrorCode.LeaseNotFound });
+}
+
+async function useCommands(t: Test, { program }: Unpacked, cluster: ProcessCluster): Promise<void> {
+  const how = { cwd: cluster.directory, program };
+  const old = (line: string, input = '') =>
+    runCommand(['--endpoints', cluster.endpoints[0]!, ...line.split(' ')], { ...how, input });
+  t.match(await old('put c 1'), { code: 0, output: 'OK\n' });
+  t.match(await old('txn', 'value("c") = "1"\n\nput c 2\n\n\n'), { code: 0, output: /^SUCCESS/ });
+  t.match(await old('get c'), { code: 0, output: 'c\n2\n' });
+  t.match(await old('status'), { code: 0, output: /leader/ });
+  t.match(await old('snapshot save old.backup'), { code: 0 });
+  const restore = ['snapshot', 'restore', 'old.backup', '--id=0', '--data-dir=restored'];
+  t.match(await runCommand(restore, { cwd: how.cwd }), { code: 0 }, 'today restores its backup');
+
+  await runCommand(['--endpoints', cluster.endpoints[0]!, 'snapshot', 'save', 'new.backup'], {
+    cwd: how.cwd,
+  });
+  const { code, errorOutput } = await old('snapshot status new.backup');
+  t.not(code, 0);
+  t.match(errorOutput, /it has format 2, this kvorum knows 1/, "it names a newer backup's format");
+}
+
+/** Returns TypeScript that passes old values to today's API and uses its results as old ones. */
+async function compatibilityChecks(directory: string, entry: string): Promise<string> {
+  const path = join(directory, entry);
+  const values = await import(path);
+  const handles = HANDLES.filter((name) => exportedNames(path).includes(name));
+  const swapped = handles.map((name) => `T[K] extends Old.${name} ? New.${name} : `).join('');
+  const lines = [
+    `import type * as Old from '${path}';`,
+    `import * as New from '${join(ROOT, entry)}';`,
+    `type Arguments<T> = { [K in keyof T]: ${swapped}T[K] };`,
+  ];
+  for (const name of exportedNames(path)) {
+    const [value, isGrown] = [values[name], GROWN.includes(name)];
+    if (value === undefined) {
+      const type = name === 'TransactResult' ? `${name}<string>` : name;
+      if (!HANDLES.includes(name)) lines.push(`(old: Old.${type}): New.${type} => old;`);
+      if (!isGrown) lines.push(`(today: New.${type}): Old.${type} => today;`);
+    } else if (typeof value === 'function' && /^[a-z]/.test(name)) {
+      const result = isGrown ? 'unknown' : `ReturnType<typeof Old.${name}>`;
+      const args = `Arguments<Parameters<typeof Old.${name}>>`;
+      lines.push(`(...args: ${args}): ${result} => New.${name}(...args);`);
+    }
+  }
+  return lines.join('\n');
+}
+
+async function checkTypes(t: Test, { directory }: Unpacked): Promise<void> {
+  const files = [join(ROOT, 'src/gateway/ui/files.d.ts')];
+  for (const entry of ['kvorum', 'raft']) {
+    files.push(join(directory, `check-${entry}.ts`));
+    writeFileSync(files.at(-1)!, await compatibilityChecks(directory, `src/${entry}.ts`));
+  }
+  const project = join(directory, 'tsconfig.json');
+  writeFileSync(
+    project,
+    JSON.stringify({ extends: join(ROOT, 'tsconfig.json'), include: [], files }),
+  );
+  const tsc = join(ROOT, 'node_modules/.bin/tsc');
+  const { status, stdout } = spawnSync(tsc, ['-p', project], { encoding: 'utf8' });
+  t.strictSame({ status, stdout }, { status: 0, stdout: '' });
+}
+
+for (const release of RELEASE_NAMES) {
+  t.test(`programs of ${release}`, needsHistory(), async (t) => {
+    const unpacked = unpackRelease(release);
+    const cluster = await startCluster(t);
+    await cluster.untilVersion([0, 1, 2], PROTOCOL_VERSION);
+    const follower = cluster.endpoints[((await cluster.leader()).nodeId + 1) % 3]!;
+    await t.test('its library works through a follower', (t) => useLibrary(t, unpacked, follower));
+    await t.test('its command line works', (t) => useCommands(t, unpacked, cluster));
+    await t.test('code written for its types compiles', (t) => checkTypes(t, unpacked));
+  });
+}

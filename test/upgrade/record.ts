@@ -1,0 +1,121 @@
+/**
+ * Records what a release offers and writes, into test/released/NAME/:
+ *
+ *   node test/upgrade/record.ts 0.2
+ *
+ * Run it once for each release. Everything recorded is produced by that release's own code.
+ */
+
+import { execFile } from 'node:child_process';
+import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
+import t from 'tap';
+import { PermissionType } from '../../include/auth.ts';
+import type { Client } from '../../include/client.ts';
+import { createCluster } from '../cluster/processes.ts';
+import {
+  COMPACTED_REVISION,
+  READER_LOGIN,
+  ROOT_LOGIN,
+  readContents,
+} from '../released/contents.ts';
+import { RELEASE_NAMES, recordPath } from '../released/releases.ts';
+import { runningSurface } from '../released/running-surface.ts';
+import { unpackRelease } from './releases.ts';
+
+/** Long enough that no recorded lease expires during a test. */
+const LEASE_SECONDS = 1_000_000;
+
+const release = RELEASE_NAMES.find((name) => name === process.argv[2]);
+if (release === undefined) throw new Error(`give one of ${RELEASE_NAMES.join(', ')}`);
+const hasAuth = release !== '0.1';
+const { directory, program, library } = unpackRelease(release);
+const { connect }: typeof import('../../src/kvorum.ts') = await import(library);
+
+async function run(args: readonly string[], cwd: string): Promise<string> {
+  return (await promisify(execFile)(process.execPath, [program, ...args], { cwd })).stdout;
+}
+
+function save(name: string, content: string | Buffer): void {
+  const path = recordPath(release!, name);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, content);
+}
+
+/** Data files are mostly zeros. */
+function saveCompressed(cwd: string, pattern: string): void {
+  for (const name of globSync(pattern, { cwd })) {
+    const path = join(cwd, name);
+    const isKept = statSync(path).isFile() && !name.endsWith('events');
+    if (isKept) save(join('files', `${name}.gz`), gzipSync(readFileSync(path), { level: 9 }));
+  }
+}
+
+async function writeKeys(client: Client): Promise<void> {
+  for (let count = 0; count < 8; count += 1) await client.put('counter', String(count));
+  await client.compact(COMPACTED_REVISION, { physical: true });
+  await client.put('app/text', 'grüße 世界\n');
+  await client.put('app/empty', '');
+  await client.put(Buffer.from([0, 1, 0xfe, 0xff]), Buffer.from([0xff, 0, 0x80]));
+  await client.put('several pages', 'abcdefghij'.repeat(900));
+  await client.txn({ then: ['a', 'b', 'c'].map((name) => ({ put: `txn/${name}`, value: name })) });
+  await client.delete('txn/b');
+  const { id } = await client.grantLease(LEASE_SECONDS);
+  for (const name of ['a', 'b']) await client.put(`leased/${name}`, name, { lease: id });
+  await client.grantLease(LEASE_SECONDS + 1);
+}
+
+async function writeNewerParts(client: Client): Promise<void> {
+  for (const length of [1_901, 3_000]) await client.put('k'.repeat(length), 'long key');
+  await client.v2.put('/dir/file', 'v2 value');
+  await client.v2.put('/empty', '', { directory: true });
+  await client.v2.post('/queue', 'in order');
+  for (const { user, password } of [ROOT_LOGIN, READER_LOGIN]) {
+    await client.addUser(user, { password });
+    await client.addRole(user);
+    await client.grantRole(user, user);
+  }
+  await client.grantPermission('reader', 'app/', { prefix: true, type: PermissionType.Read });
+  await client.grantPermission('reader', 'app/empty', { type: PermissionType.Read, denies: true });
+  await client.enableAuth();
+}
+
+t.setTimeout(900_000);
+
+t.test('the surface', async (t) => {
+  const { runCommand } = await import(join(directory, 'test/commands/fake-terminal.ts'));
+  const surface = await runningSurface(t, program, {
+    directory,
+    run: async (args) => (await runCommand(args)).out,
+  });
+  save('surface.json', `${JSON.stringify(surface, null, 2)}\n`);
+});
+
+t.test('data directories, backups and an export', async (t) => {
+  const cluster = await createCluster(t, { size: 1 });
+  const { directory: cwd, endpoints } = cluster;
+  await cluster.start(0, [], {}, program);
+  const login = hasAuth ? ROOT_LOGIN : {};
+  const flags = ['--endpoints', endpoints.join()];
+  if (hasAuth) flags.push('--user', `${ROOT_LOGIN.user}:${ROOT_LOGIN.password}`);
+  const client = connect({ endpoints, ...login });
+  t.teardown(() => client.close());
+  await writeKeys(client);
+  if (hasAuth) await writeNewerParts(client);
+
+  await run([...flags, 'snapshot', 'save', 'backup'], cwd);
+  if (hasAuth) await run([...flags, 'snapshot', 'save', '--format', 'etcd', 'backup-etcd'], cwd);
+  await run(['snapshot', 'restore', 'backup', '--id', '0', '--data-dir', 'restored'], cwd);
+  writeFileSync(join(cwd, 'export'), await run([...flags, 'export'], cwd));
+  const saved = await readContents(client, release);
+
+  // The node is killed before it flushes its store, so this write is only in the WAL.
+  await client.put('only in the WAL', 'last');
+  const crashed = await readContents(client, release);
+  await cluster.kill(0);
+
+  saveCompressed(cwd, '{nodes.conf,backup*,export,node-0/**/*,restored/**/*}');
+  save('files/contents.json.gz', gzipSync(JSON.stringify({ saved, crashed })));
+});

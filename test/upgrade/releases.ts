@@ -1,0 +1,53 @@
+/** Unpacks the source of an earlier release from the repository's history, ready to run. */
+
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { RELEASES, type ReleaseName } from '../released/releases.ts';
+import { needsAll, type SkipOptions } from '../requirements.ts';
+
+const ROOT = resolve(import.meta.dirname, '../..');
+
+/** Only 0.1 loads this package, and uses it only on a terminal. */
+const UNUSED_PACKAGE = 'pino-pretty';
+
+/** An unpacked release. */
+export type Unpacked = {
+  readonly directory: string;
+  /** Its src/main.ts. */
+  readonly program: string;
+  /** Its src/kvorum.ts. */
+  readonly library: string;
+};
+
+/** Skips a test in a shallow clone, in an archive of the source, or without git. */
+export function needsHistory(): SkipOptions {
+  const hasCommits = Object.values(RELEASES).every(
+    ({ commit }) => spawnSync('git', ['cat-file', '-e', commit], { cwd: ROOT }).status === 0,
+  );
+  return needsAll({ 'git and the full history': hasCommits });
+}
+
+/** Unpacks a release into a directory that is removed when the process exits. */
+export function unpackRelease(name: ReleaseName): Unpacked {
+  const home = mkdtempSync(join(tmpdir(), `kvorum-${name}-`));
+  process.once('exit', () => rmSync(home, { recursive: true, force: true }));
+  const directory = join(home, 'release');
+  const stub = join(directory, 'node_modules', UNUSED_PACKAGE);
+  mkdirSync(stub, { recursive: true });
+  writeFileSync(join(stub, 'index.js'), 'module.exports = () => {};\n');
+  // Every other package, and the built web UI, is today's.
+  symlinkSync(join(ROOT, 'node_modules'), join(home, 'node_modules'));
+  symlinkSync(join(ROOT, 'build'), join(directory, 'build'));
+
+  const paths = ['src', 'include', 'proto', 'package.json', 'test/commands/fake-terminal.ts'];
+  const options = { cwd: ROOT, maxBuffer: 64 * 1024 * 1024 };
+  const input = execFileSync('git', ['archive', RELEASES[name].commit, ...paths], options);
+  execFileSync('tar', ['-x', '-C', directory], { input });
+  return {
+    directory,
+    program: join(directory, 'src/main.ts'),
+    library: join(directory, 'src/kvorum.ts'),
+  };
+}
