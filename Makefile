@@ -3,7 +3,10 @@
 #   make                     compile to build/, package the binary target/kvorum
 #   make run                 the development cluster of CONF=nodes.conf, data in DATA=data;
 #                            TLS=1 with certificates of its own
-#   make test                the suite; T=test/rpc selects, UPDATE=1 rewrites text scripts
+#   make test                the quick suite; T=test/rpc selects, UPDATE=1 rewrites text scripts
+#   make test-all            the quick suite, then all slow ones
+#   make test-slow           all slow suites; one by name with make test-NAME: cluster, exhaustive,
+#                            mutations, system, etcd, kubernetes, browser, docs, packaging, upgrade
 #   make cover               the suite with coverage by file
 #   make sim                 simulated clusters; SEEDS=1000 runs so many, SEED=123 shows one,
 #                            MUTATIONS=1 says which seeds catch deliberate faults
@@ -14,7 +17,8 @@
 #                            BENCH=--check tells what fell behind the ratios on record
 #   make lab                 the laboratory as files for any web server, in LAB_DIR=target/lab
 #   make screenshots         the pictures of the docs, taken anew in a browser
-#   make lint, make fmt      check format, rules and types; rewrite the format
+#   make lint, make fmt      lint all code and type-check the source; rewrite the format
+#   make typecheck-tests     type-check the tests too
 #   make install             into $(DESTDIR)$(PREFIX), with $(DESTDIR)/etc/kvorum/nodes.conf
 #   make deb                 a Debian package in target/
 #   make uninstall           remove it again, but for configuration, logs and data
@@ -47,21 +51,27 @@ sources := $(shell find src include -name '*.ts' 2>/dev/null)
 pages := build/ui.js build/lab.js
 laboratory := $(sources) $(shell find src/ui test/sim test/lab test/interaction scripts -type f 2>/dev/null)
 
-.PHONY: all build run test cover sim chaos fuzz hostile bench lab screenshots lint fmt
-.PHONY: install uninstall deb clean help
+.PHONY: all build prepare run test test-all cover sim chaos fuzz hostile bench lab screenshots
+.PHONY: lint typecheck-tests fmt install uninstall deb clean help
 .DELETE_ON_ERROR:
 
 all: target/kvorum
 
-# The pinned node is an npm package whose install script fetches it; where scripts are off it is
-# run by hand. `tap build` makes .taprc's choice of plugins take effect.
+# Install scripts are off, because npm would run `make prepare` from within this recipe. The pinned
+# node is the only package that needs its script. `tap build` applies .taprc's choice of plugins.
+NPM_CI = npm ci --ignore-scripts --include=dev --global=false --prefix='$(CURDIR)'
 $(deps): package-lock.json .taprc
-	PATH='$(host_path)' npm ci
+	PATH='$(host_path)' $(NPM_CI)
 	test -e node_modules/.bin/node || (cd node_modules/node \
 	  && PATH='$(host_path)' node installArchSpecificPackage.js \
 	  && ln -sf ../node/bin/node ../.bin/node)
 	tap build
 	touch $@
+
+# npm runs this after it has installed the dependencies, before it packs the package, and when it
+# installs the package from a git URL.
+prepare: NPM_CI := npm ls --global=false --include=dev --prefix='$(CURDIR)' >/dev/null 2>&1 || PATH='$(host_path)' $(NPM_CI)
+prepare: build
 
 build: build/.compiled $(pages)
 build/.compiled: $(deps) tsconfig.json tsconfig.build.json package.json $(sources)
@@ -85,10 +95,20 @@ target/kvorum: build/.compiled $(pages) $(wildcard scripts/package*.ts)
 run: $(deps) $(pages)
 	node src/main.ts dev --conf '$(CONF)' --data-dir '$(DATA)' $(if $(TLS),--tls)
 
-# Tests start the program again and again: its types are stripped, and it is compiled, once.
-test: export NODE_COMPILE_CACHE := $(CURDIR)/build/compile-cache
+# With the compile cache, each source file is stripped of its types and compiled only once.
+run_tests := NODE_COMPILE_CACHE='$(CURDIR)/build/compile-cache' node test/runner/main.ts
+
 test: $(deps) $(pages)
-	tap $(tests)
+	@$(run_tests) $(if $(T),'$(T)')
+
+test-all: target/kvorum
+	@$(run_tests) quick slow
+
+test-packaging test-slow: test-%: target/kvorum
+	@$(run_tests) $*
+
+test-%: $(deps) $(pages)
+	@$(run_tests) $*
 
 cover: $(deps) $(pages)
 	tap --no-disable-coverage --coverage-report=text $(tests)
@@ -113,8 +133,12 @@ screenshots: $(deps) $(pages)
 
 lint: $(deps)
 	biome check --error-on-warnings .
-	tsc -p tsconfig.json
+	tsc -p tsconfig.source.json
+	tsc -p tsconfig.oldest.json
 	tsc -p tsconfig.ui.json
+
+typecheck-tests: $(deps)
+	tsc -p tsconfig.json
 
 fmt: $(deps)
 	biome check --write .

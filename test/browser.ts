@@ -1,22 +1,19 @@
 /** A real browser for tests of pages: the Chromium that PATH finds. */
 
-import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import type { Test } from 'tap';
+import { findProgram, needsAll, type SkipOptions } from './requirements.ts';
 
 /** Milliseconds that a page may take for a step: a machine that is busy is no fault of it. */
 const PATIENCE_MS = 150_000;
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome'];
-const executablePath =
-  (process.env.PATH ?? '')
-    .split(delimiter)
-    .flatMap((folder) => NAMES.map((name) => join(folder, name)))
-    .find((path) => existsSync(path)) ?? '';
+const executablePath = NAMES.map(findProgram).find((path) => path !== undefined) ?? '';
 
-/** What tap's options say to a test that needs a browser: why it is left out, or false. */
-export const isWithoutBrowser = executablePath === '' && 'no Chromium is installed';
+/** Runs a test only if Chromium is installed. */
+export function needsBrowser(): SkipOptions {
+  return needsAll({ chromium: executablePath !== '' });
+}
 
 /** Starts a browser; closed when the test ends. */
 export async function openBrowser(t: Test): Promise<Browser> {

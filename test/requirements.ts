@@ -39,6 +39,15 @@ export function needsAll(requirements: Readonly<Record<string, boolean>>): SkipO
   return { skip: reason };
 }
 
+/** Ends a test file whose set-up needs a missing program. Call it before any test. */
+export function skipFileWithout(...programs: readonly string[]): void {
+  const options = needs(...programs);
+  if (options.skip === false) return;
+  t.pass('all tests of this file', options);
+  t.end();
+  process.exit(t.passing() ? 0 : 1);
+}
+
 function isExecutable(path: string): boolean {
   try {
     accessSync(path, constants.X_OK);

@@ -2,16 +2,14 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { resolve } from 'node:path';
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
+import { PROGRAM } from '../program.ts';
 import { startCluster } from './processes.ts';
-
-const MAIN = resolve(import.meta.dirname, '../../src/main.ts');
 
 /** A command as a process, and its output as it comes. */
 function startProcess(args: readonly string[], endpoint: string) {
-  const child = spawn(process.execPath, [MAIN, '--endpoints', endpoint, ...args]);
+  const child = spawn(process.execPath, [PROGRAM, '--endpoints', endpoint, ...args]);
   let output = '';
   let errorOutput = '';
   let look = (): void => {};

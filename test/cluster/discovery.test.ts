@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { connect } from '../../src/client/connect.ts';
 import { startOneNode } from '../commands/one-node.ts';
-import { isThere, startEtcd, startGateways } from '../conformance/servers.ts';
+import { startEtcd, startGateways } from '../conformance/servers.ts';
 import { freePorts } from '../free-ports.ts';
+import { needs } from '../requirements.ts';
 import { startDns } from './dns-server.ts';
 import { NodeProcess, runCommand } from './processes.ts';
 
@@ -122,14 +123,12 @@ t.test('the JSON gateway of a kvorum cluster does so too', async (t) => {
   await collect(t, url, () => cluster.client().put(SIZE_KEY, '3'));
 });
 
-if (isThere('etcd')) {
-  t.test('and so does an etcd', async (t) => {
-    const etcd = await startEtcd(t);
-    const base64 = (text: string): string => Buffer.from(text).toString('base64');
-    const put = {
-      method: 'POST',
-      body: JSON.stringify({ key: base64(SIZE_KEY), value: base64('3') }),
-    };
-    await collect(t, `http://${etcd}/abc`, () => fetch(`http://${etcd}/v3/kv/put`, put));
-  });
-}
+t.test('and so does an etcd', needs('etcd'), async (t) => {
+  const etcd = await startEtcd(t);
+  const base64 = (text: string): string => Buffer.from(text).toString('base64');
+  const put = {
+    method: 'POST',
+    body: JSON.stringify({ key: base64(SIZE_KEY), value: base64('3') }),
+  };
+  await collect(t, `http://${etcd}/abc`, () => fetch(`http://${etcd}/v3/kv/put`, put));
+});

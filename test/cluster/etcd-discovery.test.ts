@@ -4,8 +4,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { isThere, startEtcd } from '../conformance/servers.ts';
+import { startEtcd } from '../conformance/servers.ts';
 import { freePorts } from '../free-ports.ts';
+import { needs } from '../requirements.ts';
 import { startDns } from './dns-server.ts';
 import { NodeProcess } from './processes.ts';
 
@@ -46,8 +47,10 @@ async function ask(port: number, path: string, body: object): Promise<unknown> {
 
 const isServing = ({ event }: { readonly event: string }): boolean => event === 'gateway started';
 
-if (isThere('etcd')) {
-  t.test('three are born from one URL, and a fourth is told that they are', async (t) => {
+t.test(
+  'three are born from one URL, and a fourth is told that they are',
+  needs('etcd'),
+  async (t) => {
     const etcd = await startEtcd(t, ['--enable-v2=true']);
     const url = `http://${etcd}/v2/keys/_etcd/registry/abc`;
     const size = new URLSearchParams({ value: '3' });
@@ -71,24 +74,24 @@ if (isThere('etcd')) {
     await node.ended;
     await again(['--discovery=http://127.0.0.1:1/gone']).waitFor(isServing);
     t.match(await ask(client, 'kv/range', { key: 'YQ==' }), { count: '1' });
-  });
+  },
+);
 
-  t.test('v3 keys collect members too, for a user who may write them', async (t) => {
-    const etcd = await startEtcd(t);
-    const port = Number(etcd.split(':')[1]);
-    const key = Buffer.from('/_etcd/registry/abc/_config/size').toString('base64');
-    await ask(port, 'kv/put', { key, value: 'MQ==' });
-    await ask(port, 'auth/user/add', { name: 'root', password: 'p' });
-    await ask(port, 'auth/user/grant', { user: 'root', role: 'root' });
-    await ask(port, 'auth/enable', {});
-    const flags = ['--discovery-token=abc', `--discovery-endpoints=127.0.0.1:1,${etcd}`];
-    const stranger = await startMember(t, 'm', [...flags, '--discovery-user=root:q']);
-    t.match(await stranger.node.ended, { code: 1 });
-    t.match(stranger.node.errorOutput, /authentication failed, invalid user ID or password/);
-    const member = await startMember(t, 'm', [...flags, '--discovery-user=root:p']);
-    await member.node.waitFor(isServing);
-  });
-}
+t.test('v3 keys collect members too, for a user who may write them', needs('etcd'), async (t) => {
+  const etcd = await startEtcd(t);
+  const port = Number(etcd.split(':')[1]);
+  const key = Buffer.from('/_etcd/registry/abc/_config/size').toString('base64');
+  await ask(port, 'kv/put', { key, value: 'MQ==' });
+  await ask(port, 'auth/user/add', { name: 'root', password: 'p' });
+  await ask(port, 'auth/user/grant', { user: 'root', role: 'root' });
+  await ask(port, 'auth/enable', {});
+  const flags = ['--discovery-token=abc', `--discovery-endpoints=127.0.0.1:1,${etcd}`];
+  const stranger = await startMember(t, 'm', [...flags, '--discovery-user=root:q']);
+  t.match(await stranger.node.ended, { code: 1 });
+  t.match(stranger.node.errorOutput, /authentication failed, invalid user ID or password/);
+  const member = await startMember(t, 'm', [...flags, '--discovery-user=root:p']);
+  await member.node.waitFor(isServing);
+});
 
 t.test('SRV records name the members, by the service of their scheme', async (t) => {
   const [port = 0] = await freePorts(1);

@@ -7,10 +7,10 @@ import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { Leavings } from '../chaos/leavings.ts';
 import { probeMachine } from '../chaos/machine.ts';
 import { SmallDisk } from '../chaos/small-disk.ts';
+import { needsAll } from '../requirements.ts';
 import { createCluster, nextTick } from './processes.ts';
 
-const { hasMounts, lacks } = probeMachine();
-const skip = hasMounts ? false : lacks.join('; ');
+const needsMounts = needsAll({ 'permission to mount a tmpfs': probeMachine().hasMounts });
 
 const VALUE = 'v'.repeat(20_000);
 
@@ -43,7 +43,7 @@ async function putUntilTaken(client: Client, key: string): Promise<void> {
 
 t.test(
   'a full disk refuses writes, serves reads, and is done with when there is room',
-  { skip },
+  needsMounts,
   async (t) => {
     const cluster = await createCluster(t, { size: 1 });
     const leavings = new Leavings();

@@ -2,7 +2,8 @@
 
 import t from 'tap';
 import { etcdctl, type Running, startEtcdctl } from '../conformance/etcdctl.ts';
-import { isThere, startGateways } from '../conformance/servers.ts';
+import { startGateways } from '../conformance/servers.ts';
+import { needs } from '../requirements.ts';
 
 /** Leaders that are killed. */
 const ROUNDS = Number(process.env.ROUNDS ?? 2);
@@ -13,9 +14,7 @@ const LATE_WATCHERS = 3;
 
 t.setTimeout(120_000 + ROUNDS * 30_000);
 
-const skip = isThere('etcdctl') ? false : 'etcdctl is not installed';
-
-t.test('no watch and no request ends when the leader is killed', { skip }, async (t) => {
+t.test('no watch and no request ends when the leader is killed', needs('etcdctl'), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 3);
   for (let round = 0; round < ROUNDS; round += 1) {
     const { nodeId } = await cluster.leader();

@@ -5,14 +5,15 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { resolve } from 'node:path';
 import type { Test } from 'tap';
+import { PROGRAM } from '../program.ts';
+import { skipFileWithout } from '../requirements.ts';
 
-const MAIN = resolve(import.meta.dirname, '../../src/main.ts');
+skipFileWithout('script');
 
 /** A command line for `sh` that runs the program in its place. */
 export function kvorum(args: string): string {
-  return `exec '${process.execPath}' '${MAIN}' ${args}`;
+  return `exec '${process.execPath}' '${PROGRAM}' ${args}`;
 }
 
 /** Where and how a command runs. */

@@ -13,8 +13,8 @@ import t from 'tap';
 import { connect } from '../../src/client/connect.ts';
 import { startOneNode } from '../commands/one-node.ts';
 import { etcdctl } from '../conformance/etcdctl.ts';
-import { isThere } from '../conformance/servers.ts';
 import { freePorts } from '../free-ports.ts';
+import { needs } from '../requirements.ts';
 import { createCluster, NodeProcess, nextTick, runCommand } from './processes.ts';
 
 t.setTimeout(240_000);
@@ -62,25 +62,23 @@ t.test('kvorum does everything with a certificate', async (t) => {
   t.match(members, `, https://${endpoints[0]}, https://127.0.0.1:${ports[0]}`);
 });
 
-if (isThere('etcdctl')) {
-  t.test('and so does etcdctl', async (t) => {
-    const secure = clientEndpoints.map((endpoint) => `https://${endpoint}`).join();
-    const ask = (...args: string[]) => etcdctl(secure, [...alice, ...args]);
-    t.match(await ask('put', 'a', '10'), { code: 0, output: 'OK\n' });
-    t.match(await ask('get', 'a'), { code: 0, output: 'a\n10\n' });
-    t.match(await ask('member', 'list'), { code: 0, output: 'https://' });
-    t.match(await ask('endpoint', 'health'), { code: 0 });
-    t.match(await ask('del', 'a'), { code: 0, output: '1\n' });
-    t.match(await ask('lease', 'grant', '60'), { code: 0, output: 'granted' });
+t.test('and so does etcdctl', needs('etcdctl'), async (t) => {
+  const secure = clientEndpoints.map((endpoint) => `https://${endpoint}`).join();
+  const ask = (...args: string[]) => etcdctl(secure, [...alice, ...args]);
+  t.match(await ask('put', 'a', '10'), { code: 0, output: 'OK\n' });
+  t.match(await ask('get', 'a'), { code: 0, output: 'a\n10\n' });
+  t.match(await ask('member', 'list'), { code: 0, output: 'https://' });
+  t.match(await ask('endpoint', 'health'), { code: 0 });
+  t.match(await ask('del', 'a'), { code: 0, output: '1\n' });
+  t.match(await ask('lease', 'grant', '60'), { code: 0, output: 'granted' });
 
-    const nobody = await etcdctl(secure, [...alice.slice(0, 2), 'put', 'evil', '1']);
-    t.equal(nobody.code, 1, 'without a certificate');
-    const other = await etcdctl(secure, [...proofOf('alice', 'other'), 'put', 'evil', '1']);
-    t.equal(other.code, 1, 'with one that another authority signed');
-    const plain = await etcdctl(clientEndpoints.join(), ['put', 'evil', '1']);
-    t.equal(plain.code, 1, 'in clear');
-  });
-}
+  const nobody = await etcdctl(secure, [...alice.slice(0, 2), 'put', 'evil', '1']);
+  t.equal(nobody.code, 1, 'without a certificate');
+  const other = await etcdctl(secure, [...proofOf('alice', 'other'), 'put', 'evil', '1']);
+  t.equal(other.code, 1, 'with one that another authority signed');
+  const plain = await etcdctl(clientEndpoints.join(), ['put', 'evil', '1']);
+  t.equal(plain.code, 1, 'in clear');
+});
 
 const read = (path: string): Buffer => readFileSync(join(cwd, path));
 const trust = { ca: read('certs/ca.crt') };

@@ -6,7 +6,7 @@ import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { isThere } from '../conformance/servers.ts';
+import { needs } from '../requirements.ts';
 import { type Outcome, runCommand } from './fake-terminal.ts';
 
 const CONF = '0 10.0.0.1 7001\n1 db.example 7001\n';
@@ -205,13 +205,15 @@ t.test('an authority that cannot sign is refused by its file', async (t) => {
   await spoil('ca.crt', 'x', 'ca.crt is not a certificate in PEM\n');
 });
 
-if (isThere('openssl')) {
-  const openssl = (...words: readonly string[]) => {
-    const { stdout, stderr } = spawnSync('openssl', words, { encoding: 'utf8' });
-    return `${stdout}${stderr}`;
-  };
+const openssl = (...words: readonly string[]) => {
+  const { stdout, stderr } = spawnSync('openssl', words, { encoding: 'utf8' });
+  return `${stdout}${stderr}`;
+};
 
-  t.test('openssl believes them as nodes and as clients, by the strict rules', async (t) => {
+t.test(
+  'openssl believes them as nodes and as clients, by the strict rules',
+  needs('openssl'),
+  async (t) => {
     const { dir, cert } = await createIssued(t);
     await cert('issue', '--client', 'alice');
     const verify = (name: string, purpose: string, ...words: readonly string[]) => {
@@ -224,27 +226,18 @@ if (isThere('openssl')) {
     t.match(verify('node-1.crt', 'sslclient'), /: OK\n$/);
     t.match(verify('alice.crt', 'sslclient'), /: OK\n$/);
     t.match(verify('alice.crt', 'sslserver'), 'unsuitable certificate purpose');
-  });
+  },
+);
 
-  for (const kind of ['rsa:2048', 'ec:secp384r1']) {
-    t.test(`an authority of another make signs too, with ${kind}`, async (t) => {
-      const { dir, cert } = await createIssued(t);
-      const [name = '', detail = ''] = kind.split(':');
-      const drawn = name === 'ec' ? ['ec', '-pkeyopt', `ec_paramgen_curve:${detail}`] : [kind];
-      const files = ['-keyout', join(dir, 'ca.key'), '-out', join(dir, 'ca.crt')];
-      openssl(
-        'req',
-        '-x509',
-        '-nodes',
-        '-newkey',
-        ...drawn,
-        '-subj',
-        '/O=Firm/CN=Its CA',
-        ...files,
-      );
-      t.equal((await cert('issue', '--force')).exitCode, 0);
-      const said = openssl('verify', '-CAfile', join(dir, 'ca.crt'), join(dir, 'node-0.crt'));
-      t.match(said, /: OK\n$/);
-    });
-  }
+for (const kind of ['rsa:2048', 'ec:secp384r1']) {
+  t.test(`an authority of another make signs too, with ${kind}`, needs('openssl'), async (t) => {
+    const { dir, cert } = await createIssued(t);
+    const [name = '', detail = ''] = kind.split(':');
+    const drawn = name === 'ec' ? ['ec', '-pkeyopt', `ec_paramgen_curve:${detail}`] : [kind];
+    const files = ['-keyout', join(dir, 'ca.key'), '-out', join(dir, 'ca.crt')];
+    openssl('req', '-x509', '-nodes', '-newkey', ...drawn, '-subj', '/O=Firm/CN=Its CA', ...files);
+    t.equal((await cert('issue', '--force')).exitCode, 0);
+    const said = openssl('verify', '-CAfile', join(dir, 'ca.crt'), join(dir, 'node-0.crt'));
+    t.match(said, /: OK\n$/);
+  });
 }

@@ -4,7 +4,7 @@
  */
 
 import t from 'tap';
-import { isEtcdThere } from '../differential/etcd.ts';
+import { needs } from '../requirements.ts';
 import { compareLines, inEachFormat, type Line, line } from './compare-lines.ts';
 
 /** Lines that change something, once in each format: `*` is the format's number. */
@@ -134,12 +134,9 @@ const GUARDED: readonly Line[] = [
   line('get a --user root:wrong'),
 ];
 
-if (isEtcdThere()) {
-  t.test('etcdctl and kvorum say the same of users and roles', (t) =>
-    compareLines(t, (version) => {
-      const status =
-        version === '3.4' ? [] : [...inEachFormat('auth status'), line('auth status x')];
-      return [...status, ...USERS, ...ROLES, ...GUARDED, ...status];
-    }),
-  );
-}
+t.test('etcdctl and kvorum say the same of users and roles', needs('etcd', 'etcdctl'), (t) =>
+  compareLines(t, (version) => {
+    const status = version === '3.4' ? [] : [...inEachFormat('auth status'), line('auth status x')];
+    return [...status, ...USERS, ...ROLES, ...GUARDED, ...status];
+  }),
+);

@@ -4,7 +4,7 @@
  */
 
 import t from 'tap';
-import { isEtcdThere } from '../differential/etcd.ts';
+import { needs } from '../requirements.ts';
 import { compareLines, inEachFormat, type Line, line } from './compare-lines.ts';
 
 const saysMore = (text: string, input: string): Line => ({ ...line(text, input), saysMore: true });
@@ -84,6 +84,6 @@ const LINES: readonly Line[] = [
   line('get k1 --rev 2'),
 ];
 
-if (isEtcdThere()) {
-  t.test('etcdctl and kvorum say the same', (t) => compareLines(t, () => LINES));
-}
+t.test('etcdctl and kvorum say the same', needs('etcd', 'etcdctl'), (t) =>
+  compareLines(t, () => LINES),
+);

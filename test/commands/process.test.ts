@@ -2,21 +2,20 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { resolve } from 'node:path';
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { serve, startFakeNode } from '../client/fake-node.ts';
+import { PROGRAM } from '../program.ts';
 import type { Outcome } from './fake-terminal.ts';
 
-const MAIN = resolve(import.meta.dirname, '../../src/main.ts');
 const node = await startFakeNode(0, serve(0));
 t.teardown(() => node.close());
 
 /** Runs the program to its end. */
 async function kvorum(args: readonly string[], input = ''): Promise<Outcome> {
   const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
-  const child = spawn(process.execPath, [MAIN, ...args], { env });
+  const child = spawn(process.execPath, [PROGRAM, ...args], { env });
   let out = '';
   let err = '';
   child.stdout.setEncoding('utf8').on('data', (text) => {
@@ -116,7 +115,7 @@ t.test('a hundred lines of a shell share one connection', async (t) => {
 
 t.test('a command that is done does not wait for the end of its input', async (t) => {
   const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
-  const child = spawn(process.execPath, [MAIN, 'txn'], { env });
+  const child = spawn(process.execPath, [PROGRAM, 'txn'], { env });
   t.teardown(() => child.kill('SIGKILL'));
   child.stdin.write('bogus\n');
   const [exitCode] = await once(child, 'close');
@@ -125,7 +124,7 @@ t.test('a command that is done does not wait for the end of its input', async (t
 
 t.test('a reader that goes away ends the process', async (t) => {
   const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
-  const child = spawn(process.execPath, [MAIN, 'shell'], { env });
+  const child = spawn(process.execPath, [PROGRAM, 'shell'], { env });
   child.stdin.on('error', () => {});
   child.stdin.write('get a\n');
   await once(child.stdout, 'data');

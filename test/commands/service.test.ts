@@ -4,13 +4,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { registerService, watchService } from '../../src/client/recipes/services.ts';
+import { PROGRAM } from '../program.ts';
 import { startOneNode } from './one-node.ts';
-
-const MAIN = resolve(import.meta.dirname, '../../src/main.ts');
 
 t.test('service', async (t) => {
   const { client, run, start, environment } = await startOneNode(t);
@@ -68,7 +66,7 @@ t.test('service', async (t) => {
     const script =
       'trap "echo reloaded" HUP; trap "exit 4" INT; echo up; while :; do sleep 0.05; done';
     const words = ['service', 'register', 'job', '--port', '80', '--', 'sh', '-c', script];
-    const child = spawn(process.execPath, [MAIN, ...words], {
+    const child = spawn(process.execPath, [PROGRAM, ...words], {
       env: { ...process.env, ...environment },
       stdio: ['ignore', 'pipe', 'ignore'],
     });

@@ -2,8 +2,9 @@
 
 import { Etcd3 } from 'etcd3';
 import t from 'tap';
+import { needs } from '../requirements.ts';
 import { etcdctl, type Outcome } from './etcdctl.ts';
-import { isThere, startEtcd, startGateways } from './servers.ts';
+import { startEtcd, startGateways } from './servers.ts';
 
 /** Commands in order, with what goes into their standard input. */
 const SESSION: readonly (readonly [args: string, input?: string])[] = [
@@ -100,8 +101,10 @@ function comparable({ code, output, errorOutput }: Outcome): object {
   return { code, output: alike(output), errors: errors.map(alike) };
 }
 
-if (isThere('etcdctl') && isThere('etcd')) {
-  t.test('etcdctl prints with users what it prints against etcd', async (t) => {
+t.test(
+  'etcdctl prints with users what it prints against etcd',
+  needs('etcdctl', 'etcd'),
+  async (t) => {
     const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
     for (const [command, input] of SESSION) {
       const [ours, theirs] = await Promise.all(
@@ -109,8 +112,8 @@ if (isThere('etcdctl') && isThere('etcd')) {
       );
       t.strictSame(comparable(ours!), comparable(theirs!), command);
     }
-  });
-} else t.comment('etcd and etcdctl are not both on the PATH: nothing was compared');
+  },
+);
 
 t.test('npm etcd3 logs in, and again when its token has ended', async (t) => {
   const { clientEndpoints } = await startGateways(t);

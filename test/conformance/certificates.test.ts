@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import t, { type Test } from 'tap';
 import { runCommand } from '../commands/fake-terminal.ts';
 import { freePorts } from '../free-ports.ts';
-import { isThere } from './servers.ts';
+import { needs } from '../requirements.ts';
 
 const MEMBERS = ['m1', 'm2'];
 
@@ -62,28 +62,26 @@ async function end(child: ChildProcess): Promise<void> {
   await ended;
 }
 
-if (isThere('etcd') && isThere('etcdctl')) {
-  t.test('members of etcd and etcdctl believe each other', async (t) => {
-    const directory = await mkdtemp(join(tmpdir(), 'kvorum-certificates-'));
-    t.teardown(() => rm(directory, { recursive: true, force: true }));
-    const certs = join(directory, 'certs');
-    const people = [...MEMBERS.map((name) => ['--server', name]), ['--client', 'alice']];
-    for (const words of [['init'], ...people.map((person) => ['issue', ...person])]) {
-      t.equal((await runCommand(['cert', ...words, '--dir', certs])).exitCode, 0);
-    }
-    const endpoints = await startSecured(t, directory, certs);
-    const etcdctl = (...words: readonly string[]) =>
-      spawnSync(
-        'etcdctl',
-        [`--endpoints=${endpoints}`, '--cacert', join(certs, 'ca.crt'), ...words],
-        {
-          env: { ...process.env, ETCDCTL_API: '3' },
-          encoding: 'utf8',
-        },
-      );
-    const alice = ['--cert', join(certs, 'alice.crt'), '--key', join(certs, 'alice.key')];
-    t.match(etcdctl(...alice, 'put', 'a', '10'), { stdout: 'OK\n', status: 0 });
-    t.match(etcdctl(...alice, 'get', 'a'), { stdout: 'a\n10\n' });
-    t.match(etcdctl('get', 'a'), { stdout: '', stderr: /certificate|deadline/, status: 1 });
-  });
-}
+t.test('members of etcd and etcdctl believe each other', needs('etcd', 'etcdctl'), async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'kvorum-certificates-'));
+  t.teardown(() => rm(directory, { recursive: true, force: true }));
+  const certs = join(directory, 'certs');
+  const people = [...MEMBERS.map((name) => ['--server', name]), ['--client', 'alice']];
+  for (const words of [['init'], ...people.map((person) => ['issue', ...person])]) {
+    t.equal((await runCommand(['cert', ...words, '--dir', certs])).exitCode, 0);
+  }
+  const endpoints = await startSecured(t, directory, certs);
+  const etcdctl = (...words: readonly string[]) =>
+    spawnSync(
+      'etcdctl',
+      [`--endpoints=${endpoints}`, '--cacert', join(certs, 'ca.crt'), ...words],
+      {
+        env: { ...process.env, ETCDCTL_API: '3' },
+        encoding: 'utf8',
+      },
+    );
+  const alice = ['--cert', join(certs, 'alice.crt'), '--key', join(certs, 'alice.key')];
+  t.match(etcdctl(...alice, 'put', 'a', '10'), { stdout: 'OK\n', status: 0 });
+  t.match(etcdctl(...alice, 'get', 'a'), { stdout: 'a\n10\n' });
+  t.match(etcdctl('get', 'a'), { stdout: '', stderr: /certificate|deadline/, status: 1 });
+});

@@ -2,20 +2,8 @@
 
 import { Etcd3, Range } from 'etcd3';
 import t, { type Test } from 'tap';
-import { isThere, startEtcd, startGateways } from './servers.ts';
-
-/** Servers by name: kvorum, and etcd where there is one. */
-type Servers = ReadonlyMap<string, string>;
-
-async function startServers(t: Test): Promise<Servers> {
-  const [{ clientEndpoints }, etcd] = await Promise.all([
-    startGateways(t),
-    isThere('etcd') ? startEtcd(t) : undefined,
-  ]);
-  const servers = new Map([['kvorum', clientEndpoints[0] ?? '']]);
-  if (etcd !== undefined) servers.set('etcd', etcd);
-  return servers;
-}
+import { needs } from '../requirements.ts';
+import { startEtcd, startGateways } from './servers.ts';
 
 function open(t: Test, endpoint: string): Etcd3 {
   const client = new Etcd3({ hosts: `http://${endpoint}` });
@@ -152,11 +140,18 @@ async function maintenance(t: Test, client: Etcd3): Promise<void> {
 const TOPICS = { keysAndValues, transactions, watches, leases, locksAndElections, maintenance };
 
 t.setTimeout(120_000);
-t.test('etcd3 of npm does with kvorum what it does with etcd', async (t) => {
-  const servers = await startServers(t);
-  for (const [server, endpoint] of servers) {
-    for (const [name, run] of Object.entries(TOPICS)) {
-      t.test(`${server}: ${name}`, async (t) => run(t, open(t, endpoint)));
-    }
+
+async function runTopics(t: Test, endpoint: string): Promise<void> {
+  for (const [name, run] of Object.entries(TOPICS)) {
+    t.test(name, async (t) => run(t, open(t, endpoint)));
   }
+}
+
+t.test('etcd3 of npm works with kvorum', async (t) => {
+  const { clientEndpoints } = await startGateways(t);
+  await runTopics(t, clientEndpoints[0] ?? '');
+});
+
+t.test('the same checks pass with etcd', needs('etcd'), async (t) => {
+  await runTopics(t, await startEtcd(t));
 });

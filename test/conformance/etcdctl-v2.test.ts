@@ -7,7 +7,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import t, { type Test } from 'tap';
 import { etcdctl } from '../commands/real-etcdctl.ts';
-import { isThere, startEtcd, startGateways } from './servers.ts';
+import { needs } from '../requirements.ts';
+import { startEtcd, startGateways } from './servers.ts';
 
 /** Lines as they are typed; `'` holds blanks together. */
 const LINES = `
@@ -108,27 +109,25 @@ async function tryExecWatch(t: Test, port: number): Promise<void> {
   await once(child, 'close');
 }
 
-if (isThere('etcd') && isThere('etcdctl')) {
-  t.setTimeout(120_000);
-  t.test('etcdctl of v2 prints the same', async (t) => {
-    const [{ clientEndpoints }, etcd] = await Promise.all([
-      startGateways(t),
-      startEtcd(t, ['--enable-v2=true']),
-    ]);
-    const ports = [clientEndpoints[0]!, etcd].map((endpoint) => Number(endpoint.split(':')[1]));
-    for (const line of LINES.split('\n')) {
-      const words = [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => {
-        return quoted ?? plain ?? '';
-      });
-      const [ours, theirs] = await Promise.all(
-        ports.map(async (port) => {
-          const endpoints = ['--endpoints', `http://127.0.0.1:${port}`];
-          const { exitCode, out, err } = await etcdctl([...endpoints, ...words], '', port, '2');
-          return { exitCode, out: show(out, port), err: show(err, port) };
-        }),
-      );
-      t.strictSame(ours, theirs, line);
-    }
-    await tryExecWatch(t, Number(clientEndpoints[0]!.split(':')[1]));
-  });
-} else t.comment('etcd or etcdctl is not on the PATH: the v2 API was not tried with them');
+t.setTimeout(120_000);
+t.test('etcdctl of v2 prints the same', needs('etcd', 'etcdctl'), async (t) => {
+  const [{ clientEndpoints }, etcd] = await Promise.all([
+    startGateways(t),
+    startEtcd(t, ['--enable-v2=true']),
+  ]);
+  const ports = [clientEndpoints[0]!, etcd].map((endpoint) => Number(endpoint.split(':')[1]));
+  for (const line of LINES.split('\n')) {
+    const words = [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => {
+      return quoted ?? plain ?? '';
+    });
+    const [ours, theirs] = await Promise.all(
+      ports.map(async (port) => {
+        const endpoints = ['--endpoints', `http://127.0.0.1:${port}`];
+        const { exitCode, out, err } = await etcdctl([...endpoints, ...words], '', port, '2');
+        return { exitCode, out: show(out, port), err: show(err, port) };
+      }),
+    );
+    t.strictSame(ours, theirs, line);
+  }
+  await tryExecWatch(t, Number(clientEndpoints[0]!.split(':')[1]));
+});

@@ -1,8 +1,9 @@
 /** Debian's etcdctl against kvorum, and against etcd: both print the same. */
 
 import t, { type Test } from 'tap';
+import { needs } from '../requirements.ts';
 import { etcdctl, type Outcome, startEtcdctl } from './etcdctl.ts';
-import { isThere, startEtcd, startGateways } from './servers.ts';
+import { startEtcd, startGateways } from './servers.ts';
 
 /** Commands in order, with what goes into their standard input. */
 const SESSION: readonly (readonly [args: string, input?: string])[] = [
@@ -95,40 +96,50 @@ function shapeOf({ code, output, errorOutput }: Outcome): object {
   return { code, shape: shape.split('\n').sort() };
 }
 
-function compareAll(): void {
-  t.test('every command prints what it prints against etcd', async (t) => {
-    const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
-    const endpoint = clientEndpoints[0] ?? '';
-    for (const [command, input] of SESSION) {
-      const args = command.split(' ').map((word) => word.replace(/^""$/, ''));
-      const [ours, theirs] = await Promise.all([
-        etcdctl(endpoint, args, input),
-        etcdctl(etcd, args, input),
-      ]);
-      t.strictSame(comparable(ours), comparable(theirs), command);
-    }
-  });
+t.test('every command prints what it prints against etcd', needs('etcd', 'etcdctl'), async (t) => {
+  const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
+  const endpoint = clientEndpoints[0] ?? '';
+  for (const [command, input] of SESSION) {
+    const args = command.split(' ').map((word) => word.replace(/^""$/, ''));
+    const [ours, theirs] = await Promise.all([
+      etcdctl(endpoint, args, input),
+      etcdctl(etcd, args, input),
+    ]);
+    t.strictSame(comparable(ours), comparable(theirs), command);
+  }
+});
 
-  t.test('who the members are, and changing that, is said in the same shape', membersAreShown);
-  t.test('a mirror is kept, from kvorum to etcd', mirrorIsKept);
-  t.test('a watch prints events as they come', async (t) => {
-    const { clientEndpoints } = await startGateways(t);
-    const endpoint = clientEndpoints[0] ?? '';
-    const watch = startEtcdctl(endpoint, ['watch', '--prefix', '/app/', '--prev-kv', '--rev=2']);
-    await etcdctl(endpoint, ['put', '/app/a', '1']);
-    await watch.until((output) => output.endsWith('/app/a\n1\n'));
-    await etcdctl(endpoint, ['put', '/app/a', '2']);
-    await etcdctl(endpoint, ['put', '/other', '2']);
-    await etcdctl(endpoint, ['del', '/app/a']);
-    const output = await watch.until((text) => text.endsWith('DELETE\n/app/a\n2\n/app/a\n\n'));
-    t.equal(output, 'PUT\n/app/a\n1\nPUT\n/app/a\n1\n/app/a\n2\nDELETE\n/app/a\n2\n/app/a\n\n');
-    watch.child.kill('SIGINT');
-    await watch.ended;
-  });
+t.test(
+  'who the members are, and changing that, is said in the same shape',
+  needs('etcd', 'etcdctl'),
+  membersAreShown,
+);
+t.test('a mirror is kept, from kvorum to etcd', needs('etcd', 'etcdctl'), mirrorIsKept);
+t.test('a watch prints events as they come', needs('etcd', 'etcdctl'), async (t) => {
+  const { clientEndpoints } = await startGateways(t);
+  const endpoint = clientEndpoints[0] ?? '';
+  const watch = startEtcdctl(endpoint, ['watch', '--prefix', '/app/', '--prev-kv', '--rev=2']);
+  await etcdctl(endpoint, ['put', '/app/a', '1']);
+  await watch.until((output) => output.endsWith('/app/a\n1\n'));
+  await etcdctl(endpoint, ['put', '/app/a', '2']);
+  await etcdctl(endpoint, ['put', '/other', '2']);
+  await etcdctl(endpoint, ['del', '/app/a']);
+  const output = await watch.until((text) => text.endsWith('DELETE\n/app/a\n2\n/app/a\n\n'));
+  t.equal(output, 'PUT\n/app/a\n1\nPUT\n/app/a\n1\n/app/a\n2\nDELETE\n/app/a\n2\n/app/a\n\n');
+  watch.child.kill('SIGINT');
+  await watch.ended;
+});
 
-  t.test('a lease lives while it is kept alive, and takes its keys with it', leaseLives);
-  t.test('a lock and an election are waited for in turn', contestsAreWaitedFor);
-}
+t.test(
+  'a lease lives while it is kept alive, and takes its keys with it',
+  needs('etcd', 'etcdctl'),
+  leaseLives,
+);
+t.test(
+  'a lock and an election are waited for in turn',
+  needs('etcd', 'etcdctl'),
+  contestsAreWaitedFor,
+);
 
 async function membersAreShown(t: Test): Promise<void> {
   const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
@@ -220,6 +231,3 @@ async function contestsAreWaitedFor(t: Test): Promise<void> {
   observer.child.kill('SIGKILL');
   await observer.ended;
 }
-
-if (isThere('etcd') && isThere('etcdctl')) compareAll();
-else t.comment('etcd and etcdctl are not on the PATH: kvorum was not compared with etcd');

@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createRandom } from '../../src/random.ts';
 import { runCommand } from '../commands/fake-terminal.ts';
+import { needs } from '../requirements.ts';
 import { etcdctl } from './etcdctl.ts';
-import { isThere, startEtcd } from './servers.ts';
+import { startEtcd } from './servers.ts';
 
 t.setTimeout(120_000);
 
@@ -57,5 +58,4 @@ async function compare(t: Test): Promise<void> {
   }
 }
 
-if (isThere('etcd') && isThere('etcdctl')) t.test("a backup's keys hash as etcd has it", compare);
-else t.comment('etcd is not on the PATH: hashes were not compared with it');
+t.test("a backup's keys hash as etcd has it", needs('etcd', 'etcdctl'), compare);

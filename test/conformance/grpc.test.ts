@@ -12,8 +12,9 @@ import {
   TxnRequest,
 } from '../../src/gateway/schema/kv.ts';
 import { LeaseGrantRequest } from '../../src/gateway/schema/lease.ts';
+import { needs } from '../requirements.ts';
 import { envelope, GrpcClient, type Told } from './grpc-client.ts';
-import { isThere, startEtcd, startGateways } from './servers.ts';
+import { startEtcd, startGateways } from './servers.ts';
 
 const MIB = 1024 * 1024;
 const LONG = Buffer.alloc(1.5 * MIB - 512, 'k');
@@ -192,20 +193,22 @@ function comparable({ messages, ...told }: Told): object {
   return { ...told, count: messages.length };
 }
 
-function compareAll(): void {
-  t.test('every call is answered as etcd answers it', async (t) => {
-    const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
-    const clients = [clientEndpoints[0] ?? '', etcd].map((endpoint) => new GrpcClient(endpoint));
-    for (const each of CASES) {
-      const [ours, theirs] = await Promise.all(
-        clients.map((client) => client.ask(each.path, each.body, each.headers)),
-      );
-      t.strictSame(comparable(ours!), comparable(theirs!), each.name);
-    }
-    for (const client of clients) client.close();
-  });
+t.test('every call is answered as etcd answers it', needs('etcd'), async (t) => {
+  const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
+  const clients = [clientEndpoints[0] ?? '', etcd].map((endpoint) => new GrpcClient(endpoint));
+  for (const each of CASES) {
+    const [ours, theirs] = await Promise.all(
+      clients.map((client) => client.ask(each.path, each.body, each.headers)),
+    );
+    t.strictSame(comparable(ours!), comparable(theirs!), each.name);
+  }
+  for (const client of clients) client.close();
+});
 
-  t.test('a deadline ends a call, and a cancelled wait leaves nothing behind', async (t) => {
+t.test(
+  'a deadline ends a call, and a cancelled wait leaves nothing behind',
+  needs('etcd'),
+  async (t) => {
     const { clientEndpoints } = await startGateways(t);
     const client = new GrpcClient(clientEndpoints[0] ?? '');
     const body = envelope(Buffer.from('0a0161', 'hex'));
@@ -221,9 +224,7 @@ function compareAll(): void {
       if (count === 1) break;
     }
     client.close();
-  });
-}
+  },
+);
 
 t.setTimeout(120_000);
-if (isThere('etcd')) compareAll();
-else t.comment('etcd is not on the PATH: kvorum was not compared with it');

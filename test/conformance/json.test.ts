@@ -2,7 +2,8 @@
 
 import { request as httpRequest } from 'node:http';
 import t, { type Test } from 'tap';
-import { isThere, startEtcd, startGateways } from './servers.ts';
+import { needs } from '../requirements.ts';
+import { startEtcd, startGateways } from './servers.ts';
 
 /** The shapes of the release that it is held to. */
 const AS_ETCD = ['--report-version', '3.4.23'];
@@ -174,24 +175,22 @@ function comparable(told: Told, ignores: readonly string[]): object {
 
 const IDENTITY = /"(cluster_id|member_id|raft_term)":"\d+"/g;
 
-function compareAll(): void {
-  t.test('every request is answered as etcd answers it', async (t) => {
-    const [etcd, { clientEndpoints }] = await Promise.all([
-      startEtcd(t),
-      startGateways(t, 1, AS_ETCD),
-    ]);
-    for (const asked of REQUESTS) {
-      const [ours, theirs] = await Promise.all(
-        [clientEndpoints[0] ?? '', etcd].map((endpoint) => ask(endpoint, asked)),
-      );
-      const ignores = asked.ignores ?? [];
-      const name = `${asked.method ?? 'POST'} ${asked.path} ${JSON.stringify(asked.body)}`;
-      t.strictSame(comparable(ours!, ignores), comparable(theirs!, ignores), name);
-    }
-  });
+t.test('every request is answered as etcd answers it', needs('etcd'), async (t) => {
+  const [etcd, { clientEndpoints }] = await Promise.all([
+    startEtcd(t),
+    startGateways(t, 1, AS_ETCD),
+  ]);
+  for (const asked of REQUESTS) {
+    const [ours, theirs] = await Promise.all(
+      [clientEndpoints[0] ?? '', etcd].map((endpoint) => ask(endpoint, asked)),
+    );
+    const ignores = asked.ignores ?? [];
+    const name = `${asked.method ?? 'POST'} ${asked.path} ${JSON.stringify(asked.body)}`;
+    t.strictSame(comparable(ours!, ignores), comparable(theirs!, ignores), name);
+  }
+});
 
-  t.test('a watch streams what etcd streams', compareWatches);
-}
+t.test('a watch streams what etcd streams', needs('etcd'), compareWatches);
 
 async function compareWatches(t: Test): Promise<void> {
   const [etcd, { clientEndpoints }] = await Promise.all([
@@ -270,5 +269,3 @@ function openWatch(endpoint: string, requests: readonly object[]) {
 }
 
 t.setTimeout(120_000);
-if (isThere('etcd')) compareAll();
-else t.comment('etcd is not on the PATH: kvorum was not compared with it');

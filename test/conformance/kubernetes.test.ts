@@ -13,7 +13,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import t, { type Test } from 'tap';
 import { freePorts } from '../free-ports.ts';
-import { isThere, startGateways } from './servers.ts';
+import { needs } from '../requirements.ts';
+import { startGateways } from './servers.ts';
 
 const TOKEN = 'let-me-in';
 
@@ -115,10 +116,10 @@ async function create(ask: Ask, name: string): Promise<void> {
 
 t.setTimeout(240_000);
 
-if (!isThere('kube-apiserver')) {
-  t.comment('kube-apiserver is not on the PATH: kvorum was not tried below it');
-} else {
-  t.test('Kubernetes keeps its objects in kvorum, and loses none with the leader', async (t) => {
+t.test(
+  'Kubernetes keeps its objects in kvorum, and loses none with the leader',
+  needs('kube-apiserver'),
+  async (t) => {
     const { cluster, clientEndpoints } = await startGateways(t, 3);
     const port = await startApiServer(t, clientEndpoints);
     const ask = asker(port);
@@ -164,5 +165,5 @@ if (!isThere('kube-apiserver')) {
       versions,
       versions.toSorted((a, b) => a - b),
     );
-  });
-}
+  },
+);

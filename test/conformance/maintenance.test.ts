@@ -1,8 +1,9 @@
 /** etcdctl's maintenance: a store that is full, its alarm, hashes, defragmentation. */
 
 import t, { type Test } from 'tap';
+import { needs } from '../requirements.ts';
 import { etcdctl, type Outcome } from './etcdctl.ts';
-import { isThere, startEtcd, startGateways } from './servers.ts';
+import { startEtcd, startGateways } from './servers.ts';
 
 t.setTimeout(240_000);
 
@@ -87,5 +88,4 @@ async function compare(t: Test): Promise<void> {
   t.match(status!.output, /, (memberID:\d+ alarm:NOSPACE )?\n$/);
 }
 
-if (isThere('etcd') && isThere('etcdctl')) t.test('both print the same', compare);
-else t.comment('etcd and etcdctl are not on the PATH: kvorum was not compared with etcd');
+t.test('both print the same', needs('etcd', 'etcdctl'), compare);

@@ -10,8 +10,9 @@ import { createEtcdSide } from '../../src/commands/migrate/etcd-side.ts';
 import { FIRST_KEY, type Side, type Write } from '../../src/commands/migrate/side.ts';
 import { createCluster, type ProcessCluster, runCommand } from '../cluster/processes.ts';
 import { startCommand } from '../commands/fake-terminal.ts';
+import { needs } from '../requirements.ts';
 import { etcdctl } from './etcdctl.ts';
-import { isThere, startEtcd } from './servers.ts';
+import { startEtcd } from './servers.ts';
 
 t.setTimeout(240_000);
 
@@ -157,6 +158,8 @@ type Moved = {
   readonly revision: number;
 };
 
-if (isThere('etcd') && isThere('etcdctl')) {
-  t.test('a running etcd moves in and out while its clients write', moveTwice);
-} else t.comment('etcd and etcdctl are not on the PATH: nothing was moved');
+t.test(
+  'a running etcd moves in and out while its clients write',
+  needs('etcd', 'etcdctl'),
+  moveTwice,
+);

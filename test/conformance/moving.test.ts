@@ -9,8 +9,9 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createCluster, NodeProcess, runCommand } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
+import { needs } from '../requirements.ts';
 import { etcdctl, startEtcdctl } from './etcdctl.ts';
-import { isThere, startEtcd, startEtcdProcess } from './servers.ts';
+import { startEtcd, startEtcdProcess } from './servers.ts';
 
 t.setTimeout(240_000);
 
@@ -187,10 +188,8 @@ async function stop(node: NodeProcess): Promise<void> {
   await node.ended;
 }
 
-if (isThere('etcd') && isThere('etcdctl')) {
-  t.test('a cluster of etcd moves', async (t) => {
-    const history = await startWithHistory(t);
-    await t.test('by its backup, and back, and nobody can tell', (t) => moveInAndOut(t, history));
-    await t.test('by its directory, killed or stopped', (t) => takeOver(t, history));
-  });
-} else t.comment('etcd and etcdctl are not on the PATH: nothing was moved');
+t.test('a cluster of etcd moves', needs('etcd', 'etcdctl'), async (t) => {
+  const history = await startWithHistory(t);
+  await t.test('by its backup, and back, and nobody can tell', (t) => moveInAndOut(t, history));
+  await t.test('by its directory, killed or stopped', (t) => takeOver(t, history));
+});

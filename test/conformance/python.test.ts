@@ -3,7 +3,8 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
-import { isThere, startEtcd, startGateways } from './servers.ts';
+import { findProgram, needsAll, type SkipOptions } from '../requirements.ts';
+import { startEtcd, startGateways } from './servers.ts';
 
 /** The one that Debian's packages are for. */
 const PYTHON = '/usr/bin/python3';
@@ -22,8 +23,11 @@ function run(library: string, endpoint: string): Promise<string> {
   return new Promise((resolve) => child.once('close', () => resolve(text)));
 }
 
-function isInstalled(library: string): boolean {
-  return spawnSync(PYTHON, ['-c', `import ${library}`]).status === 0;
+function needsLibrary(library: string): SkipOptions {
+  return needsAll({
+    etcd: findProgram('etcd') !== undefined,
+    [`python3-${library}`]: spawnSync(PYTHON, ['-c', `import ${library}`]).status === 0,
+  });
 }
 
 /** Users that count: root, and ann, who may read and write `a`. */
@@ -45,31 +49,32 @@ async function addUsers(endpoint: string): Promise<void> {
 
 t.setTimeout(120_000);
 for (const library of ['etcd3', 'etcd3gw', 'etcd']) {
-  if (!isInstalled(library) || !isThere('etcd')) {
-    t.comment(`python3-${library} and etcd are not both there: nothing was compared`);
-    continue;
-  }
-  t.test(`python3-${library} does with kvorum what it does with etcd`, async (t) => {
-    const flags = library === 'etcd' ? ['--enable-v2=true'] : [];
-    const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t, flags), startGateways(t)]);
-    const [ours = '', theirs = ''] = await Promise.all(
-      [clientEndpoints[0] ?? '', etcd].map((endpoint) => run(library, endpoint)),
-    );
-    t.strictSame(ours.split('\n'), theirs.split('\n'));
-    t.match(theirs, 'members 1 True', 'it came to its end');
-  });
+  t.test(
+    `python3-${library} does with kvorum what it does with etcd`,
+    needsLibrary(library),
+    async (t) => {
+      const flags = library === 'etcd' ? ['--enable-v2=true'] : [];
+      const [etcd, { clientEndpoints }] = await Promise.all([
+        startEtcd(t, flags),
+        startGateways(t),
+      ]);
+      const [ours = '', theirs = ''] = await Promise.all(
+        [clientEndpoints[0] ?? '', etcd].map((endpoint) => run(library, endpoint)),
+      );
+      t.strictSame(ours.split('\n'), theirs.split('\n'));
+      t.match(theirs, 'members 1 True', 'it came to its end');
+    },
+  );
 }
 
-if (isInstalled('etcd3') && isThere('etcd')) {
-  t.test('python3-etcd3 logs in to kvorum as it does to etcd', async (t) => {
-    const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
-    const [ours = '', theirs = ''] = await Promise.all(
-      [clientEndpoints[0] ?? '', etcd].map(async (endpoint) => {
-        await addUsers(endpoint);
-        return run('login', endpoint);
-      }),
-    );
-    t.strictSame(ours.split('\n'), theirs.split('\n'));
-    t.match(theirs, 'all keys', 'it came to its end');
-  });
-}
+t.test('python3-etcd3 logs in to kvorum as it does to etcd', needsLibrary('etcd3'), async (t) => {
+  const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
+  const [ours = '', theirs = ''] = await Promise.all(
+    [clientEndpoints[0] ?? '', etcd].map(async (endpoint) => {
+      await addUsers(endpoint);
+      return run('login', endpoint);
+    }),
+  );
+  t.strictSame(ours.split('\n'), theirs.split('\n'));
+  t.match(theirs, 'all keys', 'it came to its end');
+});

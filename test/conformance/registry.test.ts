@@ -2,17 +2,16 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { freePorts } from '../free-ports.ts';
 import { temporaryDirectory } from '../kvstore/map/map-homes.ts';
-import { isThere, startGateways } from './servers.ts';
-
-const MAIN = join(import.meta.dirname, '../../src/main.ts');
+import { PROGRAM } from '../program.ts';
+import { needs } from '../requirements.ts';
+import { startGateways } from './servers.ts';
 
 /** What starts a member, by whose it is. */
-const PROGRAMS = { etcd: ['etcd'], kvorum: [process.execPath, MAIN, 'etcd'] } as const;
+const PROGRAMS = { etcd: ['etcd'], kvorum: [process.execPath, PROGRAM, 'etcd'] } as const;
 
 type Member = { readonly process: ChildProcess; readonly client: string };
 
@@ -55,18 +54,25 @@ async function namesAt({ client, process }: Member): Promise<string[]> {
 
 t.setTimeout(120_000);
 for (const [whose, program] of Object.entries(PROGRAMS)) {
-  if (whose === 'etcd' && !isThere('etcd')) continue;
-  t.test(`members of ${whose} are born from one URL, and no more than it says`, async (t) => {
-    const { clientEndpoints } = await startGateways(t);
-    const url = await (await fetch(`http://${clientEndpoints[0]}/new?size=2`)).text();
-    const starts = ['one', 'two'].map((name) => startMember(t, program, name, url));
-    const [one, two] = await Promise.all(starts);
-    for (const member of [one!, two!]) {
-      t.strictSame((await namesAt(member)).sort(), ['one', 'two']);
-      member.process.stderr?.resume();
-    }
-    const late = await startMember(t, program, 'three', url);
-    const [said] = await Promise.all([readText(late.process.stderr!), once(late.process, 'exit')]);
-    t.match(said, /discovery: cluster is full/);
-  });
+  const options = whose === 'etcd' ? needs('etcd') : {};
+  t.test(
+    `members of ${whose} are born from one URL, and no more than it says`,
+    options,
+    async (t) => {
+      const { clientEndpoints } = await startGateways(t);
+      const url = await (await fetch(`http://${clientEndpoints[0]}/new?size=2`)).text();
+      const starts = ['one', 'two'].map((name) => startMember(t, program, name, url));
+      const [one, two] = await Promise.all(starts);
+      for (const member of [one!, two!]) {
+        t.strictSame((await namesAt(member)).sort(), ['one', 'two']);
+        member.process.stderr?.resume();
+      }
+      const late = await startMember(t, program, 'three', url);
+      const [said] = await Promise.all([
+        readText(late.process.stderr!),
+        once(late.process, 'exit'),
+      ]);
+      t.match(said, /discovery: cluster is full/);
+    },
+  );
 }

@@ -1,6 +1,6 @@
 /** kvorum with its gateway, and a real etcd, for clients of etcd to talk to. */
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -76,9 +76,4 @@ export async function startEtcdProcess(
     if (child.exitCode !== null) throw new Error('etcd ended');
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
-}
-
-/** Whether a program is on the PATH. */
-export function isThere(program: string): boolean {
-  return spawnSync(program, ['version']).error === undefined;
 }

@@ -7,18 +7,19 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { NodeProcess } from '../cluster/processes.ts';
 import { PATIENT_V2 } from '../commands/real-etcdctl.ts';
 import { startVoting } from '../examples/start-voting.ts';
 import { freePorts } from '../free-ports.ts';
-import { isThere } from './servers.ts';
+import { PROGRAM } from '../program.ts';
+import { needs } from '../requirements.ts';
 
 t.setTimeout(120_000);
 
 /** What `kvorum` is in a line. */
-const KVORUM = `${process.execPath} ${resolve(import.meta.dirname, '../../src/main.ts')}`;
+const KVORUM = `${process.execPath} ${PROGRAM}`;
 
 /** A line, and what it prints: the text, a form of it, or part of its JSON. */
 type Shown = readonly [line: string, printed: string | RegExp | object];
@@ -177,8 +178,10 @@ const REVISIONS: readonly Shown[] = [
   ['etcdctl del foo', '1'],
 ];
 
-if (isThere('etcdctl') && isThere('curl')) {
-  t.test('files and directories, by etcdctl of v2 and by curl', async (t) => {
+t.test(
+  'files and directories, by etcdctl of v2 and by curl',
+  needs('etcdctl', 'curl'),
+  async (t) => {
     const { HOST, OLD, NATIVE } = await startAlone(t);
     const endpoints = { ETCDCTL_ENDPOINTS: `http://${HOST}`, KVORUM_ENDPOINTS: NATIVE };
     const typist = new Typist(t, { HOST, OLD, ETCDCTL_API: '2', ...endpoints });
@@ -194,9 +197,13 @@ if (isThere('etcdctl') && isThere('curl')) {
       node: { key: '/web-service/backends/b1', value: '10.0.0.1', ...FILE },
     });
     await typist.compare([...CONDITIONS, ...MEMBERS, ...REGISTRY]);
-  });
+  },
+);
 
-  t.test('revisions, transactions and leases, by etcdctl of v3', async (t) => {
+t.test(
+  'revisions, transactions and leases, by etcdctl of v3',
+  needs('etcdctl', 'curl'),
+  async (t) => {
     const { HOST, OLD, NATIVE } = await startAlone(t);
     const endpoints = { ETCDCTL_ENDPOINTS: HOST, KVORUM_ENDPOINTS: NATIVE };
     const typist = new Typist(t, { OLD, ETCDCTL_API: '3', ...endpoints });
@@ -210,34 +217,34 @@ if (isThere('etcdctl') && isThere('curl')) {
       await typist.type('etcdctl watch foo | head -n 3', 'etcdctl put foo 2'),
       'PUT\nfoo\n2\n',
     );
-  });
+  },
+);
 
-  t.test('a vote is in the keys', async (t) => {
-    const { HOST, NATIVE } = await startAlone(t);
-    const VOTES = await startVoting(t, [NATIVE]);
-    const typist = new Typist(t, { VOTES, ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: HOST });
-    const fruit = '{"title":"Meilleur fruit","options":["Pomme","Orange","Fraise"]}';
-    const json = '"Content-Type: application/json"';
-    const info = { active: true, created_at: Number, description: '', title: 'Meilleur fruit' };
-    await typist.compare([
+t.test('a vote is in the keys', needs('etcdctl', 'curl'), async (t) => {
+  const { HOST, NATIVE } = await startAlone(t);
+  const VOTES = await startVoting(t, [NATIVE]);
+  const typist = new Typist(t, { VOTES, ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: HOST });
+  const fruit = '{"title":"Meilleur fruit","options":["Pomme","Orange","Fraise"]}';
+  const json = '"Content-Type: application/json"';
+  const info = { active: true, created_at: Number, description: '', title: 'Meilleur fruit' };
+  await typist.compare([
+    [
+      `curl -s -X POST $VOTES/sessions -H ${json} -d '${fruit}'`,
+      { info, options: ['Pomme', 'Orange', 'Fraise'], session_id: /^[\da-f-]{36}$/ },
+    ],
+    [
+      'etcdctl get / --prefix --keys-only | grep . | cut -d / -f 2,3,5-',
       [
-        `curl -s -X POST $VOTES/sessions -H ${json} -d '${fruit}'`,
-        { info, options: ['Pomme', 'Orange', 'Fraise'], session_id: /^[\da-f-]{36}$/ },
-      ],
-      [
-        'etcdctl get / --prefix --keys-only | grep . | cut -d / -f 2,3,5-',
-        [
-          ...['votes/sessions/info', 'votes/sessions/options/1', 'votes/sessions/options/2'],
-          ...['votes/sessions/options/3', 'votes/sessions/results/1', 'votes/sessions/results/2'],
-          'votes/sessions/results/3',
-        ].join('\n'),
-      ],
-      [
-        'etcdctl get / --prefix | grep -A 1 info$ | tail -n 1',
-        /^\{"title": "Meilleur fruit", "description": "", "created_at": [\d.]+, "active": true\}$/m,
-      ],
-      ['etcdctl get / --prefix | grep -A 1 options/1$ | tail -n 1', '{"text": "Pomme", "id": "1"}'],
-      ['etcdctl get / --prefix | grep -A 1 results/1$ | tail -n 1', '0'],
-    ]);
-  });
-} else t.comment('etcdctl or curl is not on the PATH: the lines were not typed');
+        ...['votes/sessions/info', 'votes/sessions/options/1', 'votes/sessions/options/2'],
+        ...['votes/sessions/options/3', 'votes/sessions/results/1', 'votes/sessions/results/2'],
+        'votes/sessions/results/3',
+      ].join('\n'),
+    ],
+    [
+      'etcdctl get / --prefix | grep -A 1 info$ | tail -n 1',
+      /^\{"title": "Meilleur fruit", "description": "", "created_at": [\d.]+, "active": true\}$/m,
+    ],
+    ['etcdctl get / --prefix | grep -A 1 options/1$ | tail -n 1', '{"text": "Pomme", "id": "1"}'],
+    ['etcdctl get / --prefix | grep -A 1 results/1$ | tail -n 1', '0'],
+  ]);
+});

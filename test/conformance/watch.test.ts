@@ -3,8 +3,9 @@
 import t, { type Test } from 'tap';
 import { KVService } from '../../src/gateway/schema/kv.ts';
 import { cancel, create, PROGRESS, show, WatchClient } from '../gateway/watch-client.ts';
+import { needs } from '../requirements.ts';
 import { GrpcClient } from './grpc-client.ts';
-import { isThere, startEtcd, startGateways } from './servers.ts';
+import { startEtcd, startGateways } from './servers.ts';
 
 const RANGE = { key: Buffer.from('k'), range_end: Buffer.from('l') };
 
@@ -47,9 +48,7 @@ async function converse(t: Test, endpoint: string): Promise<string[]> {
   return said;
 }
 
-const skip = isThere('etcd') ? false : 'etcd is not installed';
-
-t.test('a stream of watches says what etcd says', { skip }, async (t) => {
+t.test('a stream of watches says what etcd says', needs('etcd'), async (t) => {
   const [{ clientEndpoints }, etcd] = await Promise.all([startGateways(t), startEtcd(t)]);
   t.strictSame(await converse(t, clientEndpoints[0] ?? ''), await converse(t, etcd));
 });

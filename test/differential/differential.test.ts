@@ -8,7 +8,7 @@
 
 import t, { type Test } from 'tap';
 import { createRandom, drawSeed } from '../../src/random.ts';
-import { isEtcdThere } from './etcd.ts';
+import { needs } from '../requirements.ts';
 import { FIXED, NEVER_COMPACTED } from './fixed.ts';
 import { generate } from './generate.ts';
 import { Lane, PROTOCOLS, type Protocol } from './lane.ts';
@@ -29,7 +29,7 @@ const PARTS: Readonly<Record<Protocol, number>> = { client: 0.7, json: 0.15, grp
 const TIMEOUT_MS = 240_000 + SEQUENCES * 200;
 
 function compareRandom(protocol: Protocol): void {
-  t.test(`kvorum answers as etcd does: ${protocol}`, async (t) => {
+  t.test(`kvorum answers as etcd does: ${protocol}`, needs('etcd'), async (t) => {
     const lanes = await Promise.all(Array.from({ length: LANES }, () => Lane.open(t, protocol)));
     const lane = lanes[0]!;
     tell(t, 'stores that were never compacted', await runSequence(lane.sides, NEVER_COMPACTED));
@@ -85,9 +85,7 @@ function tell(t: Test, name: string, difference: Difference | undefined): void {
   t.fail(name);
 }
 
-if (isEtcdThere()) {
-  t.setTimeout(TIMEOUT_MS);
-  for (const protocol of PROTOCOLS) {
-    if ((process.env.PROTOCOL ?? protocol) === protocol) compareRandom(protocol);
-  }
-} else t.comment('etcd is not on the PATH: kvorum was not compared with it');
+t.setTimeout(TIMEOUT_MS);
+for (const protocol of PROTOCOLS) {
+  if ((process.env.PROTOCOL ?? protocol) === protocol) compareRandom(protocol);
+}

@@ -1,16 +1,11 @@
 /** A real etcd as a process. */
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { freePorts } from '../free-ports.ts';
 import { isJson } from './etcd-json.ts';
 import { JsonSubject } from './json-subject.ts';
-
-/** Whether an etcd is on the PATH. */
-export function isEtcdThere(): boolean {
-  return spawnSync('etcd', ['--version']).status === 0;
-}
 
 /** One etcd of its own, empty. */
 export class RealEtcd {

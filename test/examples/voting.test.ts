@@ -3,7 +3,7 @@
 import { get } from 'node:http';
 import { createInterface } from 'node:readline';
 import t from 'tap';
-import { isWithoutBrowser, openBrowser } from '../browser.ts';
+import { needsBrowser, openBrowser } from '../browser.ts';
 import { startCluster } from '../cluster/processes.ts';
 import { startVoting } from './start-voting.ts';
 
@@ -152,43 +152,39 @@ t.test('a hundred voters are counted exactly while the leader is killed', async 
   }
 });
 
-t.test(
-  'the page makes a vote, and shows how others vote',
-  { skip: isWithoutBrowser },
-  async (t) => {
-    const cluster = await startCluster(t, { size: 1 });
-    const url = await startVoting(t, cluster.endpoints);
-    const browser = await openBrowser(t);
-    const maker = await (await browser.newContext()).newPage();
-    const errors: string[] = [];
-    maker.on('pageerror', ({ message }) => errors.push(message));
-    await maker.goto(url);
-    // By the keyboard alone.
-    await maker.getByLabel('Question').focus();
-    await maker.keyboard.type('<img src=x onerror=alert(1)>');
-    for (const answer of ['Tea', 'Coffee']) {
-      await maker.keyboard.press('Tab');
-      await maker.keyboard.type(answer);
-    }
-    await maker.keyboard.press('Enter');
-    await maker.getByRole('heading', { name: '<img src=x onerror=alert(1)>' }).waitFor();
+t.test('the page makes a vote, and shows how others vote', needsBrowser(), async (t) => {
+  const cluster = await startCluster(t, { size: 1 });
+  const url = await startVoting(t, cluster.endpoints);
+  const browser = await openBrowser(t);
+  const maker = await (await browser.newContext()).newPage();
+  const errors: string[] = [];
+  maker.on('pageerror', ({ message }) => errors.push(message));
+  await maker.goto(url);
+  // By the keyboard alone.
+  await maker.getByLabel('Question').focus();
+  await maker.keyboard.type('<img src=x onerror=alert(1)>');
+  for (const answer of ['Tea', 'Coffee']) {
+    await maker.keyboard.press('Tab');
+    await maker.keyboard.type(answer);
+  }
+  await maker.keyboard.press('Enter');
+  await maker.getByRole('heading', { name: '<img src=x onerror=alert(1)>' }).waitFor();
 
-    const phone = await browser.newContext({ viewport: { width: 390, height: 800 } });
-    const voter = await phone.newPage();
-    await voter.goto(url);
-    await voter.getByRole('link', { name: '<img' }).click();
-    await voter.getByRole('button', { name: 'Coffee' }).click();
-    await maker.getByRole('button', { name: 'Coffee 1' }).waitFor();
-    await maker.getByRole('button', { name: 'Tea' }).click();
-    await voter.getByText('2 votes').waitFor();
-    await voter.getByRole('button', { name: 'Tea' }).click();
-    await voter.getByText('has voted for option 2').waitFor();
-    const width = await voter.evaluate('document.documentElement.scrollWidth');
-    t.equal(width, 390, 'nothing sticks out on a phone');
+  const phone = await browser.newContext({ viewport: { width: 390, height: 800 } });
+  const voter = await phone.newPage();
+  await voter.goto(url);
+  await voter.getByRole('link', { name: '<img' }).click();
+  await voter.getByRole('button', { name: 'Coffee' }).click();
+  await maker.getByRole('button', { name: 'Coffee 1' }).waitFor();
+  await maker.getByRole('button', { name: 'Tea' }).click();
+  await voter.getByText('2 votes').waitFor();
+  await voter.getByRole('button', { name: 'Tea' }).click();
+  await voter.getByText('has voted for option 2').waitFor();
+  const width = await voter.evaluate('document.documentElement.scrollWidth');
+  t.equal(width, 390, 'nothing sticks out on a phone');
 
-    await maker.getByRole('button', { name: 'Close the vote' }).click();
-    await voter.getByText('This vote is closed.').waitFor();
-    t.ok(await voter.getByRole('button', { name: 'Tea' }).isDisabled());
-    t.strictSame(errors, []);
-  },
-);
+  await maker.getByRole('button', { name: 'Close the vote' }).click();
+  await voter.getByText('This vote is closed.').waitFor();
+  t.ok(await voter.getByRole('button', { name: 'Tea' }).isDisabled());
+  t.strictSame(errors, []);
+});

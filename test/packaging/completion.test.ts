@@ -3,17 +3,17 @@
 import { spawnSync } from 'node:child_process';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import t from 'tap';
 import { COMPLETION_SCRIPTS } from '../../src/commands/completion.ts';
 import { runCommand } from '../cluster/processes.ts';
-
-const MAIN = resolve(import.meta.dirname, '../../src/main.ts');
+import { PROGRAM } from '../program.ts';
+import { needs } from '../requirements.ts';
 
 const directory = await mkdtemp(join(tmpdir(), 'kvorum-completion-'));
 t.teardown(() => rm(directory, { recursive: true, force: true }));
 const program = join(directory, 'kvorum');
-await writeFile(program, `#!/bin/sh\nexec '${process.execPath}' '${MAIN}' "$@"\n`);
+await writeFile(program, `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`);
 await chmod(program, 0o755);
 
 /** What bash has to offer for the last of some words. */
@@ -58,14 +58,12 @@ t.test('a shell without a script is refused with the names of those that have on
   t.match(errorOutput, 'Error: completion needs a shell: bash|zsh|fish|powershell\n');
 });
 
-for (const [shell, script] of COMPLETION_SCRIPTS) {
-  const isHere = spawnSync(shell, ['--version']).status === 0;
-  if (isHere) {
-    t.test(`${shell} takes its script`, async (t) => {
-      const path = join(directory, `kvorum.${shell}`);
-      await writeFile(path, script);
-      const { status, stderr } = spawnSync(shell, ['-n', path], { encoding: 'utf8' });
-      t.strictSame([status, stderr], [0, '']);
-    });
-  }
+// PowerShell has no option that only checks a script's syntax.
+for (const shell of ['bash', 'zsh', 'fish']) {
+  t.test(`${shell} takes its script`, needs(shell), async (t) => {
+    const path = join(directory, `kvorum.${shell}`);
+    await writeFile(path, COMPLETION_SCRIPTS.get(shell)!);
+    const { status, stderr } = spawnSync(shell, ['-n', path], { encoding: 'utf8' });
+    t.strictSame([status, stderr], [0, '']);
+  });
 }

@@ -10,10 +10,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import t from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
+import { findProgram, needs, needsAll } from '../requirements.ts';
 
 const root = resolve(import.meta.dirname, '../..');
-const has = (tool: string): boolean => spawnSync(tool, ['--version']).status === 0;
-const isRoot = process.getuid?.() === 0;
 
 const directory = await mkdtemp(join(tmpdir(), 'kvorum-deb-'));
 t.teardown(() => rm(directory, { recursive: true, force: true }));
@@ -58,7 +57,7 @@ function dpkg(system: string, ...args: readonly string[]): void {
   run('dpkg', `--root=${system}`, ...force, `--log=${system}/log`, ...args);
 }
 
-if (has('dpkg-deb')) {
+t.test('the Debian package', needs('dpkg-deb'), async (t) => {
   const deb = await buildPackage();
 
   t.test('the package holds all that a node on a server needs, of root, and no more', async (t) => {
@@ -110,8 +109,14 @@ if (has('dpkg-deb')) {
     },
   );
 
-  if (isRoot && has('systemd-sysusers')) {
-    t.test('it installs with its user, runs, keeps what was configured, and purges', async (t) => {
+  const canInstall = needsAll({
+    root: process.getuid?.() === 0,
+    'systemd-sysusers': findProgram('systemd-sysusers') !== undefined,
+  });
+  t.test(
+    'it installs with its user, runs, keeps what was configured, and purges',
+    canInstall,
+    async (t) => {
       const system = await createSystem();
       dpkg(system, '-i', deb);
       t.match(
@@ -132,12 +137,14 @@ if (has('dpkg-deb')) {
       t.notOk(existsSync(conf));
       t.notOk(existsSync(join(system, 'usr/bin/kvorum')));
       t.ok(existsSync(data), 'the data is never removed');
-    });
-  }
-}
+    },
+  );
+});
 
-if (has('systemd-analyze')) {
-  t.test('systemd finds no fault with the unit, and little exposure', async (t) => {
+t.test(
+  'systemd finds no fault with the unit, and little exposure',
+  needs('systemd-analyze'),
+  async (t) => {
     const prefix = join(directory, 'prefix');
     await mkdir(join(prefix, 'bin'), { recursive: true });
     await writeFile(join(prefix, 'bin/kvorum'), '');
@@ -151,8 +158,8 @@ if (has('systemd-analyze')) {
     t.strictSame([verified.status, verified.stderr], [0, '']);
     const limit = ['--offline=true', '--threshold=20', unit];
     t.equal(spawnSync('systemd-analyze', ['security', ...limit]).status, 0, 'at most 2.0 of 10');
-  });
-}
+  },
+);
 
 t.test('a node that fails again and again is started again and again', async (t) => {
   const unit = await readFile(join(root, 'packaging/kvorum@.service'), 'utf8');

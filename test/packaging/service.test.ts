@@ -1,11 +1,12 @@
 /** A node as a service: what systemd hears of it, and its log file. */
 
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { chmod, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import t, { type Test } from 'tap';
 import { createCluster, NodeProcess, nextTick, runCommand } from '../cluster/processes.ts';
+import { needs } from '../requirements.ts';
 
 /** Prints each datagram to a socket as a line. Perl is on every Debian; Node has no such socket. */
 const RECEIVER = `
@@ -15,10 +16,6 @@ const RECEIVER = `
   print "bound\\n";
   while (defined recv($socket, my $state, 4096, 0)) { $state =~ s/\\n/ /g; print "$state\\n"; }
 `;
-
-const canReceive = ['perl', 'systemd-notify'].every(
-  (tool) => spawnSync(tool, ['--version']).status === 0,
-);
 
 /** Starts a node alone, with an environment; its directory is removed when the test ends. */
 async function startNode(
@@ -92,8 +89,10 @@ t.test('a node serves though systemd cannot be told', async (t) => {
   t.strictSame(await node.ended, { code: 0, signal: null });
 });
 
-if (canReceive) {
-  t.test('the real systemd-notify sends what the socket expects', async (t) => {
+t.test(
+  'the real systemd-notify sends what the socket expects',
+  needs('perl', 'systemd-notify'),
+  async (t) => {
     const { directory } = await createCluster(t, { size: 1 });
     const path = join(directory, 'notify');
     const receiver = spawn('perl', ['-e', RECEIVER, path], {
@@ -112,8 +111,8 @@ if (canReceive) {
     node.kill('SIGTERM');
     while (!String(state).startsWith('STOPPING=1')) state = (await states.next()).value;
     t.strictSame(await node.ended, { code: 0, signal: null });
-  });
-}
+  },
+);
 
 t.test('SIGHUP goes on in a new log file, and the old one has all that was before', async (t) => {
   const { node, directory } = await startNode(t, async () => ({}), ['--log-file', 'log']);

@@ -3,6 +3,9 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { skipFileWithout } from '../requirements.ts';
+
+skipFileWithout('openssl');
 
 const CONFIGURATION = `
 [ca]

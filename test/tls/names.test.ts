@@ -5,6 +5,7 @@ import { X509Certificate } from 'node:crypto';
 import t from 'tap';
 import { describeCertificate } from '../../src/tls/certificates/describe.ts';
 import { namesOf } from '../../src/tls/names.ts';
+import { needs } from '../requirements.ts';
 
 const CONFIGURATION = `
 [req]
@@ -19,7 +20,7 @@ DNS.1 = good.example
 IP.1 = 10.0.0.1
 `;
 
-t.test('a name that is written inside of another one is none', async (t) => {
+t.test('a name that is written inside of another one is none', needs('openssl'), async (t) => {
   const cwd = t.testdir({ 'own.conf': CONFIGURATION });
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', 'key'];
   const request = ['req', '-x509', '-config', 'own.conf', '-subj', '/CN=x', ...key];

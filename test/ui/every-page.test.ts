@@ -2,7 +2,7 @@
 
 import type { Page } from 'playwright-core';
 import t from 'tap';
-import { isWithoutBrowser, openBrowser, openPage } from '../browser.ts';
+import { needsBrowser, openBrowser, openPage } from '../browser.ts';
 import { startGateways } from '../conformance/servers.ts';
 
 t.setTimeout(180_000);
@@ -27,7 +27,7 @@ async function findUnreached(page: Page): Promise<readonly string[]> {
   return page.evaluate('[...unreached].filter((each) => each.isConnected).map(String)');
 }
 
-t.test('every page', { skip: isWithoutBrowser }, async (t) => {
+t.test('every page', needsBrowser(), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t);
   await cluster.client().put('app/colour', 'blue');
   const browser = await openBrowser(t);

@@ -2,7 +2,7 @@
 
 import type { Page } from 'playwright-core';
 import t, { type Test } from 'tap';
-import { isWithoutBrowser, openBrowser, openPage } from '../browser.ts';
+import { needsBrowser, openBrowser, openPage } from '../browser.ts';
 import { startGateways } from '../conformance/servers.ts';
 import { momentsOf } from '../lab/moments-of.ts';
 
@@ -20,7 +20,7 @@ async function openPages(t: Test): Promise<(link: string) => Promise<Page>> {
   return (link) => openPage(t, browser, `http://${clientEndpoints[0]}/ui/lab/#${link}`);
 }
 
-t.test('the laboratory', { skip: isWithoutBrowser }, async (t) => {
+t.test('the laboratory', needsBrowser(), async (t) => {
   const open = await openPages(t);
 
   await t.test('a seed gives the same run in a browser as in Node', async (t) => {

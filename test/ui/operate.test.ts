@@ -1,99 +1,95 @@
 /** The page of operators in a real browser, on real nodes. */
 
 import t from 'tap';
-import { isWithoutBrowser, openBrowser, openPage } from '../browser.ts';
+import { needsBrowser, openBrowser, openPage } from '../browser.ts';
 import { NodeProcess, nextTick, runCommand } from '../cluster/processes.ts';
 import { startGateways } from '../conformance/servers.ts';
 
 t.setTimeout(180_000);
 
-t.test(
-  'an operator is told what a step does, and does it',
-  { skip: isWithoutBrowser },
-  async (t) => {
-    const nodes = await startGateways(t, 3);
-    const client = nodes.cluster.client();
-    const { id: lease } = await client.grantLease(600);
-    await client.put('on/lease', '1', { lease });
-    const address = `http://${nodes.clientEndpoints[0]}/ui/#operate`;
-    const browser = await openBrowser(t);
-    const page = await openPage(t, browser, address);
-    const row = (text: string) => page.getByRole('listitem').filter({ hasText: text });
-    const decide = async (text: string, label: string, what: RegExp): Promise<void> => {
-      const button = row(text).getByRole('button', { name: label });
-      await button.click();
-      await row(text).getByText(what).waitFor();
-      await button.click();
+t.test('an operator is told what a step does, and does it', needsBrowser(), async (t) => {
+  const nodes = await startGateways(t, 3);
+  const client = nodes.cluster.client();
+  const { id: lease } = await client.grantLease(600);
+  await client.put('on/lease', '1', { lease });
+  const address = `http://${nodes.clientEndpoints[0]}/ui/#operate`;
+  const browser = await openBrowser(t);
+  const page = await openPage(t, browser, address);
+  const row = (text: string) => page.getByRole('listitem').filter({ hasText: text });
+  const decide = async (text: string, label: string, what: RegExp): Promise<void> => {
+    const button = row(text).getByRole('button', { name: label });
+    await button.click();
+    await row(text).getByText(what).waitFor();
+    await button.click();
+  };
+
+  const { nodeId: leader } = await nodes.cluster.leader();
+  const next = (leader + 1) % 3;
+  await decide(`node-${next}`, 'Make leader', /hands over/);
+  await row(`node-${next}`).getByText('leader', { exact: true }).waitFor();
+  t.equal((await nodes.cluster.leader()).nodeId, next);
+
+  await t.test('a backup arrives whole', async (t) => {
+    const arriving = page.waitForEvent('download');
+    await page.getByRole('button', { name: 'Download a backup' }).click();
+    const download = await arriving;
+    t.match(download.suggestedFilename(), /^kvorum-\d+\.db$/);
+    const { code, output } = await runCommand(['snapshot', 'status', await download.path()]);
+    t.equal(code, 0, output);
+  });
+
+  await t.test('how much is logged changes everywhere', async () => {
+    await page.getByLabel('All members log from').selectOption('debug');
+    const levels = async (): Promise<readonly string[]> => {
+      const tails = nodes.cluster.endpoints.map((endpoint) => client.logTail({ endpoint }));
+      return (await Promise.all(tails)).map(({ level }) => level);
     };
+    while ((await levels()).join() !== 'debug,debug,debug') await nextTick();
+  });
 
-    const { nodeId: leader } = await nodes.cluster.leader();
-    const next = (leader + 1) % 3;
-    await decide(`node-${next}`, 'Make leader', /hands over/);
-    await row(`node-${next}`).getByText('leader', { exact: true }).waitFor();
-    t.equal((await nodes.cluster.leader()).nodeId, next);
+  await t.test('where the load comes from', async () => {
+    await page.getByRole('button', { name: 'Where does it come from?' }).click();
+    const changes = page.getByRole('figure').filter({ hasText: 'Changes' });
+    await changes.getByRole('listitem').filter({ hasText: 'on/' }).getByText('100 %').waitFor();
+  });
 
-    await t.test('a backup arrives whole', async (t) => {
-      const arriving = page.waitForEvent('download');
-      await page.getByRole('button', { name: 'Download a backup' }).click();
-      const download = await arriving;
-      t.match(download.suggestedFilename(), /^kvorum-\d+\.db$/);
-      const { code, output } = await runCommand(['snapshot', 'status', await download.path()]);
-      t.equal(code, 0, output);
-    });
+  await decide('of 600 s left', 'Revoke', /Its keys \(1\) are deleted/);
+  await row('of 600 s left').waitFor({ state: 'detached' });
+  t.equal(await client.get('on/lease'), undefined);
 
-    await t.test('how much is logged changes everywhere', async () => {
-      await page.getByLabel('All members log from').selectOption('debug');
-      const levels = async (): Promise<readonly string[]> => {
-        const tails = nodes.cluster.endpoints.map((endpoint) => client.logTail({ endpoint }));
-        return (await Promise.all(tails)).map(({ level }) => level);
-      };
-      while ((await levels()).join() !== 'debug,debug,debug') await nextTick();
-    });
+  // Not the one whose page it is.
+  const other = next === 1 ? 2 : 1;
+  await t.test('another one takes the place of a member', async (t) => {
+    const { cluster } = nodes;
+    const { id, port } = await cluster.choosePlace();
+    const place = `127.0.0.1:${port}`;
+    const old = row(`node-${other}`);
+    await old.getByRole('button', { name: 'Replace' }).click();
+    await page.getByLabel('Where the new one will be').fill(place);
+    await old.getByRole('button', { name: 'Replace' }).click();
+    const command = await row(place).locator('code').innerText();
+    const raft = await openPage(t, browser, address.replace('operate', 'raft'));
+    await raft.getByText(`Node ${next} leads`).waitFor();
 
-    await t.test('where the load comes from', async () => {
-      await page.getByRole('button', { name: 'Where does it come from?' }).click();
-      const changes = page.getByRole('figure').filter({ hasText: 'Changes' });
-      await changes.getByRole('listitem').filter({ hasText: 'on/' }).getByText('100 %').waitFor();
-    });
+    // As the page says it.
+    const args = command.replace('DIRECTORY', 'new').split(' ').slice(1);
+    const started = new NodeProcess(id, place, args, cluster.directory);
+    t.teardown(() => started.kill('SIGKILL'));
+    await started.waitFor(({ event }) => event === 'node started');
+    await row(`node-${id}`).getByText('voter', { exact: true }).waitFor();
+    await raft
+      .getByTitle(/^\(joint\): term/)
+      .first()
+      .waitFor();
+    // It takes some milliseconds, and is drawn for three seconds: by now it is the past.
+    const change = raft.getByText('Its members change: that takes both majorities.');
+    const moment = raft.getByRole('slider', { name: 'Moment' });
+    while (!(await change.isVisible())) await moment.press('ArrowLeft');
+    await old.waitFor({ state: 'detached' });
+    t.strictSame(await cluster.node(other).ended, { code: 7, signal: null });
 
-    await decide('of 600 s left', 'Revoke', /Its keys \(1\) are deleted/);
-    await row('of 600 s left').waitFor({ state: 'detached' });
-    t.equal(await client.get('on/lease'), undefined);
-
-    // Not the one whose page it is.
-    const other = next === 1 ? 2 : 1;
-    await t.test('another one takes the place of a member', async (t) => {
-      const { cluster } = nodes;
-      const { id, port } = await cluster.choosePlace();
-      const place = `127.0.0.1:${port}`;
-      const old = row(`node-${other}`);
-      await old.getByRole('button', { name: 'Replace' }).click();
-      await page.getByLabel('Where the new one will be').fill(place);
-      await old.getByRole('button', { name: 'Replace' }).click();
-      const command = await row(place).locator('code').innerText();
-      const raft = await openPage(t, browser, address.replace('operate', 'raft'));
-      await raft.getByText(`Node ${next} leads`).waitFor();
-
-      // As the page says it.
-      const args = command.replace('DIRECTORY', 'new').split(' ').slice(1);
-      const started = new NodeProcess(id, place, args, cluster.directory);
-      t.teardown(() => started.kill('SIGKILL'));
-      await started.waitFor(({ event }) => event === 'node started');
-      await row(`node-${id}`).getByText('voter', { exact: true }).waitFor();
-      await raft
-        .getByTitle(/^\(joint\): term/)
-        .first()
-        .waitFor();
-      // It takes some milliseconds, and is drawn for three seconds: by now it is the past.
-      const change = raft.getByText('Its members change: that takes both majorities.');
-      const moment = raft.getByRole('slider', { name: 'Moment' });
-      while (!(await change.isVisible())) await moment.press('ArrowLeft');
-      await old.waitFor({ state: 'detached' });
-      t.strictSame(await cluster.node(other).ended, { code: 7, signal: null });
-
-      await decide(`node-${id}`, 'Remove', /Of 2 that vote then, none may fail/);
-      await row(`node-${id}`).waitFor({ state: 'detached' });
-      t.equal((await client.members()).members.length, 2);
-    });
-  },
-);
+    await decide(`node-${id}`, 'Remove', /Of 2 that vote then, none may fail/);
+    await row(`node-${id}`).waitFor({ state: 'detached' });
+    t.equal((await client.members()).members.length, 2);
+  });
+});

@@ -2,7 +2,7 @@
 
 import type { Page } from 'playwright-core';
 import t from 'tap';
-import { isWithoutBrowser, openBrowser, openPage } from '../browser.ts';
+import { needsBrowser, openBrowser, openPage } from '../browser.ts';
 import { startGateways } from '../conformance/servers.ts';
 
 t.setTimeout(180_000);
@@ -15,7 +15,7 @@ async function timeOfPaint(page: Page): Promise<number> {
   return Math.round((await page.evaluate(entry)) as number);
 }
 
-t.test('the overview says who may fail', { skip: isWithoutBrowser }, async (t) => {
+t.test('the overview says who may fail', needsBrowser(), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 3);
   const page = await openPage(t, await openBrowser(t), `http://${clientEndpoints[0]}/`);
   await page.getByRole('heading', { name: 'All is well. Any one member may fail now.' }).waitFor();

@@ -2,12 +2,12 @@
 
 import t from 'tap';
 import { connect } from '../../src/client/connect.ts';
-import { isWithoutBrowser, openBrowser, openPage } from '../browser.ts';
+import { needsBrowser, openBrowser, openPage } from '../browser.ts';
 import { startGateways } from '../conformance/servers.ts';
 
 t.setTimeout(180_000);
 
-t.test('users are made by hand, and log in', { skip: isWithoutBrowser }, async (t) => {
+t.test('users are made by hand, and log in', needsBrowser(), async (t) => {
   const nodes = await startGateways(t, 1, ['--bcrypt-cost', '4']);
   await nodes.cluster.client().put('a', '1');
   const address = `http://${nodes.clientEndpoints[0]}/ui/#users`;

@@ -1,7 +1,8 @@
 /** `kvorum v2` beside v2's etcdctl, line by line: output, errors and exit codes. */
 
 import t from 'tap';
-import { isThere, startEtcd } from '../../conformance/servers.ts';
+import { startEtcd } from '../../conformance/servers.ts';
+import { needs } from '../../requirements.ts';
 import { type OneNode, startOneNode } from '../one-node.ts';
 import { etcdctl } from '../real-etcdctl.ts';
 
@@ -57,20 +58,18 @@ async function align(etcd: string, { client }: OneNode): Promise<void> {
   await client.v2.delete('/first');
 }
 
-if (isThere('etcd') && isThere('etcdctl')) {
-  t.test('a line prints what it prints with etcd', async (t) => {
-    const [etcd, node] = await Promise.all([startEtcd(t, ['--enable-v2=true']), startOneNode(t)]);
-    await align(etcd, node);
-    const port = Number(etcd.split(':')[1]);
-    for (const line of LINES) {
-      const [command = '', input = ''] = line.split(' < ');
-      const words = command.split(' ');
-      const both = [node.run(['v2', ...words], input), etcdctl(words, input, port, '2')];
-      const [kvorum, real] = await Promise.all(both);
-      t.strictSame(kvorum, real, line);
-    }
-  });
-}
+t.test('a line prints what it prints with etcd', needs('etcd', 'etcdctl'), async (t) => {
+  const [etcd, node] = await Promise.all([startEtcd(t, ['--enable-v2=true']), startOneNode(t)]);
+  await align(etcd, node);
+  const port = Number(etcd.split(':')[1]);
+  for (const line of LINES) {
+    const [command = '', input = ''] = line.split(' < ');
+    const words = command.split(' ');
+    const both = [node.run(['v2', ...words], input), etcdctl(words, input, port, '2')];
+    const [kvorum, real] = await Promise.all(both);
+    t.strictSame(kvorum, real, line);
+  }
+});
 
 t.test('changes are told as they come, until they are enough', async (t) => {
   const node = await startOneNode(t);

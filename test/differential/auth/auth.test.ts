@@ -10,7 +10,8 @@ import t, { type Test } from 'tap';
 import { createRandom, drawSeed } from '../../../src/random.ts';
 import { startGateways } from '../../conformance/servers.ts';
 import { temporaryDirectory } from '../../kvstore/map/map-homes.ts';
-import { isEtcdThere, RealEtcd } from '../etcd.ts';
+import { needs } from '../../requirements.ts';
+import { RealEtcd } from '../etcd.ts';
 import type { Json } from '../etcd-json.ts';
 import { show } from '../steps.ts';
 import { grpcCaller, jsonCaller } from './caller.ts';
@@ -103,9 +104,7 @@ async function compare(t: Test, open: typeof jsonCaller): Promise<void> {
   t.pass(`${end - first} sequences`);
 }
 
-if (isEtcdThere()) {
-  t.setTimeout(240_000 + SEQUENCES * 1_000);
-  for (const [name, open] of Object.entries({ JSON: jsonCaller, gRPC: grpcCaller })) {
-    t.test(`with users kvorum answers as etcd does: ${name}`, (t) => compare(t, open));
-  }
-} else t.comment('etcd is not on the PATH: kvorum was not compared with it');
+t.setTimeout(240_000 + SEQUENCES * 1_000);
+for (const [name, open] of Object.entries({ JSON: jsonCaller, gRPC: grpcCaller })) {
+  t.test(`with users kvorum answers as etcd does: ${name}`, needs('etcd'), (t) => compare(t, open));
+}

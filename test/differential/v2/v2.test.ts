@@ -10,7 +10,8 @@ import t, { type Test } from 'tap';
 import { createRandom, drawSeed } from '../../../src/random.ts';
 import { startInProcess } from '../../gateway/in-process.ts';
 import { temporaryDirectory } from '../../kvstore/map/map-homes.ts';
-import { isEtcdThere, RealEtcd } from '../etcd.ts';
+import { needs } from '../../requirements.ts';
+import { RealEtcd } from '../etcd.ts';
 import { shrink } from '../shrink.ts';
 import { FIXED } from './fixed.ts';
 import { generateV2 } from './generate.ts';
@@ -53,23 +54,21 @@ async function report(t: Test, sides: readonly V2Side[], name: string, whole: V2
   t.fail(name);
 }
 
-if (isEtcdThere()) {
-  t.setTimeout(TIMEOUT_MS);
-  t.test('kvorum answers v2 as etcd does', async (t) => {
-    const sides = await open(t);
-    for (const [name, sequence] of Object.entries(FIXED)) {
-      if ((await findV2Difference(sides, sequence)) === undefined) t.pass(name);
-      else await report(t, sides, name, sequence);
-    }
-    const { SEED } = process.env;
-    const first = SEED === undefined ? drawSeed() : Number(SEED);
-    const end = first + (SEED === undefined ? SEQUENCES : 1);
-    t.comment(`seeds ${first} to ${end - 1}`);
-    for (let seed = first; seed < end; seed += 1) {
-      const whole = generateV2(createRandom(seed));
-      if ((await findV2Difference(sides, whole)) === undefined) continue;
-      return report(t, sides, `SEED=${seed}`, whole);
-    }
-    t.pass(`${end - first} sequences`);
-  });
-} else t.comment('etcd is not on the PATH: kvorum was not compared with it');
+t.setTimeout(TIMEOUT_MS);
+t.test('kvorum answers v2 as etcd does', needs('etcd'), async (t) => {
+  const sides = await open(t);
+  for (const [name, sequence] of Object.entries(FIXED)) {
+    if ((await findV2Difference(sides, sequence)) === undefined) t.pass(name);
+    else await report(t, sides, name, sequence);
+  }
+  const { SEED } = process.env;
+  const first = SEED === undefined ? drawSeed() : Number(SEED);
+  const end = first + (SEED === undefined ? SEQUENCES : 1);
+  t.comment(`seeds ${first} to ${end - 1}`);
+  for (let seed = first; seed < end; seed += 1) {
+    const whole = generateV2(createRandom(seed));
+    if ((await findV2Difference(sides, whole)) === undefined) continue;
+    return report(t, sides, `SEED=${seed}`, whole);
+  }
+  t.pass(`${end - first} sequences`);
+});

@@ -1,6 +1,6 @@
 /** DNS before a node: asked by the system's way, by `dig`, and by who means no good. */
 
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
@@ -15,6 +15,7 @@ import { startDns } from '../../../src/gateway/dns/dns.ts';
 import { openPort } from '../../../src/gateway/dns/ports.ts';
 import { createRandom } from '../../../src/random.ts';
 import { startOneNode } from '../../commands/one-node.ts';
+import { needs } from '../../requirements.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { AskedNames, queryOf } from './ask-names.ts';
 
@@ -48,7 +49,7 @@ t.test('names follow what is registered', async (t) => {
   await lease.release();
   await until('web.service.kvorum', (found) => found === 'ENOTFOUND');
 
-  if (spawnSync('dig', ['-v']).error === undefined) {
+  await t.test('dig gets the same answers', needs('dig'), async (t) => {
     const run = promisify(execFile);
     const dig = async (...words: string[]) =>
       (await run('dig', ['@127.0.0.1', '-p', `${dns.port}`, ...words])).stdout;
@@ -56,7 +57,7 @@ t.test('names follow what is registered', async (t) => {
     t.equal(await dig('+short', '+tcp', '-x', '127.0.0.1'), '0.node.kvorum.\n');
     t.match(await dig('none.kvorum'), /status: NXDOMAIN[\s\S]*AUTHORITY: 1,[\s\S]*\tSOA\t/);
     t.notMatch(await dig('+noedns', 'www.example.com'), /WARNING: M|malformed|extra bytes/);
-  } else t.comment('dig is not there: it was not asked');
+  });
 });
 
 /** A message as it travels on a connection. */

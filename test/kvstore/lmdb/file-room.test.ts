@@ -14,13 +14,13 @@ import { createRandom, type Random } from '../../../src/random.ts';
 import { Leavings } from '../../chaos/leavings.ts';
 import { probeMachine } from '../../chaos/machine.ts';
 import { SmallDisk } from '../../chaos/small-disk.ts';
+import { needsAll } from '../../requirements.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 import { putOf, rangeOf } from '../store-requests.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
-const { hasMounts, lacks } = probeMachine();
-const skip = hasMounts ? false : lacks.join('; ');
+const needsMounts = needsAll({ 'permission to mount a tmpfs': probeMachine().hasMounts });
 
 const noRoom = (): Error => Object.assign(new Error('ENOSPC: no space'), { code: 'ENOSPC' });
 
@@ -98,50 +98,58 @@ t.test('a flush that may not wait fails before LMDB begins', async (t) => {
   await t.rejects(store.close());
 });
 
-t.test('on a disk that is really full a flush waits until there is room', { skip }, async (t) => {
-  const place = join(await temporaryDirectory(t), 'mount');
-  const leavings = new Leavings();
-  t.teardown(() => leavings.putAway());
-  const disk = new SmallDisk(place, 32, leavings);
-  let attempts = 0;
-  const home = createLmdbHome(place, async (attempt) => {
-    for (;;) {
-      attempts += 1;
-      if (attempts === 3) disk.clear();
-      try {
-        return await attempt();
-      } catch (error) {
-        t.match(error, { code: 'ENOSPC' });
+t.test(
+  'on a disk that is really full a flush waits until there is room',
+  needsMounts,
+  async (t) => {
+    const place = join(await temporaryDirectory(t), 'mount');
+    const leavings = new Leavings();
+    t.teardown(() => leavings.putAway());
+    const disk = new SmallDisk(place, 32, leavings);
+    let attempts = 0;
+    const home = createLmdbHome(place, async (attempt) => {
+      for (;;) {
+        attempts += 1;
+        if (attempts === 3) disk.clear();
+        try {
+          return await attempt();
+        } catch (error) {
+          t.match(error, { code: 'ENOSPC' });
+        }
       }
-    }
-  });
-  const store = await openStore(home);
-  disk.fill();
-  store.put(putOf('a', 'v'.repeat(100_000)));
-  store.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });
-  await store.flush();
-  t.equal(attempts, 3);
-  await store.close();
-  const next = await openStore(createLmdbHome(place));
-  t.match(next.range(rangeOf('a')), { count: 1 });
-  await next.close();
-});
+    });
+    const store = await openStore(home);
+    disk.fill();
+    store.put(putOf('a', 'v'.repeat(100_000)));
+    store.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });
+    await store.flush();
+    t.equal(attempts, 3);
+    await store.close();
+    const next = await openStore(createLmdbHome(place));
+    t.match(next.range(rangeOf('a')), { count: 1 });
+    await next.close();
+  },
+);
 
-t.test('on a disk that is really full a store is not opened, and says why', { skip }, async (t) => {
-  const place = join(await temporaryDirectory(t), 'mount');
-  const leavings = new Leavings();
-  t.teardown(() => leavings.putAway());
-  const disk = new SmallDisk(place, 32, leavings);
-  const home = createLmdbHome(place);
-  const store = await openStore(home);
-  await store.close();
-  // The directories are there, and not a byte for what comes into them.
-  disk.fill();
-  await t.rejects(home.createIncoming(), { name: 'StoreError', message: /space/ });
-  await t.rejects(home.createIncoming(), { name: 'StoreError', message: /space/ });
-  disk.clear();
-  const map = await home.createIncoming();
-  await map.close();
-  const again = await openStore(home);
-  await again.close();
-});
+t.test(
+  'on a disk that is really full a store is not opened, and says why',
+  needsMounts,
+  async (t) => {
+    const place = join(await temporaryDirectory(t), 'mount');
+    const leavings = new Leavings();
+    t.teardown(() => leavings.putAway());
+    const disk = new SmallDisk(place, 32, leavings);
+    const home = createLmdbHome(place);
+    const store = await openStore(home);
+    await store.close();
+    // The directories are there, and not a byte for what comes into them.
+    disk.fill();
+    await t.rejects(home.createIncoming(), { name: 'StoreError', message: /space/ });
+    await t.rejects(home.createIncoming(), { name: 'StoreError', message: /space/ });
+    disk.clear();
+    const map = await home.createIncoming();
+    await map.close();
+    const again = await openStore(home);
+    await again.close();
+  },
+);

@@ -2,13 +2,13 @@
 
 import t from 'tap';
 import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
-import { isWithoutBrowser, openBrowser, openPage } from '../../browser.ts';
+import { needsBrowser, openBrowser, openPage } from '../../browser.ts';
 import { startGateways } from '../../conformance/servers.ts';
 import { addUser, guard, PASSWORD, revoke } from '../../node/clients/guarded.ts';
 
 t.setTimeout(180_000);
 
-t.test('keys on a bad day', { skip: isWithoutBrowser }, async (t) => {
+t.test('keys on a bad day', needsBrowser(), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 1, ['--bcrypt-cost', '4']);
   const client = cluster.client();
   const browser = await openBrowser(t);

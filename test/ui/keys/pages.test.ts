@@ -3,13 +3,13 @@
 import type { Page } from 'playwright-core';
 import t, { type Test } from 'tap';
 import { createLock } from '../../../src/client/recipes/lock.ts';
-import { isWithoutBrowser, openBrowser, openPage } from '../../browser.ts';
+import { needsBrowser, openBrowser, openPage } from '../../browser.ts';
 import { nextTick } from '../../cluster/processes.ts';
 import { startGateways } from '../../conformance/servers.ts';
 
 t.setTimeout(180_000);
 
-t.test('keys', { skip: isWithoutBrowser }, async (t) => {
+t.test('keys', needsBrowser(), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t);
   const client = cluster.client();
   const browser = await openBrowser(t);

@@ -2,7 +2,7 @@
 
 import type { Route } from 'playwright-core';
 import t from 'tap';
-import { isWithoutBrowser, openBrowser, openPage } from '../../browser.ts';
+import { needsBrowser, openBrowser, openPage } from '../../browser.ts';
 import type { ProcessCluster } from '../../cluster/processes.ts';
 import { startDevelopment } from '../development.ts';
 
@@ -22,7 +22,7 @@ function heldKeys(cluster: ProcessCluster): Promise<string[]> {
   );
 }
 
-t.test('the tour, and what can be broken by hand', { skip: isWithoutBrowser }, async (t) => {
+t.test('the tour, and what can be broken by hand', needsBrowser(), async (t) => {
   const { cluster, process, place } = await startDevelopment(t, SIZE);
   const page = await openPage(t, await openBrowser(t), `${place}/ui/raft`);
   const title = (name: string) => page.getByRole('heading', { name, exact: true });

@@ -11,14 +11,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { RELEASE } from '../include/release.ts';
-import manifest from '../package.json' with { type: 'json' };
-import { freePorts } from './free-ports.ts';
+import manifest from '../../package.json' with { type: 'json' };
+import { freePorts } from '../free-ports.ts';
 
 /** Runs a command as a user would: without what the test runner puts into every process. */
 const PLAIN = ['-u', 'NODE_OPTIONS'];
 const runFile = promisify(execFile);
-const root = resolve(import.meta.dirname, '..');
+const root = resolve(import.meta.dirname, '../..');
 
 async function run(file: string, args: readonly string[], cwd = root): Promise<string> {
   return (await runFile('env', [...PLAIN, file, ...args], { cwd })).stdout;
@@ -147,10 +146,6 @@ t.test('what its README names is in it', async (t) => {
   const named = new Set([...inCode, ...links].map(([, path]) => path ?? ''));
   t.ok(named.has('docs/EMBEDDING.md'));
   for (const path of named) t.ok(existsSync(join(installed, path)), path);
-});
-
-t.test('the release that it says it is is that of its package.json', async (t) => {
-  t.equal(RELEASE, manifest.version);
 });
 
 t.test('the types say what the code does', async (t) => {

@@ -1,0 +1,187 @@
+/**
+ * The three ways to install kvorum, each ending in a put and a get in an empty directory, and the
+ * packed package on the oldest supported Node. These tests download packages from the npm registry.
+ *
+ * The commands use kvorum's default ports, so they run in a network namespace of their own.
+ */
+
+import { execFile, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import t, { type Test } from 'tap';
+import manifest from '../../package.json' with { type: 'json' };
+import { findProgram, needsAll, type SkipOptions } from '../requirements.ts';
+
+const ROOT = resolve(import.meta.dirname, '../..');
+
+/** The first version in `engines`; NODE_VERSION=22.2.0 tries another. */
+const OLDEST_NODE = process.env.NODE_VERSION ?? /\d+\.\d+\.\d+/.exec(manifest.engines.node)![0];
+
+/** A user's environment: without the checkout's tools, and without what make and tap set. */
+const USER_ENV: NodeJS.ProcessEnv = {
+  ...Object.fromEntries(
+    Object.entries(process.env).filter(
+      ([name]) => !/^(MAKE|MFLAGS|TAP|KVORUM|NODE_(OPTIONS|COMPILE))/.test(name),
+    ),
+  ),
+  PATH: process.env
+    .PATH!.split(delimiter)
+    .filter((folder) => !folder.startsWith(ROOT))
+    .join(delimiter),
+};
+
+const home = mkdtempSync(join(tmpdir(), 'kvorum-install-'));
+t.teardown(() => rmSync(home, { recursive: true, force: true }));
+t.setTimeout(1_200_000);
+
+async function run(line: readonly string[], cwd: string, env = USER_ENV): Promise<string> {
+  const [file = '', ...args] = line;
+  return (await promisify(execFile)(file, args, { cwd, env, maxBuffer: 2 ** 26 })).stdout;
+}
+
+function makeDirectory(): string {
+  return mkdtempSync(join(home, 'user-'));
+}
+
+/** Installs npm packages into an empty project. Returns its directory. */
+async function install(...packages: readonly string[]): Promise<string> {
+  const project = makeDirectory();
+  writeFileSync(join(project, 'package.json'), '{}');
+  await run(['npm', 'install', '--prefer-offline', ...packages], project);
+  return project;
+}
+
+/** An empty directory and a network namespace, and a way to run `kvorum` in them. */
+async function openShell(t: Test, kvorum: readonly string[], env = USER_ENV) {
+  const cwd = makeDirectory();
+  const holder = spawn('unshare', ['-rn', 'sh', '-c', 'ip link set lo up && echo up && exec cat']);
+  t.teardown(() => void holder.stdin.end());
+  await once(holder.stdout, 'data');
+  const enter = ['nsenter', `--target=${holder.pid}`, '-Un', '--preserve-credentials', ...kvorum];
+  const start = async (line: string, gatewayCount = 1): Promise<() => Promise<unknown>> => {
+    const [file = '', ...args] = [...enter, ...line.split(' ')];
+    const server = spawn(file, args, { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
+    const ended = once(server, 'exit').then(([code]) => code);
+    const stop = (): Promise<unknown> => {
+      server.kill('SIGTERM');
+      return ended;
+    };
+    t.teardown(stop);
+    let log = '';
+    await new Promise((resolve, reject) => {
+      server.stdout.on('data', (chunk) => {
+        log += chunk;
+        if (log.split('gateway started').length > gatewayCount) resolve(log);
+      });
+      void ended.then(() => reject(new Error(`kvorum ${line} ended: ${log}`)));
+    });
+    return stop;
+  };
+  const patient = { ...env, KVORUM_COMMAND_TIMEOUT: '60s' };
+  return {
+    cwd,
+    start,
+    kvorum: (line: string) => run([...enter, ...line.split(' ')], cwd, patient),
+  };
+}
+
+async function putAndGet(t: Test, command: readonly string[], env = USER_ENV): Promise<void> {
+  const { start, kvorum } = await openShell(t, command, env);
+  t.match(await kvorum('version'), `kvorum version: ${manifest.version}\n`);
+  const stop = await start('dev', 3);
+  t.equal(await kvorum('put a 10'), 'OK\n');
+  t.equal(await kvorum('get a'), 'a\n10\n');
+  t.equal((await kvorum('member list')).trim().split('\n').length, 3);
+  t.equal(await stop(), 0);
+}
+
+function needsNamespace(...programs: readonly string[]): SkipOptions {
+  const probe = spawnSync('unshare', ['-rn', 'ip', 'link', 'set', 'lo', 'up']);
+  return needsAll({
+    'user and network namespaces (unshare, ip)': probe.status === 0,
+    ...Object.fromEntries(programs.map((name) => [name, findProgram(name) !== undefined])),
+  });
+}
+
+await run(['npm', 'pack', '--pack-destination', home], ROOT);
+const tarball = join(home, `${manifest.name}-${manifest.version}.tgz`);
+
+t.test('a global install of the tarball', needsNamespace(), async (t) => {
+  const prefix = makeDirectory();
+  await run(['npm', 'install', '--global', '--prefer-offline', '--prefix', prefix, tarball], home);
+  await putAndGet(t, [join(prefix, 'bin/kvorum')]);
+});
+
+t.test('an install from a git URL', needsNamespace('git'), async (t) => {
+  // A repository of the working tree, so that uncommitted changes are tested too.
+  const repository = makeDirectory();
+  const files = await run(
+    ['git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard'],
+    ROOT,
+  );
+  const deleted = (await run(['git', 'ls-files', '-z', '--deleted'], ROOT)).split('\0');
+  for (const file of files.split('\0').filter((each) => !deleted.includes(each))) {
+    cpSync(join(ROOT, file), join(repository, file));
+  }
+  const git = ['git', '-c', 'user.name=test', '-c', 'user.email=test@localhost'];
+  for (const line of ['init', 'add .', 'commit --no-gpg-sign -m source']) {
+    await run([...git, ...line.split(' ')], repository);
+  }
+  const project = await install(`git+file://${repository}`);
+  await putAndGet(t, [join(project, 'node_modules/.bin/kvorum')]);
+});
+
+t.test('the binary alone', needsNamespace('git'), async (t) => {
+  const binary = join(makeDirectory(), 'kvorum');
+  cpSync(join(ROOT, 'target/kvorum'), binary);
+  await t.test('runs a development cluster', (t) => putAndGet(t, [binary]));
+
+  await t.test('runs a single node', async (t) => {
+    const { start, kvorum } = await openShell(t, [binary]);
+    await start('serve');
+    t.equal(await kvorum('put a 10'), 'OK\n');
+    t.equal(await kvorum('etcdctl get a'), 'a\n10\n');
+  });
+
+  await t.test('turns to the other members of nodes.conf when node 0 is down', async (t) => {
+    const { start, kvorum } = await openShell(t, [binary]);
+    await kvorum('init');
+    await Promise.all([1, 2].map((id) => start(`serve --id ${id} --data-dir data/${id}`)));
+    t.equal(await kvorum('put a 10'), 'OK\n');
+    t.equal(await kvorum('get a'), 'a\n10\n');
+    const health = kvorum('endpoint health --command-timeout 1s');
+    await t.rejects(health, /127.0.0.1:7001 is unhealthy/, 'but not to check the health of node 0');
+  });
+
+  await t.test('keeps private keys out of git', async (t) => {
+    const cwd = makeDirectory();
+    await run(['git', 'init'], cwd);
+    for (const line of ['init', 'issue --client ann'])
+      await run([binary, 'cert', ...line.split(' ')], cwd);
+    const added = await run(['git', 'ls-files', '--others', '--exclude-standard'], cwd);
+    t.equal(added, 'certs/.gitignore\ncerts/ann.crt\ncerts/ca.crt\n');
+  });
+});
+
+t.test(`the tarball on Node ${OLDEST_NODE}`, needsNamespace(), async (t) => {
+  const runtime = `node-${process.platform}-${process.arch}`;
+  const project = await install(tarball, `${runtime}@${OLDEST_NODE}`);
+  const node = join(project, 'node_modules', runtime, 'bin/node');
+  const env = { ...USER_ENV, PATH: `${dirname(node)}${delimiter}${USER_ENV.PATH}` };
+  const kvorum = join(project, 'node_modules/.bin/kvorum');
+  t.match(await run([kvorum, 'version'], project, env), `node version: ${OLDEST_NODE}\n`);
+  await t.test('runs a development cluster', (t) => putAndGet(t, [kvorum], env));
+
+  cpSync(join(import.meta.dirname, 'oldest-node.mjs'), join(project, 'oldest-node.mjs'));
+  mkdirSync(join(project, 'work'));
+  const isolated = ['unshare', '-rn', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
+  const output = await run(
+    [...isolated, node, '../oldest-node.mjs', kvorum],
+    join(project, 'work'),
+    env,
+  );
+  t.equal(output, 'all checks passed\n', 'TLS, the library and the gateway work');
+});

@@ -1,0 +1,104 @@
+/**
+ * Uses the parts of the installed package that depend on Node's version: TLS, the library, the
+ * gateway and backups. install.test.ts runs it on the oldest supported Node, in an empty directory
+ * and a network namespace. Its argument is the path of the kvorum command.
+ */
+
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { connect as connectHttp2 } from 'node:http2';
+import { request } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { connect, createLock, createNode } from 'kvorum';
+
+const [command] = process.argv.slice(2);
+const kvorum = (line) => execFileSync(command, line.split(' '), { encoding: 'utf8' });
+
+const ENDPOINT = 'https://127.0.0.1:7001';
+const GATEWAY = 'https://127.0.0.1:2379';
+const CERTIFICATE = { certFile: 'certs/root.crt', keyFile: 'certs/root.key' };
+const ROOT = '--cacert certs/ca.crt --cert certs/root.crt --key certs/root.key';
+const PATIENT = { requestTimeoutMs: 60_000 };
+
+async function checkLibrary() {
+  // The test's CA stands in for those of the system.
+  process.env.SSL_CERT_FILE = 'certs/ca.crt';
+  for (const tls of [{ trustedCaFile: 'certs/ca.crt', ...CERTIFICATE }, CERTIFICATE]) {
+    const client = connect({ endpoints: [ENDPOINT], tls, ...PATIENT });
+    await client.put('a', '10');
+    await (await createLock(client, 'lock').acquire()).release();
+    await client.close();
+  }
+  const node = await createNode({ dataDir: 'embedded' });
+  const client = node.client(PATIENT);
+  assert.equal((await client.put('a', '1')).revision, 2);
+  await client.close();
+  await node.stop();
+}
+
+async function checkGateway() {
+  const [ca, cert, key] = ['ca.crt', 'root.crt', 'root.key'].map((name) =>
+    readFileSync(`certs/${name}`),
+  );
+  const send = (path, options, body) =>
+    request(`${GATEWAY}${path}`, { ca, cert, key, agent: false, ...options }).end(body);
+  const ask = async (...args) => text((await once(send(...args), 'response'))[0]);
+  assert.match(await ask('/metrics'), /certificate\w+\{to="client"\} [1-9]/);
+  assert.match(await ask('/ui/'), /<script/);
+  assert.match(await ask('/ui/lab/'), /<script/);
+  assert.match(await ask('/v2/keys/a', { method: 'PUT' }), /"action":"set"/);
+  const h2c = { method: 'POST', headers: { connection: 'Upgrade', upgrade: 'h2c' } };
+  assert.match(await ask('/v3/kv/range', h2c, '{"key":"YQ=="}'), /"value":"MTA="/);
+
+  const headers = {
+    connection: 'Upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-version': '13',
+    'sec-websocket-key': Buffer.alloc(16).toString('base64'),
+  };
+  (await once(send('/v3/watch', { headers }), 'upgrade'))[1].destroy();
+
+  const session = connectHttp2(GATEWAY, { ca, cert, key });
+  const path = '/etcdserverpb.Maintenance/Status';
+  const call = session.request({
+    ':method': 'POST',
+    ':path': path,
+    'content-type': 'application/grpc',
+  });
+  call.resume().end(Buffer.alloc(5));
+  assert.equal((await once(call, 'trailers'))[0]['grpc-status'], '0');
+  session.close();
+}
+
+function checkCommands() {
+  const root = `${ROOT} --command-timeout 60s`;
+  kvorum(`${root} user add root:password`);
+  kvorum(`${root} auth enable`);
+  assert.equal(kvorum(`${root} --user root:password get a`), 'a\n10\n');
+  for (const format of ['kvorum', 'etcd']) {
+    kvorum(`${root} snapshot save --format ${format} ${format}.backup`);
+    kvorum(`snapshot restore ${format}.backup --id 0 --data-dir ${format}.restored`);
+  }
+  assert.match(kvorum('cert show'), /root/);
+}
+
+for (const line of ['init', 'cert init', 'cert issue --server dev', 'cert issue --client root'])
+  kvorum(line);
+const tls = '--cert-file certs/dev.crt --key-file certs/dev.key --trusted-ca-file certs/ca.crt';
+const flags = `${tls} --client-cert-auth --audit-log audit.log`.split(' ');
+const server = spawn(command, ['dev', ...flags], { stdio: ['ignore', 'pipe', 'inherit'] });
+try {
+  let log = '';
+  server.stdout.on('data', (chunk) => {
+    log += chunk;
+  });
+  while (log.split('gateway started').length <= 3) await once(server.stdout, 'data');
+  await checkLibrary();
+  await checkGateway();
+  checkCommands();
+  console.log('all checks passed');
+} finally {
+  server.kill('SIGKILL');
+}

@@ -1,0 +1,63 @@
+/**
+ * Runs test files in parallel: `node test/runner/main.ts [suite | path]...`. Prints one line per
+ * file, then the skips and failures, and last `N passed, N failed, N skipped`.
+ *
+ * The files are node-tap tests, and `tap FILE` runs them too. tap's own runner is not used here
+ * because it installs module hooks in each test and in every process that a test starts, which
+ * costs about 0.7 s of CPU time per process.
+ */
+
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { bundleProgram } from './bundle.ts';
+import { type FileResult, runFile } from './run-file.ts';
+import { QUICK, ROOT, SUITES, selectFiles, suiteOf } from './suites.ts';
+
+/** One more than there are cores, because many tests wait for timers or the disk. */
+const JOBS = Number(process.env.JOBS) || availableParallelism() + 1;
+
+const selectors = process.argv.length > 2 ? process.argv.slice(2) : [QUICK];
+try {
+  const results = await runAll(selectFiles(selectors));
+  process.exitCode = summarize(results) ? 0 : 1;
+} catch (error) {
+  console.error(error instanceof Error ? error.message : error);
+  process.exitCode = 2;
+}
+
+async function runAll(files: readonly string[]): Promise<FileResult[]> {
+  mkdirSync(join(ROOT, 'build'), { recursive: true });
+  const directory = mkdtempSync(join(ROOT, 'build', 'test-program-'));
+  const results: FileResult[] = [];
+  const queue = SUITES.flatMap((suite) => files.filter((path) => suiteOf(path) === suite)).values();
+  try {
+    const environment = { ...process.env, TEST_PROGRAM: await bundleProgram(directory) };
+    const work = async (): Promise<void> => {
+      for (const path of queue) {
+        const result = await runFile(path, ROOT, environment);
+        results.push(result);
+        const verdict = result.failed > 0 ? 'FAIL' : 'ok  ';
+        console.log(`${verdict} ${result.seconds.toFixed(1).padStart(6)} s  ${path}`);
+      }
+    };
+    await Promise.all(Array.from({ length: JOBS }, work));
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+  return results;
+}
+
+/** Prints skips, failures and the totals. Returns true if nothing failed. */
+function summarize(results: readonly FileResult[]): boolean {
+  const total = { passed: 0, failed: 0, skipped: 0 };
+  for (const { path, passed, failed, skips, report } of results) {
+    total.passed += passed;
+    total.failed += failed;
+    total.skipped += skips.length;
+    for (const skip of skips) console.log(`\nskipped in ${path}: ${skip}`);
+    if (failed > 0) console.log(`\n=== ${path} failed\n${report}`);
+  }
+  console.log(`\n${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
+  return total.failed === 0;
+}

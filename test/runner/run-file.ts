@@ -1,0 +1,77 @@
+/** Runs one test file in a plain Node process and reads the TAP that it prints. */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+
+/** tap's timeout for a file that sets none, in seconds. */
+const TAP_TIMEOUT_SECONDS = 300;
+
+/** A file is killed after this time. tap's own timeout cannot fire while a test spins. */
+const FILE_MS_MAX = 25 * 60_000;
+
+/** Lines of output shown for a file that failed without a failed assertion. */
+const TAIL_LINES = 30;
+
+/** What happened in one test file. */
+export type FileResult = {
+  readonly path: string;
+  readonly passed: number;
+  /** At least 1 if the process failed or ran no test. */
+  readonly failed: number;
+  /** The title and reason of each skipped test. */
+  readonly skips: readonly string[];
+  /** The failed assertions with their diagnostics; empty if nothing failed. */
+  readonly report: string;
+  readonly seconds: number;
+};
+
+/** Runs a file to its end. */
+export async function runFile(
+  path: string,
+  cwd: string,
+  environment: NodeJS.ProcessEnv,
+): Promise<FileResult> {
+  const startedMs = performance.now();
+  const env = { TAP_TIMEOUT: String(TAP_TIMEOUT_SECONDS), ...environment };
+  const child = spawn(process.execPath, [path], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  let tap = '';
+  let stderr = '';
+  child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    tap += text;
+  });
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    stderr += text;
+  });
+  const timer = setTimeout(() => {
+    child.kill('SIGKILL');
+    // A process that the test left behind may hold the pipes open.
+    child.stdout.destroy();
+    child.stderr.destroy();
+  }, FILE_MS_MAX);
+  const [code, signal] = await once(child, 'close');
+  clearTimeout(timer);
+
+  const summary = tap.match(/^# \{ total: .*$/gm)?.at(-1) ?? '';
+  const count = (name: string): number => Number(summary.match(`${name}: (\\d+)`)?.[1] ?? 0);
+  const skips = [...tap.matchAll(/^ *ok \d+ - (.* # skip\b.*)$/gim)].map((line) => line[1]!);
+  const passed = count('pass');
+  const isComplete = code === 0 && passed + skips.length > 0;
+  const failed = Math.max(count('fail'), isComplete ? 0 : 1);
+  const ending = `ended with ${signal ?? `exit code ${code}`} after ${passed} passed assertions`;
+  const report = failed === 0 ? '' : [failuresIn(tap), tail(stderr), ending].join('\n');
+  return { path, passed, failed, skips, report, seconds: (performance.now() - startedMs) / 1000 };
+}
+
+/** Returns each `not ok` line, the diagnostics of assertions, and comments, which name seeds. */
+function failuresIn(tap: string): string {
+  if (!/^ *not ok /m.test(tap)) return tail(tap);
+  const failedTest = / *not ok .* # time=.*/;
+  const failedAssertion = / *not ok .*(?:\n( *)---\n[\s\S]*?(?=\n\1(?:source:|\.\.\.$)))?/;
+  const comment = / *# (?!Subtest|\{|time=).*/;
+  const parts = [failedTest, failedAssertion, comment].map(({ source }) => `^${source}`);
+  return tap.match(new RegExp(parts.join('|'), 'gm'))!.join('\n');
+}
+
+function tail(text: string): string {
+  return text.trimEnd().split('\n').slice(-TAIL_LINES).join('\n');
+}

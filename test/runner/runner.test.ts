@@ -1,0 +1,57 @@
+/** The test runner hides no failure and no skip, and the quick suite needs no external tool. */
+
+import { join } from 'node:path';
+import t from 'tap';
+import { importsOf } from '../tidy/imports.ts';
+import { readSources } from '../tidy/source.ts';
+import { runFile } from './run-file.ts';
+import { listTestFiles, QUICK, ROOT, SUITES, selectFiles } from './suites.ts';
+
+const HEAD = `
+  import t from '${import.meta.resolve('tap')}';
+  import { needs, skipFileWithout } from '${import.meta.resolve('../requirements.ts')}';
+`;
+const MISSING = `t.test('with a tool', needs('no-such-tool'), async (t) => t.fail());`;
+const WHOLE_FILE = `skipFileWithout('no-such-tool'); throw new Error('not reached');`;
+const NAMED = [/ # SKIP missing: no-such-tool$/];
+
+const cases: readonly (readonly [name: string, code: string, ci: string, expected: object])[] = [
+  ['a passing file passes', `t.pass(); t.pass();`, 'true', { passed: 2, failed: 0, report: /^$/ }],
+  ['a failure is reported', `t.equal(1, 2, 'sum');`, '', { failed: 1, report: /not ok 1 - sum/ }],
+  ['a crash is a failure', `t.pass(); process.kill(process.pid, 9);`, '', { failed: 1 }],
+  ['a file without tests fails', '', '', { failed: 1 }],
+  ['a skip names the missing tool', MISSING, '', { failed: 0, skips: NAMED }],
+  ['a skip fails in CI', MISSING, 'true', { failed: 1, report: /missing: no-such-tool/ }],
+  ['a skipped file names the missing tool', WHOLE_FILE, '', { failed: 0, skips: NAMED }],
+  ['a skipped file fails in CI', WHOLE_FILE, 'true', { failed: 1, report: /no-such-tool/ }],
+];
+
+for (const [name, code, CI, expected] of cases) {
+  t.test(name, async (t) => {
+    const directory = t.testdir({ 'sample.mjs': HEAD + code });
+    const result = await runFile(join(directory, 'sample.mjs'), ROOT, { ...process.env, CI });
+    t.match(result, expected);
+  });
+}
+
+t.test('the suites hold every test file once, and none is empty', async (t) => {
+  t.strictSame(SUITES.flatMap((suite) => selectFiles([suite])).sort(), listTestFiles());
+  t.strictSame(selectFiles([QUICK, 'slow']).sort(), listTestFiles());
+  t.throws(() => selectFiles(['test/nothing']), /no test matches/);
+});
+
+t.test('no test of the quick suite depends on an external tool', async (t) => {
+  const sources = readSources(ROOT, ['test']);
+  const dependent = new Set(['test/requirements.ts']);
+  const imports = sources.map((source) => [source.path, importsOf(source)] as const);
+  for (const path of dependent) {
+    for (const [importer, targets] of imports) {
+      if (targets.some(({ target }) => target === path)) dependent.add(importer);
+    }
+  }
+  t.ok(dependent.has('test/tls/door.test.ts'), 'indirect imports are followed');
+  t.strictSame(
+    selectFiles([QUICK]).filter((path) => dependent.has(path)),
+    [],
+  );
+});

@@ -1,0 +1,92 @@
+/** Assigns every test file to exactly one suite. */
+
+import { globSync } from 'node:fs';
+import { matchesGlob, resolve } from 'node:path';
+
+/** The suite of `make test`: every file that no slow suite claims. */
+export const QUICK = 'quick';
+
+/**
+ * The slow suites, as patterns below test/ without `.test.ts`. The first match decides. Suites with
+ * long files come first, because files are started in this order.
+ */
+const SLOW: Readonly<Record<string, readonly string[]>> = {
+  mutations: ['sim/mutations'],
+  packaging: ['packaging/*'],
+  exhaustive: [
+    'sim/{scenarios,sim}',
+    'fuzz/fuzz',
+    'kvstore/{crash,store-twin,lmdb/page-rot,map/byte-map,watch/watch-twin}',
+    'node/{raft/chaos,wal/damage,wal/tail}',
+  ],
+  kubernetes: ['conformance/kubernetes', 'conformance/kubernetes-storage/*'],
+  upgrade: ['upgrade/*'],
+  browser: [
+    'ui/{every-page,lab,operate,overview,users}',
+    'ui/keys/{bad-input,pages}',
+    'ui/raft/live-raft',
+    'examples/voting',
+  ],
+  docs: ['cluster/operations', 'conformance/tutorials', 'examples/*'],
+  etcd: [
+    'conformance/*',
+    'differential/**/*',
+    'commands/{etcdctl,etcdctl-auth,v2/etcdctl-v2}',
+    'cluster/{discovery,etcd-discovery,leader-loss,tls-clients}',
+  ],
+  system: [
+    'chaos/*',
+    'cluster/{full-disk,hostile-auth,terminal,tls}',
+    'commands/cert',
+    'gateway/{certificate-user,dns/dns}',
+    'kvstore/lmdb/file-room',
+    'rpc/connections/guests',
+    'tls/{credentials,door,names}',
+  ],
+  cluster: ['cluster/*', 'client/recipes/failover', 'gateway/users', 'node/membership/membership'],
+};
+
+/** Files of the quick suite that a pattern above would claim: three nodes and a leader kill. */
+const ALWAYS_QUICK = ['test/cluster/failover.test.ts'];
+
+/** The names of all suites. */
+export const SUITES: readonly string[] = [QUICK, ...Object.keys(SLOW)];
+
+/** The project's directory; paths of test files are relative to it. */
+export const ROOT = resolve(import.meta.dirname, '../..');
+
+/** Lists all test files. */
+export function listTestFiles(): string[] {
+  return globSync('test/**/*.test.ts', { cwd: ROOT }).sort();
+}
+
+/** Returns the suite of a test file. */
+export function suiteOf(path: string): string {
+  if (ALWAYS_QUICK.includes(path)) return QUICK;
+  const matches = (pattern: string): boolean => matchesGlob(path, `test/${pattern}.test.ts`);
+  return Object.keys(SLOW).find((name) => SLOW[name]!.some(matches)) ?? QUICK;
+}
+
+/**
+ * Returns the files that the arguments select, each once.
+ *
+ * @param selectors each a suite's name, `slow` for all slow suites, a file, a folder or a glob
+ * @throws Error if a selector matches no test file
+ */
+export function selectFiles(selectors: readonly string[]): string[] {
+  const files = listTestFiles();
+  const selected = selectors.flatMap((selector) => {
+    const found = files.filter((path) => isSelected(path, selector));
+    if (found.length > 0) return found;
+    const expected = `a path below test/ or a suite: ${SUITES.join(', ')}, slow`;
+    throw new Error(`no test matches "${selector}": give ${expected}`);
+  });
+  return [...new Set(selected)];
+}
+
+function isSelected(path: string, selector: string): boolean {
+  if (selector === 'slow') return suiteOf(path) !== QUICK;
+  if (SUITES.includes(selector)) return suiteOf(path) === selector;
+  const pattern = selector.replace(/^\.\/|\/$/g, '');
+  return matchesGlob(path, pattern) || path.startsWith(`${pattern}/`);
+}
