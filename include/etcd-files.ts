@@ -38,6 +38,13 @@ export type EtcdLease = {
   readonly remainingSeconds: number;
 };
 
+/** An alarm of an etcd member. */
+export type EtcdAlarm = {
+  readonly memberId: bigint;
+  /** etcd's AlarmType, whose values AlarmKind shares. */
+  readonly kind: number;
+};
+
 /** Where a database of etcd stands. */
 export type EtcdMeta = {
   /** The last entry of the log that it has. */

@@ -2,7 +2,7 @@
 
 import { StoreError } from '../../include/kvstore.ts';
 import { KvorumError } from '../../include/rpc.ts';
-import { changeOf } from '../../src/commands/etcd/raft-request.ts';
+import { alarmChangeOf, changeOf, principalOf } from '../../src/commands/etcd/raft-request.ts';
 import { BoltReader } from '../../src/etcd-files/bbolt/reader.ts';
 import { adoptDatabase } from '../../src/etcd-files/store/adopt.ts';
 import { createLog, readSegment } from '../../src/etcd-files/wal/read-log.ts';
@@ -113,7 +113,8 @@ const request: Target = {
   draw: (random) => REQUESTS[random.below(REQUESTS.length)]!,
   read: async (bytes) => {
     try {
-      await changeOf(bytes, async () => 'hash');
+      alarmChangeOf(bytes);
+      if (await changeOf(bytes, async () => 'hash')) principalOf(bytes);
       return true;
     } catch (error) {
       if (error instanceof KvorumError) return false;

@@ -3,6 +3,7 @@
  * beside who asked, one field of it is there, which says what.
  */
 
+import type { EtcdAlarm } from '../../../include/etcd-files.ts';
 import {
   AuthAction,
   type AuthRequest,
@@ -22,10 +23,16 @@ import * as kv from '../../gateway/schema/kv.ts';
 import { LeaseGrantRequest, LeaseRevokeRequest } from '../../gateway/schema/lease.ts';
 import { deleteRequest, putRequest, txnRequest } from '../../gateway/v3/kv-requests.ts';
 
-/** The fields that say who asked: the request's number, his name. */
-const WHO = [1, 100];
+/** Fields of InternalRaftRequest. */
+const Field = { Id: 1, Alarm: 10, Header: 100 } as const;
 
-/** Those whose requests leave nothing behind: v2, reads, alarms, logins, members, versions. */
+/** Values of AlarmRequest.action. The third, GET, changes nothing. */
+const AlarmRequestAction = { Activate: 1, Deactivate: 2 } as const;
+
+/** Padded standard base64, the only form in which etcd accepts a password hash. */
+const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
+
+/** Requests that do not change the store: v2, reads, alarms, logins, members, versions. */
 const WITHOUT_EFFECT = [2, 3, 10, 1012, 1013, 1102, 1106, 1107, 1202, 1300, 1301, 1302];
 
 /** Seconds that etcd gives a lease at the least, with its default times. */
@@ -33,6 +40,16 @@ const LEASE_SECONDS_MIN = 2;
 
 /** What is done to a store. */
 export type Change = Command | Extract<InternalCommand, { type: typeof FrameType.LeaseCheckpoint }>;
+
+/** The user in a request's header. Without authentication the name is empty and the revision 0. */
+export type Principal = {
+  readonly user: string;
+  /** The auth revision at which etcd authenticated the user. */
+  readonly authRevision: number;
+};
+
+/** A request that activates or deactivates an alarm. */
+export type AlarmChange = EtcdAlarm & { readonly isActive: boolean };
 
 /** Makes the hash of a password: before 3.5 the log has them as they were typed. */
 type Hash = (password: string) => Promise<string>;
@@ -47,17 +64,55 @@ export async function changeOf(data: Buffer, hash: Hash): Promise<Change | undef
   }
 }
 
-async function readChange(data: Buffer, hash: Hash): Promise<Change | undefined> {
-  const fields = new FieldReader().open(data);
+/** Reads which user sent the request in an entry. @throws KvorumError FrameMalformed */
+export function principalOf(data: Buffer): Principal {
+  let user = '';
+  let authRevision = 0;
+  const header = findField(data, (field) => field === Field.Header);
+  const fields = new FieldReader().open(header?.bytes ?? Buffer.alloc(0));
   while (fields.next()) {
-    if (WHO.includes(fields.field)) continue;
-    if (fields.wire !== Wire.Bytes || WITHOUT_EFFECT.includes(fields.field)) return undefined;
-    return changeIn(fields.field, fields.bytes, hash);
+    if (fields.field === 2) user = fields.bytes.toString();
+    else if (fields.field === 3) authRevision = fields.number;
   }
+  return { user, authRevision };
+}
+
+/** Reads the alarm that an entry changes, if any. @throws KvorumError FrameMalformed */
+export function alarmChangeOf(data: Buffer): AlarmChange | undefined {
+  const request = findField(data, isRequestField);
+  if (request?.field !== Field.Alarm || request.wire !== Wire.Bytes) return undefined;
+  let action = 0;
+  let memberId = 0n;
+  let kind = 0;
+  const fields = new FieldReader().open(request.bytes);
+  while (fields.next()) {
+    if (fields.field === 1) action = fields.number;
+    else if (fields.field === 2) memberId = fields.int64;
+    else if (fields.field === 3) kind = fields.number;
+  }
+  const isActive = action === AlarmRequestAction.Activate;
+  if (!isActive && action !== AlarmRequestAction.Deactivate) return undefined;
+  return { memberId, kind, isActive };
+}
+
+/** Returns a reader positioned at the first matching field of a message. */
+function findField(message: Buffer, matches: (field: number) => boolean): FieldReader | undefined {
+  const fields = new FieldReader().open(message);
+  while (fields.next()) if (matches(fields.field)) return fields;
   return undefined;
 }
 
-async function changeIn(field: number, bytes: Buffer, hash: Hash): Promise<Change> {
+function isRequestField(field: number): boolean {
+  return field !== Field.Id && field !== Field.Header;
+}
+
+async function readChange(data: Buffer, hash: Hash): Promise<Change | undefined> {
+  const request = findField(data, isRequestField);
+  if (request?.wire !== Wire.Bytes || WITHOUT_EFFECT.includes(request.field)) return undefined;
+  return changeIn(request.field, request.bytes, hash);
+}
+
+async function changeIn(field: number, bytes: Buffer, hash: Hash): Promise<Change | undefined> {
   const read = <T>(type: MessageType<T>): T => decode(type, bytes, 0, bytes.length);
   switch (field) {
     case 4:
@@ -78,9 +133,8 @@ async function changeIn(field: number, bytes: Buffer, hash: Hash): Promise<Chang
     case 11:
       return { type: FrameType.LeaseCheckpoint, body: { checkpoints: checkpointsIn(bytes) } };
     default: {
-      const body = (await userChange(field, read, hash)) ?? roleChange(field, read);
-      if (body !== undefined) return { type: FrameType.Auth, body };
-      throw damaged(`its log has a request that this kvorum does not know: ${field}`);
+      const body = await authChange(field, read, hash);
+      return body && { type: FrameType.Auth, body };
     }
   }
 }
@@ -103,10 +157,12 @@ function checkpointsIn(bytes: Buffer) {
 
 type Read = <T>(type: MessageType<T>) => T;
 
-async function userChange(field: number, read: Read, hash: Hash): Promise<AuthRequest | undefined> {
-  const hashOf = async (password: string, hashed: string): Promise<string> => {
-    if (hashed !== '') return Buffer.from(hashed, 'base64').toString();
-    return password === '' ? '' : hash(password);
+/** Returns undefined for a request that etcd rejects as malformed when it applies it. */
+async function authChange(field: number, read: Read, hash: Hash): Promise<AuthRequest | undefined> {
+  const hashOf = async (password: string, hashed: string): Promise<string | undefined> => {
+    if (hashed === '') return password === '' ? '' : hash(password);
+    const isValid = BASE64.test(hashed.replace(/[\r\n]/g, ''));
+    return isValid ? Buffer.from(hashed, 'base64').toString() : undefined;
   };
   switch (field) {
     case 1000:
@@ -115,8 +171,9 @@ async function userChange(field: number, read: Read, hash: Hash): Promise<AuthRe
     case 1011:
       return { action: AuthAction.Disable };
     case 1100: {
-      const { name: user, password, hashedPassword } = read(users.AuthUserAddRequest);
-      const passwordHash = await hashOf(password, hashedPassword);
+      const { name: user, password, hashedPassword, options } = read(users.AuthUserAddRequest);
+      const passwordHash = options?.no_password ? '' : await hashOf(password, hashedPassword);
+      if (passwordHash === undefined) return undefined;
       return { action: AuthAction.UserAdd, user, passwordHash };
     }
     case 1101:
@@ -124,6 +181,7 @@ async function userChange(field: number, read: Read, hash: Hash): Promise<AuthRe
     case 1103: {
       const { name: user, password, hashedPassword } = read(users.AuthUserChangePasswordRequest);
       const passwordHash = await hashOf(password, hashedPassword);
+      if (passwordHash === undefined) return undefined;
       return { action: AuthAction.UserPassword, user, passwordHash };
     }
     case 1104: {
@@ -135,7 +193,7 @@ async function userChange(field: number, read: Read, hash: Hash): Promise<AuthRe
       return { action: AuthAction.UserRevokeRole, user, role };
     }
     default:
-      return undefined;
+      return roleChange(field, read);
   }
 }
 
@@ -157,6 +215,6 @@ function roleChange(field: number, read: Read): AuthRequest | undefined {
       return { action: AuthAction.RoleRevokePermission, role, key, rangeEnd };
     }
     default:
-      return undefined;
+      throw damaged(`its log has a request that this kvorum does not know: ${field}`);
   }
 }

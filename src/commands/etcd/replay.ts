@@ -1,60 +1,130 @@
-/** Entries of etcd's log, applied to a store that lacks them, as etcd does when it starts. */
+/**
+ * Applies the entries of etcd's WAL that its database lacks, as etcd does when it starts.
+ *
+ * etcd logs a request first and checks it when it applies it, so the WAL also holds requests that
+ * were rejected. Each entry is checked again here (apply-checks.ts).
+ */
 
+import type { EtcdAlarm } from '../../../include/etcd-files.ts';
 import { type ByteMap, CLUSTER, FLUSH_BYTES, type StoreHome } from '../../../include/kvstore.ts';
 import { REQUEST_BYTES_CEILING, TXN_OPS_CEILING } from '../../../include/limits.ts';
-import { ERRORS, FrameType } from '../../../include/rpc.ts';
+import { ERRORS, ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { damaged } from '../../etcd-files/damaged.ts';
-import type { LoggedEntry } from '../../etcd-files/wal/read-log.ts';
+import type { EtcdLog, LoggedEntry } from '../../etcd-files/wal/read-log.ts';
 import { openStore, type Store } from '../../kvstore/store.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
 import { applyCommand } from '../../node/applying/apply-command.ts';
 import { Passwords } from '../../passwords/passwords.ts';
-import { type Change, changeOf } from './raft-request.ts';
+import { isAuthorized, isBlockedByAlarm } from './apply-checks.ts';
+import { alarmChangeOf, type Change, changeOf, principalOf } from './raft-request.ts';
 
 /** The type of an entry that is a request; others change the members. */
 const REQUEST = 0;
 
+/** The WAL holds whatever etcd accepted, under limits that are not known here. */
+const WIDEST_LIMITS = { requestBytesMax: REQUEST_BYTES_CEILING, txnOpsMax: TXN_OPS_CEILING };
+
+/** Errors for limits that only kvorum has. etcd applied such a request, so it cannot be skipped. */
+const OWN_LIMIT_ERRORS: readonly ErrorCode[] = [
+  ErrorCode.AuthFull,
+  ErrorCode.AuthNameTooLong,
+  ErrorCode.AuthFailed,
+];
+
 /**
- * Applies entries to the store in a map.
+ * Returns the alarms that were active just after the entry at `index`.
  *
- * @param entries those behind the last that the store has
+ * etcd 3.4 saves an alarm without advancing its consistent index, so its database can be ahead of
+ * `index`. The WAL therefore takes precedence, as far back as it reaches without a gap.
+ *
+ * @param stored the alarms in the database
+ * @throws KvorumError FrameMalformed
+ */
+export function alarmsAt(
+  log: EtcdLog,
+  index: number,
+  stored: readonly EtcdAlarm[],
+): readonly EtcdAlarm[] {
+  let first = index + 1;
+  while (log.entries.has(first - 1)) first -= 1;
+  let alarms = stored;
+  for (let next = first; next <= index; next += 1) {
+    alarms = alarmsAfter(alarms, log.entries.get(next)!);
+  }
+  return alarms;
+}
+
+/**
+ * Applies entries to the store in a map, except for those that etcd rejected.
+ *
+ * @param entries those after the last one that the store has
+ * @param firstAlarms the alarms that are active before the first entry
+ * @returns the alarms that are active after the last entry
  * @throws KvorumError FrameMalformed
  */
 export async function replay(
   map: ByteMap,
   path: string,
   entries: readonly LoggedEntry[],
-): Promise<void> {
+  firstAlarms: readonly EtcdAlarm[],
+): Promise<readonly EtcdAlarm[]> {
   const store = await openStore(homeOf(map, path));
   const { configuration } = store.applied();
   const passwords = new Passwords();
+  let alarms = firstAlarms;
   try {
-    for (const { index, term, type, data } of entries) {
-      const command =
+    for (const entry of entries) {
+      const { index, term, type, data } = entry;
+      alarms = alarmsAfter(alarms, entry);
+      const change =
         type === REQUEST ? await changeOf(data, (password) => passwords.hash(password)) : undefined;
-      if (command !== undefined) apply(store, index, command);
+      if (change !== undefined) apply(store, entry, change, alarms);
       store.setApplied({ index, term, configuration });
       while (store.deletions.step());
       if (store.unflushedBytes() >= FLUSH_BYTES) await store.flush();
     }
     await store.flush();
+    return alarms;
   } finally {
     await passwords.close();
   }
 }
 
-/** Its log has what it took, by whatever limits. */
-const AS_EVER = { requestBytesMax: REQUEST_BYTES_CEILING, txnOpsMax: TXN_OPS_CEILING };
+function alarmsAfter(
+  alarms: readonly EtcdAlarm[],
+  { type, data }: LoggedEntry,
+): readonly EtcdAlarm[] {
+  const change = type === REQUEST ? alarmChangeOf(data) : undefined;
+  if (change === undefined) return alarms;
+  const { memberId, kind, isActive } = change;
+  const others = alarms.filter((alarm) => alarm.memberId !== memberId || alarm.kind !== kind);
+  return isActive ? [...others, { memberId, kind }] : others;
+}
 
-/** What etcd refused is refused here too, and changes nothing. */
-function apply(store: Store, index: number, command: Change): void {
+function apply(
+  store: Store,
+  { index, data }: LoggedEntry,
+  command: Change,
+  alarms: readonly EtcdAlarm[],
+): void {
   if (command.type === FrameType.LeaseCheckpoint) {
     applyCommand(store, command);
     return;
   }
-  const refusal = checkRequest(command, AS_EVER);
-  if (refusal !== 0) throw damaged(`entry ${index} of its log: ${ERRORS.get(refusal)?.text}`);
-  applyCommand(store, { type: FrameType.As, asker: CLUSTER, command });
+  if (isBlockedByAlarm(alarms, command) || !isAuthorized(store, principalOf(data), command)) return;
+  const invalid = checkRequest(command, WIDEST_LIMITS);
+  // etcd checks a lease's TTL when it applies the grant, and everything else before it logs.
+  if (invalid === ErrorCode.LeaseTtlTooLarge) return;
+  if (invalid !== 0) throw unusable(index, invalid);
+  // The request has passed etcd's checks, so kvorum's own permission rules must not run again.
+  const result = applyCommand(store, { type: FrameType.As, asker: CLUSTER, command });
+  if (typeof result === 'number' && OWN_LIMIT_ERRORS.includes(result)) {
+    throw unusable(index, result);
+  }
+}
+
+function unusable(index: number, code: ErrorCode): Error {
+  return damaged(`entry ${index} of its log: ${ERRORS.get(code)?.text}`);
 }
 
 /** The store is the caller's: it is neither closed here nor replaced. */

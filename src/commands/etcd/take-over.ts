@@ -16,12 +16,13 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { EtcdMeta } from '../../../include/etcd-files.ts';
+import type { EtcdAlarm, EtcdMeta } from '../../../include/etcd-files.ts';
+import { AlarmKind } from '../../../include/kvstore.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { BoltReader } from '../../etcd-files/bbolt/reader.ts';
 import { damaged } from '../../etcd-files/damaged.ts';
 import { withFile } from '../../etcd-files/file-source.ts';
-import { countMembers, readMeta } from '../../etcd-files/schema/database.ts';
+import { countMembers, readAlarms, readMeta } from '../../etcd-files/schema/database.ts';
 import { adoptFile } from '../../etcd-files/store/adopt.ts';
 import {
   createLog,
@@ -35,14 +36,18 @@ import { ProgressLine, progressBar } from '../terminal/progress-line.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { refusal } from './options.ts';
 import { type EtcdPlan, initialCluster } from './plan.ts';
-import { replay } from './replay.ts';
+import { alarmsAt, replay } from './replay.ts';
 
 const SEGMENT_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;
+
+const CORRUPT_WARNING =
+  'Warning: etcd had an active CORRUPT alarm, which is not carried over. Verify the data.\n';
 
 /** What a database says before anything of it is taken. */
 type Look = {
   readonly meta: EtcdMeta;
   readonly memberCount: number;
+  readonly alarms: readonly EtcdAlarm[];
   readonly transaction: number;
 };
 
@@ -58,7 +63,7 @@ export async function takeOver(plan: EtcdPlan, own: string, terminal: Terminal):
   const line = new ProgressLine(terminal);
   try {
     refuseRunning(path);
-    const { meta, memberCount, transaction } = await look(path);
+    const { meta, memberCount, alarms: stored, transaction } = await look(path);
     if (memberCount > 1 && !forcesNewCluster) {
       throw otherwise(
         dataDir,
@@ -72,6 +77,7 @@ export async function takeOver(plan: EtcdPlan, own: string, terminal: Terminal):
       meta.consistentIndex,
       memberCount > 1 ? log.commit : undefined,
     );
+    let alarms = alarmsAt(log, meta.consistentIndex, stored);
     const members = [{ name: plan.name, places: plan.peers }];
     const { cluster, self } = initialCluster({ ...plan, members });
     const sha256 = createHash('sha256').update(`etcd ${transaction} ${log.lastIndex}`).digest();
@@ -86,12 +92,13 @@ export async function takeOver(plan: EtcdPlan, own: string, terminal: Terminal):
         const map = await adoptFile(fill, path, to, (done, size) => {
           if (line.isOnScreen) line.show(`taking over ${progressBar(done, size)}`);
         });
-        await replay(map, to, entries);
+        alarms = await replay(map, to, entries, alarms);
         return map;
       },
     });
     line.show(`Took over ${join(dataDir, 'member')}, which stays as it is: revision ${revision}`);
     line.end();
+    if (alarms.some(({ kind }) => kind === AlarmKind.Corrupt)) terminal.writeError(CORRUPT_WARNING);
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
     throw otherwise(dataDir, cause.message);
@@ -122,11 +129,12 @@ function look(path: string): Promise<Look> {
   return withFile(path, (file) => {
     const database = new BoltReader(file);
     const { transaction } = database;
-    return { meta: readMeta(database), memberCount: countMembers(database), transaction };
+    const memberCount = countMembers(database);
+    return { meta: readMeta(database), memberCount, alarms: readAlarms(database), transaction };
   });
 }
 
-/** Reads the segments that have entries behind one. */
+/** Reads the segment that holds the entry at `after`, and all later ones, in full. */
 async function readLog(directory: string, after: number): Promise<EtcdLog> {
   const segments = readdirSync(directory)
     .sort()
@@ -137,7 +145,7 @@ async function readLog(directory: string, after: number): Promise<EtcdLog> {
   const from = segments.findLastIndex(({ firstIndex }) => firstIndex <= after);
   const log = createLog();
   for (const { name } of segments.slice(Math.max(0, from))) {
-    await withFile(join(directory, name), (file) => readSegment(log, file, name, after));
+    await withFile(join(directory, name), (file) => readSegment(log, file, name, 0));
   }
   return log;
 }

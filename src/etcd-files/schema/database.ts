@@ -15,7 +15,7 @@
  * A revision is main u64 | '_' | sub u64, and of a deletion a 't' behind it. Big-endian.
  */
 
-import type { EtcdLease, EtcdMeta } from '../../../include/etcd-files.ts';
+import type { EtcdAlarm, EtcdLease, EtcdMeta } from '../../../include/etcd-files.ts';
 import type { Permission, PermissionType } from '../../../include/kvstore.ts';
 import type { BoltReader } from '../bbolt/reader.ts';
 import { damaged } from '../damaged.ts';
@@ -86,6 +86,20 @@ function counterOf(pairs: ReadonlyMap<string, Buffer>, name: string): number {
 /** How many members the cluster has. */
 export function countMembers(database: BoltReader): number {
   return readPairs(database, Bucket.Members).size;
+}
+
+/** Reads the active alarms. */
+export function readAlarms(database: BoltReader): EtcdAlarm[] {
+  return [...readPairs(database, Bucket.Alarm).keys()].map((key) => {
+    let memberId = 0n;
+    let kind = 0;
+    fields.open(Buffer.from(key, 'latin1'));
+    while (fields.next()) {
+      if (fields.field === 1) memberId = fields.int64;
+      else if (fields.field === 2) kind = fields.number;
+    }
+    return { memberId, kind };
+  });
 }
 
 /** Reads the leases. */
