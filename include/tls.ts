@@ -91,7 +91,7 @@ export type TlsClientSettings = TlsProtocol & {
   readonly skipVerify?: boolean | undefined;
 };
 
-/** How the members of a cluster speak to each other. */
+/** TLS between members. The allowed names apply to accepted and to dialled peers. */
 export type TlsPeerSettings = TlsServerSettings & {
   /** A member's certificate need not be valid for the address it is known at. */
   readonly skipNameCheck?: boolean | undefined;

@@ -9,6 +9,7 @@ import {
   type TlsServerSettings,
 } from '../../include/tls.ts';
 import type { Clock } from '../clock.ts';
+import { allowedNamesOf } from './names.ts';
 import { CLIENT_FLAGS, openServerSide, PEER_FLAGS, type ServerSide } from './server-side.ts';
 import { type OpenPlain, WayOut } from './way-out.ts';
 
@@ -43,7 +44,8 @@ export function openPeerWay(
   machine: TlsMachine,
 ): WayOut | undefined {
   if (peer === undefined) return undefined;
-  const how = { isPeer: true, isPlainAllowed };
+  // A leader sends its log on the connections that it opens, so names are checked both ways.
+  const how = { isPeer: true, isPlainAllowed, allowed: allowedNamesOf(peer) };
   return new WayOut(asDialler(peer), PEER_FLAGS, openPlain, machine, how);
 }
 

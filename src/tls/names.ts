@@ -2,7 +2,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { CertificateNames } from '../../include/tls.ts';
+import type { CertificateNames, TlsServerSettings } from '../../include/tls.ts';
 import { alternativeNames } from './certificates/describe.ts';
 
 /** Who may come in; nobody is kept out by an empty list. */
@@ -13,6 +13,12 @@ export type AllowedNames = {
 
 /** What is written in quotes, for its odd characters, is no host name. */
 const HOST = /^[^",\s]+$/;
+
+/** Returns the name restrictions in a port's settings. */
+export function allowedNamesOf(settings: TlsServerSettings): AllowedNames {
+  const { allowedCommonNames: commonNames = [], allowedHostnames: hostnames = [] } = settings;
+  return { commonNames, hostnames };
+}
 
 /** Reads the names of a certificate that was verified. */
 export function namesOf(certificate: X509Certificate): CertificateNames {

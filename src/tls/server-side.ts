@@ -12,7 +12,7 @@ import {
 import type { Clock } from '../clock.ts';
 import { type Credentials, openCredentials } from './credentials.ts';
 import { TLS_WORDS } from './fault-words.ts';
-import { type AllowedNames, refuseNames } from './names.ts';
+import { type AllowedNames, allowedNamesOf, refuseNames } from './names.ts';
 import type { PemFile } from './pem-files.ts';
 import { isRevoked } from './revocation.ts';
 import { type CredentialFiles, Trust } from './secure-context.ts';
@@ -62,10 +62,7 @@ export function openServerSide(
   return {
     credentials: openCredentials(files, clock, log),
     clientCertificates,
-    allowed: {
-      commonNames: settings.allowedCommonNames ?? [],
-      hostnames: settings.allowedHostnames ?? [],
-    },
+    allowed: allowedNamesOf(settings),
     hasRevocations: crlFile !== undefined,
   };
 }

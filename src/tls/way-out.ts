@@ -11,7 +11,7 @@ import { PEER_SERVER_NAME, type TlsClientSettings } from '../../include/tls.ts';
 import type { Clock } from '../clock.ts';
 import { type Credentials, openCredentials } from './credentials.ts';
 import { tlsCode } from './fault-words.ts';
-import { isValidFor, namesOf } from './names.ts';
+import { type AllowedNames, isValidFor, namesOf, refuseNames } from './names.ts';
 import { nodeTls } from './node-tls.ts';
 import { isRevoked } from './revocation.ts';
 import { Trust } from './secure-context.ts';
@@ -37,6 +37,8 @@ export type WayOutOptions = {
   readonly isPeer?: boolean;
   /** Goes on in clear, at the next attempt, where no TLS is spoken. */
   readonly isPlainAllowed?: boolean;
+  /** Names that the server's certificate must have; any when left out. */
+  readonly allowed?: AllowedNames;
 };
 
 /** The way out of one client or node. Close it when nobody needs it any more. */
@@ -104,6 +106,9 @@ export class WayOut {
     if (revocations !== undefined && isRevoked(revocations, certificate)) {
       return new Error('its certificate is revoked');
     }
+    const { allowed } = this.#options;
+    const why = allowed && refuseNames(certificate, allowed);
+    if (why !== undefined) return new Error(`its certificate is rejected: ${why}`);
     const host = this.#settings.serverName ?? (address.startsWith('unix:') ? 'localhost' : address);
     if (isValidFor(certificate, host)) return undefined;
     const { hostnames, addresses } = namesOf(certificate);

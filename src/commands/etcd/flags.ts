@@ -160,6 +160,7 @@ const TLS: [string, EtcdFlag][] = [
     ['client-crl-file', '', 'revoked certificates of clients'],
     ['client-cert-file', '', "shown to other members' client ports, if not --cert-file"],
     ['client-key-file', '', 'its key'],
+    ['client-cert-allowed-cn', '', 'allowed client certificate CNs; etcd has it only in YAML'],
     ['client-cert-allowed-hostname', '', 'host names that clients must have one of'],
     ['peer-cert-file', '', 'the certificate to show to members'],
     ['peer-key-file', '', 'its key'],

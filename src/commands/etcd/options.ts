@@ -3,20 +3,18 @@
  * is ETCD_DATA_DIR), or a file of YAML, which takes the place of both.
  */
 
-import { readFileSync } from 'node:fs';
 import { parseGoDuration } from '../../client/terminal/go-duration.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
+import { readConfigFile } from './config-file.ts';
 import { ETCD_FLAGS } from './flags.ts';
 import { checkValue, type GivenFlags, parseGoFlags } from './go-flags.ts';
+import { isSecuritySetting, unknownSecuritySetting } from './security-settings.ts';
 
 const PREFIX = 'ETCD_';
 
-/** Maps of the file whose keys are flags: those of the peers have a prefix on the command line. */
-const SECTIONS: ReadonlyMap<string, string> = new Map([
-  ['client-transport-security', ''],
-  ['peer-transport-security', 'peer-'],
-]);
+/** Variables that Kubernetes and Docker set for a service with a name such as `etcd-tls`. */
+const SERVICE_LINK = /_(?:SERVICE_HOST$|PORT(?:_|$))/;
 
 /** What is given, and what was odd about it. */
 export type EtcdOptions = {
@@ -36,7 +34,9 @@ export async function readOptions(
   const { given, rest } = parseGoFlags(args, ETCD_FLAGS);
   if (rest !== undefined) throw refusal(`'${rest}' is not a valid flag. See 'kvorum etcd --help'`);
   const configFile = given.get('config-file') ?? environment.ETCD_CONFIG_FILE;
-  const options = configFile ? await readFile(configFile) : readEnvironment(given, environment);
+  const options = configFile
+    ? await readFileInstead(configFile, given, environment)
+    : readEnvironment(given, environment);
   const { given: all, warnings } = options;
   return { given: all, warnings: [...warnings, ...judge(all)] };
 }
@@ -55,9 +55,12 @@ function readEnvironment(
   const warnings: string[] = [];
   for (const [variable, value = ''] of Object.entries(environment)) {
     if (!variable.startsWith(PREFIX) || value === '') continue;
-    const name = variable.slice(PREFIX.length).toLowerCase().replaceAll('_', '-');
+    const name = flagNameOf(variable);
     const flag = ETCD_FLAGS.get(name);
     if (flag === undefined || variable !== variable.toUpperCase()) {
+      if (isSecuritySetting(name) && !SERVICE_LINK.test(variable)) {
+        throw refusal(unknownSecuritySetting(`${variable} in the environment`));
+      }
       warnings.push(`unrecognized environment variable ${variable}=${value}`);
       continue;
     }
@@ -71,46 +74,24 @@ function readEnvironment(
   return { given: all, warnings };
 }
 
-/** Reads a file of YAML. */
-async function readFile(path: string): Promise<EtcdOptions> {
-  const document = await parseFile(path);
-  const given = new Map<string, string>();
-  const warnings: string[] = [];
-  const take = (name: string, key: string, value: unknown): void => {
-    const flag = ETCD_FLAGS.get(name);
-    if (flag === undefined) warnings.push(`unknown key ${key} in ${path}`);
-    else if (value !== null && value !== '') {
-      const text = Array.isArray(value) ? value.join(',') : String(value);
-      given.set(name, checkValue(name, flag.kind, text));
-    }
-  };
-  for (const [key, value] of Object.entries(document)) {
-    const prefix = SECTIONS.get(key);
-    if (prefix === undefined) take(key, key, value);
-    else if (isMap(value)) {
-      for (const [inner, each] of Object.entries(value)) {
-        take(`${prefix}${inner}`, `${key}.${inner}`, each);
-      }
-    }
-  }
-  return { given, warnings };
+/** Reads the config file. As in etcd, flags and variables are then ignored. */
+async function readFileInstead(
+  path: string,
+  flags: GivenFlags,
+  environment: Readonly<Record<string, string | undefined>>,
+): Promise<EtcdOptions> {
+  const { given, warnings } = await readConfigFile(path);
+  const variables = Object.keys(environment).filter(
+    (variable) => variable.startsWith(PREFIX) && environment[variable],
+  );
+  const ignored = [...new Set([...flags.keys(), ...variables.map(flagNameOf)])]
+    .filter((name) => ETCD_FLAGS.has(name) && isSecuritySetting(name))
+    .map((name) => `--${name} is ignored: with --config-file, only the settings in ${path} apply`);
+  return { given, warnings: [...warnings, ...ignored] };
 }
 
-async function parseFile(path: string): Promise<Readonly<Record<string, unknown>>> {
-  const { parse } = await import('yaml');
-  let document: unknown;
-  try {
-    document = parse(readFileSync(path, 'utf8')) ?? {};
-  } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw refusal(`error verifying flags, cannot read ${path}: ${why}`);
-  }
-  if (isMap(document)) return document;
-  throw refusal(`error verifying flags, ${path} is no map of flags: expected lines "name: value"`);
-}
-
-function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+function flagNameOf(variable: string): string {
+  return variable.slice(PREFIX.length).toLowerCase().replaceAll('_', '-');
 }
 
 /** What is said of flags that are not used as etcd uses them. @throws CommandError */

@@ -56,9 +56,45 @@ export function readEtcdTls(
   };
   const client = isWanted('client', listenClients) ? clientSide(option, protocol) : undefined;
   const peer = isWanted('peer', listenPeers) ? peerSide(option, protocol) : undefined;
+  const unverified = { client: whyClientsUnverified(client), peer: whyPeersUnverified(peer) };
+  for (const side of ['client', 'peer'] as const) {
+    const why = unverified[side];
+    if (why !== undefined) warnings.push(...checkUnverified(option, side, why));
+  }
   const settings = client === undefined && peer === undefined ? undefined : { client, peer };
   const selfSignedYears = Number(option('self-signed-cert-validity'));
   return { settings, selfSigned, selfSignedYears, warnings };
+}
+
+/** Why client certificates are not verified; undefined if they are. */
+function whyClientsUnverified(client: TlsServerSettings | undefined): string | undefined {
+  if (client === undefined) return 'no client URL uses https';
+  if (client.clientCertificates === ClientCertificates.Demanded) return undefined;
+  return 'without --trusted-ca-file, clients are not asked for a certificate';
+}
+
+/** Why peer certificates are not verified; undefined if they are. */
+function whyPeersUnverified(peer: TlsPeerSettings | undefined): string | undefined {
+  if (peer === undefined) return 'no peer URL uses https';
+  return peer.skipVerify === true ? '--peer-auto-tls does not verify certificates' : undefined;
+}
+
+/**
+ * Checks the flags of a side whose certificates are not verified.
+ *
+ * @returns warnings for the flags that have no effect
+ * @throws CommandError for a name restriction, which would admit everyone
+ */
+function checkUnverified(option: Option, side: 'client' | 'peer', why: string): string[] {
+  for (const name of [`${side}-cert-allowed-cn`, `${side}-cert-allowed-hostname`]) {
+    if (option(name) === '') continue;
+    const remedy = `use https URLs with a certificate and a trusted CA, or remove the restriction`;
+    throw verifying(`--${name} cannot be enforced: ${why}; ${remedy}`);
+  }
+  const prefix = side === 'peer' ? 'peer-' : '';
+  const files = [`${prefix}trusted-ca-file`, `${side}-crl-file`].filter((name) => option(name));
+  const switches = [`${prefix}client-cert-auth`].filter((name) => parseBoolean(option(name)));
+  return [...switches, ...files].map((name) => `--${name} has no effect: ${why}`);
 }
 
 /** As with etcd, who names a CA for clients wants to see their certificates. */
@@ -69,6 +105,7 @@ function clientSide(option: Option, protocol: TlsProtocol): TlsServerSettings {
     ...sideFiles(option, ''),
     crlFile: fileOf(option('client-crl-file')),
     clientCertificates: isDemanded ? ClientCertificates.Demanded : ClientCertificates.Ignored,
+    allowedCommonNames: listOf(option('client-cert-allowed-cn')),
     allowedHostnames: listOf(option('client-cert-allowed-hostname')),
   };
 }

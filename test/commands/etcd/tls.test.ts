@@ -28,13 +28,12 @@ t.test('without https nothing is encrypted, and a certificate is warned of', asy
 t.test('clients and peers have their own files and lists', async (t) => {
   const { tls, client } = await planOf(
     ...[...SECURE, ...PAIRS, '--peer-trusted-ca-file=pca', '--peer-crl-file=pcrl'],
-    ...['--client-crl-file=crl', '--client-cert-allowed-hostname=a,b', '--tls-min-version=TLS1.3'],
+    ...['--client-crl-file=crl', '--tls-min-version=TLS1.3'],
     ...['--peer-cert-allowed-cn=m1,m2', '--peer-client-cert-file=pcc', '--cipher-suites='],
   );
   t.equal(client.isSecure, true);
   t.match(tls.settings?.client, {
     ...{ certFile: 'c', keyFile: 'k', crlFile: 'crl', minVersion: 'TLS1.3' },
-    allowedHostnames: ['a', 'b'],
     clientCertificates: ClientCertificates.Ignored,
   });
   t.match(tls.settings?.peer, {
@@ -48,6 +47,32 @@ t.test('who names a CA for clients, as with etcd, demands their certificates', a
     const { tls } = await planOf(...SECURE, ...PAIRS, flag);
     t.equal(tls.settings?.client?.clientCertificates, ClientCertificates.Demanded);
   }
+});
+
+t.test('client certificates can be restricted by name', async (t) => {
+  const names = ['--client-cert-allowed-hostname=a,b', '--client-cert-allowed-cn=c'];
+  const { tls } = await planOf(...SECURE, ...PAIRS, '--trusted-ca-file=ca', ...names);
+  t.match(tls.settings?.client, { allowedHostnames: ['a', 'b'], allowedCommonNames: ['c'] });
+});
+
+t.test('a name restriction that cannot be enforced stops the start', async (t) => {
+  for (const kind of ['cn', 'hostname']) {
+    const [client, peer] = [`--client-cert-allowed-${kind}=a`, `--peer-cert-allowed-${kind}=a`];
+    await t.rejects(planOf(...PAIRS, client), /cannot be enforced: no client URL uses https/);
+    await t.rejects(planOf(...SECURE, ...PAIRS, client), /enforced: without --trusted-ca-file/);
+    await t.rejects(planOf(...PAIRS, peer), /cannot be enforced: no peer URL uses https/);
+    const automatic = ['--auto-tls', '--peer-auto-tls'];
+    await t.rejects(planOf(...SECURE, ...automatic, peer), /enforced: --peer-auto-tls does not/);
+  }
+});
+
+t.test('verification flags that etcd also ignores are reported', async (t) => {
+  const flags = ['--peer-client-cert-auth', '--peer-trusted-ca-file=ca', '--client-crl-file=crl'];
+  const { warnings } = await planOf(...SECURE, '--auto-tls', '--peer-auto-tls', ...flags);
+  t.strictSame(
+    warnings.map((warning) => warning.split(' has no effect: ')[0]),
+    ['--client-crl-file', '--peer-client-cert-auth', '--peer-trusted-ca-file'],
+  );
 });
 
 t.test('certificates are made where there are none, and tell nobody apart', async (t) => {

@@ -1,0 +1,25 @@
+/**
+ * Recognizes the name of a security setting. etcd ignores a config key or an environment variable
+ * that it does not know. kvorum refuses to start if the setting may be meant to protect the server.
+ */
+
+import { nearWord } from '../line/near-word.ts';
+import { ETCD_FLAGS } from './flags.ts';
+
+const SECURITY_TERMS =
+  /tls|ssl|cert|crl|cipher|secur|trust|allowed|whitelist|cors|auth|crypt|jwt|audit|\b(?:ca|cn)\b/;
+
+/**
+ * Whether a name contains a security term, or is a misspelling of a flag that does.
+ *
+ * @param name in lower case, with dashes; a nested key of the config file with its path
+ */
+export function isSecuritySetting(name: string): boolean {
+  return [name, nearWord(name, ETCD_FLAGS.keys()) ?? ''].some((each) => SECURITY_TERMS.test(each));
+}
+
+/** The error text for an unknown security setting. @param setting as the user wrote it */
+export function unknownSecuritySetting(setting: string): string {
+  const remedy = "correct or remove it (see 'kvorum etcd --help')";
+  return `unknown security setting ${setting}: kvorum cannot enforce it; ${remedy}`;
+}

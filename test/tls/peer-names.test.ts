@@ -1,0 +1,49 @@
+/** A member checks the allowed names of the peers that it dials, not only of those it accepts. */
+
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import { createServer } from 'node:tls';
+import t from 'tap';
+import { NO_LOG } from '../../include/log.ts';
+import type { TlsPeerSettings } from '../../include/tls.ts';
+import { createSystemClock } from '../../src/clock.ts';
+import { openTcp } from '../../src/rpc/connections/dial.ts';
+import { openPeerWay } from '../../src/tls/member-tls.ts';
+import { createPeerAuthority } from './issued-peers.ts';
+
+const issue = await createPeerAuthority(t.testdir());
+const own = await issue('own');
+const other = await issue('other', ['127.0.0.1', 'other.example']);
+
+const echo = createServer(
+  { cert: readFileSync(other.certFile), key: readFileSync(other.keyFile) },
+  (stream) => stream.on('error', () => {}).pipe(stream),
+);
+await once(echo.listen(0, '127.0.0.1'), 'listening');
+t.teardown(() => echo.close());
+
+/** Dials the other peer and sends it data. Resolves with the echo. */
+async function send(allowed: Partial<TlsPeerSettings>): Promise<string> {
+  const machine = { clock: createSystemClock(), log: NO_LOG };
+  const way = openPeerWay({ peer: { ...own, ...allowed } }, openTcp, machine)!;
+  const stream = way.open('127.0.0.1', (echo.address() as AddressInfo).port);
+  try {
+    stream.write('entries');
+    return String(await once(stream, 'data'));
+  } finally {
+    stream.destroy();
+    way.close();
+  }
+}
+
+t.test('a peer with an allowed name receives data', async (t) => {
+  t.equal(await send({}), 'entries');
+  t.equal(await send({ allowedCommonNames: ['own', 'other'] }), 'entries');
+  t.equal(await send({ allowedHostnames: ['other.example'] }), 'entries');
+});
+
+t.test('a peer with another name does not', async (t) => {
+  await t.rejects(send({ allowedCommonNames: ['own'] }), /common name "other" is not among/);
+  await t.rejects(send({ allowedHostnames: ['own.example'] }), /none of the host names allowed/);
+});
