@@ -15,7 +15,7 @@ export const PASSWORD_BYTES_MAX = 72;
 export const TOKEN_BYTES_MAX = 4_096;
 
 /** How somebody logs in. The numbers travel on the wire. */
-export const LoginMethod = { Password: 1, Token: 2, Gateway: 3 } as const;
+export const LoginMethod = { Password: 1, Token: 2, Gateway: 3, Joiner: 4 } as const;
 /** One of the values of LoginMethod. */
 export type LoginMethod = (typeof LoginMethod)[keyof typeof LoginMethod];
 
@@ -39,11 +39,16 @@ export type LoginRequest =
    * A gateway, which may speak for others from then on. Its own node knows the secret that it was
    * started with, any other one the cluster's (Auth.secret).
    */
-  | { readonly method: typeof LoginMethod.Gateway; readonly secret: Buffer };
+  | { readonly method: typeof LoginMethod.Gateway; readonly secret: Buffer }
+  /**
+   * A server with an empty data directory, which names its peer address. The connection stays
+   * unauthenticated, except that MEMBER_LIST returns the member at that address.
+   */
+  | { readonly method: typeof LoginMethod.Joiner; readonly address: string; readonly port: number };
 
 /** Who has logged in. */
 export type LoginResult = {
-  /** Empty for a gateway. */
+  /** Empty for a gateway and for a joiner. */
   readonly user: string;
   /** As of when the login was checked: see Identity. */
   readonly authRevision: number;

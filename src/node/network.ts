@@ -155,7 +155,7 @@ export class Network {
     this.#tls = tls && openPortTls(tls, { clock, log });
     this.#way = tls && openPeerWay(tls, this.#options.openStream, { clock, log });
     const gatewaySecret = secret === undefined ? undefined : Buffer.from(secret);
-    const gate = new Gate(member, { gatewaySecret, ...this.#options.gate });
+    const gate = new Gate(member, { gatewaySecret, ...this.#options.gate }, this.#tls);
     this.#gate = gate;
     this.#server = await listen({
       address,

@@ -14,7 +14,7 @@ import { refuseBusyPorts } from '../server/busy-ports.ts';
 import { joinCluster, type Publication, publishMember } from '../server/join.ts';
 import { createServerLog } from '../server/log.ts';
 import { LogFile } from '../server/log-file.ts';
-import type { MemberCredentials } from '../server/member-client.ts';
+import type { OwnNode } from '../server/member-client.ts';
 import { dnsOf, drawSecret, runServer } from '../server/run-server.ts';
 import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import { type EtcdPlan, initialCluster, memberPlace, otherPlaces } from './plan.ts';
@@ -78,7 +78,7 @@ export async function runEtcd(given: EtcdPlan, context: CommandContext): Promise
       log,
       logFile,
       onServing: (stopped, openOwn) => {
-        void publishMember(publication(plan, id, endpoint, { tls, openOwn }), log, stopped);
+        void publishMember(publication(plan, id, { endpoint, tls, secret, openOwn }), log, stopped);
       },
     },
     context,
@@ -146,16 +146,10 @@ async function besideEtcd(plan: EtcdPlan, terminal: Terminal): Promise<EtcdPlan>
 }
 
 /** As etcd's members, it tells its name and its client's port at each start. */
-function publication(
-  plan: EtcdPlan,
-  id: NodeId,
-  endpoint: string,
-  credentials: MemberCredentials,
-): Publication {
+function publication(plan: EtcdPlan, id: NodeId, node: OwnNode): Publication {
   const { name, client } = plan;
   return {
-    endpoints: [endpoint],
-    credentials,
+    node,
     id,
     facts: { name, clientPort: client.port },
     isDue: (own) => own.name !== name || own.clientPort !== client.port,

@@ -5,21 +5,32 @@
  * A member that was added before (`member add`) and never ran is found by its place; else it is
  * added now. Once it runs it names itself, as etcd's members do: a member without a name has not
  * been started yet.
+ *
+ * With authentication enabled, only root adds members. A joining server can then look up its own
+ * member and nothing else (src/node/clients/joiner.ts).
  */
 
-import type { Client, Member, MemberUpdate } from '../../../include/client.ts';
+import type { Member, MembersReply, MemberUpdate } from '../../../include/client.ts';
 import type { Log } from '../../../include/log.ts';
 import type { ClusterConfig, NodeConfig, NodeId } from '../../../include/node.ts';
-
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import type { MemberPlace } from '../../node/node.ts';
+import { isAt } from '../../node/peers/roster.ts';
 import { readIdentity } from '../../node/start/data-directory.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 import { showOwnJoining } from '../terminal/member-progress.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type FlagReader, readPort, readSwitch } from './flags.ts';
-import { connectAsMember, type MemberCredentials } from './member-client.ts';
+import {
+  connectAsJoiner,
+  connectAsMember,
+  connectToOwnNode,
+  MEMBER_REQUEST_TIMEOUT_MS,
+  type MemberCredentials,
+  type OwnNode,
+} from './member-client.ts';
 import { readServerTls } from './tls-flags.ts';
 
 /** The flags of a node that joins. */
@@ -63,9 +74,6 @@ export type Joined = {
   readonly self: NodeConfig;
 };
 
-/** Milliseconds that the cluster has to answer: a change may wait for another to end. */
-const ASK_TIMEOUT_MS = 15_000;
-
 /** Milliseconds until a member that could not be named tries again. */
 const PUBLISH_AGAIN_MS = 1_000;
 
@@ -96,19 +104,53 @@ export async function joinCluster(settings: JoinSettings, dataDir: string): Prom
   if (known !== undefined) {
     return joinedAs(known.nodeId, known.clusterId, settings);
   }
-  return withClient(settings, async (client) => {
-    const { members, clusterId } = await client.members();
-    const there = members.find((member) => isAt(member, settings.place));
+  const { endpoints, credentials, place, clientPort, isLearner, isAdded = false } = settings;
+  const options = { endpoints, requestTimeoutMs: MEMBER_REQUEST_TIMEOUT_MS };
+  const client = connectAsMember(options, credentials);
+  try {
+    const { members, clusterId } = await client.members().catch((cause: unknown) => {
+      if (!hasCode(cause, ErrorCode.UserEmpty)) throw cause;
+      return listAsJoiner(settings);
+    });
+    const there = members.find((member) => isAt(member, place));
     if (there !== undefined) {
       return joinedAs(checkUnstarted(there, dataDir).id, clusterId, settings);
     }
-    const { place, clientPort, isLearner, isAdded = false } = settings;
     if (isAdded) throw notAdded(place);
     const member = { ...place, isLearner, ...(clientPort === undefined ? {} : { clientPort }) };
     const { added } = await client.addMember(member);
     const [id = -1] = added;
     return joinedAs(id, clusterId, settings);
-  });
+  } finally {
+    await client.close();
+  }
+}
+
+/**
+ * Lists this server's own member. Members of release 0.2 close the connection on this login, so it
+ * is tried only after the cluster has asked for authentication.
+ */
+async function listAsJoiner({
+  endpoints,
+  place,
+  credentials,
+}: JoinSettings): Promise<MembersReply> {
+  const client = connectAsJoiner(endpoints, place, credentials);
+  try {
+    return await client.members();
+  } catch (cause) {
+    if (!hasCode(cause, ErrorCode.MemberNotFound)) throw cause;
+    const at = formatEndpoint(place.address, place.port);
+    const what = `authentication is enabled, and the cluster has no unstarted member at ${at}`;
+    const remedy = 'as root, remove any old member at that address and run member add';
+    throw new CommandError(ExitCode.Error, `${what}: ${remedy}`);
+  } finally {
+    await client.close();
+  }
+}
+
+function hasCode(cause: unknown, code: ErrorCode): boolean {
+  return cause instanceof KvorumError && cause.code === code;
 }
 
 function joinedAs(id: NodeId, clusterId: bigint, settings: JoinSettings): Joined {
@@ -124,23 +166,27 @@ function joinedAs(id: NodeId, clusterId: bigint, settings: JoinSettings): Joined
 export async function nameMember(
   { id }: Joined,
   settings: JoinSettings,
+  node: OwnNode,
   log: Log,
   stopped: AbortSignal,
 ): Promise<void> {
-  const { endpoints, name = `node-${id}`, clientPort, credentials } = settings;
+  const { name = `node-${id}`, clientPort } = settings;
   const facts = { name, ...(clientPort === undefined ? {} : { clientPort }) };
   const isDue = (own: Member): boolean => own.name === '';
-  await publishMember({ endpoints, credentials, id, facts, isDue }, log, stopped);
+  await publishMember({ node, id, facts, isDue }, log, stopped);
 }
 
-/** Shows on a screen how far this member is, until it votes. */
+/** Shows this member's progress on a terminal until it votes, unless authentication is enabled. */
 export async function showProgress(
   { id }: Joined,
   { endpoints, credentials }: JoinSettings,
   terminal: Terminal,
   stopped: AbortSignal,
 ): Promise<void> {
-  const client = connectAsMember({ endpoints, requestTimeoutMs: ASK_TIMEOUT_MS }, credentials);
+  const client = connectAsMember(
+    { endpoints, requestTimeoutMs: MEMBER_REQUEST_TIMEOUT_MS },
+    credentials,
+  );
   stopped.addEventListener('abort', () => void client.close(), { once: true });
   await showOwnJoining(client, terminal, id, stopped);
   await client.close();
@@ -148,9 +194,7 @@ export async function showProgress(
 
 /** What a member tells of itself. */
 export type Publication = {
-  /** Whom it tells. */
-  readonly endpoints: readonly string[];
-  readonly credentials: MemberCredentials;
+  readonly node: OwnNode;
   readonly id: NodeId;
   readonly facts: MemberUpdate;
   /** Whether that is news. */
@@ -159,11 +203,11 @@ export type Publication = {
 
 /** Tells the cluster about this member, where that is due; tries until it is told. */
 export async function publishMember(
-  { endpoints, credentials, id, facts, isDue }: Publication,
+  { node, id, facts, isDue }: Publication,
   log: Log,
   stopped: AbortSignal,
 ): Promise<void> {
-  const client = connectAsMember({ endpoints, requestTimeoutMs: ASK_TIMEOUT_MS }, credentials);
+  const client = connectToOwnNode(node);
   stopped.addEventListener('abort', () => void client.close(), { once: true });
   while (!stopped.aborted) {
     try {
@@ -180,25 +224,9 @@ export async function publishMember(
   await client.close();
 }
 
-async function withClient<T>(
-  { endpoints, credentials }: JoinSettings,
-  use: (client: Client) => Promise<T>,
-): Promise<T> {
-  const client = connectAsMember({ endpoints, requestTimeoutMs: ASK_TIMEOUT_MS }, credentials);
-  try {
-    return await use(client);
-  } finally {
-    await client.close();
-  }
-}
-
 function notAdded({ address, port }: MemberPlace): CommandError {
   const what = `the cluster has no member at http://${formatEndpoint(address, port)}`;
   return new CommandError(ExitCode.Error, `${what}: add it first, with member add`);
-}
-
-function isAt(member: Member, { address, port }: MemberPlace): boolean {
-  return member.address.toLowerCase() === address.toLowerCase() && member.port === port;
 }
 
 /** A member that has run has voted, and must not forget that: its id is not for an empty disk. */

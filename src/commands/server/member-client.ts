@@ -1,34 +1,111 @@
-/** A client that a server makes for itself: it comes to nodes as their members do. */
+/**
+ * The clients that a server uses on its own behalf. All of them connect the way members do, with
+ * the peer certificate if there is one. They differ in how they authenticate.
+ */
 
 import type { Duplex } from 'node:stream';
-import type { Client, ClientOptions } from '../../../include/client.ts';
+import { type Client, type ClientOptions, DIAL_TIMEOUT_MS } from '../../../include/client.ts';
 import { NO_LOG } from '../../../include/log.ts';
+import { type AsRequest, LoginMethod } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import { connect } from '../../client/connect.ts';
+import { memberRequests } from '../../client/operations/members.ts';
+import { type Ask, createAsk } from '../../client/routing/ask.ts';
+import {
+  type Credentials,
+  credentialsOf,
+  gatewayCredentials,
+  ownRequest,
+} from '../../client/routing/credentials.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { openMemberWay } from '../../client/routing/member-way.ts';
+import { Router } from '../../client/routing/router.ts';
 import { createSystemClock } from '../../clock.ts';
+import type { MemberPlace } from '../../node/node.ts';
+import { createRandom, drawSeed } from '../../random.ts';
 
-/** What it comes with; nothing where there is no TLS. */
-export type MemberCredentials = {
-  readonly tls?: TlsNodeSettings | undefined;
-  /** The way to the first endpoint, if that is the node of this process. */
-  readonly openOwn?: (() => Duplex) | undefined;
+/** Milliseconds that the cluster has to respond: a change may wait for another to end. */
+export const MEMBER_REQUEST_TIMEOUT_MS = 15_000;
+
+/** The TLS settings of a member; none for plaintext. */
+export type MemberCredentials = { readonly tls?: TlsNodeSettings | undefined };
+
+/** The node that runs in this process. */
+export type OwnNode = MemberCredentials & {
+  readonly endpoint: string;
+  /** The secret that the node was started with. */
+  readonly secret: string;
+  /** Connects to the node without its port. */
+  readonly openOwn: () => Duplex;
 };
 
-/** Makes the client. @throws KvorumError BadEndpoint, BadCredentials */
-export function connectAsMember(
-  options: ClientOptions,
-  { tls, openOwn }: MemberCredentials,
-): Client {
-  if (tls === undefined && openOwn === undefined) return connect(options);
+/** The requests that a server makes about its own membership. */
+export type MembershipClient = Pick<Client, 'members' | 'updateMember' | 'close'>;
+
+/** Makes a client that does not log in. @throws KvorumError BadEndpoint, BadCredentials */
+export function connectAsMember(options: ClientOptions, { tls }: MemberCredentials): Client {
+  if (tls === undefined) return connect(options);
   const clock = createSystemClock();
   const own = parseEndpoint(options.endpoints[0] ?? '');
-  const way = openMemberWay(own, { tls, openOwn, clock, log: NO_LOG });
+  const way = openMemberWay(own, { tls, clock, log: NO_LOG });
   const client = connect(options, { clock, openStream: way.open });
   const close = async (): Promise<void> => {
     await client.close();
     way.close();
   };
   return { ...client, close };
+}
+
+/**
+ * Makes a client for a server that has no data yet. It may only list the member at `place`.
+ *
+ * @throws KvorumError BadEndpoint, BadCredentials
+ */
+export function connectAsJoiner(
+  endpoints: readonly string[],
+  { address, port }: MemberPlace,
+  credentials: MemberCredentials,
+): Pick<MembershipClient, 'members' | 'close'> {
+  const login = credentialsOf({ method: LoginMethod.Joiner, address, port });
+  return connectWith(login, endpoints, credentials);
+}
+
+/**
+ * Makes a client for a running member. It authenticates as the member's gateway does: to its own
+ * node with that node's secret, and to the leader with the cluster secret that its node returns.
+ *
+ * @throws KvorumError BadEndpoint, BadCredentials
+ */
+export function connectToOwnNode(own: OwnNode): MembershipClient {
+  const login = gatewayCredentials(parseEndpoint(own.endpoint), Buffer.from(own.secret));
+  return connectWith(login, [own.endpoint], own);
+}
+
+function connectWith(
+  credentials: Credentials,
+  names: readonly string[],
+  { tls, openOwn }: Partial<OwnNode>,
+): MembershipClient {
+  const clock = createSystemClock();
+  const endpoints = names.map(parseEndpoint);
+  const way = openMemberWay(endpoints[0]!, { tls, openOwn, clock, log: NO_LOG });
+  const router = new Router({
+    endpoints,
+    credentials,
+    dialTimeoutMs: DIAL_TIMEOUT_MS,
+    hasSessions: false,
+    clock,
+    random: createRandom(drawSeed()),
+    openStream: way.open,
+    onEvent: () => {},
+  });
+  const askPlainly = createAsk(router, MEMBER_REQUEST_TIMEOUT_MS);
+  const ask: Ask = (how, shape, pick) =>
+    askPlainly(how, () => ownRequest(credentials, shape() as AsRequest['request']), pick);
+  const { members, updateMember } = memberRequests(ask);
+  const close = async (): Promise<void> => {
+    router.close();
+    way.close();
+  };
+  return { members, updateMember, close };
 }

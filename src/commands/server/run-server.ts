@@ -137,9 +137,16 @@ export async function serve(
     }),
     log,
     logFile,
-    onServing: (stopped) => {
+    onServing: (stopped, openOwn) => {
       if (joined === undefined || joining === undefined) return;
-      void nameMember(joined, joining, log, stopped);
+      const endpoint = formatEndpoint(self.address, self.port);
+      void nameMember(
+        joined,
+        joining,
+        { endpoint, tls: settings.tls, secret, openOwn },
+        log,
+        stopped,
+      );
       void showProgress(joined, joining, terminal, stopped);
     },
   };

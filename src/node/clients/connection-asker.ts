@@ -23,6 +23,7 @@ import { isLargeReply, LargeReply } from '../../rpc/connections/large-reply.ts';
 import { AuditNotes, type AuditTrail } from '../audit/audit-notes.ts';
 import type { Member } from '../member/member.ts';
 import type { Asker } from '../requests/asker.ts';
+import type { Joiner } from './joiner.ts';
 
 /** The client of one connection. */
 export class ClientAsker implements Asker {
@@ -35,6 +36,8 @@ export class ClientAsker implements Asker {
   holds: () => boolean = () => true;
   /** It may speak for others. */
   isGateway = false;
+  /** Set after a login as a joining server. */
+  joiner: Joiner | undefined;
   /** What of it the audit log is to tell; undefined when there is none. */
   readonly notes: AuditNotes | undefined;
 

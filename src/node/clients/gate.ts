@@ -22,6 +22,7 @@ import type { Timer } from '../../clock.ts';
 import { BCRYPT_COST, Passwords } from '../../passwords/passwords.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
+import type { PortTls } from '../../tls/member-tls.ts';
 import type { AuditTrail } from '../audit/audit-notes.ts';
 import type { Jwt, Proof } from '../identity/jwt.ts';
 import { Logins } from '../identity/logins.ts';
@@ -29,6 +30,7 @@ import { digestOf, TOKEN_TICKS, TOKEN_TTL_MS, TokenClock } from '../identity/tok
 import type { Member } from '../member/member.ts';
 import { type Asker, PATIENT } from '../requests/asker.ts';
 import type { ClientAsker } from './connection-asker.ts';
+import { admitJoiner, configurationFor, type Joiner } from './joiner.ts';
 import { requestRead } from './requests.ts';
 
 /** Bytes of chance in a token: 128 bits. */
@@ -62,6 +64,7 @@ type OnOwner = (who: Identity, holds: () => boolean) => void;
 export class Gate {
   readonly #member: Member;
   readonly #options: GateOptions;
+  readonly #tls: PortTls | undefined;
   readonly #passwords: Pick<Passwords, 'isRight' | 'close'>;
   readonly #logins: Logins;
   readonly #tokens: TokenClock;
@@ -69,12 +72,14 @@ export class Gate {
   readonly #known: WeakSet<Connection> = new WeakSet();
   readonly #timers: readonly Timer[];
 
-  constructor(member: Member, options: GateOptions = {}) {
+  /** @param tls how the member's port verifies peers; undefined for plaintext */
+  constructor(member: Member, options: GateOptions = {}, tls?: PortTls) {
     const { store, raft } = member;
     const { clock, log, transport } = member.options;
     const ttlMs = options.tokenTtlMs ?? TOKEN_TTL_MS;
     this.#member = member;
     this.#options = options;
+    this.#tls = tls;
     this.#passwords = options.passwords ?? new Passwords();
     this.#logins = new Logins({
       auth: store.auth,
@@ -131,11 +136,21 @@ export class Gate {
     const { isEnabled } = store.auth.status();
     if (!isEnabled) return asker.refuse(id, ErrorCode.AuthNotEnabled, undefined);
     if (login.method === LoginMethod.Password) return this.#checkPassword(asker, id, login);
+    if (login.method === LoginMethod.Joiner) return this.#admitJoiner(asker, id, login);
     this.whoHas(
       login.token,
       (who, holds) => this.#settle(asker, id, who, holds),
       (refusal) => asker.refuse(id, refusal, undefined),
     );
+  }
+
+  /** Answers a joiner's MEMBER_LIST with its own member. */
+  listJoiner(asker: Asker, id: number, joiner: Joiner): void {
+    const { store } = this.#member;
+    const configuration = configurationFor(joiner, store.applied().configuration);
+    if (configuration === undefined) return asker.refuse(id, ErrorCode.MemberNotFound, undefined);
+    const body = { ...this.#member.header(store.revision()), configuration };
+    asker.answer(id, { type: FrameType.MemberList, body });
   }
 
   /** Finds out who has a token, now or when this member has caught up; refuses if nobody has. */
@@ -242,6 +257,23 @@ export class Gate {
     this.#known.add(asker.connection);
     const known = isOwn ? auth.secret() : undefined;
     this.#answer(asker, id, { user: '', authRevision: 0, token: '', secret: known ?? NO_SECRET });
+  }
+
+  /** The reply's header has the cluster id, so it is sent only if the joiner has a member. */
+  #admitJoiner(asker: ClientAsker, id: number, place: Pick<Joiner, 'address' | 'port'>): void {
+    const joiner = admitJoiner(place, asker.connection.guest, this.#tls);
+    if (joiner === undefined) {
+      const why = 'kvorum: joining needs a peer certificate that is valid for the peer address';
+      return asker.refuse(id, ErrorCode.PermissionDenied, why);
+    }
+    this.#catchUp((refusal) => {
+      if (refusal !== 0) return asker.refuse(id, refusal, undefined);
+      if (configurationFor(joiner, this.#member.store.applied().configuration) === undefined) {
+        return asker.refuse(id, ErrorCode.MemberNotFound, undefined);
+      }
+      asker.joiner = joiner;
+      this.#answer(asker, id, { user: '', authRevision: 0, token: '', secret: NO_SECRET });
+    });
   }
 
   /**

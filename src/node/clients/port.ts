@@ -37,6 +37,7 @@ import { ClientAsker } from './connection-asker.ts';
 import { Gate } from './gate.ts';
 import { requestObserve } from './observe.ts';
 import {
+  isNobody,
   isRefused,
   refuseWhileInstalling,
   requestAuth,
@@ -201,6 +202,10 @@ function serveFrame(
 /** Serves what is no write. */
 function serveRequest(client: Client, asker: Asker, id: number, request: Request): void {
   const { member, watches, v2Waits } = client;
+  const { joiner } = client.asker;
+  if (joiner !== undefined && request.type === FrameType.MemberList && isNobody(member, asker)) {
+    return client.gate.listJoiner(asker, id, joiner);
+  }
   switch (request.type) {
     case FrameType.Login:
       return client.gate.logIn(client.asker, id, request.body);

@@ -12,6 +12,8 @@ import {
   type Roster,
 } from '../../../include/node.ts';
 
+type PeerAddress = Pick<MemberRecord, 'address' | 'port'>;
+
 /** The configuration that nodes.conf gives a new cluster. */
 export function firstConfiguration(nodes: readonly NodeConfig[]): Configuration {
   const idsOf = (role: NodeConfig['role']): NodeId[] =>
@@ -40,6 +42,11 @@ export function rosterOfNodes(nodes: readonly NodeConfig[]): Roster {
 /** The record of a member. */
 export function recordOf(roster: Roster, id: NodeId): MemberRecord | undefined {
   return roster.members.find((member) => member.id === id);
+}
+
+/** Whether a member has this peer address. */
+export function isAt(member: PeerAddress, { address, port }: PeerAddress): boolean {
+  return member.address.toLowerCase() === address.toLowerCase() && member.port === port;
 }
 
 /** Whether a node was a member and is none any more; who is newer than the roster was not. */

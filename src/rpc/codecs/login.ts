@@ -39,6 +39,9 @@ export function putLoginRequest(writer: FrameWriter, login: LoginRequest): void 
       return putName(writer, login.token);
     case LoginMethod.Gateway:
       return writer.sized(login.secret);
+    case LoginMethod.Joiner:
+      putName(writer, login.address);
+      return writer.u16(login.port);
   }
 }
 
@@ -56,6 +59,8 @@ export function readLoginRequest(body: BodyReader): LoginRequest {
       return { method, token: readName(body, 'token') };
     case LoginMethod.Gateway:
       return { method, secret: body.sized('secret') };
+    case LoginMethod.Joiner:
+      return { method, address: readName(body, 'address'), port: body.u16('port') };
     default:
       throw malformed('method', `${method} is unknown`);
   }

@@ -92,6 +92,7 @@ export function drawLogin(random: Random): LoginRequest {
     },
     { method: LoginMethod.Token, token: drawText(random) },
     { method: LoginMethod.Gateway, secret: drawBytes(random) },
+    { method: LoginMethod.Joiner, address: drawText(random), port: random.below(0x1_0000) },
   ];
   return drawn[random.below(drawn.length)]!;
 }

@@ -1,0 +1,142 @@
+/** Joining a cluster that has authentication enabled, and what a joining server cannot do. */
+
+import { connect as connectTcp } from 'node:net';
+import t, { type Test } from 'tap';
+import { CLUSTER } from '../../../include/kvstore.ts';
+import { NO_LOG } from '../../../include/log.ts';
+import { ErrorCode, FrameType, LoginMethod, type Request } from '../../../include/rpc.ts';
+import { ClientCertificates, type TlsNodeSettings } from '../../../include/tls.ts';
+import { changeRequest } from '../../../src/client/operations/members.ts';
+import { putRequest, rangeRequest } from '../../../src/client/requests/key-requests.ts';
+import { type JoinSettings, joinCluster, nameMember } from '../../../src/commands/server/join.ts';
+import { connectAsJoiner } from '../../../src/commands/server/member-client.ts';
+import { decodeError, writeHello } from '../../../src/rpc/codecs/connection.ts';
+import { decodeReply } from '../../../src/rpc/codecs/reply.ts';
+import { writeRequest } from '../../../src/rpc/codecs/request.ts';
+import { guard } from '../../node/clients/guarded.ts';
+import { GrowingCluster } from '../../node/growing-cluster.ts';
+import { CLIENT_HELLO, RawClient } from '../../rpc/raw-client.ts';
+import { createPeerAuthority } from '../../tls/issued-peers.ts';
+
+const HOST = '127.0.0.1';
+const issue = await createPeerAuthority(t.testdir());
+const member = await issue('member');
+const elsewhere = await issue('elsewhere', ['192.0.2.1']);
+const operator = await issue('operator', []);
+
+const client = { ...member, clientCertificates: ClientCertificates.Demanded };
+const MODES = {
+  plaintext: undefined,
+  'client TLS': { client },
+  'peer TLS': { peer: member },
+  'unverified peer TLS': { peer: { ...member, skipVerify: true } },
+  'client TLS and unverified peer TLS': { client, peer: { ...member, skipVerify: true } },
+  'mutual TLS': { client, peer: member },
+} as const satisfies Record<string, TlsNodeSettings | undefined>;
+
+/** Starts one member with authentication enabled, and picks the address of a second. */
+async function start(t: Test, tls: TlsNodeSettings | undefined) {
+  const cluster = await GrowingCluster.start(t, { tls, secret: 'first' });
+  const endpoints = [`${HOST}:${cluster.ports.get(0)}`];
+  const root = await guard(t, endpoints, tls?.client === undefined ? {} : { tls: operator });
+  const place = { address: HOST, port: await cluster.choosePort() };
+  const settings: JoinSettings = {
+    ...{ endpoints, place, clientPort: 2379, name: 'second', isLearner: false },
+    credentials: { tls },
+  };
+  const join = (more: Partial<JoinSettings> = {}) =>
+    joinCluster({ ...settings, ...more }, cluster.directoryOf(1));
+  return { cluster, root, place, settings, join };
+}
+
+for (const [mode, tls] of Object.entries(MODES)) {
+  t.test(`an added member joins and publishes its name: ${mode}`, async (t) => {
+    const { cluster, root, place, settings, join } = await start(t, tls);
+    const { added, clusterId } = await root.addMember(place);
+    const joined = await join();
+    t.strictSame([joined.id, joined.cluster.clusterId], [added[0], clusterId]);
+
+    cluster.ports.set(joined.id, place.port);
+    const { openStream: openOwn } = await cluster.startNode(joined.id, { secret: 'second' });
+    const own = { endpoint: `${HOST}:${place.port}`, tls, secret: 'second', openOwn };
+    await nameMember(joined, settings, own, NO_LOG, AbortSignal.timeout(20_000));
+    t.match((await root.members()).members[1], { name: 'second', clientPort: 2379 });
+  });
+}
+
+t.test('a server cannot add itself, even with a peer certificate', async (t) => {
+  for (const tls of [MODES.plaintext, MODES['mutual TLS']]) {
+    const { root, join } = await start(t, tls);
+    await t.rejects(join(), /no unstarted member at 127.0.0.1:\d+: as root/);
+    t.equal((await root.members()).members.length, 1);
+  }
+});
+
+t.test('only a verified peer learns of a member that has started', async (t) => {
+  for (const [tls, error] of [
+    [MODES.plaintext, /no unstarted member/],
+    [MODES['unverified peer TLS'], /no unstarted member/],
+    [MODES['mutual TLS'], /has run already/],
+  ] as const) {
+    const { cluster, join } = await start(t, tls);
+    await t.rejects(join({ place: { address: HOST, port: cluster.ports.get(0)! } }), error);
+  }
+});
+
+t.test('with peer TLS, joining needs a peer certificate for that address', async (t) => {
+  const cases: readonly (readonly [string, TlsNodeSettings, TlsNodeSettings | undefined])[] = [
+    ['plaintext', MODES['peer TLS'], undefined],
+    ['a certificate for another host', MODES['peer TLS'], { peer: elsewhere }],
+    ['a certificate for no host', MODES['peer TLS'], { peer: operator }],
+    ['a client certificate', MODES['mutual TLS'], { client: member }],
+  ];
+  for (const [name, clusterTls, tls] of cases) {
+    const { root, place, join } = await start(t, clusterTls);
+    await root.addMember(place);
+    await t.rejects(join({ credentials: { tls } }), { code: ErrorCode.PermissionDenied }, name);
+  }
+});
+
+t.test('a joiner sees its own member, and only until that has started', async (t) => {
+  const { root, place, settings } = await start(t, undefined);
+  await root.addMember(place);
+  const joiner = connectAsJoiner(settings.endpoints, place, {});
+  t.teardown(() => joiner.close());
+  const { members } = await joiner.members();
+  t.strictSame(members, (await root.members()).members.slice(1));
+  await root.updateMember(1, { name: 'second' });
+  await t.rejects(joiner.members(), { code: ErrorCode.MemberNotFound });
+});
+
+t.test('a joiner gets no secret, and its other requests are rejected', async (t) => {
+  const { cluster, root, place } = await start(t, undefined);
+  await root.addMember(place);
+  const raw = new RawClient(connectTcp({ host: HOST, port: cluster.ports.get(0)! }));
+  t.teardown(() => raw.close());
+  const send = async (write: Parameters<RawClient['write']>[0]) => {
+    const count = raw.frames.length + 1;
+    raw.write(write);
+    await raw.heard(count);
+    return raw.frames.at(-1)!;
+  };
+  await send((writer) => writeHello(writer, CLIENT_HELLO));
+  const body = { method: LoginMethod.Joiner, ...place } as const;
+  const login = await send((writer) => writeRequest(writer, 1, { type: FrameType.Login, body }));
+  const result = decodeReply(FrameType.Login, login.body, 0, login.body.length).body;
+  t.strictSame([result.user, result.token, result.secret.length], ['', '', 0]);
+
+  const list = { type: FrameType.MemberList, body: { serializable: true } } as const;
+  const requests: readonly Request[] = [
+    { type: FrameType.Put, body: putRequest('a', 'b', {}) },
+    { type: FrameType.Range, body: rangeRequest('a', {}) },
+    { type: FrameType.Status },
+    { type: FrameType.SnapshotSave },
+    { type: FrameType.MemberChange, body: changeRequest([{ update: 1, name: 'x' }], {}) },
+    { type: FrameType.MemberChange, body: changeRequest([{ remove: 1 }], {}) },
+    { type: FrameType.As, asker: CLUSTER, request: list },
+  ];
+  for (const request of requests) {
+    const { body: error } = await send((writer) => writeRequest(writer, 2, request));
+    t.equal(decodeError(error, 0, error.length).code, ErrorCode.UserEmpty, `type ${request.type}`);
+  }
+});
