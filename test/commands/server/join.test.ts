@@ -49,64 +49,41 @@ async function start(t: Test, tls: TlsNodeSettings | undefined) {
   return { cluster, root, place, settings, join };
 }
 
+/** For the modes that verify peers: TLS settings that can connect, but do not prove the address. */
+const UNPROVEN: Readonly<Record<string, readonly (TlsNodeSettings | undefined)[]>> = {
+  'peer TLS': [undefined, { peer: elsewhere }, { peer: operator }],
+  'mutual TLS': [{ client: member }, { peer: elsewhere }],
+};
+
 for (const [mode, tls] of Object.entries(MODES)) {
-  t.test(`an added member joins and publishes its name: ${mode}`, async (t) => {
+  t.test(`only an added member joins, and it publishes its name: ${mode}`, async (t) => {
     const { cluster, root, place, settings, join } = await start(t, tls);
+    await t.rejects(join(), /no unstarted member at .*: as root/, 'a server cannot add itself');
+    await t.rejects(
+      join({ place: { address: HOST, port: cluster.ports.get(0)! } }),
+      mode in UNPROVEN ? /has run already/ : /no unstarted member/,
+      'only a verified peer learns of a member that has started',
+    );
+
     const { added, clusterId } = await root.addMember(place);
+    for (const other of UNPROVEN[mode] ?? []) {
+      await t.rejects(join({ credentials: { tls: other } }), { code: ErrorCode.PermissionDenied });
+    }
     const joined = await join();
     t.strictSame([joined.id, joined.cluster.clusterId], [added[0], clusterId]);
+    const joiner = connectAsJoiner(settings.endpoints, place, { tls });
+    t.teardown(() => joiner.close());
+    t.strictSame((await joiner.members()).members, (await root.members()).members.slice(1));
 
     cluster.ports.set(joined.id, place.port);
     const { openStream: openOwn } = await cluster.startNode(joined.id, { secret: 'second' });
     const own = { endpoint: `${HOST}:${place.port}`, tls, secret: 'second', openOwn };
     await nameMember(joined, settings, own, NO_LOG, AbortSignal.timeout(20_000));
     t.match((await root.members()).members[1], { name: 'second', clientPort: 2379 });
+    if (mode in UNPROVEN) return;
+    await t.rejects(joiner.members(), { code: ErrorCode.MemberNotFound }, 'the lookup has ended');
   });
 }
-
-t.test('a server cannot add itself, even with a peer certificate', async (t) => {
-  for (const tls of [MODES.plaintext, MODES['mutual TLS']]) {
-    const { root, join } = await start(t, tls);
-    await t.rejects(join(), /no unstarted member at 127.0.0.1:\d+: as root/);
-    t.equal((await root.members()).members.length, 1);
-  }
-});
-
-t.test('only a verified peer learns of a member that has started', async (t) => {
-  for (const [tls, error] of [
-    [MODES.plaintext, /no unstarted member/],
-    [MODES['unverified peer TLS'], /no unstarted member/],
-    [MODES['mutual TLS'], /has run already/],
-  ] as const) {
-    const { cluster, join } = await start(t, tls);
-    await t.rejects(join({ place: { address: HOST, port: cluster.ports.get(0)! } }), error);
-  }
-});
-
-t.test('with peer TLS, joining needs a peer certificate for that address', async (t) => {
-  const cases: readonly (readonly [string, TlsNodeSettings, TlsNodeSettings | undefined])[] = [
-    ['plaintext', MODES['peer TLS'], undefined],
-    ['a certificate for another host', MODES['peer TLS'], { peer: elsewhere }],
-    ['a certificate for no host', MODES['peer TLS'], { peer: operator }],
-    ['a client certificate', MODES['mutual TLS'], { client: member }],
-  ];
-  for (const [name, clusterTls, tls] of cases) {
-    const { root, place, join } = await start(t, clusterTls);
-    await root.addMember(place);
-    await t.rejects(join({ credentials: { tls } }), { code: ErrorCode.PermissionDenied }, name);
-  }
-});
-
-t.test('a joiner sees its own member, and only until that has started', async (t) => {
-  const { root, place, settings } = await start(t, undefined);
-  await root.addMember(place);
-  const joiner = connectAsJoiner(settings.endpoints, place, {});
-  t.teardown(() => joiner.close());
-  const { members } = await joiner.members();
-  t.strictSame(members, (await root.members()).members.slice(1));
-  await root.updateMember(1, { name: 'second' });
-  await t.rejects(joiner.members(), { code: ErrorCode.MemberNotFound });
-});
 
 t.test('a joiner gets no secret, and its other requests are rejected', async (t) => {
   const { cluster, root, place } = await start(t, undefined);
