@@ -1,6 +1,6 @@
 /**
- * The checks that etcd makes when it applies a logged request: alarms, then permissions. They follow
- * etcd's newest release.
+ * The checks that etcd makes when it applies a logged request: alarms, then permissions. They
+ * follow etcd's newest release.
  *
  * They differ from kvorum's own (check-access.ts) in three ways. A key operation fails if any user
  * or role has changed since its sender was authenticated. A change to users or roles does not.

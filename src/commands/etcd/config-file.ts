@@ -41,7 +41,7 @@ const NESTED_KEYS: ReadonlyMap<string, string> = new Map([
   ['discovery-config.client.auth.password', 'discovery-password'],
 ]);
 
-/** etcd accepts this key, but checks the address in a certificate only for peers. So does kvorum. */
+/** Accepted but without effect: only a peer's certificate is checked against its address. */
 const WITHOUT_EFFECT = 'client-transport-security.skip-client-san-verification';
 
 /** Most levels of nested maps. etcd's file has four; the limit ends a circular YAML alias. */
