@@ -6,6 +6,8 @@ import type { Client } from '../../include/client.ts';
 import type { Log } from '../../include/log.ts';
 import { createSystemClock } from '../../src/clock.ts';
 import { type GatewayOptions, startGateway } from '../../src/gateway/gateway.ts';
+import type { Member } from '../../src/node/member/member.ts';
+import type { NodeOptions } from '../../src/node/node.ts';
 import { createRandom } from '../../src/random.ts';
 import { openTcp } from '../../src/rpc/connections/dial.ts';
 import { createMarkMemory } from '../../src/rpc/connections/state-mark.ts';
@@ -22,6 +24,7 @@ export type InProcess = {
   readonly endpoint: string;
   /** A client of the node. */
   readonly client: Client;
+  readonly member: Member;
   /** Bytes that the node has told the gateway. */
   readonly toldBytes: () => number;
   /** Stops the gateway. */
@@ -31,10 +34,14 @@ export type InProcess = {
 /** Starts both, the node until it leads; they end with the test. */
 export async function startInProcess(
   t: Test,
-  limits: Pick<GatewayOptions, 'connectionsMax' | 'hasV2' | 'release'> = {},
+  limits: Pick<
+    GatewayOptions,
+    'connectionsMax' | 'hasV2' | 'release' | 'bcryptCost' | 'secret'
+  > = {},
+  nodeOptions: Partial<NodeOptions> = {},
 ): Promise<InProcess> {
   const mark = createMarkMemory();
-  const { endpoint, member } = await LoneMember.start(t, { mark });
+  const { endpoint, member } = await LoneMember.start(t, { mark, ...nodeOptions });
   const client = clientOf(t, [endpoint]);
   const { clusterId } = member.options;
   let toldBytes = 0;
@@ -53,5 +60,5 @@ export async function startInProcess(
   });
   t.teardown(() => gateway.stop());
   const [port = 0] = gateway.ports;
-  return { port, endpoint, client, toldBytes: () => toldBytes, stop: gateway.stop };
+  return { port, endpoint, client, member, toldBytes: () => toldBytes, stop: gateway.stop };
 }

@@ -12,6 +12,7 @@ import {
 } from '../../../include/rpc.ts';
 import { quote } from '../../client/terminal/json.ts';
 import { GATEWAY } from '../calls/asker.ts';
+import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Member } from '../schema/cluster.ts';
@@ -126,7 +127,8 @@ function placeIn(body: string): { address: string; port: number } {
   if (deep !== undefined) throw new MessageError(400, `URL must not contain a path: ${deep}`);
   try {
     return placeOf(urls);
-  } catch {
+  } catch (error) {
+    if (error instanceof RpcError) throw new MessageError(400, error.message);
     throw new MessageError(400, `URL address does not have the form "host:port": ${first}`);
   }
 }

@@ -1,14 +1,19 @@
 /** etcd's alarms: what is wrong with members. */
 
+import { GrpcCode } from '../../../include/gateway.ts';
 import { type Alarm, AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE, type NodeStatus } from '../../../include/node.ts';
 import { type AlarmsReply, ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
 import type { Behalf } from '../calls/asker.ts';
+import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { AlarmRequest, AlarmResponse } from '../schema/maintenance.ts';
 import { checkRoot } from './check-root.ts';
 import { nodeIdOf } from './cluster.ts';
+
+/** The action GET. */
+const LIST = 0;
 
 /** Stands for any kind of alarm. */
 const ANY_KIND = 0;
@@ -19,7 +24,7 @@ export const ALARM_NAMES: ReadonlyMap<AlarmKind, string> = new Map([
   [AlarmKind.Corrupt, 'CORRUPT'],
 ]);
 
-/** Lists alarms, or raises or disarms one. What etcd does not know is answered with none. */
+/** Lists, raises or disarms alarms. Raising or disarming the type NONE does nothing, as in etcd. */
 export async function answerAlarm(
   node: NodeClient,
   { action, memberID, alarm }: AlarmRequest,
@@ -27,12 +32,18 @@ export async function answerAlarm(
 ): Promise<AlarmResponse> {
   const kind = [...ALARM_NAMES.keys()].find((each) => each === alarm);
   const isChange = action === AlarmAction.Raise || action === AlarmAction.Disarm;
+  if (!isChange && action !== LIST) {
+    throw new RpcError(GrpcCode.InvalidArgument, `kvorum: unknown alarm action ${action}`);
+  }
   if (!isChange) {
     const reply = await node.request({ type: FrameType.AlarmList }, call);
     const isMeant = (each: Alarm): boolean => alarm === ANY_KIND || each.kind === alarm;
     return alarmResponse(node, { ...reply, alarms: reply.alarms.filter(isMeant) });
   }
   await checkRoot(node, call);
+  if (kind === undefined && alarm !== ANY_KIND && action === AlarmAction.Raise) {
+    throw new RpcError(GrpcCode.InvalidArgument, `kvorum: unknown alarm type ${alarm}`);
+  }
   const nodeId = await nodeIdOf(node, memberID).catch(() => NO_NODE);
   if (kind === undefined || (nodeId === NO_NODE && action === AlarmAction.Disarm)) {
     return alarmResponse(node, { ...(await node.status()), alarms: [] });

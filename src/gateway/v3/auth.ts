@@ -31,9 +31,11 @@ import {
   type AuthenticateResponse,
   AuthService,
 } from '../schema/auth.ts';
+import type { AuthUserChangePasswordRequest } from '../schema/auth-users.ts';
 import type { Permission as PermissionMessage } from '../schema/authpb.ts';
 import type { ResponseHeader } from '../schema/header.ts';
 import { checkRoot } from './check-root.ts';
+import { decodeHashedPassword, UNUSABLE_HASH } from './password-fields.ts';
 
 /** Makes the hash of a password. */
 export type HashPassword = (password: string) => Promise<string>;
@@ -104,18 +106,23 @@ async function logIn(
 }
 
 function addUsers(methods: Methods, node: NodeClient, hashPassword: HashPassword): void {
-  /** Costs much, so that strangers may not ask for it. */
-  const hash = async (password: string, by: Behalf): Promise<string> => {
+  /** Returns the hash to store. As in etcd, `password` takes precedence over `hashedPassword`. */
+  const hashOf = async (request: AuthUserChangePasswordRequest, by: Behalf): Promise<string> => {
+    const { password, hashedPassword } = request;
+    // Hashing is expensive, so check the permission first.
     await checkRoot(node, by);
+    if (password === '' && hashedPassword !== '') return decodeHashedPassword(hashedPassword);
     return hashPassword(password);
   };
-  change(methods, node, AuthService.UserAdd, async ({ name: user, password, options }, call) => {
-    const passwordHash = options?.no_password === true ? '' : await hash(password, call);
-    return { action: AuthAction.UserAdd, user, passwordHash };
+  change(methods, node, AuthService.UserAdd, async (request, call) => {
+    const passwordHash = request.options?.no_password === true ? '' : await hashOf(request, call);
+    return { action: AuthAction.UserAdd, user: request.name, passwordHash };
   });
-  change(methods, node, AuthService.UserChangePassword, async ({ name: user, password }, call) => {
-    const passwordHash = await hash(password, call);
-    return { action: AuthAction.UserPassword, user, passwordHash };
+  change(methods, node, AuthService.UserChangePassword, async (request, call) => {
+    // As in etcd 3.5 and later, this disables password logins. It does not set the empty password.
+    const isBlank = request.password === '' && request.hashedPassword === '';
+    const passwordHash = isBlank ? UNUSABLE_HASH : await hashOf(request, call);
+    return { action: AuthAction.UserPassword, user: request.name, passwordHash };
   });
   change(methods, node, AuthService.UserDelete, ({ name: user }) => ({
     action: AuthAction.UserDelete,

@@ -1,5 +1,6 @@
 /** etcd's Cluster: who the members are, and changing that. */
 
+import { GrpcCode } from '../../../include/gateway.ts';
 import {
   MemberGoal,
   type MemberRecord,
@@ -17,8 +18,9 @@ import {
   type ReplyHeader,
   type SpokenFor,
 } from '../../../include/rpc.ts';
-import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
+import { type Endpoint, formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { GATEWAY } from '../calls/asker.ts';
+import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -128,18 +130,25 @@ export function rosterOf({ configuration }: MembersReport): Roster {
 }
 
 /**
- * Where a member is, by etcd's peer URLs: a node has one, and how it speaks is its own matter.
+ * Returns a member's address from its peer URLs. The member's TLS settings decide the scheme.
  *
  * @throws KvorumError InvalidPeerUrl
+ * @throws RpcError if the URLs name several addresses, because only one can be stored
  */
 export function placeOf(urls: readonly string[]): { address: string; port: number } {
+  const [first, ...others] = urls.map(parsePeerUrl);
+  if (first === undefined) throw new KvorumError(ErrorCode.InvalidPeerUrl);
+  if (others.some(({ host, port }) => host !== first.host || port !== first.port)) {
+    const why = `kvorum: ${urls.length} peer URLs were given, but a member can have only one`;
+    throw new RpcError(GrpcCode.InvalidArgument, why);
+  }
+  return { address: first.host, port: first.port };
+}
+
+function parsePeerUrl(url: string): Endpoint {
+  if (!/^https?:\/\//.test(url)) throw new KvorumError(ErrorCode.InvalidPeerUrl);
   try {
-    const [first] = urls.map((url) => {
-      if (!/^https?:\/\//.test(url)) throw new KvorumError(ErrorCode.InvalidPeerUrl);
-      return parseEndpoint(url);
-    });
-    if (first === undefined) throw new KvorumError(ErrorCode.InvalidPeerUrl);
-    return { address: first.host, port: first.port };
+    return parseEndpoint(url);
   } catch {
     throw new KvorumError(ErrorCode.InvalidPeerUrl);
   }

@@ -114,9 +114,9 @@ async function streamRange(
 ): Promise<void> {
   const whole = rangeRequest(request);
   const isSorted = whole.sortTarget !== SortTarget.Key || whole.sortOrder === SortOrder.Descend;
-  const isFiltered =
-    whole.minModRevision + whole.maxModRevision !== 0 ||
-    whole.minCreateRevision + whole.maxCreateRevision !== 0;
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = whole;
+  const filters = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
+  const isFiltered = filters.some((revision) => revision !== 0);
   if (isSorted || isFiltered) {
     const why = 'etcdserver: range stream does not sort or filter';
     throw new RpcError(GrpcCode.Unimplemented, why);
