@@ -27,11 +27,14 @@ export class CallMeter {
   readonly durations = new Histogram(REQUEST_SECONDS_BOUNDS);
   /** Whether one request gets one answer. */
   readonly isUnary: boolean;
+  /** Whether its calls count towards UNARY_CALLS_MAX. */
+  isLimited: boolean;
   readonly #meters: CallMeters;
 
   constructor(method: Method, meters: CallMeters) {
     this.method = method;
     this.isUnary = !method.streamsRequests && !method.streamsResponses;
+    this.isLimited = this.isUnary;
     this.#meters = meters;
   }
 
@@ -42,14 +45,14 @@ export class CallMeter {
   started(clientVersion: string | undefined): number {
     this.startedCount += 1;
     this.#meters.clients.count(clientVersion, this.isUnary);
-    if (this.isUnary) this.#meters.counts.callCount += 1;
+    if (this.isLimited) this.#meters.counts.callCount += 1;
     return this.#meters.clock.nowMs();
   }
 
   /** A call has ended. */
   handled(code: GrpcCode, startedMs: number): void {
     this.handledCounts[code]! += 1;
-    if (this.isUnary) this.#meters.counts.callCount -= 1;
+    if (this.isLimited) this.#meters.counts.callCount -= 1;
     this.durations.observe((this.#meters.clock.nowMs() - startedMs) / 1_000);
   }
 }

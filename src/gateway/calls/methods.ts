@@ -76,6 +76,19 @@ export class Methods {
     this.#add(method as Method, { handle: admitted as Entry['handle'], open: undefined });
   }
 
+  /**
+   * Adds a unary method that waits for another client. Its calls do not count towards
+   * UNARY_CALLS_MAX, or enough waiters would lock out the call that releases them. Each holds a
+   * watch, so the limits on watches bound them.
+   */
+  blocking<Request, Response>(
+    method: Method<Request, Response>,
+    handle: (request: Request, call: Call<Response>) => void,
+  ): void {
+    this.unary(method, handle);
+    this.find(`/${method.service}/${method.name}`)!.meter.isLimited = false;
+  }
+
   /** Adds a method with one request and one answer, which may take its time. */
   answering<Request, Response>(
     method: Method<Request, Response>,

@@ -10,6 +10,7 @@ import {
   CompareResult,
   CompareTarget,
   EventKind,
+  type KeyValue,
   NO_RANGE_END,
   OpKind,
   type RangeRequest,
@@ -28,7 +29,7 @@ import {
 } from '../../../include/rpc.ts';
 import { WatchTask } from '../../client/operations/watcher.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
-import { type Call, statusOfError } from '../calls/call.ts';
+import { type Call, RpcError, statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
 /** Seconds of the lease that a contender without one is given; nobody renews it. */
@@ -39,18 +40,38 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 /** At which node somebody contends, and who that is. */
 export type Party = { readonly node: NodeClient; readonly asker: SpokenFor | undefined };
 
-/** Who waits for what, under one name. */
-export type Contender = {
+/** A contender's key in the queue of a lock or an election. */
+export type Claim = {
   readonly prefix: Buffer;
   readonly key: Buffer;
   readonly lease: bigint;
+  readonly createRevision: number;
+  /** The key's value if an earlier call with the same lease created it; otherwise undefined. */
+  readonly earlierValue: Buffer | undefined;
+  /** The header of the transaction that created or found the key. */
+  readonly head: ReplyHeader;
 };
 
-/** A contender by its lease; one without is given a lease. */
-export async function contenderOf(party: Party, name: Buffer, lease: bigint): Promise<Contender> {
-  const held = lease === 0n ? await grant(party) : lease;
-  const prefix = prefixOf(name);
-  return { prefix, key: Buffer.concat([prefix, Buffer.from(held.toString(16))]), lease: held };
+/** Joins the queue of a name, or finds the place that the lease already has in it. */
+export async function claim(
+  party: Party,
+  request: { readonly name: Buffer; readonly lease: bigint },
+  value: Buffer,
+): Promise<Claim> {
+  const lease = await leaseOrGrant(party, request.lease);
+  const prefix = prefixOf(request.name);
+  const key = Buffer.concat([prefix, Buffer.from(lease.toString(16))]);
+  const head = await ifCreatedAt(party, key, 0, [putOp(key, value, lease)], [getOp(key)]);
+  const earlier = firstPairOf(head);
+  const createRevision = earlier?.createRevision ?? head.revision;
+  return { prefix, key, lease, createRevision, earlierValue: earlier?.value, head };
+}
+
+/** Returns the lease of a request, or a new one if it names none. */
+export async function leaseOrGrant(party: Party, lease: bigint): Promise<bigint> {
+  if (lease !== 0n) return lease;
+  const body = { id: 0n, ttlSeconds: LEASE_SECONDS };
+  return (await party.node.request({ type: FrameType.LeaseGrant, body }, party)).id;
 }
 
 /** What all keys of a name start with. */
@@ -59,44 +80,69 @@ export function prefixOf(name: Buffer): Buffer {
 }
 
 /**
- * Waits until no key under the prefix is as old as `createRevision`.
+ * Waits until a claim is the oldest of its queue. Withdraws it if the call ends or fails first.
  *
- * @param giveBack takes away what the contender holds: when nobody waits any more, or waiting fails
- * @returns the head of the last look; undefined when nobody waits any more
+ * @param lostMessage the error if the claim's key is gone: its lease expired, or it was deleted
+ * @returns the header of a revision at which the claim was the oldest; undefined if the call ended
  */
-export async function waitForElders(
+export async function waitForTurn(
   party: Party,
-  prefix: Buffer,
-  createRevision: number,
+  own: Claim,
   call: Call<never>,
-  giveBack: () => Promise<unknown>,
+  lostMessage: string,
 ): Promise<ReplyHeader | undefined> {
   try {
-    const head = await waitInLine(party, prefix, createRevision, call);
-    if (!call.isEnded) return head;
+    while (!call.isEnded) {
+      const look = await readPredecessor(party, own, call);
+      if (call.isEnded) break;
+      if (!look.succeeded) throw new RpcError(GrpcCode.Unknown, lostMessage);
+      const predecessor = firstPairOf(look);
+      if (predecessor === undefined) return look;
+      await waitForDeletion(party, predecessor.key, look.revision + 1, call);
+    }
   } catch (error) {
-    void giveBack().catch(() => undefined); // its lease ends, then
+    void withdraw(party, own).catch(() => undefined); // the key then ends with its lease
     throw error;
   }
-  await giveBack();
+  await withdraw(party, own);
   return undefined;
 }
 
-/** Returns the head of the last look. */
-async function waitInLine(
-  party: Party,
-  prefix: Buffer,
-  createRevision: number,
-  call: Call<never>,
-): Promise<ReplyHeader> {
-  for (;;) {
-    const which = { sortOrder: SortOrder.Descend, maxCreateRevision: createRevision };
-    const look = await readPrefix(party, prefix, which, call);
-    const youngest = look.kvs[0];
-    if (youngest === undefined || call.isEnded) return look;
-    await waitForDeletion(party, youngest.key, look.revision + 1, call);
-    if (call.isEnded) return look;
-  }
+/**
+ * Reads the key just before a claim, on the condition that the claim still exists. Both must be
+ * read at one revision: a waiter whose key is gone also finds no predecessor.
+ */
+function readPredecessor(party: Party, own: Claim, call: Call<never>): Promise<TxnReply> {
+  const { prefix, key, createRevision } = own;
+  const request = firstByCreation(prefix, {
+    sortOrder: SortOrder.Descend,
+    maxCreateRevision: createRevision - 1,
+    keysOnly: true,
+  });
+  const success = [{ kind: OpKind.Range, request }];
+  const body = { compares: [createdAt(key, createRevision)], success, failure: [] };
+  const { asker, node } = party;
+  return node.request({ type: FrameType.Txn, body }, { asker, asks: call.asks });
+}
+
+/**
+ * Deletes a claim's key. A key that an earlier call created stays if it is the oldest: that call
+ * may have told its client that it holds the lock.
+ */
+function withdraw(party: Party, own: Claim): Promise<unknown> {
+  const { prefix, key, createRevision, earlierValue } = own;
+  if (earlierValue === undefined) return ifCreatedAt(party, key, createRevision, [deleteOp(key)]);
+  const isOldest: Compare = {
+    ...createdAt(prefix, createRevision - 1),
+    rangeEnd: prefixEnd(prefix),
+    result: CompareResult.Greater,
+  };
+  const request = { compares: [isOldest], success: [], failure: [deleteOp(key)] };
+  return ifCreatedAt(party, key, createRevision, [{ kind: OpKind.Txn, request }]);
+}
+
+function firstPairOf({ results: [first] }: TxnReply): KeyValue | undefined {
+  return first?.kind === OpKind.Range ? first.result.kvs[0] : undefined;
 }
 
 /** The oldest pair under a prefix. */
@@ -105,7 +151,9 @@ export async function readOldest(
   prefix: Buffer,
   call: Call<never>,
 ): Promise<RangeReply> {
-  return readPrefix(party, prefix, { sortOrder: SortOrder.Ascend }, call);
+  const body = firstByCreation(prefix, { sortOrder: SortOrder.Ascend });
+  const { asker, node } = party;
+  return node.request({ type: FrameType.Range, body }, { asker, asks: call.asks });
 }
 
 /** A transaction on the condition that a key was created at a revision; 0: it is not there. */
@@ -116,7 +164,12 @@ export async function ifCreatedAt(
   success: readonly TxnOp[],
   failure: readonly TxnOp[] = [],
 ): Promise<TxnReply> {
-  const compare: Compare = {
+  const body = { compares: [createdAt(key, revision)], success, failure };
+  return party.node.request({ type: FrameType.Txn, body }, party);
+}
+
+function createdAt(key: Buffer, revision: number): Compare {
+  return {
     key,
     rangeEnd: NO_RANGE_END,
     result: CompareResult.Equal,
@@ -125,8 +178,6 @@ export async function ifCreatedAt(
     value: NO_BYTES,
     lease: 0n,
   };
-  const body = { compares: [compare], success, failure };
-  return party.node.request({ type: FrameType.Txn, body }, party);
 }
 
 /** Puts a key with a lease. */
@@ -136,7 +187,7 @@ export function putOp(key: Buffer, value: Buffer, lease: bigint): TxnOp {
 }
 
 /** Reads a key. */
-export function getOp(key: Buffer): TxnOp {
+function getOp(key: Buffer): TxnOp {
   return { kind: OpKind.Range, request: rangeOf(key, NO_RANGE_END, {}) };
 }
 
@@ -189,22 +240,9 @@ async function waitForDeletion(
   }
 }
 
-async function grant(party: Party): Promise<bigint> {
-  const body = { id: 0n, ttlSeconds: LEASE_SECONDS };
-  return (await party.node.request({ type: FrameType.LeaseGrant, body }, party)).id;
-}
-
-/** The first pair under a prefix, by creation. */
-function readPrefix(
-  party: Party,
-  prefix: Buffer,
-  how: Partial<RangeRequest>,
-  call: Call<never>,
-): Promise<RangeReply> {
-  const sorted = { limit: 1, sortTarget: SortTarget.Create, ...how };
-  const body = rangeOf(prefix, prefixEnd(prefix), sorted);
-  const { asker, node } = party;
-  return node.request({ type: FrameType.Range, body }, { asker, asks: call.asks });
+/** A request for the first pair under a prefix, by create revision. */
+function firstByCreation(prefix: Buffer, how: Partial<RangeRequest>): RangeRequest {
+  return rangeOf(prefix, prefixEnd(prefix), { limit: 1, sortTarget: SortTarget.Create, ...how });
 }
 
 function rangeOf(key: Buffer, rangeEnd: Buffer, how: Partial<RangeRequest>): RangeRequest {

@@ -1,7 +1,7 @@
 /** etcd's Election: who leads under a name, on behalf of its client. */
 
 import { GrpcCode } from '../../../include/gateway.ts';
-import { EventKind, NO_RANGE_END, OpKind, type TxnOpResult } from '../../../include/kvstore.ts';
+import { EventKind, NO_RANGE_END } from '../../../include/kvstore.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
 import { type Call, RpcError } from '../calls/call.ts';
@@ -16,23 +16,25 @@ import {
   type LeaderResponse,
 } from '../schema/v3election.ts';
 import {
-  contenderOf,
+  claim,
   contest,
   deleteOp,
-  getOp,
   ifCreatedAt,
+  leaseOrGrant,
   type Party,
   prefixOf,
   putOp,
   readOldest,
-  waitForElders,
+  waitForTurn,
   watchFrom,
 } from './contest.ts';
 import { pairOf } from './kv-responses.ts';
 
+const NOT_LEADER = 'election: not leader';
+
 /** Adds the service. */
 export function addElection(methods: Methods, node: NodeClient): void {
-  methods.unary(ElectionService.Campaign, (request, call) => {
+  methods.blocking(ElectionService.Campaign, (request, call) => {
     contest(node, call, (party) => campaign(party, request, call));
   });
   methods.unary(ElectionService.Proclaim, (request, call) => {
@@ -61,22 +63,20 @@ async function campaign(
   call: Call<CampaignResponse>,
 ): Promise<void> {
   const { name, value } = request;
-  const { prefix, key, lease } = await contenderOf(party, name, request.lease);
-  const claim = await ifCreatedAt(party, key, 0, [putOp(key, value, lease)], [getOp(key)]);
-  const own = pairIn(claim.results[0]);
-  const rev = own?.createRevision ?? claim.revision;
-  const leader = { name, key, rev, lease };
-  if (own !== undefined && !own.value.equals(value)) await proclaim(party, leader, value);
-  const giveBack = () => resign(party, leader);
-  const head = await waitForElders(party, prefix, rev - 1, call, giveBack);
-  if (head !== undefined) call.answer({ header: party.node.header(claim), leader });
+  const own = await claim(party, request, value);
+  const leader = { name, key: own.key, rev: own.createRevision, lease: own.lease };
+  if (own.earlierValue?.equals(value) === false) await proclaim(party, leader, value);
+  const head = await waitForTurn(party, own, call, NOT_LEADER);
+  if (head !== undefined) call.answer({ header: party.node.header(own.head), leader });
 }
 
 async function proclaim(party: Party, leader: LeaderKey, value: Buffer): Promise<ReplyHeader> {
-  const { key, rev, lease } = leader;
+  const { key, rev } = leader;
+  // Without a lease the key would outlive its leader and block the election forever.
+  const lease = await leaseOrGrant(party, leader.lease);
   const reply = await ifCreatedAt(party, key, rev, [putOp(key, value, lease)]);
   if (reply.succeeded) return reply;
-  throw new RpcError(GrpcCode.Unknown, 'election: not leader');
+  throw new RpcError(GrpcCode.Unknown, NOT_LEADER);
 }
 
 async function leader(
@@ -102,8 +102,8 @@ async function observe(party: Party, name: Buffer, call: Call<LeaderResponse>): 
   while (!call.isEnded) {
     const look = await readOldest(party, prefix, call);
     const found = look.kvs[0];
-    let { revision } = look;
-    let key = found?.key;
+    const { revision } = look;
+    const key = found?.key;
     if (found !== undefined) send(revision, pairOf(found));
     const end = key === undefined ? prefixEnd(prefix) : NO_RANGE_END;
     const watch = watchFrom(party, Buffer.from(key ?? prefix), end, revision + 1);
@@ -113,14 +113,11 @@ async function observe(party: Party, name: Buffer, call: Call<LeaderResponse>): 
       const put = events.find((event) => event.kind === EventKind.Put);
       if (key === undefined && put === undefined) continue;
       if (key === undefined) break; // the first one: it is read as the oldest
-      let isGone = false;
-      for (const { kind, kv } of events) {
-        revision = kv.modRevision;
-        if (kind === EventKind.Delete) isGone = true;
-        else send(revision, pairOf(kv));
-      }
-      if (isGone) key = undefined;
-      if (isGone) break;
+      // A put after the deletion is a new campaign, which starts at the back of the queue.
+      const deletion = events.findIndex((event) => event.kind === EventKind.Delete);
+      const proclaimed = deletion < 0 ? events : events.slice(0, deletion);
+      for (const { kv } of proclaimed) send(kv.modRevision, pairOf(kv));
+      if (deletion >= 0) break;
     }
   }
 }
@@ -129,8 +126,4 @@ async function observe(party: Party, name: Buffer, call: Call<LeaderResponse>): 
 function leaderOf(leader: LeaderKey | undefined): LeaderKey {
   if (leader !== undefined) return leader;
   throw new RpcError(GrpcCode.Unknown, '"leader" field must be provided');
-}
-
-function pairIn(result: TxnOpResult | undefined) {
-  return result?.kind === OpKind.Range ? result.result.kvs[0] : undefined;
 }

@@ -1,27 +1,18 @@
 /** etcd's Lock: a mutex that the member waits for on behalf of its client. */
 
-import { NO_RANGE_END, OpKind } from '../../../include/kvstore.ts';
+import { NO_RANGE_END } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import type { Call } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type LockRequest, type LockResponse, LockService } from '../schema/v3lock.ts';
-import {
-  contenderOf,
-  contest,
-  deleteOp,
-  getOp,
-  ifCreatedAt,
-  type Party,
-  putOp,
-  waitForElders,
-} from './contest.ts';
+import { claim, contest, type Party, waitForTurn } from './contest.ts';
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
 /** Adds the service. */
 export function addLock(methods: Methods, node: NodeClient): void {
-  methods.unary(LockService.Lock, (request, call) => {
+  methods.blocking(LockService.Lock, (request, call) => {
     contest(node, call, (party) => lock(party, request, call));
   });
   methods.unary(LockService.Unlock, ({ key }, call) => {
@@ -34,12 +25,7 @@ export function addLock(methods: Methods, node: NodeClient): void {
 }
 
 async function lock(party: Party, request: LockRequest, call: Call<LockResponse>): Promise<void> {
-  const { prefix, key, lease } = await contenderOf(party, request.name, request.lease);
-  const claim = await ifCreatedAt(party, key, 0, [putOp(key, NO_BYTES, lease)], [getOp(key)]);
-  const [found] = claim.results;
-  const own = found?.kind === OpKind.Range ? found.result.kvs[0] : undefined;
-  const createRevision = own?.createRevision ?? claim.revision;
-  const giveBack = () => ifCreatedAt(party, key, createRevision, [deleteOp(key)]);
-  const head = await waitForElders(party, prefix, createRevision - 1, call, giveBack);
-  if (head !== undefined) call.answer({ header: party.node.header(head), key });
+  const own = await claim(party, request, NO_BYTES);
+  const head = await waitForTurn(party, own, call, 'mutex: session is expired');
+  if (head !== undefined) call.answer({ header: party.node.header(head), key: own.key });
 }
