@@ -21,7 +21,7 @@ import type {
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { rangeAnswer } from './answers.ts';
 import { keyBelow } from './recipe-key.ts';
-import { explainLoss, type Tenure, takeLease, waitingSignal } from './tenure.ts';
+import { explainLoss, notHeld, type Tenure, takeLease, waitingSignal } from './tenure.ts';
 import { awaitEvent, watchEvents } from './watch-events.ts';
 
 type Barrier = {
@@ -73,6 +73,9 @@ async function enter(
   const waiting = waitingSignal(tenure, signal);
   try {
     while (!(await tryEnter(barrier, waiter, tenure, waiting))) await clearRound(barrier, waiting);
+    // The lease may have ended since its last renewal. Another party then has this one's place.
+    const { kvs } = await barrier.client.range(waiter, { keysOnly: true });
+    if (kvs.length === 0) throw notHeld('its key was deleted');
     waiting.throwIfAborted();
   } catch (error) {
     await abandon(barrier, tenure, waiter);

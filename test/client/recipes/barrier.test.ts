@@ -130,6 +130,17 @@ t.test('a party is told when its lease is lost', async (t) => {
   await failed;
 });
 
+t.test('a party whose lease ended unnoticed does not join the round of others', async (t) => {
+  const client = makeClient();
+  const lease = await client.holdLease(600);
+  const entered = createDoubleBarrier(client, 'replaced', 2, { lease }).enter();
+  const failed = t.rejects(entered, { code: ErrorCode.NotHeld });
+  await keysBelow(client, 'replaced/waiters', 1);
+  await makeClient().revokeLease(lease.id);
+  await Promise.all([0, 1].map(() => createDoubleBarrier(makeClient(), 'replaced', 2).enter()));
+  await failed;
+});
+
 t.test('who gives up entering is not counted', async (t) => {
   const client = makeClient();
   const giver = new AbortController();

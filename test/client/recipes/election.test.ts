@@ -155,6 +155,18 @@ t.test('a leader that crashes is followed once its lease has run out', async (t)
   await observer.close();
 });
 
+t.test('a candidate whose lease ended unnoticed never leads', async (t) => {
+  const client = makeClient();
+  const leader = await createElection(client, 'expired').campaign('first');
+  const lease = await client.holdLease(600);
+  const campaign = createElection(client, 'expired', { lease }).campaign('second');
+  const failed = t.rejects(campaign, { code: ErrorCode.NotHeld });
+  await keysBelow(client, 'expired', 2);
+  await makeClient().revokeLease(lease.id);
+  await leader.resign();
+  await failed;
+});
+
 t.test('who gives up campaigning never leads', async (t) => {
   const client = makeClient();
   const leadership = await createElection(client, 'given-up').campaign('leader');
