@@ -4,8 +4,8 @@
  * The socket may be any stream of bytes: TLS takes its place without a change here.
  *
  * What the client does wrong ends its stream (RST_STREAM) or its connection (GOAWAY), never more.
- * Limits: those of frames.ts; one that sends frames that do no work, or resets what it asked, in
- * floods, is told ENHANCE_YOUR_CALM and cut. A client that does not read is not read from.
+ * Limits are in frames.ts. A client that floods (flood-guard.ts) is disconnected with
+ * ENHANCE_YOUR_CALM. A client that does not read is not read from.
  */
 
 import type { Duplex } from 'node:stream';
@@ -15,6 +15,7 @@ import { NumberTable } from '../../number-table.ts';
 import { readSocket } from '../../rpc/connections/read-socket.ts';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
+import { FloodGuard } from './flood-guard.ts';
 import { FrameSplitter } from './frame-splitter.ts';
 import {
   CONNECTION_WINDOW_BYTES,
@@ -25,13 +26,13 @@ import {
   H2Frame,
   H2Setting,
   STREAM_WINDOW_BYTES,
+  UPLOAD_FRAME_BYTES_MIN,
   unpad,
   WINDOW_BYTES_DEFAULT,
   WINDOW_BYTES_MAX,
 } from './frames.ts';
 import { HeaderBlock } from './header-block.ts';
 import { HEADER_LIST_BYTES_MAX, HpackError, HpackReader } from './hpack.ts';
-import { Nuisance } from './nuisance.ts';
 import { areRequestHeaders } from './request-headers.ts';
 import { Sender } from './sender.ts';
 import { Http2Stream, type StreamOwner, widen } from './stream.ts';
@@ -58,7 +59,7 @@ export class Http2Connection implements StreamOwner {
   readonly #splitter: FrameSplitter = new FrameSplitter();
   readonly #hpack: HpackReader = new HpackReader();
   readonly #block: HeaderBlock = new HeaderBlock();
-  readonly #nuisance: Nuisance;
+  readonly #guard: FloodGuard;
   readonly #streams: NumberTable<Http2Stream> = new NumberTable();
   readonly outbox: Outbox;
   #lastStreamId = 0;
@@ -73,9 +74,9 @@ export class Http2Connection implements StreamOwner {
     this.#options = options;
     this.#socket = socket;
     const { streamsMax, pingMinMs } = options.limits;
-    this.#nuisance = new Nuisance(options.clock, pingMinMs);
+    this.#guard = new FloodGuard(options.clock, pingMinMs);
     this.outbox = new Outbox(options.outboxes, () => this.#fail(H2Error.EnhanceYourCalm, 'unread'));
-    this.#sender = new Sender(socket, options.flushQueue, this.#nuisance);
+    this.#sender = new Sender(socket, options.flushQueue, this.#guard);
     readSocket(socket, (chunk) => this.#onChunk(chunk));
     socket.on('end', () => this.#onRemoteEnd());
     socket.on('error', () => undefined); // 'close' follows
@@ -144,6 +145,7 @@ export class Http2Connection implements StreamOwner {
   // ---- frames ----
   #onChunk(chunk: Buffer): void {
     if (this.#isClosed) return;
+    this.#guard.onRead();
     try {
       this.#splitter.push(chunk, (type, flags, streamId, payload) => {
         this.#onFrame(type, flags, streamId, payload);
@@ -184,9 +186,9 @@ export class Http2Connection implements StreamOwner {
         throw new ConnectionError(H2Error.Protocol, 'a client pushes nothing');
       case H2Frame.Priority:
         if (payload.length !== 5) throw new ConnectionError(H2Error.FrameSize, 'PRIORITY');
-        return this.#nuisance.count();
+        return this.#guard.countControlFrame();
       default:
-        this.#nuisance.count(); // unknown ones are ignored
+        this.#guard.countControlFrame(); // unknown ones are ignored
     }
   }
 
@@ -196,8 +198,8 @@ export class Http2Connection implements StreamOwner {
     if (this.#receivedBytes > CONNECTION_WINDOW_BYTES / 2) this.#widenConnection();
     if (stream === undefined || stream.isRemoteEnded) {
       this.#refuseIdle(streamId);
-      // Sent before it was known that the stream has ended, maybe: counted, and dropped.
-      this.#nuisance.count();
+      // The client may have sent it before it learned that the stream has ended.
+      if (payload.length < UPLOAD_FRAME_BYTES_MIN) this.#guard.countControlFrame();
       return;
     }
     stream.receiveWindow -= payload.length;
@@ -207,7 +209,7 @@ export class Http2Connection implements StreamOwner {
     }
     const bytes = (flags & H2Flag.Padded) === 0 ? payload : unpad(payload);
     const isEnd = (flags & H2Flag.EndStream) !== 0;
-    if (bytes.length === 0 && !isEnd) this.#nuisance.count();
+    if (bytes.length === 0 && !isEnd) this.#guard.countControlFrame();
     if (isEnd) stream.isRemoteEnded = true;
     else if (stream.receiveWindow < STREAM_WINDOW_BYTES / 2) this.#widenStream(stream);
     if (bytes.length > 0) stream.listener?.onData(bytes);
@@ -234,7 +236,7 @@ export class Http2Connection implements StreamOwner {
       return;
     }
     if (streamId <= this.#lastStreamId) {
-      this.#nuisance.count(); // trailers of a stream that has ended here
+      this.#guard.countControlFrame(); // trailers of a stream that has ended here
       return;
     }
     this.#lastStreamId = streamId;
@@ -247,13 +249,14 @@ export class Http2Connection implements StreamOwner {
       return;
     }
     if (!areRequestHeaders(headers)) {
-      this.#nuisance.count();
+      this.#guard.countControlFrame();
       this.#sender.reset(streamId, H2Error.Protocol);
       return;
     }
     const { streamWindow } = this.#sender;
     const stream = new Http2Stream(this, streamId, headers, streamWindow, STREAM_WINDOW_BYTES);
     stream.isRemoteEnded = isEndStream;
+    stream.openedMs = this.#guard.readMs;
     this.#streams.set(streamId, stream);
     this.#options.onStream(stream);
     if (isEndStream) stream.listener?.onEnd();
@@ -270,8 +273,8 @@ export class Http2Connection implements StreamOwner {
   #onReset(streamId: number, payload: Buffer): void {
     if (payload.length !== 4) throw new ConnectionError(H2Error.FrameSize, 'RST_STREAM');
     this.#refuseIdle(streamId);
-    this.#nuisance.countReset();
     const stream = this.#streams.get(streamId);
+    this.#guard.countReset(stream?.openedMs);
     this.#streams.delete(streamId);
     stream?.abandon();
   }
@@ -283,7 +286,7 @@ export class Http2Connection implements StreamOwner {
       return;
     }
     if (payload.length % 6 !== 0) throw new ConnectionError(H2Error.FrameSize, 'SETTINGS');
-    this.#nuisance.count();
+    this.#guard.countControlFrame();
     for (let at = 0; at < payload.length; at += 6) {
       this.#onSetting(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
     }
@@ -311,7 +314,7 @@ export class Http2Connection implements StreamOwner {
     if (streamId !== 0) throw new ConnectionError(H2Error.Protocol, 'PING of a stream');
     if (payload.length !== 8) throw new ConnectionError(H2Error.FrameSize, 'PING');
     if ((flags & H2Flag.Ack) !== 0) return;
-    this.#nuisance.countPing(this.#streams.size > 0);
+    this.#guard.countPing(this.#streams.size > 0);
     this.#sender.pingAck(payload);
   }
 
@@ -327,12 +330,12 @@ export class Http2Connection implements StreamOwner {
         return;
       }
       stream.sendWindow += more;
-      if (stream.queuedBytes === 0) this.#nuisance.count();
+      if (stream.queuedBytes === 0) this.#guard.countControlFrame();
       else stream.resume();
       return;
     }
     if (more === 0) throw new ConnectionError(H2Error.Protocol, 'WINDOW_UPDATE of nothing');
-    if (!this.#sender.isBlocked) this.#nuisance.count();
+    if (!this.#sender.isBlocked) this.#guard.countControlFrame();
     this.#sender.widen(more);
   }
 

@@ -30,14 +30,23 @@ export const HEADER_BLOCK_FRAMES_MAX = 32;
 /** Bytes waiting for the socket at which no more is given to it, and at which it is not read. */
 export const SOCKET_QUEUED_BYTES_MAX = 1024 * 1024;
 
-/** Milliseconds over which frames that do no work are counted. */
-export const NUISANCE_WINDOW_MS = 10_000;
+/** The period over which the two flood limits below are counted. */
+export const FLOOD_WINDOW_MS = 10_000;
 
-/** Most frames in that time that do no work: PING, SETTINGS, PRIORITY, empty DATA and others. */
-export const NUISANCE_FRAMES_MAX = 50_000;
+/**
+ * Most frames per period that carry no request (PING, SETTINGS, WINDOW_UPDATE, empty DATA and so
+ * on), beyond those that responses account for.
+ */
+export const CONTROL_FRAMES_MAX = 50_000;
 
-/** Most streams in that time that the client resets (rapid reset, CVE-2023-44487). */
-export const RESETS_MAX = 20_000;
+/** Most rapid resets (CVE-2023-44487) per period, beyond one per response frame. */
+export const RAPID_RESETS_MAX = 20_000;
+
+/** A reset is rapid if its stream is younger than this. Real deadlines are longer. */
+export const RAPID_RESET_MS = 5;
+
+/** A discarded DATA frame of at least this size is the rest of a rejected upload, not a flood. */
+export const UPLOAD_FRAME_BYTES_MIN = 1_024;
 
 /** Frame types. */
 export const H2Frame = {

@@ -5,6 +5,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
+import type { FloodGuard } from './flood-guard.ts';
 import {
   ConnectionError,
   FRAME_BYTES_MAX,
@@ -15,7 +16,6 @@ import {
   WINDOW_BYTES_DEFAULT,
   WINDOW_BYTES_MAX,
 } from './frames.ts';
-import type { Nuisance } from './nuisance.ts';
 import { Output } from './output.ts';
 import type { Http2Stream } from './stream.ts';
 
@@ -31,7 +31,7 @@ export class Sender {
 
   readonly #socket: Duplex;
   readonly #flushQueue: Pick<FlushQueue, 'add'>;
-  readonly #nuisance: Nuisance;
+  readonly #guard: FloodGuard;
   readonly #output: Output;
   /** Streams with bytes that wait, in the order in which they go on. */
   readonly #blocked: Set<Http2Stream> = new Set();
@@ -41,10 +41,10 @@ export class Sender {
   #isSocketFull = false;
   #isClosed = false;
 
-  constructor(socket: Duplex, flushQueue: Pick<FlushQueue, 'add' | 'pool'>, nuisance: Nuisance) {
+  constructor(socket: Duplex, flushQueue: Pick<FlushQueue, 'add' | 'pool'>, guard: FloodGuard) {
     this.#socket = socket;
     this.#flushQueue = flushQueue;
-    this.#nuisance = nuisance;
+    this.#guard = guard;
     this.#output = new Output(socket, flushQueue.pool);
     socket.on('drain', () => this.#onDrain());
   }
@@ -75,7 +75,7 @@ export class Sender {
     const flags = H2Flag.EndHeaders | (isEnd ? H2Flag.EndStream : 0);
     this.#output.frame(H2Frame.Headers, flags, stream.id, block.length);
     this.#output.bytes(block);
-    this.#nuisance.dataSent();
+    this.#guard.onResponseFrame(block.length);
     this.#schedule();
   }
 
@@ -88,10 +88,10 @@ export class Sender {
       const part = end - at === bytes.length ? bytes : bytes.subarray(at, end);
       this.#output.frame(H2Frame.Data, 0, stream.id, part.length);
       this.#output.bytes(part);
+      this.#guard.onResponseFrame(part.length);
     }
     this.#window -= count;
     stream.sendWindow -= count;
-    if (count > 0) this.#nuisance.dataSent();
     if (count < bytes.length) this.#blocked.add(stream);
     if (this.#output.pendingBytes > SOCKET_QUEUED_BYTES_MAX) this.flush();
     else this.#schedule();

@@ -54,6 +54,8 @@ export class Http2Stream {
   isEnded = false;
   /** Bytes that wait to be sent. */
   queuedBytes = 0;
+  /** When its headers were read. */
+  openedMs = 0;
 
   readonly #owner: StreamOwner;
   /** There is none for most answers, which leave at once. */

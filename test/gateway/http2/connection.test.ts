@@ -3,18 +3,19 @@
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
 import {
+  CONTROL_FRAMES_MAX,
   FRAME_BYTES_MAX,
   H2Error,
   H2Flag,
   H2Frame,
   H2Setting,
   HEADER_BLOCK_BYTES_MAX,
-  NUISANCE_FRAMES_MAX,
-  RESETS_MAX,
+  RAPID_RESETS_MAX,
   STREAM_WINDOW_BYTES,
 } from '../../../src/gateway/http2/frames.ts';
 import { type Header, writeHeaderBlock } from '../../../src/gateway/http2/hpack.ts';
 import { createRandom } from '../../../src/random.ts';
+import { ManualClock } from '../../rpc/manual-clock.ts';
 import { echo, frame, headersFrame, OPENING, RawClient, REQUEST, serve, u32 } from './raw-http2.ts';
 
 const NONE = Buffer.alloc(0);
@@ -245,28 +246,30 @@ t.test('a flood of resets, and of frames that do nothing, is cut', async (t) => 
   const floods: readonly (readonly [name: string, parts: Buffer[]])[] = [
     [
       'resets',
-      Array.from({ length: 2 * RESETS_MAX + 2 }, (_, at) =>
+      Array.from({ length: 2 * RAPID_RESETS_MAX + 2 }, (_, at) =>
         Buffer.concat([
           headersFrame(2 * at + 1, REQUEST, false),
           frame(H2Frame.RstStream, 0, 2 * at + 1, u32(8)),
         ]),
       ),
     ],
-    ['settings', Array(2 * NUISANCE_FRAMES_MAX + 2).fill(frame(H2Frame.Settings, 0, 0, NONE))],
+    ['settings', Array(2 * CONTROL_FRAMES_MAX + 2).fill(frame(H2Frame.Settings, 0, 0, NONE))],
     [
       'priorities',
-      Array(2 * NUISANCE_FRAMES_MAX + 2).fill(frame(H2Frame.Priority, 0, 1, Buffer.alloc(5))),
+      Array(2 * CONTROL_FRAMES_MAX + 2).fill(frame(H2Frame.Priority, 0, 1, Buffer.alloc(5))),
     ],
     [
       'empty data',
       [
         headersFrame(1, REQUEST, false),
-        ...Array(2 * NUISANCE_FRAMES_MAX + 2).fill(frame(H2Frame.Data, 0, 1, NONE)),
+        ...Array(2 * CONTROL_FRAMES_MAX + 2).fill(frame(H2Frame.Data, 0, 1, NONE)),
       ],
     ],
   ];
   for (const [name, parts] of floods) {
-    const client = await open(t);
+    // The clock stands still, so the flood is as fast on a slow machine.
+    const client = new RawClient((await serve(t, echo, {}, new ManualClock())).port);
+    t.teardown(() => client.socket.destroy());
     client.send(OPENING, ...parts);
     const goAway = await client.until(({ type }) => type === H2Frame.GoAway);
     t.equal(goAway.payload.readUInt32BE(4), H2Error.EnhanceYourCalm, name);
