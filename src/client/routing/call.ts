@@ -216,3 +216,12 @@ export function asksForLogin(code: ErrorCode): boolean {
 export function isUncertain<Place>(call: Call<Place>): boolean {
   return call.kind === CallKind.Write && (call.isDoubtful || call.state === CallState.Sent);
 }
+
+/**
+ * Whether a request cancels a watch. These do not count towards CLIENT_CALLS_MAX: there is at most
+ * one per watch, and rejecting it would leave the watch running at the node.
+ */
+export function isWatchCancel(request: Request): boolean {
+  const { type } = request.type === FrameType.As ? request.request : request;
+  return type === FrameType.WatchCancel;
+}

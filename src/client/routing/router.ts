@@ -35,6 +35,7 @@ import {
   isOnlyFor,
   isRepeatable,
   isUncertain,
+  isWatchCancel,
   mayAskAgain,
   mayLogInAgain,
   overdueMs,
@@ -126,7 +127,7 @@ export class Router implements LinkOwner {
     reject: (error: KvorumError) => void,
     failedCount = 0,
   ): LinkCall | undefined {
-    const isOwn = timeoutMs === Number.POSITIVE_INFINITY;
+    const isOwn = timeoutMs === Number.POSITIVE_INFINITY || isWatchCancel(request);
     const refusal = this.#refusal(isOwn);
     if (refusal !== undefined) {
       reject(refusal);

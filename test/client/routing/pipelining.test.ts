@@ -6,6 +6,7 @@ import { CLIENT_INFLIGHT_MAX, ErrorCode, FrameType } from '../../../include/rpc.
 import { connect } from '../../../src/client/connect.ts';
 import { createRandom } from '../../../src/random.ts';
 import { type Asked, headerOf, serve, startFakeNode } from '../fake-node.ts';
+import { FakeWatches } from '../fake-watches.ts';
 
 t.test('replies find their requests in whatever order they come', async (t) => {
   const random = createRandom(7);
@@ -93,6 +94,22 @@ t.test('one request too many is refused, the others go on', async (t) => {
   await client.close();
   const outcomes = await Promise.allSettled(reads);
   t.ok(outcomes.every(({ status }) => status === 'rejected'));
+});
+
+t.test('a watch is cancelled at the node even while requests are at their limit', async (t) => {
+  const watches = new FakeWatches();
+  const node = await startFakeNode(0, (asked) => {
+    if (asked.request.type === FrameType.Range) serve(0)(asked);
+    else watches.script(asked);
+  });
+  const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 60_000 });
+  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const watcher = client.watch('a');
+  await watcher.created;
+
+  const reads = Array.from({ length: CLIENT_CALLS_MAX }, () => client.get('a'));
+  await Promise.all([watcher.close(), Promise.all(reads)]);
+  t.equal(watches.cancelled.length, 1);
 });
 
 t.test('a value of a MiB and more travels both ways', async (t) => {
