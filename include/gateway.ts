@@ -133,14 +133,35 @@ export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
  */
 export const KEPT_ANSWERS_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Most requests of a stream while so many bytes wait for its client; beyond, it is ended. */
+/**
+ * A stream with more than STREAM_QUEUED_BYTES_MAX unread is ended when its client has sent more
+ * than this many further requests and the backlog has grown by UNREAD_GROWTH_BYTES_MAX.
+ */
 export const UNREAD_REQUESTS_MAX = 1_000;
 
-/** Most requests of a stream that wait for a watch to be created; beyond, it is ended. */
-export const WATCH_REQUESTS_WAITING_MAX = 10_000;
+/** See UNREAD_REQUESTS_MAX. Covers 4 MiB of late events and some 100,000 small responses. */
+export const UNREAD_GROWTH_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Most renewals of a stream that its node has not answered; beyond, it is ended. */
-export const RENEWALS_WAITING_MAX = 10_000;
+/**
+ * Most bytes of a stream's requests that wait for a watch to be created; beyond that the stream is
+ * ended. Enough for a burst of 262,144 cancellations.
+ */
+export const WATCH_WAITING_BYTES_MAX = 32 * 1024 * 1024;
+
+/** Bytes that a waiting watch request counts for, in addition to its keys and filters. */
+export const WATCH_REQUEST_BYTES = 128;
+
+/**
+ * Most lease renewals that a gateway thread has at its node; further ones are queued. Half of
+ * CLIENT_INFLIGHT_MAX, so that a burst of renewals leaves room for other requests.
+ */
+export const RENEWALS_IN_FLIGHT_MAX = 2_048;
+
+/**
+ * Most lease renewals without a response in a gateway thread, some 32 bytes each; beyond that the
+ * stream with the most is ended.
+ */
+export const RENEWALS_WAITING_MAX = 1_000_000;
 
 /** Status codes of gRPC. */
 export const GrpcCode = {

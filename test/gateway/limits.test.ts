@@ -11,8 +11,10 @@ import {
   STREAM_QUEUED_BYTES_MAX,
   UNARY_CALLS_MAX,
   UNFINISHED_BYTES_MAX,
+  UNREAD_GROWTH_BYTES_MAX,
   UNREAD_REQUESTS_MAX,
-  WATCH_REQUESTS_WAITING_MAX,
+  WATCH_REQUEST_BYTES,
+  WATCH_WAITING_BYTES_MAX,
 } from '../../include/gateway.ts';
 import { LIMITS } from '../../include/limits.ts';
 import { createSystemClock } from '../../src/clock.ts';
@@ -122,13 +124,18 @@ t.test('a body too large is refused before it is whole', async (t) => {
   t.equal(budget.heldBytes, 0);
 });
 
-t.test('who asks and does not read is too fast, who reads now and then is not', async (t) => {
-  const pace = new Pace();
+t.test('a client is too fast if it keeps sending while its backlog keeps growing', async (t) => {
   const full = STREAM_QUEUED_BYTES_MAX + 1;
-  for (let asked = 0; asked < UNREAD_REQUESTS_MAX; asked += 1) t.notOk(pace.isTooFast(full));
-  t.notOk(pace.isTooFast(STREAM_QUEUED_BYTES_MAX));
-  for (let asked = 0; asked < UNREAD_REQUESTS_MAX; asked += 1) t.notOk(pace.isTooFast(full));
-  t.ok(pace.isTooFast(full));
+  const grown = full + UNREAD_GROWTH_BYTES_MAX + 1;
+  const isTooFast = (...backlogs: readonly (readonly [bytes: number, count: number])[]) => {
+    const pace = new Pace();
+    const requests = backlogs.flatMap(([bytes, count]) => Array<number>(count).fill(bytes));
+    return requests.some((bytes) => pace.isTooFast(bytes));
+  };
+  t.ok(isTooFast([full, UNREAD_REQUESTS_MAX], [grown, 1]));
+  t.notOk(isTooFast([full, 1], [grown, UNREAD_REQUESTS_MAX - 1]), 'few requests');
+  t.notOk(isTooFast([grown, 100 * UNREAD_REQUESTS_MAX]), 'a burst behind a large backlog');
+  t.notOk(isTooFast([full, UNREAD_REQUESTS_MAX], [full - 1, 1], [grown, 1]), 'it reads sometimes');
 });
 
 t.test('a stream whose client reads no answers is ended', async (t) => {
@@ -136,7 +143,10 @@ t.test('a stream whose client reads no answers is ended', async (t) => {
   const call = open('/v3/lease/keepalive');
   exchange.queuedBytes = STREAM_QUEUED_BYTES_MAX + 1;
   call.onBody(Buffer.from('{}'.repeat(UNREAD_REQUESTS_MAX)));
+  exchange.queuedBytes += UNREAD_GROWTH_BYTES_MAX;
+  call.onBody(Buffer.from('{}'));
   t.notOk(call.isEnded);
+  exchange.queuedBytes += 1;
   call.onBody(Buffer.from('{}'));
   t.ok(call.isEnded);
   t.match(exchange.text, 'kvorum: too many requests whose answers are not read');
@@ -176,7 +186,10 @@ t.test('requests behind a watch that the node does not answer have an end', asyn
   const create_request = WatchCreateRequest.create();
   for (let made = 0; made < 2; made += 1) receiver.onMessage({ create_request });
   const cancel = { cancel_request: { watch_id: 0n } };
-  for (let sent = 0; sent < WATCH_REQUESTS_WAITING_MAX; sent += 1) receiver.onMessage(cancel);
+  for (let sent = 0; sent < 100_000; sent += 1) receiver.onMessage(cancel);
+  t.equal(ended, undefined, 'a client may cancel all its watches at once');
+  const key = Buffer.alloc(WATCH_WAITING_BYTES_MAX - 100_001 * WATCH_REQUEST_BYTES);
+  receiver.onMessage({ create_request: { ...create_request, key } });
   t.equal(ended, undefined);
   receiver.onMessage({ create_request });
   t.equal(ended?.code, GrpcCode.ResourceExhausted);

@@ -3,7 +3,8 @@
 import {
   STREAM_QUEUED_BYTES_MAX,
   statusOf,
-  WATCH_REQUESTS_WAITING_MAX,
+  WATCH_REQUEST_BYTES,
+  WATCH_WAITING_BYTES_MAX,
 } from '../../../include/gateway.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
@@ -61,6 +62,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   /** Watches whose creation is not answered, and the requests that wait for that. */
   #creatingCount = 0;
   readonly #waiting: Ring<WatchRequest> = new Ring();
+  #waitingBytes = 0;
   /** Changes when a watch was accepted anew: what was asked before is not about it. */
   #acceptCount = 0;
   /** Requests for progress that are not answered. */
@@ -85,7 +87,8 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   onMessage(request: WatchRequest): void {
     if (this.#waiting.count === 0 && this.#mayProceed(request)) {
       this.#proceed(request);
-    } else if (this.#waiting.count < WATCH_REQUESTS_WAITING_MAX) {
+    } else if (this.#waitingBytes + sizeOf(request) <= WATCH_WAITING_BYTES_MAX) {
+      this.#waitingBytes += sizeOf(request);
       this.#waiting.push(ownRequest(request));
     } else {
       this.#call.end(UNANSWERED);
@@ -186,6 +189,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
       const next = this.#waiting.peek();
       if (next === undefined || !this.#mayProceed(next)) return;
       this.#waiting.shift();
+      this.#waitingBytes -= sizeOf(next);
       this.#proceed(next);
     }
   }
@@ -305,6 +309,13 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
 function reasonOf({ code, message }: KvorumError): string {
   const name = GO_CODES.get(code);
   return name === undefined ? message : `rpc error: code = ${name} desc = ${message}`;
+}
+
+/** The approximate memory that a waiting request holds, in bytes. */
+function sizeOf({ create_request: create }: WatchRequest): number {
+  if (create === undefined) return WATCH_REQUEST_BYTES;
+  const { key, range_end: end, filters } = create;
+  return WATCH_REQUEST_BYTES + key.length + end.length + 8 * filters.length;
 }
 
 /** A request that outlives what it came with: copies of its keys. */
