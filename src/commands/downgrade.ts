@@ -1,5 +1,5 @@
 /**
- * `kvorum downgrade validate|enable|cancel`: has a cluster go back to the release before.
+ * `kvorum downgrade validate|enable|cancel`: downgrades a cluster to an earlier release.
  *
  * Source: etcdctl 3.6 downgrade.
  */
@@ -27,12 +27,12 @@ const { minor, before } = etcdRelease(ETCD_VERSION)!;
 export function downgradeCommand(context: CommandContext): CommandModule {
   return {
     command: 'downgrade',
-    describe: 'go back to the release before, member by member',
+    describe: 'go back to an earlier release, member by member',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 downgrade <command>')
         .command(oneCommand(context, 'validate', 'say whether the cluster could go back'))
-        .command(oneCommand(context, 'enable', 'let members of the release before join'))
+        .command(oneCommand(context, 'enable', 'let members of that release run again'))
         .command(oneCommand(context, 'cancel', 'stay with this release')),
     handler: (argv) => refuseSubcommand(argv, 'downgrade', ['validate', 'enable', 'cancel']),
   };

@@ -60,7 +60,14 @@ async function openShell(t: Test, kvorum: readonly string[], env = USER_ENV) {
   const holder = spawn('unshare', ['-rn', 'sh', '-c', 'ip link set lo up && echo up && exec cat']);
   t.teardown(() => void holder.stdin.end());
   await once(holder.stdout, 'data');
-  const enter = ['nsenter', `--target=${holder.pid}`, '-Un', '--preserve-credentials', ...kvorum];
+  const enter = [
+    'nsenter',
+    `--target=${holder.pid}`,
+    '-U',
+    '-n',
+    '--preserve-credentials',
+    ...kvorum,
+  ];
   const start = async (line: string, gatewayCount = 1): Promise<() => Promise<unknown>> => {
     const [file = '', ...args] = [...enter, ...line.split(' ')];
     const server = spawn(file, args, { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
@@ -136,6 +143,7 @@ t.test('an install from a git URL', needsNamespace('git'), async (t) => {
 
 t.test('the binary alone', needsNamespace('git'), async (t) => {
   const binary = join(makeDirectory(), 'kvorum');
+  await run(['make', 'target/kvorum'], ROOT);
   cpSync(join(ROOT, 'target/kvorum'), binary);
   await t.test('runs a development cluster', (t) => putAndGet(t, [binary]));
 

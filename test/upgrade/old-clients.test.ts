@@ -2,7 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { type ProcessCluster, runCommand, startCluster } from '../cluster/processes.ts';
@@ -15,8 +15,11 @@ const ROOT = resolve(import.meta.dirname, '../..');
 /** Objects that only kvorum creates. They gain members, so a program's own copy is not checked. */
 const HANDLES = ['Client', 'EmbeddedNode', 'Raft'];
 
-/** Results whose unions have gained cases, or that are or hold the state of the Raft core. */
-const GROWN = ['Raft', 'RaftEvent', 'Ready', 'createRaft', 'ready'];
+/**
+ * Not checked as results: unions that have gained cases, the state of the Raft core, and Machine,
+ * which is only ever an argument.
+ */
+const NO_RESULTS = ['Machine', 'Raft', 'RaftEvent', 'Ready', 'createRaft', 'ready'];
 
 t.setTimeout(600_000);
 
@@ -72,17 +75,17 @@ async function compatibilityChecks(directory: string, entry: string): Promise<st
   const swapped = handles.map((name) => `T[K] extends Old.${name} ? New.${name} : `).join('');
   const lines = [
     `import type * as Old from '${path}';`,
-    `import * as New from '${join(ROOT, entry)}';`,
+    `import * as New from '${relative(directory, join(ROOT, entry))}';`,
     `type Arguments<T> = { [K in keyof T]: ${swapped}T[K] };`,
   ];
   for (const name of exportedNames(path)) {
-    const [value, isGrown] = [values[name], GROWN.includes(name)];
+    const [value, isResult] = [values[name], !NO_RESULTS.includes(name)];
     if (value === undefined) {
       const type = name === 'TransactResult' ? `${name}<string>` : name;
       if (!HANDLES.includes(name)) lines.push(`(old: Old.${type}): New.${type} => old;`);
-      if (!isGrown) lines.push(`(today: New.${type}): Old.${type} => today;`);
+      if (isResult) lines.push(`(today: New.${type}): Old.${type} => today;`);
     } else if (typeof value === 'function' && /^[a-z]/.test(name)) {
-      const result = isGrown ? 'unknown' : `ReturnType<typeof Old.${name}>`;
+      const result = isResult ? `ReturnType<typeof Old.${name}>` : 'unknown';
       const args = `Arguments<Parameters<typeof Old.${name}>>`;
       lines.push(`(...args: ${args}): ${result} => New.${name}(...args);`);
     }
