@@ -7,7 +7,6 @@
  * promise: there a transaction can still fail, and ends the node.
  */
 
-import { closeSync, fstatSync, openSync, writeSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 
 /** Attempts what may find no room on the disk, again if it likes. */
@@ -30,10 +29,6 @@ const BRANCHES_MAX = 3;
 
 /** By how much pages that are split, and values that lie in pages of their own, take more. */
 const SPLIT_FACTOR = 3;
-
-/** LMDB's lock file has 8,272 bytes for its 126 readers. */
-const LOCK_FILE_BYTES = 4 * PAGE_BYTES;
-const LOCK_FILE_MODE = 0o600;
 
 const ZEROS = Buffer.alloc(1024 * 1024);
 
@@ -77,21 +72,5 @@ export async function reserve(path: string, endBytes: number): Promise<void> {
     }
   } finally {
     await file.close();
-  }
-}
-
-/**
- * Makes LMDB's lock file whole before LMDB maps it: a page of it without its place on the disk
- * would end the process, by SIGBUS, when LMDB first writes to it and the disk is full.
- *
- * @throws the system's error
- */
-export function reserveLockFile(path: string): void {
-  const file = openSync(`${path}-lock`, 'a', LOCK_FILE_MODE);
-  try {
-    let missingBytes = LOCK_FILE_BYTES - fstatSync(file).size;
-    while (missingBytes > 0) missingBytes -= writeSync(file, ZEROS, 0, missingBytes);
-  } finally {
-    closeSync(file);
   }
 }

@@ -26,6 +26,7 @@ import { isLong } from '../map/long-keys.ts';
 import { createLmdbBase } from './base.ts';
 import { ONCE, type UntilRoom } from './file-room.ts';
 import { createFill } from './fill.ts';
+import { lockFileOf } from './lock-file.ts';
 import { LongPairs } from './long-pairs.ts';
 import { type LmdbTrees, openLmdbTrees } from './trees.ts';
 import { confirmOpening, noteOpening } from './unproven.ts';
@@ -66,6 +67,8 @@ export function createLmdbHome(dataDir: string, untilRoom: UntilRoom = ONCE): St
 
   const install = async (): Promise<void> => {
     await rename(incomingFile, file);
+    // Another process may still be reading the old file. It must not share the new one's readers.
+    await rm(lockFileOf(file), { force: true });
     await syncDirectory(directory);
     await rm(incoming, { recursive: true, force: true });
     await syncDirectory(dataDir);

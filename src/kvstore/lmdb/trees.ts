@@ -7,7 +7,7 @@ import { type Database, open, type RootDatabase, type Transaction } from 'lmdb';
 import { LENT_BYTES, StoreError, Table } from '../../../include/kvstore.ts';
 import { Arena } from '../map/arena.ts';
 import { checkLmdbFile } from './file.ts';
-import { reserveLockFile } from './file-room.ts';
+import { prepareLockFile } from './lock-file.ts';
 import { SEAL_BYTES } from './seal.ts';
 
 /**
@@ -125,7 +125,7 @@ export function openLmdbTrees(path: string): LmdbTrees {
   } as const;
   checkLmdbFile(path);
   try {
-    reserveLockFile(path);
+    prepareLockFile(path);
     const root = open<Buffer, Buffer>(lmdbOptions);
     checkNames(root, path);
     const kept = { seal: NO_SEAL };

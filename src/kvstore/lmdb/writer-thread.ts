@@ -59,6 +59,7 @@ function giveWay(): void {
 
 function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): void {
   root.transactionSync(() => {
+    checkFollowsLastCommit(root);
     const revisions = new Appender(trees[Table.Revisions]!);
     visitRecords(records, (table, key, value) => {
       if (value === undefined) {
@@ -70,6 +71,19 @@ function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): void {
       else put(trees[table]!, key, record, false);
     });
   });
+}
+
+/**
+ * A process that opens the file copies the last transaction's number into the lock file without
+ * taking a lock. If a commit comes in between, the number goes backwards, and the next transaction
+ * would silently overwrite that commit. A restart reads the number from the store file again.
+ */
+function checkFollowsLastCommit(root: LmdbTrees['root']): void {
+  const { lastTxnId } = root.getStats() as { readonly lastTxnId: number };
+  const current = root.getWriteTxnId();
+  if (current === lastTxnId + 1) return;
+  const what = `transaction ${current} does not follow the last commit, ${lastTxnId}`;
+  throw new Error(`another process has changed the lock file: ${what}`);
 }
 
 /** A record as it lies on disk, where the next one will be made: LMDB copies it at once. */
