@@ -65,6 +65,7 @@ class LmdbBase implements MapBase {
   readonly #file: LmdbTrees;
   readonly #untilRoom: UntilRoom;
   readonly #findings: Findings;
+  readonly #pageBytes: number;
   #view: View;
   /** As of the view; undefined until somebody asks. LMDB's statistics cost as much as 50 puts. */
   #size: StoreSize | undefined;
@@ -79,6 +80,7 @@ class LmdbBase implements MapBase {
     this.#file = file;
     this.#findings = new Findings(path);
     this.#view = this.#openView();
+    this.#pageBytes = readNumber(file.root.getStats(), ['root', 'pageSize']);
   }
 
   readonly get = (table: Table, key: Buffer): Buffer | undefined => this.#view.get(table, key);
@@ -134,7 +136,7 @@ class LmdbBase implements MapBase {
   readonly size = (): StoreSize => {
     if (this.#size !== undefined) return this.#size;
     const stats: unknown = this.#file.root.getStats();
-    const pageBytes = readNumber(stats, ['root', 'pageSize']);
+    const pageBytes = this.#pageBytes;
     const pages = readNumber(stats, ['lastPageNumber']) + 1;
     let usedPages = META_PAGES + treePages(stats, ['root']) + treePages(stats, ['free']);
     for (const tree of this.#file.trees) usedPages += treePages(tree.getStats(), []);
@@ -156,7 +158,7 @@ class LmdbBase implements MapBase {
   /** LMDB must not run out of room in the midst of a transaction. */
   #reserve({ count, sizeBytes }: SharedRecords): Promise<void> {
     const usedBytes = this.size().dbSizeBytes;
-    const endBytes = usedBytes + transactionBytesMax(usedBytes, count, sizeBytes);
+    const endBytes = usedBytes + transactionBytesMax(this.#pageBytes, usedBytes, count, sizeBytes);
     return this.#untilRoom(() => reserve(this.#path, endBytes));
   }
 

@@ -15,9 +15,6 @@ export type UntilRoom = (attempt: () => Promise<void>) => Promise<void>;
 /** Fails when there is no room. */
 export const ONCE: UntilRoom = (attempt) => attempt();
 
-/** LMDB's pages, and what the room is counted in. */
-const PAGE_BYTES = 4_096;
-
 /** Pages of any transaction: the meta pages, the roots, the list of free pages. */
 const PAGES_MIN = 256;
 
@@ -36,20 +33,22 @@ const ZEROS = Buffer.alloc(1024 * 1024);
  * The most that a transaction can add to a file, in bytes: LMDB copies every page that it changes,
  * a leaf and some branches a pair, and puts what is new into new pages.
  *
+ * @param pageBytes the file's page size
  * @param usedBytes of the file, up to its last page
  * @param pairCount pairs written or deleted
  * @param pairBytes bytes of these pairs
  */
 export function transactionBytesMax(
+  pageBytes: number,
   usedBytes: number,
   pairCount: number,
   pairBytes: number,
 ): number {
-  const usedPages = Math.ceil(usedBytes / PAGE_BYTES);
+  const usedPages = Math.ceil(usedBytes / pageBytes);
   const branches = Math.min(BRANCHES_MAX * pairCount, Math.ceil(usedPages / BRANCH_FANOUT_MIN));
   const copied = Math.min(usedPages, pairCount + branches);
-  const added = SPLIT_FACTOR * Math.ceil(pairBytes / PAGE_BYTES);
-  return (copied + added + PAGES_MIN) * PAGE_BYTES;
+  const added = SPLIT_FACTOR * Math.ceil(pairBytes / pageBytes);
+  return (copied + added + PAGES_MIN) * pageBytes;
 }
 
 /**

@@ -15,6 +15,7 @@
 
 import * as fs from 'node:fs';
 import { StoreError } from '../../../include/kvstore.ts';
+import { isPageSize } from './pages.ts';
 
 const MAGIC = 0xbeef_c0de;
 const FORMAT_VERSION = 2;
@@ -70,9 +71,13 @@ function findFault(file: number, sizeBytes: number): string | undefined {
   const version = first.readUInt32LE(VERSION_OFFSET);
   if (version !== FORMAT_VERSION) return `LMDB format ${version} is unknown`;
   const pageBytes = first.readUInt32LE(PAGE_BYTES_OFFSET);
+  if (!isPageSize(pageBytes)) return `its page size, ${pageBytes}, is invalid`;
   const second = readMeta(file, pageBytes);
   if (second === undefined) return `it is cut short after ${sizeBytes} bytes`;
-  if (second.readUInt32LE(MAGIC_OFFSET) !== MAGIC) return 'its second meta page is damaged';
+  const isSecondSound =
+    second.readUInt32LE(MAGIC_OFFSET) === MAGIC &&
+    second.readUInt32LE(PAGE_BYTES_OFFSET) === pageBytes;
+  if (!isSecondSound) return 'its second meta page is damaged';
   const isFirstNewer =
     first.readBigUInt64LE(TRANSACTION_OFFSET) >= second.readBigUInt64LE(TRANSACTION_OFFSET);
   const meta = isFirstNewer ? first : second;

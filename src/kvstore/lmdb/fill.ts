@@ -11,7 +11,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import type { Table } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
 import { PageFile, writeAll } from './page-file.ts';
-import { LEAF, META_LAST_PAGE_OFFSET, PAGE_BYTES, Pages, TREE_NODE } from './pages.ts';
+import { LEAF, META_LAST_PAGE_OFFSET, NEW_PAGE_BYTES, Pages, TREE_NODE } from './pages.ts';
 import { sealOf } from './seal.ts';
 import { PageBuilder, TreeBuilder } from './tree-builder.ts';
 import { openLmdbTrees, TREE_NAMES } from './trees.ts';
@@ -34,7 +34,12 @@ export class LmdbFill {
   constructor(file: FileHandle) {
     this.#file = file;
     this.#pages = new Pages(file.fd);
-    const { pageCount, transaction } = this.#pages.meta;
+    const { pageBytes, pageCount, transaction } = this.#pages.meta;
+    assert(
+      pageBytes === NEW_PAGE_BYTES,
+      'a new file has the page size it is filled with',
+      pageBytes,
+    );
     this.#out = new PageFile(file, pageCount);
     for (const table of TREE_NAMES.keys()) {
       this.#trees[table] = new TreeBuilder(this.#out, Number(transaction));
@@ -83,9 +88,9 @@ export class LmdbFill {
       leaf.bytes.set(record, leaf.add(record.length, TREE_NODE, key, record.length));
     }
     const page = leaf.close(LEAF, main.root, Number(transaction));
-    await writeAll(this.#file, page, main.root * PAGE_BYTES);
+    await writeAll(this.#file, page, main.root * NEW_PAGE_BYTES);
     // LMDB writes the two meta pages by turns.
-    const meta = Number(transaction % 2n) * PAGE_BYTES;
+    const meta = Number(transaction % 2n) * NEW_PAGE_BYTES;
     const lastPage = Buffer.alloc(8);
     lastPage.writeBigUInt64LE(BigInt(this.#out.nextPage - 1));
     await writeAll(this.#file, lastPage, meta + META_LAST_PAGE_OFFSET);

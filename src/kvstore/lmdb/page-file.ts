@@ -4,7 +4,7 @@
  */
 
 import type { FileHandle } from 'node:fs/promises';
-import { PAGE_BYTES } from './pages.ts';
+import { NEW_PAGE_BYTES } from './pages.ts';
 
 /** Bytes that are written at once. */
 const PIECE_BYTES = 1024 * 1024;
@@ -35,12 +35,12 @@ export class PageFile {
   constructor(file: FileHandle, firstPage: number) {
     this.#file = file;
     this.nextPage = firstPage;
-    this.#position = firstPage * PAGE_BYTES;
+    this.#position = firstPage * NEW_PAGE_BYTES;
   }
 
   /** Room for pages in a row, to be filled at once. @returns the number of the first */
   reserve(pageCount: number): number {
-    const sizeBytes = pageCount * PAGE_BYTES;
+    const sizeBytes = pageCount * NEW_PAGE_BYTES;
     if (this.#usedBytes + sizeBytes > this.bytes.length) {
       this.#write();
       const free = sizeBytes > PIECE_BYTES ? undefined : this.#free.pop();

@@ -3,7 +3,7 @@
  * damaged header or pointer ends the process in LMDB, which follows them unchecked. Pure but for
  * reading the file; nobody may write to it meanwhile.
  *
- * Layout (liblmdb/mdb.c), little-endian; a page has 4,096 bytes:
+ * Layout (liblmdb/mdb.c), little-endian; the meta pages record the page size:
  *
  *   page       number u64 | transaction u64 | pad u16 | flags u16 | lower u16 | upper u16
  *              | offset of a node u16, up to lower | room | nodes, from upper on;
@@ -18,8 +18,16 @@
 
 import { readSync } from 'node:fs';
 
+/**
+ * The page size of new files, on every machine. Existing files may have larger pages: kvorum 0.2
+ * and earlier used the machine's page size.
+ */
+export const NEW_PAGE_BYTES = 4_096;
+
+/** LMDB's largest page size. */
+const PAGE_BYTES_MAX = 65_536;
+
 /** Sizes and places, as above. */
-export const PAGE_BYTES = 4_096;
 export const PAGE_HEAD_BYTES = 24;
 export const FLAGS_OFFSET = 18;
 export const LOWER_OFFSET = 20;
@@ -36,6 +44,9 @@ export const LARGE_NODE = 0x01;
 export const TREE_NODE = 0x02;
 
 const META_PAGES = 2;
+const META_BYTES = 160;
+/** The page size is stored in the padding of the free list's tree. */
+const META_PAGE_BYTES_OFFSET = 48;
 const META_FREE_OFFSET = 48;
 const META_MAIN_OFFSET = 96;
 /** Where a meta page names the last page of the file. */
@@ -57,6 +68,7 @@ export type TreeRecord = { readonly depth: number; readonly root: number };
 /** What the newest meta page says. */
 export type Meta = {
   readonly transaction: bigint;
+  readonly pageBytes: number;
   readonly pageCount: number;
   /** The trees of free pages and of names; undefined when empty. */
   readonly free: TreeRecord | undefined;
@@ -74,14 +86,24 @@ export type LeafRecord = {
 /** A checked page that leads to others. */
 type Branch = { readonly keys: readonly Buffer[]; readonly children: readonly number[] };
 
+/** Returns whether a store can have pages of this size. Smaller pages cannot hold its keys. */
+export function isPageSize(bytes: number): boolean {
+  return bytes >= NEW_PAGE_BYTES && bytes <= PAGE_BYTES_MAX && (bytes & (bytes - 1)) === 0;
+}
+
 /** The bytes of a meta page behind its head are believed: LMDB has looked at them. */
 export function readMeta(file: number): Meta {
-  const metas = Array.from({ length: META_PAGES }, (_, number) => readPages(file, number, 1));
+  const pageBytes = readPages(file, META_BYTES, 0, 1).readUInt32LE(META_PAGE_BYTES_OFFSET);
+  if (!isPageSize(pageBytes)) throw new PageFault(`the page size, ${pageBytes}, is invalid`);
+  const metas = Array.from({ length: META_PAGES }, (_, number) =>
+    readPages(file, pageBytes, number, 1),
+  );
   const [first, second] = metas.map((page) => page.readBigUInt64LE(META_TRANSACTION_OFFSET));
   const page = metas[first! >= second! ? 0 : 1]!;
   const pageCount = Number(page.readBigUInt64LE(META_LAST_PAGE_OFFSET)) + 1;
   return {
     transaction: page.readBigUInt64LE(META_TRANSACTION_OFFSET),
+    pageBytes,
     pageCount,
     free: readTree(page, META_FREE_OFFSET, pageCount),
     main: readTree(page, META_MAIN_OFFSET, pageCount),
@@ -195,10 +217,10 @@ export class Pages {
 
   /** Data that lies in pages of its own. */
   #large(number: number, valueBytes: number): Buffer {
-    const count = Math.ceil((PAGE_HEAD_BYTES + valueBytes) / PAGE_BYTES);
+    const count = Math.ceil((PAGE_HEAD_BYTES + valueBytes) / this.meta.pageBytes);
     this.#known(number, 'a value lies in');
     this.#known(number + count - 1, 'a value ends in');
-    const pages = readPages(this.#file, number, count);
+    const pages = readPages(this.#file, this.meta.pageBytes, number, count);
     this.readBytes += pages.length;
     checkHead(pages, number, OVERFLOW, this.meta.transaction);
     if (pages.readUInt32LE(LOWER_OFFSET) !== count) {
@@ -208,7 +230,7 @@ export class Pages {
   }
 
   #page(number: number, kind: number): Buffer {
-    const page = readPages(this.#file, number, 1);
+    const page = readPages(this.#file, this.meta.pageBytes, number, 1);
     this.readBytes += page.length;
     checkHead(page, number, kind, this.meta.transaction);
     return page;
@@ -236,13 +258,13 @@ function checkHead(page: Buffer, number: number, kind: number, transaction: bigi
 function nodeOffsets(page: Buffer, number: number): number[] {
   const lower = PAGE_HEAD_BYTES + page.readUInt16LE(LOWER_OFFSET);
   const upper = PAGE_HEAD_BYTES + page.readUInt16LE(UPPER_OFFSET);
-  if (lower % 2 === 1 || lower > upper || upper > PAGE_BYTES) {
+  if (lower % 2 === 1 || lower > upper || upper > page.length) {
     throw new PageFault(`page ${number} has its room between ${lower} and ${upper}`);
   }
   const offsets: number[] = [];
   for (let at = PAGE_HEAD_BYTES; at < lower; at += 2) {
     const offset = PAGE_HEAD_BYTES + page.readUInt16LE(at);
-    if (offset < upper || offset + NODE_HEAD_BYTES > PAGE_BYTES) {
+    if (offset < upper || offset + NODE_HEAD_BYTES > page.length) {
       throw new PageFault(`page ${number} has a record at ${offset}`);
     }
     offsets.push(offset);
@@ -254,14 +276,14 @@ function nodeOffsets(page: Buffer, number: number): number[] {
 function checkFilled(page: Buffer, number: number, sizes: readonly number[]): void {
   const filled = sizes.reduce((sum, size) => sum + size + (size % 2), 0);
   const upper = PAGE_HEAD_BYTES + page.readUInt16LE(UPPER_OFFSET);
-  if (filled === PAGE_BYTES - upper) return;
-  throw new PageFault(`page ${number} has ${PAGE_BYTES - upper} bytes for ${filled}`);
+  if (filled === page.length - upper) return;
+  throw new PageFault(`page ${number} has ${page.length - upper} bytes for ${filled}`);
 }
 
 function keyOf(page: Buffer, offset: number, dataBytes: number, number: number): Buffer {
   const start = offset + NODE_HEAD_BYTES;
   const end = start + page.readUInt16LE(offset + 6);
-  if (end + dataBytes > PAGE_BYTES) {
+  if (end + dataBytes > page.length) {
     throw new PageFault(`page ${number} has a record that ends at ${end + dataBytes}`);
   }
   return page.subarray(start, end);
@@ -287,9 +309,9 @@ function checkOrder(
 }
 
 /** Reads pages; what the file does not have is a fault. */
-function readPages(file: number, number: number, count: number): Buffer {
-  const bytes = Buffer.allocUnsafe(count * PAGE_BYTES);
-  const read = readSync(file, bytes, 0, bytes.length, number * PAGE_BYTES);
+function readPages(file: number, pageBytes: number, number: number, count: number): Buffer {
+  const bytes = Buffer.allocUnsafe(count * pageBytes);
+  const read = readSync(file, bytes, 0, bytes.length, number * pageBytes);
   if (read < bytes.length) throw new PageFault(`the file ends within page ${number}`);
   return bytes;
 }

@@ -20,9 +20,9 @@ import {
   LARGE_NODE,
   LEAF,
   LOWER_OFFSET,
+  NEW_PAGE_BYTES,
   NODE_HEAD_BYTES,
   OVERFLOW,
-  PAGE_BYTES,
   PAGE_HEAD_BYTES,
   TREE_BYTES,
   UPPER_OFFSET,
@@ -33,16 +33,16 @@ import { SEAL_BYTES } from './seal.ts';
 const SLOT_BYTES = 2;
 
 /** The largest node: two fit into a page. What is larger has its data in pages of its own. */
-const NODE_BYTES_MAX = (PAGE_BYTES - PAGE_HEAD_BYTES) / 2 - SLOT_BYTES;
+const NODE_BYTES_MAX = (NEW_PAGE_BYTES - PAGE_HEAD_BYTES) / 2 - SLOT_BYTES;
 
 const NO_KEY = Buffer.alloc(0);
 
 /** A page under way: nodes lie from its end downwards, their offsets from its start upwards. */
 export class PageBuilder {
-  readonly bytes: Buffer = Buffer.alloc(PAGE_BYTES);
+  readonly bytes: Buffer = Buffer.alloc(NEW_PAGE_BYTES);
   count = 0;
   /** Where the last node begins. */
-  upper: number = PAGE_BYTES;
+  upper: number = NEW_PAGE_BYTES;
   /** Of a branch, the key that leads to its first child: the page itself has none there. */
   firstKey: Buffer = NO_KEY;
 
@@ -103,7 +103,7 @@ export class PageBuilder {
   /** Starts the next page in the same memory. */
   clear(): void {
     this.count = 0;
-    this.upper = PAGE_BYTES;
+    this.upper = NEW_PAGE_BYTES;
   }
 
   #nodeAt(slot: number): number {
@@ -163,7 +163,7 @@ export class TreeBuilder {
   /** Data in pages of its own. */
   #putLarge(leaf: PageBuilder, key: Buffer, value: Buffer, seal: number): void {
     const recordBytes = SEAL_BYTES + value.length;
-    const pageCount = Math.ceil((PAGE_HEAD_BYTES + recordBytes) / PAGE_BYTES);
+    const pageCount = Math.ceil((PAGE_HEAD_BYTES + recordBytes) / NEW_PAGE_BYTES);
     const number = this.#file.reserve(pageCount);
     const { bytes, offset } = this.#file;
     writePageHead(bytes, offset, OVERFLOW, number, this.#transaction);
@@ -171,7 +171,7 @@ export class TreeBuilder {
     const end = offset + PAGE_HEAD_BYTES + recordBytes;
     bytes.writeUInt32BE(seal, offset + PAGE_HEAD_BYTES);
     bytes.set(value, end - value.length);
-    bytes.fill(0, end, offset + pageCount * PAGE_BYTES);
+    bytes.fill(0, end, offset + pageCount * NEW_PAGE_BYTES);
     this.#largePages += pageCount;
     if (!leaf.hasRoom(NODE_HEAD_BYTES + key.length + LARGE_BYTES)) this.#close(0);
     const start = leaf.add(recordBytes, LARGE_NODE, key, LARGE_BYTES);

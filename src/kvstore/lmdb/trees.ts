@@ -8,6 +8,7 @@ import { LENT_BYTES, StoreError, Table } from '../../../include/kvstore.ts';
 import { Arena } from '../map/arena.ts';
 import { checkLmdbFile } from './file.ts';
 import { prepareLockFile } from './lock-file.ts';
+import { NEW_PAGE_BYTES } from './pages.ts';
 import { SEAL_BYTES } from './seal.ts';
 
 /**
@@ -114,6 +115,8 @@ export function openLmdbTrees(path: string): LmdbTrees {
     path,
     noSubdir: true,
     mapSize: MAP_SIZE_BYTES,
+    // An existing file keeps its own page size.
+    pageSize: NEW_PAGE_BYTES,
     maxDbs: TREE_NAMES.size + 1,
     permissionsMode: FILE_MODE,
     overlappingSync: false,
