@@ -31,6 +31,7 @@ import { assert } from '../../assert.ts';
 import type { MapBase } from '../map/base.ts';
 import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
 import type { SharedRecords } from '../map/slabs.ts';
+import { checkMapGrowth } from './address-space.ts';
 import { reserve, transactionBytesMax, type UntilRoom } from './file-room.ts';
 import { scrubLeaf } from './scrub.ts';
 import { Findings, SEAL_BYTES } from './seal.ts';
@@ -69,6 +70,8 @@ class LmdbBase implements MapBase {
   #view: View;
   /** As of the view; undefined until somebody asks. LMDB's statistics cost as much as 50 puts. */
   #size: StoreSize | undefined;
+  /** The size of LMDB's memory map; updated with #size. */
+  #mapBytes = 0;
   /** What other threads are reading. */
   readonly #readings = new Set<Promise<void>>();
   /** Started by the first write: a store that is only read needs none. */
@@ -106,6 +109,7 @@ class LmdbBase implements MapBase {
       await this.#reserve(records);
       await this.#writer.write(records);
     } catch (cause) {
+      if (cause instanceof StoreError) throw cause;
       const text = cause instanceof Error ? cause.message : String(cause);
       if (isLmdbError(cause) && PAGE_FAULTS.has(cause.code))
         throw this.#findings.damage(text, cause);
@@ -137,6 +141,7 @@ class LmdbBase implements MapBase {
     if (this.#size !== undefined) return this.#size;
     const stats: unknown = this.#file.root.getStats();
     const pageBytes = this.#pageBytes;
+    this.#mapBytes = readNumber(stats, ['mapSize']);
     const pages = readNumber(stats, ['lastPageNumber']) + 1;
     let usedPages = META_PAGES + treePages(stats, ['root']) + treePages(stats, ['free']);
     for (const tree of this.#file.trees) usedPages += treePages(tree.getStats(), []);
@@ -155,10 +160,11 @@ class LmdbBase implements MapBase {
     await this.#file.root.close();
   };
 
-  /** LMDB must not run out of room in the midst of a transaction. */
+  /** LMDB must not run out of disk space or address space in the midst of a transaction. */
   #reserve({ count, sizeBytes }: SharedRecords): Promise<void> {
     const usedBytes = this.size().dbSizeBytes;
     const endBytes = usedBytes + transactionBytesMax(this.#pageBytes, usedBytes, count, sizeBytes);
+    checkMapGrowth(this.#path, this.#mapBytes, endBytes);
     return this.#untilRoom(() => reserve(this.#path, endBytes));
   }
 

@@ -6,16 +6,11 @@
 import { type Database, open, type RootDatabase, type Transaction } from 'lmdb';
 import { LENT_BYTES, StoreError, Table } from '../../../include/kvstore.ts';
 import { Arena } from '../map/arena.ts';
+import { chooseMapBytes, mappableBytes } from './address-space.ts';
 import { checkLmdbFile } from './file.ts';
 import { prepareLockFile } from './lock-file.ts';
 import { NEW_PAGE_BYTES } from './pages.ts';
 import { SEAL_BYTES } from './seal.ts';
-
-/**
- * Address space reserved for the file, so that it need not move; the file itself grows page by
- * page.
- */
-const MAP_SIZE_BYTES = 2 ** 40;
 
 /** The owner alone: the store holds every value. */
 const FILE_MODE = 0o600;
@@ -105,16 +100,29 @@ export function sealIn(bytes: Uint8Array, sizeBytes: number): number {
 }
 
 /**
- * Opens a file, made when there is none. Threads of a process that open the same one share what
- * LMDB keeps of it.
+ * Opens a store file, and creates it if it is missing.
  *
  * @throws StoreError
  */
 export function openLmdbTrees(path: string): LmdbTrees {
+  return openTrees(path, chooseMapBytes(path, checkLmdbFile(path), mappableBytes()));
+}
+
+/**
+ * Opens a file that another thread of this process has open. The threads share LMDB's map and
+ * locks, so this needs no address space.
+ *
+ * @throws StoreError
+ */
+export function joinLmdbTrees(path: string): LmdbTrees {
+  return openTrees(path, checkLmdbFile(path));
+}
+
+function openTrees(path: string, mapBytes: number): LmdbTrees {
   const lmdbOptions = {
     path,
     noSubdir: true,
-    mapSize: MAP_SIZE_BYTES,
+    mapSize: mapBytes,
     // An existing file keeps its own page size.
     pageSize: NEW_PAGE_BYTES,
     maxDbs: TREE_NAMES.size + 1,
@@ -126,7 +134,6 @@ export function openLmdbTrees(path: string): LmdbTrees {
     noReadAhead: true,
     ...ENCODING,
   } as const;
-  checkLmdbFile(path);
   try {
     prepareLockFile(path);
     const root = open<Buffer, Buffer>(lmdbOptions);

@@ -23,7 +23,7 @@ const FILE_MODE = 0o600;
  */
 export function noteOpening(path: string): void {
   const deaths = readDeaths(path);
-  if (deaths > 0 && checkLmdbFile(path)) {
+  if (deaths > 0 && checkLmdbFile(path) > 0) {
     const fault = findPageFault(path);
     if (fault !== undefined) {
       const since = `the node has died ${deaths} times soon after it opened it`;

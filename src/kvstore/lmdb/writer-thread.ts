@@ -8,7 +8,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { copyInto, type SharedRecords, visitRecords } from '../map/slabs.ts';
 import { SEAL_BYTES, sealOf } from './seal.ts';
-import { type LmdbTrees, openLmdbTrees, type Tree } from './trees.ts';
+import { joinLmdbTrees, type LmdbTrees, type Tree } from './trees.ts';
 
 /** What the thread is started with: the path of a file that is open in the other thread. */
 export type LmdbWriterData = { readonly path: string };
@@ -30,7 +30,7 @@ const NICENESS = 5;
 
 giveWay();
 const { path } = workerData as LmdbWriterData;
-const file = openLmdbTrees(path);
+const file = joinLmdbTrees(path);
 let room = Buffer.allocUnsafeSlow(ROOM_BYTES);
 const report = (what: LmdbReport): void => parentPort?.postMessage(what);
 parentPort?.on('message', (order: LmdbOrder) => {
