@@ -1,8 +1,8 @@
 /**
  * Sizes LMDB's memory map to the address space that the process has.
  *
- * lmdb-js 3.5.6 crashes with SIGSEGV when mmap fails, both when it opens a file and when it enlarges
- * the map during a transaction, so both are checked beforehand. Two things limit a mapping:
+ * lmdb-js 3.5.6 crashes with SIGSEGV when mmap fails, whether it opens a file or enlarges the map
+ * during a transaction, so both are checked beforehand. Two things limit a mapping:
  * RLIMIT_AS (`ulimit -v`), and the kernel's address width, which is 39 bits (512 GiB) on many arm64
  * boards. Both are read from /proc. Without /proc, the address space is taken to be unlimited.
  */

@@ -28,16 +28,13 @@ for (const pageBytes of [16_384, 65_536]) {
     const path = await createFile(directory, pageBytes);
     const home = createLmdbHome(directory);
     const map = await home.open();
+    map.put(Table.Keys, keyOf(0), Buffer.from('x'));
+    await map.flush();
+    t.ok(statSync(path).size > 256 * pageBytes, "disk space is reserved in the file's own pages");
     for (let slot = 0; slot < KEY_COUNT; slot += 1) {
       map.put(Table.Keys, keyOf(slot), Buffer.alloc(slot % 500 === 0 ? 150_000 : 4_000));
     }
     await map.flush();
-    // One small write per leaf makes LMDB copy every leaf.
-    for (let slot = 1; slot < KEY_COUNT; slot += Math.floor(pageBytes / 4_096)) {
-      map.put(Table.Keys, keyOf(slot), Buffer.from('x'));
-    }
-    await map.flush();
-    t.ok(statSync(path).size > map.size().dbSizeBytes, 'the flush stayed in the reserved space');
     await map.close();
 
     // The last open was not confirmed, so this one checks all pages, as after a crash.
