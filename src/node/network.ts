@@ -53,6 +53,7 @@ import { networkFamilies } from './metrics/network-families.ts';
 import { wasRemoved } from './peers/roster.ts';
 import { Traffic } from './peers/traffic.ts';
 import type { OnSnapshotDone, Transport } from './peers/transport.ts';
+import { PEER_SNAPSHOT_LIMITS } from './serving/snapshot-views.ts';
 
 /** What a network is made from. */
 export type NetworkOptions = {
@@ -339,7 +340,7 @@ export class Network {
     const ended = this.#member!.metrics.snapshotsSent.begin(to, clock);
     let index = 0;
     try {
-      const reader = await this.#member!.serving.snapshots.open();
+      const reader = await this.#member!.serving.snapshots.open(PEER_SNAPSHOT_LIMITS);
       index = reader.applied.index;
       peer.snapshotSizeBytes = this.#options.store.size().dbSizeInUseBytes;
       try {

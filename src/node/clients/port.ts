@@ -284,8 +284,11 @@ function serveSnapshot(member: Member, connection: Connection, asker: Asker, id:
     if (asker.isGone(id)) asker.refuse(id, ErrorCode.Cancelled, undefined);
   };
   member.serving.snapshots.stream(sink).then(isTakenBack, (cause: unknown) => {
-    if (cause instanceof KvorumError) asker.refuse(id, cause.code, cause.message);
-    else connection.close();
+    if (!(cause instanceof KvorumError)) return connection.close();
+    if (cause.code === ErrorCode.SnapshotFailed) {
+      member.options.log.warn('backup failed', { reason: cause.message });
+    }
+    asker.refuse(id, cause.code, cause.message);
   });
 }
 

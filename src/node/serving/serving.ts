@@ -123,8 +123,9 @@ export class Serving {
       proposer.proposeFor(asker, id, encodeCommand(command), command);
     const longReads = this.#longReads;
     const { isOpen, onFatal } = options;
+    const { quotaBytes } = options.upkeep;
     const throttle = new Throttle(clock, () => store.applied().index + this.#readsCount);
-    this.snapshots = new SnapshotExports({ store, clock, throttle, metrics, isOpen, onFatal });
+    this.snapshots = new SnapshotExports({ ...options, throttle, quotaBytes });
     this.#upkeep = new MemberUpkeep({ ...options, longReads });
     const isCorrupt = (): boolean => this.isCorrupt;
     const asking = { header, redirect, propose, answerMembers, isCorrupt, alarms };
@@ -215,6 +216,7 @@ export class Serving {
     if (!this.isCorrupt) unlessDamaged(() => this.#v2Expiry.tick(), undefined);
     this.#upkeep.tick();
     this.versions.tick();
+    this.snapshots.tick();
   }
 
   /** Takes what a peer says about itself. */

@@ -5,7 +5,8 @@
  * A client's snapshot is throttled: while others are served it rests after each chunk for
  * REST_FACTOR times as long as reading it took, so that the node serves on nearly as before. Of a
  * large one it rests less, to be through in AIM_MS: until then LMDB reuses no page, and the file of
- * a busy store grows. It waits while the client has SNAPSHOT_QUEUED_BYTES to read.
+ * a busy store grows. It waits while the client has SNAPSHOT_QUEUED_BYTES to read. Once the file
+ * grows beyond the quota it rests as little as possible, and may be aborted (snapshot-views.ts).
  */
 
 import { crc32 } from 'node:zlib';
@@ -18,8 +19,14 @@ import {
   type SnapshotTotals,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
-import type { SnapshotReader, Store } from '../../kvstore/store.ts';
+import type { Store } from '../../kvstore/store.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import {
+  BACKUP_LIMITS,
+  type SnapshotView,
+  SnapshotViews,
+  type ViewLimits,
+} from './snapshot-views.ts';
 import type { Throttle } from './throttle.ts';
 
 /** Milliseconds of rest for each that reading a chunk took, while others are served. */
@@ -53,6 +60,7 @@ export type SnapshotExportsOptions = {
   readonly clock: Clock;
   readonly throttle: Throttle;
   readonly metrics: NodeMetrics;
+  readonly quotaBytes: number;
   /** Whether the store may be used now. */
   readonly isOpen: () => boolean;
   readonly onFatal: (cause: unknown) => void;
@@ -61,17 +69,24 @@ export type SnapshotExportsOptions = {
 /** The snapshots that a member reads out. */
 export class SnapshotExports {
   readonly #options: SnapshotExportsOptions;
+  readonly #views: SnapshotViews;
   #streamCount = 0;
 
   constructor(options: SnapshotExportsOptions) {
     this.#options = options;
+    this.#views = new SnapshotViews(options.store, options.clock, options.quotaBytes);
+  }
+
+  /** Aborts snapshots that make the store's file grow too far. Call it on every tick. */
+  tick(): void {
+    if (this.#options.isOpen()) this.#views.check();
   }
 
   /** Opens a view of the state. The store flushes first: a flush that fails is fatal here too. */
-  async open(): Promise<SnapshotReader> {
+  async open(limits: ViewLimits): Promise<SnapshotView> {
     const { store, isOpen, onFatal } = this.#options;
     try {
-      return await store.exportSnapshot();
+      return this.#views.add(await store.exportSnapshot(), limits);
     } catch (cause) {
       if (isOpen() && !(cause instanceof StoreDamage)) onFatal(cause);
       throw cause;
@@ -82,7 +97,7 @@ export class SnapshotExports {
    * Streams the state to a client.
    *
    * @throws KvorumError (as rejection) TooManyRequests, and SnapshotFailed when the store was
-   * replaced meanwhile
+   * replaced meanwhile or its file grew too far
    */
   async stream(sink: SnapshotSink): Promise<void> {
     if (this.#streamCount >= SNAPSHOT_STREAMS_MAX) {
@@ -91,7 +106,7 @@ export class SnapshotExports {
     }
     this.#streamCount += 1;
     try {
-      const reader = await this.open();
+      const reader = await this.open(BACKUP_LIMITS);
       try {
         await this.#send(reader, sink);
       } finally {
@@ -102,7 +117,7 @@ export class SnapshotExports {
     }
   }
 
-  async #send(reader: SnapshotReader, sink: SnapshotSink): Promise<void> {
+  async #send(reader: SnapshotView, sink: SnapshotSink): Promise<void> {
     const { clock, throttle, metrics } = this.#options;
     const beganMs = clock.nowMs();
     let bytes = 0;
@@ -110,6 +125,7 @@ export class SnapshotExports {
     const bytesMax = reader.sizes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     sink.sizes(reader.sizes);
     while (!sink.isClosed()) {
+      reader.throwIfAborted();
       if (sink.queuedBytes() >= SNAPSHOT_QUEUED_BYTES) {
         await new Promise<void>((resolve) => void clock.after(FULL_PAUSE_MS, resolve));
         continue;
@@ -125,13 +141,14 @@ export class SnapshotExports {
       sink.chunk(chunk);
       const nowMs = clock.nowMs();
       const tookMs = nowMs - startMs;
-      const untilDueMs = beganMs + AIM_MS * (bytes / bytesMax) - nowMs;
+      const dueMs = beganMs + AIM_MS * (bytes / bytesMax);
+      const untilDueMs = reader.isUnderPressure ? 0 : dueMs - nowMs;
       const restMs = Math.max(REST_FACTOR_MIN * tookMs, Math.min(REST_FACTOR * tookMs, untilDueMs));
       await new Promise<void>((resolve) => throttle.after(restMs, resolve));
     }
   }
 
-  #next(reader: SnapshotReader): Buffer | undefined {
+  #next(reader: SnapshotView): Buffer | undefined {
     if (!this.#options.isOpen()) {
       const why = 'kvorum: the state is being replaced, or the node stops: ask again';
       throw new KvorumError(ErrorCode.SnapshotFailed, why);

@@ -5,9 +5,18 @@ import type { SnapshotReader, Store } from '../../../include/kvstore.ts';
 import { ErrorCode, SNAPSHOT_QUEUED_BYTES, SNAPSHOT_STREAMS_MAX } from '../../../include/rpc.ts';
 import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
 import { SnapshotExports, type SnapshotSink } from '../../../src/node/serving/snapshot-exports.ts';
+import {
+  BACKUP_LIMITS,
+  PEER_SNAPSHOT_LIMITS,
+  SnapshotViews,
+} from '../../../src/node/serving/snapshot-views.ts';
 import { Throttle } from '../../../src/node/serving/throttle.ts';
+import { nextTick } from '../../cluster/processes.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { clientOf } from '../clients/guarded.ts';
+import { LoneMember } from '../lone-member.ts';
 
+const QUOTA_BYTES = 1_000_000_000;
 const APPLIED = { index: 1, term: 1, configuration: { voters: [], outgoing: [], learners: [] } };
 
 /** A store with one endless snapshot after the other; reading a chunk takes a while. */
@@ -15,7 +24,9 @@ function createExports(clock: ManualClock, chunkMs = 0, sizeBytes = 1_000) {
   const open: SnapshotReader[] = [];
   const state = { isOpen: true, closedCount: 0, isFlushFailing: false };
   const fatal: unknown[] = [];
-  const store: Pick<Store, 'exportSnapshot'> = {
+  const file = { dbSizeBytes: QUOTA_BYTES / 2, dbSizeInUseBytes: QUOTA_BYTES / 2 };
+  const store: Pick<Store, 'exportSnapshot' | 'size'> = {
+    size: () => file,
     exportSnapshot: async () => {
       if (state.isFlushFailing) throw new Error('disk full');
       const reader: SnapshotReader = {
@@ -41,10 +52,11 @@ function createExports(clock: ManualClock, chunkMs = 0, sizeBytes = 1_000) {
     clock,
     throttle: busy,
     metrics: new NodeMetrics(),
+    quotaBytes: QUOTA_BYTES,
     isOpen: () => state.isOpen,
     onFatal: (cause) => fatal.push(cause),
   });
-  return { exports, open, state, fatal };
+  return { exports, open, state, fatal, file };
 }
 
 function createSink() {
@@ -161,4 +173,110 @@ t.test('a flush that fails for a snapshot is as fatal as any', async (t) => {
   state.isFlushFailing = true;
   await t.rejects(exports.stream(createSink().sink), { message: 'disk full' });
   t.match(fatal, [{ message: 'disk full' }]);
+});
+
+t.test('a stalled backup is aborted only when the file grows beyond the quota', async (t) => {
+  const clock = new ManualClock();
+  const { exports, state, file } = createExports(clock);
+  const { sink, told } = createSink();
+  told.queuedBytes = SNAPSHOT_QUEUED_BYTES;
+  const failed = t.rejects(exports.stream(sink), {
+    code: ErrorCode.SnapshotFailed,
+    message: /stalled.*1000000001 bytes \(quota 1000000000\)/,
+  });
+  await settle();
+  exports.tick();
+  clock.advance(BACKUP_LIMITS.stallMsMax);
+  file.dbSizeBytes = QUOTA_BYTES;
+  exports.tick();
+  t.equal(state.closedCount, 0);
+  file.dbSizeBytes += 1;
+  exports.tick();
+  t.equal(state.closedCount, 1);
+  await settle();
+  clock.advance(100);
+  await failed;
+  t.equal(state.closedCount, 1);
+});
+
+t.test('a file that is beyond the quota but does not grow aborts nothing', async (t) => {
+  const clock = new ManualClock();
+  const { exports, state, file } = createExports(clock);
+  file.dbSizeBytes = 5 * QUOTA_BYTES;
+  await exports.open(BACKUP_LIMITS);
+  exports.tick();
+  clock.advance(3_600_000);
+  exports.tick();
+  t.equal(state.closedCount, 0);
+});
+
+t.test('a slow backup goes on until unused space exceeds the quota; a peer goes on', async (t) => {
+  const clock = new ManualClock();
+  const { exports, state, file } = createExports(clock);
+  const backup = await exports.open(BACKUP_LIMITS);
+  const peer = await exports.open(PEER_SNAPSHOT_LIMITS);
+  for (let step = 0; step < 10; step += 1) {
+    exports.tick();
+    backup.next();
+    peer.next();
+    clock.advance(BACKUP_LIMITS.stallMsMax - 1);
+    file.dbSizeBytes += QUOTA_BYTES / 10;
+  }
+  exports.tick();
+  t.equal(state.closedCount, 0);
+  file.dbSizeBytes += 1;
+  exports.tick();
+  t.throws(() => backup.next(), /took too long/);
+  t.ok(peer.next());
+
+  clock.advance(PEER_SNAPSHOT_LIMITS.stallMsMax);
+  exports.tick();
+  t.equal(state.closedCount, 2);
+  t.throws(() => peer.next(), /stalled/);
+});
+
+t.test('a backup rests as little as possible while the file grows beyond the quota', async (t) => {
+  const clock = new ManualClock();
+  const { exports, file } = createExports(clock, 3);
+  const { sink, told } = createSink();
+  void exports.stream(sink);
+  await settle();
+  exports.tick();
+  file.dbSizeBytes = QUOTA_BYTES + 1;
+  exports.tick();
+  for (const restMs of [75, 3]) {
+    clock.advance(restMs);
+    await settle();
+  }
+  t.equal(told.chunkCount, 3);
+});
+
+t.test('the read transaction ends with the last chunk, before the peer answers', async (t) => {
+  const close = t.captureFn(() => {});
+  const reader = { applied: APPLIED, revision: 7, sizes: [], next: () => undefined, close };
+  const size = () => ({ dbSizeBytes: 0, dbSizeInUseBytes: 0 });
+  const views = new SnapshotViews({ size }, new ManualClock(), QUOTA_BYTES);
+  views.add(reader, PEER_SNAPSHOT_LIMITS).next();
+  t.equal(close.calls.length, 1);
+});
+
+t.test('a member aborts a stalled snapshot, and its file stops growing', async (t) => {
+  const quotaBytes = 4_000_000;
+  const { endpoint, member } = await LoneMember.start(t, { upkeep: { quotaBytes } });
+  const client = clientOf(t, [endpoint]);
+  const view = await member.serving.snapshots.open({ ...BACKUP_LIMITS, stallMsMax: 0 });
+  const overwrite = async (): Promise<number> => {
+    const { revision } = await client.put('k', Buffer.alloc(500_000));
+    await client.compact(revision, { physical: true });
+    await member.store.flush();
+    return member.store.size().dbSizeBytes;
+  };
+  for (let round = 0; round < 100 && !view.isUnderPressure; round += 1) {
+    await overwrite();
+    await nextTick();
+  }
+  t.throws(() => view.next(), /snapshot aborted/);
+  const abortedBytes = member.store.size().dbSizeBytes;
+  for (let round = 0; round < 12; round += 1) await overwrite();
+  t.ok((await overwrite()) < abortedBytes + quotaBytes);
 });
