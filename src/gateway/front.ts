@@ -42,6 +42,7 @@ import { Http2Exchange } from './http/http2-exchange.ts';
 import { KeptAnswers } from './http/kept-answers.ts';
 import type { Pages } from './http/pages.ts';
 import { PlainHttp1 } from './http/plain-http1.ts';
+import { RequestTimeouts } from './http/request-timeouts.ts';
 import { Http2Connection } from './http2/connection.ts';
 import { PREFACE } from './http2/frames.ts';
 import { KeepAlive } from './http2/keep-alive.ts';
@@ -85,6 +86,7 @@ export class Front {
   readonly #http1: Http1Server;
   readonly #plainHttp1: PlainHttp1 | undefined;
   readonly #outboxes: Outboxes;
+  readonly #timeouts: RequestTimeouts;
   readonly #flushQueue: FlushQueue;
   readonly #budget: Budget;
   readonly #refusals: Refusals;
@@ -105,7 +107,10 @@ export class Front {
     this.#keepAlive = new KeepAlive(options.clock, limits);
     this.#refusals = new Refusals(options.clock, options.log);
     this.#outboxes = new Outboxes(options.clock, UNREAD_BYTES_MAX / threadCount);
-    this.#http1 = new Http1Server(this.#outboxes, (exchange) => this.#onExchange(exchange));
+    this.#timeouts = new RequestTimeouts(options.clock);
+    this.#http1 = new Http1Server(this.#outboxes, this.#timeouts, (exchange) =>
+      this.#onExchange(exchange),
+    );
     this.#plainHttp1 = options.v2 === undefined ? undefined : this.#createPlainHttp1();
     this.#flushQueue = new FlushQueue(options.clock);
     this.#door = this.#createDoor();
@@ -129,6 +134,7 @@ export class Front {
   async close(): Promise<void> {
     this.#door?.close();
     this.#keepAlive.close();
+    this.#timeouts.stop();
     for (const connection of this.#connections) connection.leave();
     this.#http1.closeIdle();
     this.#plainHttp1?.closeIdle();
@@ -150,6 +156,7 @@ export class Front {
     return new PlainHttp1({
       clock: this.#options.clock,
       outboxes: this.#outboxes,
+      timeouts: this.#timeouts,
       target: PLAIN_TARGET,
       kept: mark && new KeptAnswers(mark),
       onExchange: (exchange) => this.#onExchange(exchange),

@@ -34,10 +34,8 @@ export type InProcess = {
 /** Starts both, the node until it leads; they end with the test. */
 export async function startInProcess(
   t: Test,
-  limits: Pick<
-    GatewayOptions,
-    'connectionsMax' | 'hasV2' | 'release' | 'bcryptCost' | 'secret'
-  > = {},
+  limits: Pick<GatewayOptions, 'connectionsMax' | 'hasV2' | 'release' | 'bcryptCost' | 'secret'> &
+    Partial<Pick<GatewayOptions, 'clock'>> = {},
   nodeOptions: Partial<NodeOptions> = {},
 ): Promise<InProcess> {
   const mark = createMarkMemory();

@@ -14,6 +14,8 @@ export type ExchangeListener = {
   readonly onClosed: () => void;
   /** What waited to be sent has left. */
   readonly onDrain: () => void;
+  /** Whether the request's body may stay unfinished without a timeout; false when left out. */
+  readonly mayBodyPause?: () => boolean;
 };
 
 /** Headers of an answer, names in lower case. */

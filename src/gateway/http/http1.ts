@@ -5,10 +5,13 @@ import type { Socket } from 'node:net';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { HEADER_LIST_BYTES_MAX } from '../http2/hpack.ts';
 import { type Exchange, type ExchangeListener, type HttpHeaders, splitTarget } from './exchange.ts';
+import {
+  type Awaited,
+  IDLE_MS,
+  type RequestTimeouts,
+  type TimedConnection,
+} from './request-timeouts.ts';
 import { openWebSocket, type WebSocket, wantsWebSocket } from './web-socket.ts';
-
-/** Milliseconds a connection without a request is kept. */
-const IDLE_MS = 180_000;
 
 /**
  * A request that is upgraded only to a WebSocket. Any other upgrade offer, such as the h2c of
@@ -33,19 +36,29 @@ export class Http1Server {
   readonly #server: Server;
   readonly #webSockets: Set<WebSocket> = new Set();
   readonly #outboxes: Outboxes;
-  readonly #pipelines: WeakMap<Socket, Pipeline> = new WeakMap();
+  readonly #timeouts: RequestTimeouts;
+  readonly #pipelines: Map<Socket, Pipeline> = new Map();
 
-  constructor(outboxes: Outboxes, onExchange: (exchange: Exchange) => void) {
+  constructor(
+    outboxes: Outboxes,
+    timeouts: RequestTimeouts,
+    onExchange: (exchange: Exchange) => void,
+  ) {
+    this.#timeouts = timeouts;
     this.#outboxes = outboxes;
     // As over HTTP/2; whoever sends more is told 431.
     this.#server = createServer(
       { IncomingMessage: GatewayRequest, maxHeaderSize: HEADER_LIST_BYTES_MAX },
-      (request, response) =>
-        onExchange(new Http1Exchange(this.#pipelineOf(request.socket), request, response)),
+      (request, response) => {
+        const pipeline = this.#pipelines.get(request.socket);
+        // It is missing only if the connection has closed.
+        if (pipeline !== undefined) onExchange(new Http1Exchange(pipeline, request, response));
+      },
     );
     this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
       const webSocket = openWebSocket(request, socket, outboxes);
       if (webSocket === undefined) return;
+      this.#forget(socket);
       this.#webSockets.add(webSocket);
       socket.once('close', () => this.#webSockets.delete(webSocket));
       onExchange(webSocket);
@@ -57,39 +70,59 @@ export class Http1Server {
 
   /** Serves a socket. @param head what was read from it */
   accept(socket: Socket, head: Buffer): void {
+    if (socket.destroyed) return;
+    const pipeline = new Pipeline(this.#outboxes, socket);
+    this.#pipelines.set(socket, pipeline);
+    this.#timeouts.add(pipeline);
+    socket.once('close', () => this.#forget(socket));
     socket.pause();
     socket.unshift(head);
     this.#server.emit('connection', socket);
     socket.resume();
   }
 
-  #pipelineOf(socket: Socket): Pipeline {
-    let pipeline = this.#pipelines.get(socket);
-    if (pipeline === undefined) {
-      pipeline = new Pipeline(this.#outboxes, socket);
-      this.#pipelines.set(socket, pipeline);
-    }
-    return pipeline;
+  #forget(socket: Socket): void {
+    const pipeline = this.#pipelines.get(socket);
+    if (pipeline !== undefined) this.#timeouts.delete(pipeline);
+    this.#pipelines.delete(socket);
   }
 
   /** Closes connections without a request, and WebSockets, whose calls might never end. */
   closeIdle(): void {
-    this.#server.closeIdleConnections();
+    // closeIdleConnections of node:http does nothing in a server that does not listen.
+    for (const pipeline of this.#pipelines.values()) {
+      if (pipeline.awaited() === 'headers') pipeline.socket.destroy();
+    }
     for (const webSocket of this.#webSockets) webSocket.leave();
   }
 }
 
 /** The requests of a connection: many may be asked before the first is answered. */
-class Pipeline {
+class Pipeline implements TimedConnection {
+  readonly socket: Socket;
   readonly outbox: Outbox;
+  requestCount = 0;
+  /** The newest request, until its body has arrived. */
+  receiving: Http1Exchange | undefined;
   readonly #responses: Set<ServerResponse> = new Set();
 
   constructor(outboxes: Outboxes, socket: Socket) {
+    this.socket = socket;
     this.outbox = new Outbox(outboxes, () => socket.destroy());
     socket.once('close', () => this.outbox.close());
   }
 
-  add(response: ServerResponse): void {
+  /** node:http may stop reading while an earlier response is unfinished, so that is not timed. */
+  awaited(): Awaited {
+    const { receiving } = this;
+    if (receiving === undefined) return this.#responses.size === 0 ? 'headers' : 'nothing';
+    const mayPause = this.#responses.size > 1 || receiving.listener?.mayBodyPause?.() === true;
+    return mayPause ? 'nothing' : 'body';
+  }
+
+  add(exchange: Http1Exchange, response: ServerResponse): void {
+    this.requestCount += 1;
+    this.receiving = exchange;
     this.#responses.add(response);
     response.on('drain', () => this.changed());
     response.on('finish', () => this.changed());
@@ -125,9 +158,12 @@ class Http1Exchange implements Exchange {
     this.#pipeline = pipeline;
     this.#request = request;
     this.#response = response;
-    pipeline.add(response);
+    pipeline.add(this, response);
     request.on('data', (chunk: Buffer) => this.listener?.onBody(chunk));
-    request.on('end', () => this.listener?.onEnd());
+    request.on('end', () => {
+      if (pipeline.receiving === this) pipeline.receiving = undefined;
+      this.listener?.onEnd();
+    });
     request.on('error', () => undefined); // 'close' follows
     response.on('error', () => undefined);
     response.on('drain', () => this.listener?.onDrain());

@@ -160,6 +160,12 @@ export class JsonCall implements Call, ExchangeListener {
     if (!this.#isDone()) this.#receiver?.onHalfClose();
   }
 
+  /** A call in progress needs no more input, and a stream may wait before its first message. */
+  mayBodyPause(): boolean {
+    if (this.#isEnded) return false;
+    return this.#hasRequest || (this.#receiver !== undefined && this.#splitter.keptBytes === 0);
+  }
+
   /** Whether nothing more is read: it has ended, or has the one request that it takes. */
   #isDone(): boolean {
     return this.#isEnded || this.#isDeaf || (this.#receiver === undefined && this.#hasRequest);

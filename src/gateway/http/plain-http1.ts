@@ -23,9 +23,12 @@ import { type Exchange, type ExchangeListener, type HttpHeaders, splitTarget } f
 import type { KeptAnswers } from './kept-answers.ts';
 import { dateHeader, PlainAnswer } from './plain-answer.ts';
 import { HEAD_BYTES_MAX, type RequestHead, readHead } from './request-head.ts';
-
-/** Milliseconds a connection without a request is kept at least; twice as long at most. */
-const IDLE_MS = 180_000;
+import {
+  type Awaited,
+  IDLE_MS,
+  type RequestTimeouts,
+  type TimedConnection,
+} from './request-timeouts.ts';
 
 /** Bytes of a body that are read although nobody wants them, so that its connection can go on. */
 const DROPPED_BYTES_MAX = 256 * 1024;
@@ -40,6 +43,7 @@ const NOTHING: Buffer = Buffer.alloc(0);
 export type PlainHttp1Options = {
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly outboxes: Outboxes;
+  readonly timeouts: RequestTimeouts;
   /** What the targets begin with that are served. */
   readonly target: string;
   readonly onExchange: (exchange: Exchange) => void;
@@ -66,9 +70,12 @@ export class PlainHttp1 {
 
   /** Serves a socket. @param head what was read from it */
   accept(socket: Socket, head: Buffer): void {
-    const connection = new PlainConnection(socket, this.#options, () =>
-      this.#connections.delete(connection),
-    );
+    const { timeouts } = this.#options;
+    const connection: PlainConnection = new PlainConnection(socket, this.#options, () => {
+      this.#connections.delete(connection);
+      timeouts.delete(connection);
+    });
+    timeouts.add(connection);
     this.#connections.add(connection);
     connection.read(head);
   }
@@ -80,8 +87,9 @@ export class PlainHttp1 {
 }
 
 /** One connection. */
-class PlainConnection {
+class PlainConnection implements TimedConnection {
   readonly socket: Socket;
+  requestCount = 0;
   readonly #options: PlainHttp1Options;
   readonly #onGone: () => void;
   readonly #stopReading: () => void;
@@ -109,6 +117,11 @@ class PlainConnection {
   get outbox(): Outbox {
     this.#outbox ??= new Outbox(this.#options.outboxes, () => this.socket.destroy());
     return this.#outbox;
+  }
+
+  /** Incomplete headers are passed on to node:http, so only a body is awaited here. */
+  awaited(): Awaited {
+    return this.#bodyBytesLeft > 0 ? 'body' : 'nothing';
   }
 
   readonly read = (chunk: Buffer): void => {
@@ -167,6 +180,7 @@ class PlainConnection {
       this.#giveAway(bytes);
       return undefined;
     }
+    this.requestCount += 1;
     this.#bodyBytesLeft = head.bodyBytes;
     this.#exchange = new PlainExchange(this, text, head, this.#options);
     const exchange = this.#exchange;

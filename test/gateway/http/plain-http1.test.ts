@@ -9,6 +9,7 @@ import { answerWith, type Exchange } from '../../../src/gateway/http/exchange.ts
 import { KeptAnswers } from '../../../src/gateway/http/kept-answers.ts';
 import { PlainHttp1 } from '../../../src/gateway/http/plain-http1.ts';
 import { HEAD_BYTES_MAX, readHead } from '../../../src/gateway/http/request-head.ts';
+import { RequestTimeouts } from '../../../src/gateway/http/request-timeouts.ts';
 import { StateMark } from '../../../src/rpc/connections/state-mark.ts';
 
 /** A server that tells what it was asked, and what it gave away. */
@@ -21,6 +22,7 @@ async function open(
   const clock = createSystemClock();
   const plain = new PlainHttp1({
     ...{ clock, outboxes: new Outboxes(clock), onExchange, kept },
+    timeouts: new RequestTimeouts(clock),
     target: '/mine',
     giveAway: (socket, head) => {
       given.push(head.toString());
