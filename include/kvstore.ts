@@ -362,6 +362,11 @@ export type Store = {
    * Bytes applied and not yet given to a flush: at UNFLUSHED_BYTES_MAX the caller pauses applying.
    */
   readonly unflushedBytes: () => number;
+  /**
+   * Adds to the revision and compacts up to the result. No log entry does this: see
+   * src/node/start/bump-revision.ts. Reopen the store before serving from it.
+   */
+  readonly bumpRevision: (count: number) => void;
   /** Flushes, then opens a view of the whole store to be sent to another member. */
   readonly exportSnapshot: () => Promise<SnapshotReader>;
   /** Starts receiving a snapshot; the one before is given up. */

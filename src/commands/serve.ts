@@ -17,6 +17,15 @@ export const SERVE_FLAGS = {
     type: 'boolean',
     describe: 'go on without the other members, which are lost for good',
   },
+  'bump-revision': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'with --force-new-cluster: add this to the revision, so that none is reused',
+  },
+  'mark-compacted': {
+    type: 'boolean',
+    describe: 'required with --bump-revision: compact history, which ends older watches',
+  },
   ...SERVER_FLAGS,
   'log-file': {
     type: 'string',

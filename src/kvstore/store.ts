@@ -84,6 +84,7 @@ export async function openStore(home: StoreHome, limits = STORE_LIMITS): Promise
     put: (request) => change(() => store.put(request)),
     deleteRange: (request) => change(() => deleteRange(store.state, request)),
     compact: (request) => change(() => store.compact(request)),
+    bumpRevision: (count) => change(() => store.bumpRevision(count)),
     txn: (request) => change(() => txn(store.state, request)),
     leaseGrant: (request) => change(() => grantLease(store.state, request)),
     leaseRevoke: (request) => change(() => revokeLease(store.state, request)),
@@ -186,6 +187,11 @@ class OpenStore {
   compact(request: CompactRequest): CompactResult | ErrorCode {
     this.state.hasOpenEffects = true;
     return compact(this.state, request);
+  }
+
+  bumpRevision(count: number): void {
+    this.state.revision += count;
+    this.compact({ revision: this.state.revision, physical: false });
   }
 
   raiseClusterVersion(version: number): void {

@@ -55,7 +55,7 @@ import {
   type DataDirectoryOptions,
   openDataDirectory,
 } from './start/data-directory.ts';
-import { forceNewCluster } from './start/force-new-cluster.ts';
+import { startForced } from './start/forced-start.ts';
 import { readLeaseOptions } from './start/read-lease-options.ts';
 import { reconcile } from './start/reconcile.ts';
 import { refuseNewer, refuseRemoved, removedFault } from './start/refused-starts.ts';
@@ -82,6 +82,8 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits'> & {
   readonly dataDir: string;
   /** Whether it goes on without the other members, which are lost; false when left out. */
   readonly forcesNewCluster?: boolean;
+  /** With `forcesNewCluster`: adds this to the revision and compacts up to it; 0 if left out. */
+  readonly bumpRevision?: number;
   readonly version: string;
   /** What it speaks; PROTOCOL_VERSION when left out. A lower one stands for an older release. */
   readonly protocolVersion?: number;
@@ -325,13 +327,18 @@ async function openParts(
       refuseSpentTerm(agreed, directory.walPath);
       return { directory, room, wal, recovered: agreed, store };
     }
-    const survivor = { id: nodeId, roster: rosterOfNodes(cluster.nodes) };
-    return { directory, room, wal, recovered: forceNewCluster(survivor, agreed, wal), store };
+    const forced = await startForced(options, agreed, wal, store);
+    if (forced !== undefined) return { directory, room, wal, recovered: forced, store };
   } catch (cause) {
     await store?.close();
     await directory.close();
     throw cause;
   }
+  // The revision was bumped: start again from what is now on disk.
+  room.close();
+  await store.close();
+  await directory.close();
+  return openParts({ ...options, forcesNewCluster: false }, machine, onSynced, onFatal);
 }
 
 function createCore(

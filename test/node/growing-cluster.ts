@@ -50,9 +50,16 @@ export class GrowingCluster {
 
   /** Starts a node, again or for the first time. */
   async startNode(id: number, more: Partial<NodeOptions> = {}): Promise<Node> {
+    const node = await startNode({ ...this.optionsOf(id), ...more });
+    this.nodes.set(id, node);
+    return node;
+  }
+
+  /** The options that a node is started with. */
+  optionsOf(id: number): NodeOptions {
     const port = this.ports.get(id) ?? 0;
     const isFirst = id === 0;
-    const node = await startNode({
+    return {
       id,
       cluster: isFirst ? this.#cluster : { ...this.#cluster, nodes: [] },
       ...(isFirst ? {} : { place: { address: '127.0.0.1', port } }),
@@ -64,10 +71,7 @@ export class GrowingCluster {
       electionMs: 200,
       onFatal: (cause) => this.faults.set(id, cause as NodeFault),
       ...this.#more,
-      ...more,
-    });
-    this.nodes.set(id, node);
-    return node;
+    };
   }
 
   /** What a node has. */

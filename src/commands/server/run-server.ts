@@ -48,6 +48,7 @@ import {
   readSwitch,
   type ServerSettings,
 } from './flags.ts';
+import { readForceFlags } from './force-flags.ts';
 import { Ballast, tuneHeap } from './heap.ts';
 import { joinCluster, nameMember, readJoinSettings, showProgress } from './join.ts';
 import { KeptEvents } from './kept-events.ts';
@@ -65,6 +66,7 @@ export type NodeSettings = Pick<
   | 'listen'
   | 'watchProgressMs'
   | 'forcesNewCluster'
+  | 'bumpRevision'
   | 'slowRequestMs'
   | 'connectionsMax'
   | 'tls'
@@ -104,6 +106,7 @@ export async function serve(
   const { terminal } = context;
   const { environment } = terminal;
   const flag = flagReader(argv, environment);
+  const forcing = readForceFlags(argv, flag);
   const joining = readJoinSettings(argv, flag);
   const dataDir = readDataDir(flag);
   if (joining?.clientPort !== undefined) {
@@ -122,14 +125,13 @@ export async function serve(
   const logFile = logPath === undefined ? undefined : new LogFile(logPath);
   const style = logFile === undefined ? logStyleOf(terminal.output, terminal) : 'json';
   const log = createServerLog(id, settings.logLevel, style, logFile);
-  const forcesNewCluster = readSwitch(argv, flag, 'force-new-cluster');
   const place = joined === undefined ? {} : { place: placeOf(joined.self) };
   const secret = drawSecret();
   // What serves in front of a node that joined knows no other member than that.
   const self = joined?.self ?? nodeOf(settings.cluster, id);
   const start: ServerStart = {
     id,
-    node: { ...settings, ...place, forcesNewCluster, secret },
+    node: { ...settings, ...place, ...forcing, secret },
     gateway: gatewayOf(self, settings, secret),
     dns: dnsOf(settings.dns, {
       ...{ id, clusterId: settings.cluster.clusterId, tls: settings.tls, secret },

@@ -4,6 +4,7 @@ import type { ClusterConfig, NodeConfig } from '../../../include/node.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
 import { restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
+import { checkBump } from '../line/check-bump.ts';
 import type { CommandContext } from '../line/context.ts';
 import { refuseArguments } from '../line/errors.ts';
 import { readCluster, singleNode } from '../server/conf-file.ts';
@@ -78,15 +79,4 @@ async function readMembers(
   const { initialCluster, readInitialPlan } = await import('../etcd/plan.ts');
   const { optionOf } = await import('../etcd/options.ts');
   return initialCluster(readInitialPlan((name) => optionOf({ get: flag }, name)));
-}
-
-/** Watches of the old cluster's revisions must not go on as if the new one had never lost any. */
-function checkBump(bumpRevision: number, marksCompacted: boolean): void {
-  if (bumpRevision < 0) refuseArguments('--bump-revision is how many revisions to add, 0 or more');
-  if (bumpRevision > 0 && !marksCompacted) {
-    refuseArguments('--mark-compacted is required with --bump-revision');
-  }
-  if (bumpRevision === 0 && marksCompacted) {
-    refuseArguments('--mark-compacted is allowed with --bump-revision only');
-  }
 }

@@ -33,6 +33,8 @@ export type Survivor = {
   readonly id: NodeId;
   /** What is known of the members while no configuration says it. */
   readonly roster: Roster;
+  /** Whether the configuration is written even if the member is alone already. */
+  readonly isAlwaysWritten?: boolean;
 };
 
 /**
@@ -42,7 +44,7 @@ export type Survivor = {
  * @throws NodeFault when the log does not know the member, or its entries leave no term to go on
  */
 export function forceNewCluster(
-  { id, roster: known }: Survivor,
+  { id, roster: known, isAlwaysWritten = false }: Survivor,
   recovered: Recovered,
   wal: Wal,
 ): Recovered {
@@ -63,7 +65,8 @@ export function forceNewCluster(
   };
   const data = encodeConfiguration(alone);
   const isSpent = recovered.hardState.term >= TERM_USABLE_MAX;
-  if (data.equals(encodeConfiguration(configuration)) && !isSpent) return recovered;
+  const isAlone = data.equals(encodeConfiguration(configuration));
+  if (isAlone && !isSpent && !isAlwaysWritten) return recovered;
 
   const term = (isSpent ? lastTermOf(recovered) : recovered.hardState.term) + 1;
   if (term > TERM_USABLE_MAX) {

@@ -1,0 +1,80 @@
+/**
+ * `--force-new-cluster --bump-revision`: moves the survivor's revision past those that the lost
+ * members may have issued, and compacts up to it, before the node serves.
+ *
+ * No log entry describes the bump, so no member may ever rebuild the state by replaying the log
+ * across it. The bump is therefore stored as the effect of an index one past the end of the log, in
+ * a single flush. Every later start, whatever its flags, finds the store ahead of the log and
+ * restarts the log there (reconcile.ts). Members that join receive a snapshot.
+ *
+ * A crash before that flush leaves the revision unchanged, and the same flags repeat the work.
+ */
+
+import { FLUSH_BYTES } from '../../../include/kvstore.ts';
+import { type Configuration, EntryType, type NodeId } from '../../../include/node.ts';
+import { assert } from '../../assert.ts';
+import type { Store } from '../../kvstore/store.ts';
+import { decodeCommand } from '../../rpc/codecs/command.ts';
+import { applyCommand } from '../applying/apply-command.ts';
+import { isHeldUp } from '../applying/held-by-deletion.ts';
+import { configurationAsOf, createConfigurations } from '../raft/configurations.ts';
+import type { Recovered } from '../wal/recover.ts';
+
+/**
+ * Whether an earlier start has already made this bump: the member has no others to remove, and its
+ * history is compacted beyond `count`, as every bump by `count` leaves it.
+ */
+export function isBumped(id: NodeId, recovered: Recovered, store: Store, count: number): boolean {
+  const applied = store.applied();
+  const unapplied = recovered.entries.filter(({ index }) => index > applied.index);
+  const placed = createConfigurations(applied.index, applied.configuration, unapplied);
+  const wasAlone = placed.every(({ configuration }) => isAlone(id, configuration));
+  return wasAlone && store.compactRevision() > count;
+}
+
+function isAlone(id: NodeId, { voters, outgoing, learners }: Configuration): boolean {
+  return [...voters, ...outgoing, ...learners].every((member) => member === id);
+}
+
+/**
+ * Applies the whole log, adds `count` to the revision, compacts, and flushes.
+ *
+ * @param forced a synced log that ends with the forced configuration, so all of it will commit
+ * @throws StoreError, StoreDamage (as rejection)
+ */
+export async function bumpRevision(forced: Recovered, store: Store, count: number): Promise<void> {
+  const { snapshot, entries } = forced;
+  assert(entries.at(-1)?.type === EntryType.Configuration, 'the log ends with a configuration');
+  const placed = createConfigurations(snapshot.index, snapshot.configuration, entries);
+  await finishDeletions(store, () => true);
+  for (const { index, term, type, data } of entries) {
+    if (index <= store.applied().index) continue;
+    const command = type === EntryType.Command ? decodeCommand(data) : undefined;
+    if (command !== undefined) {
+      await finishDeletions(store, () => isHeldUp(store, command));
+      applyCommand(store, command);
+    }
+    store.setApplied({ index, term, configuration: configurationAsOf(placed, index) });
+    // Nothing is flushed between the forced configuration and the bump: isBumped relies on that.
+    if (command !== undefined && store.unflushedBytes() >= FLUSH_BYTES) await flush(store);
+  }
+  const last = store.applied();
+  store.bumpRevision(count);
+  store.setApplied({ ...last, index: last.index + 1 });
+  await flush(store);
+}
+
+/** Steps through the deletions in progress for as long as `isNeeded` holds. */
+async function finishDeletions(store: Store, isNeeded: () => boolean): Promise<void> {
+  while (store.deletions.count() > 0 && isNeeded()) {
+    store.deletions.step();
+    store.deletions.takeEnded();
+    if (store.isHalted() || store.unflushedBytes() >= FLUSH_BYTES) await flush(store);
+  }
+}
+
+/** A store that has found corruption skips its flushes; here that must stop the start. */
+async function flush(store: Store): Promise<void> {
+  await store.flush();
+  if (store.isHalted()) throw store.damage();
+}
