@@ -1,5 +1,6 @@
 /** The test runner hides no failure and no skip, and the quick suite needs no external tool. */
 
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { importsOf } from '../tidy/imports.ts';
@@ -38,6 +39,17 @@ t.test('the suites hold every test file once, and none is empty', async (t) => {
   t.strictSame(SUITES.flatMap((suite) => selectFiles([suite])).sort(), listTestFiles());
   t.strictSame(selectFiles([QUICK, 'slow']).sort(), listTestFiles());
   t.throws(() => selectFiles(['test/nothing']), /no test matches/);
+});
+
+t.test('the quick suite has tests of every module', async (t) => {
+  const quick = selectFiles([QUICK]);
+  const entries = readdirSync(join(ROOT, 'src'), { withFileTypes: true });
+  for (const { name } of entries.filter((entry) => entry.isDirectory())) {
+    t.ok(
+      quick.some((path) => path.startsWith(`test/${name}/`)),
+      name,
+    );
+  }
 });
 
 t.test('no test of the quick suite depends on an external tool', async (t) => {

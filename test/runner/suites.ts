@@ -39,15 +39,28 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'cluster/{full-disk,hostile-auth,terminal,tls}',
     'commands/cert',
     'gateway/{certificate-user,dns/dns}',
-    'kvstore/lmdb/file-room',
+    'kvstore/lmdb/{address-limit,file-room}',
     'rpc/connections/guests',
     'tls/{credentials,door,names}',
   ],
-  cluster: ['cluster/*', 'client/recipes/failover', 'gateway/users', 'node/membership/membership'],
+  cluster: ['cluster/*', 'client/recipes/failover', 'commands/server/join'],
+  // Files that take more than about 4 s of CPU time, most of them to start many nodes or stores.
+  integration: [
+    'client/{operations/watch,recipes/transact}',
+    'commands/{etcd-names,process,server/gateway-threads,snapshot/snapshot,transfer/transfer}',
+    'gateway/{any-request,leaving,streams,users,http/release,ui/live,ui/pages,v2/keys,v2/pages}',
+    'gateway/v3/{watch-order,fields/request-fields}',
+    'kvstore/{long-keys,lmdb/damage,lmdb/key-rot,map/long-keys,map/sorted-entries}',
+    'kvstore/{reads/long-reads,snapshots/snapshot,writes/session}',
+    'lab/laboratory',
+    'node/{damage,embed,large,left-alone,clients/guarded,clients/port,clients/tokens}',
+    'node/{identity/jwt,membership/membership,peers/versions,requests/overload,serving/serving}',
+    'node/{start/bump-revision,upkeep/hash-check,upkeep/healing,upkeep/member-alarms,wal/crash}',
+  ],
 };
 
 /** Files of the quick suite that a pattern above would claim: three nodes and a leader kill. */
-const ALWAYS_QUICK = ['test/cluster/failover.test.ts'];
+const ALWAYS_QUICK = ['test/cluster/leader-kill.test.ts'];
 
 /** The names of all suites. */
 export const SUITES: readonly string[] = [QUICK, ...Object.keys(SLOW)];

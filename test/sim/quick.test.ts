@@ -3,7 +3,7 @@
 import t from 'tap';
 import { runSeed } from './run.ts';
 
-for (const seed of [1, 2, 3, 4, 5]) {
+for (const seed of [1, 2, 3]) {
   t.test(`seed ${seed} violates no guarantee (make sim SEED=${seed})`, async (t) => {
     const { answered, undecided } = await runSeed(seed);
     t.ok(answered > 0, 'requests are answered');

@@ -134,7 +134,7 @@ t.test('a call with one answer closes the connection behind it', async (t) => {
   t.match(JSON.parse(await wrong.next()), { message: 'etcdserver: key is not provided' });
   t.equal(await wrong.closed, 1_000);
   const nothing = await open(t, port, '/v3/nothing');
-  t.equal(await nothing.next(), '{"code":5,"message":"Not Found"}');
+  t.equal(await nothing.next(), '{"error":"Not Found","message":"Not Found","code":5}');
   t.equal(await nothing.closed, 1_000);
 });
 
