@@ -9,10 +9,10 @@ import { allSeeds, CATCH_SEEDS_MAX, findCatch, MUTATION_NAMES } from './find-cat
 /** Seeds that caught them when this was written, where it was not one of the first: tried first. */
 const CAUGHT_BY: Readonly<Record<string, number>> = {
   'a leader commits what earlier terms left by counting copies': 11,
-  'a member that starts has forgotten its term and its vote': 80,
-  'a stranger is taken for a member': 48,
+  'a member that starts has forgotten its term and its vote': 83,
+  'a stranger is taken for a member': 20,
   'a write is applied although its user may not write there any more': 5,
-  'a leader reads without asking whether it still leads': 35,
+  'a leader reads without asking whether it still leads': 46,
   'a read does not wait until its index is applied': 6,
   'each member ends what runs out of v2 by a clock of its own': 3,
   'a leader counts the time of v2 by its own wall clock': 3,
@@ -20,13 +20,13 @@ const CAUGHT_BY: Readonly<Record<string, number>> = {
   'a write to v2 is applied twice now and then': 3,
   'a snapshot leaves the tree of v2 out': 10,
   'a wait for v2 misses what happened while it moved to another node': 3,
-  'a joint configuration commits by the majority of its new voters only': 31,
+  'a joint configuration commits by the majority of its new voters only': 60,
   'a candidate takes the votes of leaving members for granted': 3,
   'a snapshot says that the members are those of nodes.conf': 6,
-  'a store does not look at the seals of its records': 11,
+  'a store does not look at the seals of its records': 9,
   'a start takes damage at the end of the log for a torn write': 13,
   'reads go by clocks that run apart': 7,
-  'a member whose leader is lost forgets what it has promised it': 4,
+  'a member whose leader is lost forgets what it has promised it': 3,
 };
 
 t.setTimeout(1_200_000);
