@@ -103,10 +103,10 @@ test: $(deps) $(pages)
 	@$(run_tests) $(if $(T),'$(T)')
 
 test-all: target/kvorum
-	@$(run_tests) quick slow
+	@TEST_BINARY='$(CURDIR)/$<' $(run_tests) quick slow
 
 test-packaging test-slow: test-%: target/kvorum
-	@$(run_tests) $*
+	@TEST_BINARY='$(CURDIR)/$<' $(run_tests) $*
 
 test-%: $(deps) $(pages)
 	@$(run_tests) $*

@@ -17,7 +17,7 @@ import t, { type Test } from 'tap';
 import { connect } from '../../src/client/connect.ts';
 import { freePorts } from '../free-ports.ts';
 import { garble, PRECIOUS } from '../node/garble.ts';
-import { PROGRAM } from '../program.ts';
+import { COMMAND } from '../program.ts';
 import { skipFileWithout } from '../requirements.ts';
 import { nextTick } from './processes.ts';
 
@@ -189,7 +189,7 @@ async function createStage(t: Test, commands: readonly string[]): Promise<Stage>
   for (const name of ['bin', 'lib/kvorum', 'backups']) {
     await mkdir(join(directory, name), { recursive: true });
   }
-  const program = `#!/bin/sh\nexec ${process.execPath} ${PROGRAM} "$@"\n`;
+  const program = `#!/bin/sh\nexec ${COMMAND.join(' ')} "$@"\n`;
   await writeFile(join(directory, 'bin', 'kvorum'), program, { mode: 0o755 });
   const [first, second, third, client] = ports;
   const lines = [`${first} client=${client}`, second, third];

@@ -14,7 +14,7 @@ import { Role } from '../../include/node.ts';
 import type { StatusReply } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
 import { freePorts } from '../free-ports.ts';
-import { PROGRAM } from '../program.ts';
+import { commandFor, PROGRAM } from '../program.ts';
 
 const OLDER_NODE = resolve(import.meta.dirname, 'older-node.ts');
 
@@ -44,7 +44,8 @@ export class NodeProcess {
   ) {
     this.id = id;
     this.endpoint = endpoint;
-    const child = spawn(process.execPath, [program, ...args], {
+    const [file, ...first] = commandFor(program, environment);
+    const child = spawn(file, [...first, ...args], {
       cwd,
       env: { ...process.env, ...environment },
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -296,7 +297,8 @@ export async function runCommand(
   readonly output: string;
   readonly errorOutput: string;
 }> {
-  const child = spawn(process.execPath, [options.program ?? PROGRAM, ...args], {
+  const [file, ...first] = commandFor(options.program ?? PROGRAM);
+  const child = spawn(file, [...first, ...args], {
     stdio: ['pipe', 'pipe', 'pipe'],
     cwd: options.cwd,
   });

@@ -54,7 +54,7 @@ t.test('two commands make an authority and a certificate for each node', async (
   t.match(out, /node-1\.crt: node-1 at db\.example, localhost, 127\.0\.0\.1, ::1, until 20/);
 
   const files = ['ca.crt', 'ca.key', 'node-0.crt', 'node-0.key', 'node-1.crt', 'node-1.key'];
-  t.strictSame((await readdir(dir)).sort(), files);
+  t.strictSame((await readdir(dir)).sort(), ['.gitignore', ...files]);
   const modeOf = async (path: string) => ((await stat(path)).mode & 0o777).toString(8);
   t.equal(await modeOf(dir), '700');
   for (const file of files) {

@@ -13,13 +13,13 @@ import { NodeProcess } from '../cluster/processes.ts';
 import { PATIENT_V2 } from '../commands/real-etcdctl.ts';
 import { startVoting } from '../examples/start-voting.ts';
 import { freePorts } from '../free-ports.ts';
-import { PROGRAM } from '../program.ts';
+import { COMMAND } from '../program.ts';
 import { needs } from '../requirements.ts';
 
 t.setTimeout(120_000);
 
 /** What `kvorum` is in a line. */
-const KVORUM = `${process.execPath} ${PROGRAM}`;
+const KVORUM = COMMAND.join(' ');
 
 /** A line, and what it prints: the text, a form of it, or part of its JSON. */
 type Shown = readonly [line: string, printed: string | RegExp | object];
