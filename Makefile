@@ -73,6 +73,7 @@ $(deps): package-lock.json .taprc
 # installs the package from a git URL.
 prepare: NPM_CI := npm ls --global=false --include=dev --prefix='$(CURDIR)' >/dev/null 2>&1 || PATH='$(host_path)' $(NPM_CI)
 prepare: build
+	@PATH='$(host_path)' scripts/repair-global-install.sh
 
 build: build/.compiled $(pages)
 build/.compiled: $(deps) tsconfig.json tsconfig.build.json package.json $(sources)

@@ -54,6 +54,13 @@ async function install(...packages: readonly string[]): Promise<string> {
   return project;
 }
 
+/** Installs a package globally, under a prefix of its own. Returns the path of its command. */
+async function installGlobally(source: string): Promise<string> {
+  const prefix = makeDirectory();
+  await run(['npm', 'install', '--global', '--prefer-offline', '--prefix', prefix, source], home);
+  return join(prefix, 'bin/kvorum');
+}
+
 /** An empty directory and a network namespace, and a way to run `kvorum` in them. */
 async function openShell(t: Test, kvorum: readonly string[], env = USER_ENV) {
   const cwd = makeDirectory();
@@ -117,12 +124,10 @@ await run(['npm', 'pack', '--pack-destination', home], ROOT);
 const tarball = join(home, `${manifest.name}-${manifest.version}.tgz`);
 
 t.test('a global install of the tarball', needsNamespace(), async (t) => {
-  const prefix = makeDirectory();
-  await run(['npm', 'install', '--global', '--prefer-offline', '--prefix', prefix, tarball], home);
-  await putAndGet(t, [join(prefix, 'bin/kvorum')]);
+  await putAndGet(t, [await installGlobally(tarball)]);
 });
 
-t.test('an install from a git URL', needsNamespace('git'), async (t) => {
+t.test('a global install from a git URL', needsNamespace('git'), async (t) => {
   // A repository of the working tree, so that uncommitted changes are tested too.
   const repository = makeDirectory();
   const files = await run(
@@ -137,8 +142,7 @@ t.test('an install from a git URL', needsNamespace('git'), async (t) => {
   for (const line of ['init', 'add .', 'commit --no-gpg-sign -m source']) {
     await run([...git, ...line.split(' ')], repository);
   }
-  const project = await install(`git+file://${repository}`);
-  await putAndGet(t, [join(project, 'node_modules/.bin/kvorum')]);
+  await putAndGet(t, [await installGlobally(`git+file://${repository}`)]);
 });
 
 t.test('the binary alone', needsNamespace('git'), async (t) => {
