@@ -19,7 +19,8 @@ export const DEV_FLAGS = {
 
 const USAGE = `$0 dev
 
-Runs every node of nodes.conf, or three nodes on ports 7001 to 7003 if there is no such file.`;
+Runs every node of nodes.conf, or three nodes on ports 7001 to 7003 if there is
+no such file.`;
 
 /** Makes the command. */
 export function devCommand(context: CommandContext): CommandModule {

@@ -39,8 +39,8 @@ const USAGE = `$0 serve
 $0 serve --id N
 $0 serve --join host:port --listen host:port
 
-Without --id and without a nodes.conf, runs a single node at 127.0.0.1:7001 that serves
-etcd clients on port 2379.`;
+Without --id and without a nodes.conf, runs a single node at 127.0.0.1:7001
+that serves etcd clients on port 2379.`;
 
 /** Makes the command. */
 export function serveCommand(context: CommandContext): CommandModule {

@@ -16,7 +16,7 @@ import { openWebSocket, type WebSocket, wantsWebSocket } from './web-socket.ts';
 /**
  * A request that is upgraded only to a WebSocket. Any other upgrade offer, such as the h2c of
  * `curl --http2` and Java's HttpClient, is ignored and the request is served as usual. node:http
- * decides by this property; its `shouldUpgradeCallback` does not exist before Node 22.21.
+ * decides by this property; Node 20 does not have its `shouldUpgradeCallback`.
  */
 class GatewayRequest extends IncomingMessage {
   /** Not initialised here: the base constructor sets `upgrade` first. */
