@@ -15,7 +15,7 @@ import { type Clock, createSystemClock } from '../../clock.ts';
 import { listen as openPort } from '../../gateway/connections/listen.ts';
 import { openTcp } from '../../rpc/connections/dial.ts';
 import type { CommandContext } from '../line/context.ts';
-import { releasingWhenInterrupted } from '../line/interrupts.ts';
+import { releasingWhenInterrupted, whenAborted } from '../line/interrupts.ts';
 import type { EtcdFlag } from './flags.ts';
 import { parseGoFlags } from './go-flags.ts';
 import { refusal } from './options.ts';
@@ -67,7 +67,7 @@ export async function runTcpGateway(
     const { stop } = await startTcpGateway(plan, createSystemClock());
     const names = plan.remotes.map(({ name }) => name).join(', ');
     context.terminal.writeError(`${plan.listen.name} passes connections on to ${names}\n`);
-    await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
+    await whenAborted(signal);
     await stop();
   });
 }

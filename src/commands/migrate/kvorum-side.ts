@@ -2,6 +2,7 @@
 
 import { type Client, type Operation, PAGE_BYTES } from '../../../include/client.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
+import { whenAborted } from '../line/interrupts.ts';
 import { FIRST_KEY, keyBehind, type Side, type Write } from './side.ts';
 
 /** They share a sync of the log: more than this adds little. */
@@ -43,7 +44,7 @@ async function* follow(
   signal: AbortSignal,
 ): AsyncGenerator<readonly WatchEvent[]> {
   const watcher = client.watch('', { prefix: true, startRevision });
-  signal.addEventListener('abort', () => watcher.close(), { once: true });
+  void whenAborted(signal).then(() => watcher.close());
   for await (const { events } of watcher) yield events;
 }
 

@@ -9,6 +9,7 @@
 
 import type { Client, Operation } from '../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
+import { whenAborted } from '../line/interrupts.ts';
 import { persist } from './persist.ts';
 import { BATCH_BYTES, WriteBatch } from './write-batch.ts';
 
@@ -73,7 +74,7 @@ export class Mirror {
   async #follow(startRevision: number, signal: AbortSignal): Promise<void> {
     const { source, prefix } = this.#options;
     const watcher = source.watch(prefix, { prefix: true, startRevision });
-    signal.addEventListener('abort', () => watcher.close());
+    void whenAborted(signal).then(() => watcher.close());
     for await (const { events } of watcher) {
       for (const revision of wholeRevisions(events)) {
         await this.#add(
