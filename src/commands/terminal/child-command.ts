@@ -27,18 +27,32 @@ const EXIT_NOT_RUN = 127;
 
 /** Runs a command to its end; undefined when it exits with 0. */
 export async function runChild(options: ChildOptions): Promise<ChildFailure | undefined> {
-  const { words, terminal, environment, signal, passedOn = [] } = options;
+  const { words, terminal, signal, passedOn = [] } = options;
   await terminal.drained();
+  let child: ChildProcess | undefined;
+  const passOn = (name: NodeJS.Signals): void => {
+    child?.kill(name);
+  };
+  const end = (): void => passOn('SIGTERM');
+  // Listen before the command starts: a signal sent once it runs must not end this process.
+  for (const name of passedOn) process.on(name, passOn);
+  signal?.addEventListener('abort', end);
+  try {
+    child = start(options);
+    if (signal?.aborted === true) end();
+    return await ending(child, words[0] ?? '');
+  } finally {
+    signal?.removeEventListener('abort', end);
+    for (const name of passedOn) process.off(name, passOn);
+  }
+}
+
+function start({ words, terminal, environment, input }: ChildOptions): ChildProcess {
   const [program = '', ...args] = words;
   const isOnScreen = terminal.output === process.stdout;
   const output = isOnScreen ? 'inherit' : 'pipe';
-  // Listen before the command starts: a signal sent once it runs must not end this process.
-  const passOn = (name: NodeJS.Signals): void => {
-    child.kill(name);
-  };
-  for (const name of passedOn) process.on(name, passOn);
   const child = spawn(program, args, {
-    stdio: [isOnScreen ? options.input : 'ignore', output, output],
+    stdio: [isOnScreen ? input : 'ignore', output, output],
     env: { ...terminal.environment, ...environment },
   });
   child.stdout?.on('data', (chunk: Buffer) => {
@@ -46,18 +60,7 @@ export async function runChild(options: ChildOptions): Promise<ChildFailure | un
     terminal.flush();
   });
   child.stderr?.on('data', (chunk: Buffer) => terminal.writeError(chunk));
-
-  const end = (): void => {
-    child.kill('SIGTERM');
-  };
-  signal?.addEventListener('abort', end);
-  if (signal?.aborted === true) end();
-  try {
-    return await ending(child, program);
-  } finally {
-    signal?.removeEventListener('abort', end);
-    for (const name of passedOn) process.off(name, passOn);
-  }
+  return child;
 }
 
 function ending(child: ChildProcess, program: string): Promise<ChildFailure | undefined> {

@@ -1,0 +1,22 @@
+/** Running a user's command. */
+
+import { PassThrough } from 'node:stream';
+import t from 'tap';
+import { runChild } from '../../../src/commands/terminal/child-command.ts';
+import { createTerminal } from '../../../src/commands/terminal/terminal.ts';
+
+t.test('a command that cannot be spawned leaves no signal listener behind', async (t) => {
+  const [input, output] = [new PassThrough(), new PassThrough()];
+  const terminal = createTerminal({ input, output, errorOutput: output }, {});
+  const before = process.listenerCount('SIGUSR2');
+  await t.rejects(
+    runChild({
+      words: ['a\0b'],
+      terminal,
+      environment: {},
+      input: 'ignore',
+      passedOn: ['SIGUSR2'],
+    }),
+  );
+  t.equal(process.listenerCount('SIGUSR2'), before);
+});
