@@ -19,7 +19,6 @@ import {
   type SnapshotSaveReply,
   type SpokenFor,
   type StatusReply,
-  sinceVersion,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import { decodeError, writePing } from '../../rpc/codecs/connection.ts';
@@ -32,6 +31,7 @@ import { CONNECTION_TICK_MS, makingRequests } from '../../rpc/connections/limits
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
+import { knows } from '../routing/older-nodes.ts';
 import { SnapshotFileWriter } from './snapshot-file.ts';
 
 const LIMITS = makingRequests();
@@ -175,8 +175,8 @@ class Download {
 
   #request(id: number, request: AsRequest['request']): void {
     const { asker } = this.#options;
-    const { writer, hello } = this.connection;
-    const isSaid = asker !== undefined && (hello?.version ?? 0) >= sinceVersion(FrameType.As);
+    const { writer } = this.connection;
+    const isSaid = asker !== undefined && knows(this.connection, FrameType.As);
     writeRequest(writer, id, isSaid ? { type: FrameType.As, asker, request } : request);
   }
 

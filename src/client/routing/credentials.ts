@@ -16,13 +16,13 @@ import {
   type LoginResult,
   type Request,
   type SpokenFor,
-  sinceVersion,
 } from '../../../include/rpc.ts';
 import { decodeError } from '../../rpc/codecs/connection.ts';
 import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { Endpoint } from './endpoint.ts';
+import { knows } from './older-nodes.ts';
 
 /** The id of a login: no other request of a connection has it. */
 export const LOGIN_ID = 0xffff_ffff;
@@ -74,8 +74,7 @@ export function beginLogin(
   endpoint: Endpoint,
 ): boolean {
   const login = credentials?.loginAt(endpoint);
-  const version = connection.hello?.version ?? 0;
-  if (login === undefined || version < sinceVersion(FrameType.Login)) return false;
+  if (login === undefined || !knows(connection, FrameType.Login)) return false;
   writeRequest(connection.writer, LOGIN_ID, { type: FrameType.Login, body: login });
   return true;
 }
