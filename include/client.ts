@@ -99,9 +99,6 @@ export type { TlsClientSettings } from './tls.ts';
 /** The port of the first node of the development cluster. */
 export const ENDPOINT_DEFAULT = '127.0.0.1:7001';
 
-/** The file, in the working directory, that lists a cluster's initial members. */
-export const NODES_CONF_DEFAULT = 'nodes.conf';
-
 /**
  * Default milliseconds a connection may take until its HELLO is answered (etcdctl --dial-timeout).
  */

@@ -2,12 +2,12 @@
 
 import { writeFileSync } from 'node:fs';
 import type { CommandModule, InferredOptionTypes } from 'yargs';
-import { NODES_CONF_DEFAULT } from '../../include/client.ts';
 import { refuseWords } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 import { CommandError, ExitCode } from './line/errors.ts';
-import { environmentName, type Flags } from './line/settings.ts';
+import { type Flags, NODES_CONF_DEFAULT } from './line/settings.ts';
 import { DEV_NODES_CONF } from './server/conf-file.ts';
+import { flagReader } from './server/flags.ts';
 
 /** Flags of init. */
 export const INIT_FLAGS = {
@@ -29,7 +29,7 @@ export function initCommand({
     builder: (yargs) => yargs.usage('$0 init [flags]').options(INIT_FLAGS),
     handler: (argv) => {
       refuseWords(argv);
-      const path = argv.conf || terminal.environment[environmentName('conf')] || NODES_CONF_DEFAULT;
+      const path = flagReader(argv, terminal.environment)('conf') ?? NODES_CONF_DEFAULT;
       createFile(path);
       terminal.write(`Wrote ${path}: three nodes on this machine. Edit it to list your servers.\n`);
     },

@@ -7,10 +7,10 @@
  */
 
 import { existsSync, readFileSync } from 'node:fs';
-import { type ClientEvent, NODES_CONF_DEFAULT } from '../../../include/client.ts';
+import type { ClientEvent } from '../../../include/client.ts';
 import { connect } from '../../client/connect.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
-import type { Settings } from './settings.ts';
+import { NODES_CONF_DEFAULT, type Settings } from './settings.ts';
 import { TLS_FILE_FLAGS } from './tls-flags.ts';
 
 /**

@@ -15,6 +15,9 @@ import { readTls, TLS_FLAGS } from './tls-flags.ts';
 /** Flags by name, as yargs takes them. */
 export type Flags = { readonly [name: string]: Options };
 
+/** The file, in the working directory, that lists a cluster's initial members. */
+export const NODES_CONF_DEFAULT = 'nodes.conf';
+
 /** How answers are printed. */
 export const FORMATS = ['simple', 'json', 'fields', 'table', 'protobuf'] as const;
 /** One of FORMATS. */

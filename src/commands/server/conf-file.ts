@@ -1,11 +1,12 @@
 /** Finds the nodes.conf that a command uses, and the built-in clusters for when there is none. */
 
 import { lstatSync, readFileSync } from 'node:fs';
-import { ENDPOINT_DEFAULT, NODES_CONF_DEFAULT } from '../../../include/client.ts';
+import { ENDPOINT_DEFAULT } from '../../../include/client.ts';
 import type { ClusterConfig, NodeConfig } from '../../../include/node.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { parseNodesConf } from '../../node/peers/nodes-conf.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
+import { NODES_CONF_DEFAULT } from '../line/settings.ts';
 
 /** Returns the value of a flag or of its variable. */
 type Flag = (name: string) => string | undefined;
