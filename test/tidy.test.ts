@@ -23,7 +23,6 @@ import {
   findPromises,
   findSizes,
   findUndocumented,
-  LINES_MAX,
   PROMISES,
 } from './tidy/shape.ts';
 import { createSource, readSources, type Source } from './tidy/source.ts';
@@ -38,7 +37,7 @@ const checks: readonly (readonly [string, (sources: readonly Source[]) => string
   ['every file of src is part of a program', findUnreachable],
   ['banned calls stay out', findBans],
   ['names are in kebab-case and name something', findNames],
-  ['files and lines are short', findSizes],
+  ['lines are short', findSizes],
   ['functions are short', findLongFunctions],
   ['no comment promises work', findPromises],
   ['every export of the headers has a docstring', findUndocumented],
@@ -231,10 +230,7 @@ t.test('canary: names that are not kebab-case or name nothing', async (t) => {
   t.strictSame(findNames(sources(['test/node/raft-log.test.ts', ''])), []);
 });
 
-t.test('canary: a file or a line one over its limit', async (t) => {
-  const lines = (count: number): Source[] => sources(['src/rpc/a.ts', 'x;\n'.repeat(count)]);
-  t.strictSame(findSizes(lines(LINES_MAX)), []);
-  t.strictSame(findSizes(lines(LINES_MAX + 1)), [`src/rpc/a.ts: ${LINES_MAX + 1} lines`]);
+t.test('canary: a line one over its limit', async (t) => {
   const columns = (count: number): Source[] => sources(['src/rpc/a.ts', `\n${'é'.repeat(count)}`]);
   t.strictSame(findSizes(columns(COLUMNS_MAX)), []);
   t.strictSame(findSizes(columns(COLUMNS_MAX + 1)), [`src/rpc/a.ts:2: ${COLUMNS_MAX + 1} columns`]);

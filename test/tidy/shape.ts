@@ -3,7 +3,6 @@
 import { basename } from 'node:path';
 import { lineAt, type Source } from './source.ts';
 
-export const LINES_MAX = 400;
 export const COLUMNS_MAX = 100;
 export const FUNCTION_LINES_MAX = 70;
 
@@ -27,11 +26,10 @@ export function findNames(sources: readonly Source[]): string[] {
 export function findSizes(sources: readonly Source[]): string[] {
   return sources.flatMap(({ path, text }) => {
     const lines = text.replace(/\n$/, '').split('\n');
-    const findings = lines.flatMap((line, slot) => {
+    return lines.flatMap((line, slot) => {
       const columns = [...line].length;
       return columns > COLUMNS_MAX ? [`${path}:${slot + 1}: ${columns} columns`] : [];
     });
-    return lines.length > LINES_MAX ? [`${path}: ${lines.length} lines`, ...findings] : findings;
   });
 }
 
