@@ -32,6 +32,7 @@
  * Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("Raft paper").
  */
 
+export { abstain, stepDown } from './abstain.ts';
 export { checkRaft } from './check.ts';
 export { type CompactionLimits, compact, compactTo } from './compact.ts';
 export { electSoon, peerLost, peerUnreachable, snapshotSent } from './hints.ts';

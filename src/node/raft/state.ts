@@ -133,6 +133,8 @@ export type Raft = {
 
   /** It holds other entries than its leader, or as a leader than most voters: agreement.ts. */
   isContradicted: boolean;
+  /** It does not campaign: see abstain.ts. */
+  isAbstaining: boolean;
 
   /** On a leader: the index of its first entry; reads wait until that is committed (thesis 6.4). */
   termStartIndex: LogIndex;
@@ -187,6 +189,7 @@ export function createRaft(options: RaftOptions): Raft {
     hastyCampaignsLeft: 0,
     lostPeers: new Set(),
     isContradicted: false,
+    isAbstaining: false,
     termStartIndex: 0,
     uncommittedBytes: 0,
     areAppendsDue: false,
@@ -213,6 +216,7 @@ export function isVoter(raft: Raft): boolean {
  * it (thesis 4.2.2).
  */
 export function mayCampaign(raft: Raft): boolean {
+  if (raft.isAbstaining) return false;
   if (isVoter(raft)) return true;
   const { configurations, log, id } = raft;
   if (newestOf(configurations).index <= log.commitIndex) return false;

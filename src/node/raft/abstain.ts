@@ -1,0 +1,24 @@
+/**
+ * Keeping a member that cannot do a leader's work out of office: its disk is full or hung, or its
+ * store is corrupt. Both functions affect only liveness. The member still votes and replicates.
+ */
+
+import { NO_NODE, Role } from '../../../include/node.ts';
+import { becomeFollower } from './role.ts';
+import type { Raft } from './state.ts';
+
+/**
+ * Sets whether this member refrains from campaigning. A campaign in progress ends. A leader keeps
+ * leading until it transfers leadership or calls `stepDown`.
+ */
+export function abstain(raft: Raft, isAbstaining: boolean): void {
+  raft.isAbstaining = isAbstaining;
+  const isCampaigning = raft.role === Role.PreCandidate || raft.role === Role.Candidate;
+  if (isAbstaining && isCampaigning)
+    becomeFollower(raft, raft.term, NO_NODE, 'it is unfit to lead');
+}
+
+/** Makes a leader a follower in the same term, so that the others elect a successor. */
+export function stepDown(raft: Raft, reason: string): void {
+  if (raft.role === Role.Leader) becomeFollower(raft, raft.term, NO_NODE, reason);
+}
