@@ -3,6 +3,8 @@
  * include/raft.ts, which exports it.
  */
 
+import type { Incarnations } from './incarnation.ts';
+
 /**
  * A node's number, 0 to NODE_ID_MAX. It names the member in Raft and on the wire, and is never
  * given to another: a cluster draws new ones from Roster.nextId.
@@ -31,6 +33,8 @@ export type Configuration = {
   readonly learners: readonly NodeId[];
   /** What is known of the members; undefined where only their ids matter. */
   readonly roster?: Roster;
+  /** Which data directories count. Only with a roster, and from INCARNATIONS_VERSION on. */
+  readonly incarnations?: Incarnations;
 };
 
 /** What a cluster knows of its members, the same on all of them. */

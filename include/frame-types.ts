@@ -12,6 +12,8 @@ export const FrameType = {
   Redirect: 0x06,
   /** Takes back the request whose id it bears, which is answered all the same. */
   Cancel: 0x07,
+  /** A member tells a peer which data directory it runs on. */
+  Introduce: 0x08,
   Put: 0x10,
   Range: 0x11,
   DeleteRange: 0x12,
@@ -127,6 +129,7 @@ const SINCE_VERSION: ReadonlyMap<number, number> = new Map([
   [FrameType.Observe, 5],
   [FrameType.WatchAgain, 5],
   [FrameType.Downgrade, 5],
+  [FrameType.Introduce, 6],
 ]);
 
 /** The least protocol version of whoever may be sent a frame, or an entry, of this type. */

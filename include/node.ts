@@ -142,10 +142,10 @@ export const UPKEEP: Upkeep = {
 export const WAL_FORMAT_VERSION = 1;
 
 /**
- * The newest layout of the data directory; its identity file has the one it is written in: 2 if it
- * was made from a snapshot, else 1.
+ * The newest layout of the data directory. Its identity file names the oldest that fits: 3 if the
+ * log or the store holds incarnations, else 2 if it was restored from a snapshot, else 1.
  */
-export const DATA_DIRECTORY_FORMAT_VERSION = 2;
+export const DATA_DIRECTORY_FORMAT_VERSION = 3;
 
 /**
  * A segment is closed and the next one begun when the next group would make it longer than this.
@@ -193,6 +193,8 @@ export const FaultKind = {
   LogCorrupt: 'log-corrupt',
   /** The data directory belongs to a member that has run, and its log is gone. */
   LogMissing: 'log-missing',
+  /** The log lacks acknowledged entries, and the leader is too old to readmit the member. */
+  LogRolledBack: 'log-rolled-back',
   /** The log was written by another cluster or node. */
   LogForeign: 'log-foreign',
   /** The log was written by a newer kvorum. */

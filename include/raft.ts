@@ -10,9 +10,11 @@
  */
 
 import type { Configuration, NodeId } from './configuration.ts';
+import type { DirectoryClaim, Incarnation } from './incarnation.ts';
 import type { ReadLeaseOptions } from './read-lease.ts';
 
 export * from './configuration.ts';
+export * from './incarnation.ts';
 export * from './read-lease.ts';
 
 /** A place in the replicated log, from 1; 0 is the place before the first entry. */
@@ -122,12 +124,14 @@ export const NO_ENTRIES: readonly Entry[] = Object.freeze([]);
  * - PreVoteReply, VoteReply: `reject` is a refusal.
  * - Append: `index` and `logTerm` of the entry before `entries`; `commit` is the leader's.
  *   `context` is 1 more than the sum of the hashes of the entries behind `hint` up to `index`.
+ *   `reject` says that the receiver has acknowledged the entry at `index`.
  * - AppendReply: `index` is the last one matched, `hint` the place before the sender's first entry
  *   in memory. With `reject`, `index` is the refused one, `hint` the highest index that may match,
  *   and `logTerm` the term there; `context` 1 says that the sender holds other entries.
  * - Heartbeat: `commit` is the leader's, at most what the receiver is known to match; `context` the
  *   newest read sequence. With `reject` no answer is needed. `hint` asks for a promise of so many
  *   milliseconds, `index` is what the leader's clock shows (src/node/raft/read-lease.ts).
+ *   `logTerm` is the term of the entry at `commit`, or 0 if that is not known.
  * - HeartbeatReply: `context` and `index` echo it; `hint` is how long is promised.
  * - ReadIndex: `context` is the asker's read sequence.
  * - ReadIndexReply: `context` echoes it; `index` is the read index, `reject` means ask again.
@@ -204,6 +208,8 @@ export type RaftOptions = {
    * without does not.
    */
   readonly checksum?: (data: Buffer, seed: number) => number;
+  /** The data directory that this member runs on. Without it, incarnations are not used. */
+  readonly claim?: DirectoryClaim;
   /** Without them every read asks a majority. */
   readonly readLease?: ReadLeaseOptions;
   /** Seeded chance: returns an integer in [0, bound). */
@@ -291,8 +297,18 @@ export type RaftEvent =
    */
   | { readonly kind: 'configuration'; readonly index: LogIndex; readonly of: Configuration }
   /**
-   * An Append or snapshot would have replaced committed entries and was refused: some member's
-   * disk lost acknowledged data. An operator must look.
+   * The log lacks the entry at `index`, which this member acknowledged to the leader `from`. The
+   * directory must get a new incarnation.
+   */
+  | {
+      readonly kind: 'rolled-back';
+      readonly from: NodeId;
+      readonly index: LogIndex;
+      readonly incarnation: Incarnation;
+    }
+  /**
+   * The leader's log contradicts entries that are committed here: some member's disk lost
+   * acknowledged data. Reported once. The core sends nothing more, and its data must be replaced.
    */
   | { readonly kind: 'committed-conflict'; readonly from: NodeId; readonly index: LogIndex };
 

@@ -8,6 +8,7 @@
  * replies may come in any order. What a node tells its watches unasked carries the watch's id.
  */
 
+import type { Introduction } from './incarnation.ts';
 import type { NodeId } from './node.ts';
 
 export * from './errors.ts';
@@ -200,6 +201,8 @@ export type Hello = {
   readonly nodeId: NodeId;
   /** The node meant; NO_NODE for any. */
   readonly targetId: NodeId;
+  /** Only in the response to a peer that speaks INCARNATIONS_VERSION. */
+  readonly introduction?: Introduction;
 };
 
 /** Where a REDIRECT points. */

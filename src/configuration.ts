@@ -4,7 +4,9 @@
  *
  * Layout, big-endian: voters, outgoing, learners, each as count u32 | ids u32. Then, if there is a
  * roster: next id u32 | count u32 | members, each as id u32 | goal u8 | port u16 | client port u16
- * (0 for none) | name bytes u16 | name | address bytes u16 | address.
+ * (0 for none) | name bytes u16 | name | address bytes u16 | address. Then, if there are
+ * incarnations: cluster u48 | upgraded u8 | count u32 | records, each as id u32 | incarnation u48 |
+ * admitted u8.
  * Byte table: docs/PROTOCOL.md 11.
  */
 
@@ -17,10 +19,15 @@ import {
   type NodeId,
   type Roster,
 } from '../include/configuration.ts';
+import type { IncarnationRecord, Incarnations } from '../include/incarnation.ts';
 import { assert } from './assert.ts';
 
 const LISTS = 3;
 const RECORD_BYTES_MIN = 4 + 1 + 2 + 2 + 2 + 2;
+const INCARNATION_BYTES = 6;
+
+/** Bytes of the incarnations' header, and of each record. */
+const INCARNATION_ROW_BYTES = 4 + INCARNATION_BYTES + 1;
 
 /** Most bytes of an address: longer than any host name. */
 const ADDRESS_BYTES_MAX = 255;
@@ -30,7 +37,7 @@ type Cursor = { readonly bytes: Buffer; offset: number; isShort: boolean };
 
 /** Encodes a configuration. */
 export function encodeConfiguration(configuration: Configuration): Buffer {
-  const { voters, outgoing, learners, roster } = configuration;
+  const { voters, outgoing, learners, roster, incarnations } = configuration;
   const parts: Buffer[] = [];
   for (const ids of [voters, outgoing, learners]) {
     const list = Buffer.alloc(4 + 4 * ids.length);
@@ -43,7 +50,15 @@ export function encodeConfiguration(configuration: Configuration): Buffer {
   const head = Buffer.alloc(8);
   head.writeUInt32BE(roster.nextId, 0);
   head.writeUInt32BE(roster.members.length, 4);
-  return Buffer.concat([...parts, head, ...roster.members.map(encodeRecord)]);
+  parts.push(head, ...roster.members.map(encodeRecord));
+  if (incarnations !== undefined) parts.push(encodeIncarnations(incarnations));
+  return Buffer.concat(parts);
+}
+
+/** Returns the configuration in the form that clients and older releases can decode. */
+export function withoutIncarnations(configuration: Configuration): Configuration {
+  const { incarnations, ...rest } = configuration;
+  return incarnations === undefined ? configuration : rest;
 }
 
 /**
@@ -63,8 +78,47 @@ export function decodeConfiguration(bytes: Buffer): Configuration | undefined {
   const [voters = [], outgoing = [], learners = []] = lists;
   if (cursor.offset === bytes.length) return { voters, outgoing, learners };
   const roster = takeRoster(cursor);
-  if (roster === undefined || cursor.offset !== bytes.length) return undefined;
-  return { voters, outgoing, learners, roster };
+  if (roster === undefined) return undefined;
+  if (cursor.offset === bytes.length) return { voters, outgoing, learners, roster };
+  const incarnations = takeIncarnations(cursor);
+  if (incarnations === undefined) return undefined;
+  return { voters, outgoing, learners, roster, incarnations };
+}
+
+function encodeIncarnations({ cluster, isUpgraded, members }: Incarnations): Buffer {
+  const bytes = Buffer.alloc(INCARNATION_ROW_BYTES * (1 + members.length));
+  let offset = bytes.writeUIntBE(cluster, 0, INCARNATION_BYTES);
+  offset = bytes.writeUInt8(Number(isUpgraded), offset);
+  offset = bytes.writeUInt32BE(members.length, offset);
+  for (const { id, incarnation, isAdmitted } of members) {
+    offset = bytes.writeUInt32BE(id, offset);
+    offset = bytes.writeUIntBE(incarnation, offset, INCARNATION_BYTES);
+    offset = bytes.writeUInt8(Number(isAdmitted), offset);
+  }
+  return bytes;
+}
+
+/** Takes the incarnations, which must fill the rest of the bytes. */
+function takeIncarnations(cursor: Cursor): Incarnations | undefined {
+  const cluster = take(cursor, INCARNATION_BYTES);
+  const isUpgraded = takeFlag(cursor);
+  const count = take(cursor, 4);
+  if (count * INCARNATION_ROW_BYTES !== cursor.bytes.length - cursor.offset) return undefined;
+  const members: IncarnationRecord[] = [];
+  for (let slot = 0; slot < count; slot += 1) {
+    const id = take(cursor, 4);
+    const incarnation = take(cursor, INCARNATION_BYTES);
+    members.push({ id, incarnation, isAdmitted: takeFlag(cursor) });
+  }
+  if (cursor.isShort || !isAscending(members.map(({ id }) => id))) return undefined;
+  return { cluster, isUpgraded, members };
+}
+
+/** Takes a byte that is 0 or 1. Any other value counts as missing. */
+function takeFlag(cursor: Cursor): boolean {
+  const value = take(cursor, 1);
+  if (value > 1) cursor.isShort = true;
+  return value === 1;
 }
 
 function encodeRecord(record: MemberRecord): Buffer {
@@ -127,7 +181,7 @@ function takeText(cursor: Cursor, bytesMax: number): string {
   return text;
 }
 
-/** Takes a number of 1, 2 or 4 bytes; 0 when it is not there. */
+/** Takes a number of 1 to 6 bytes; 0 when it is not there. */
 function take(cursor: Cursor, sizeBytes: number): number {
   const { bytes, offset } = cursor;
   if (cursor.isShort || offset + sizeBytes > bytes.length) {

@@ -15,6 +15,7 @@ import type { Limits } from '../../include/limits.ts';
 import type { Log } from '../../include/log.ts';
 import type { MetricFamily } from '../../include/metrics.ts';
 import {
+  INCARNATIONS_VERSION,
   type MemberRecord,
   type Message,
   type NodeId,
@@ -36,6 +37,7 @@ import { counter } from '../metrics.ts';
 import type { Random } from '../random.ts';
 import type { Connection } from '../rpc/connections/connection.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
+import type { Introducer } from '../rpc/connections/handshake.ts';
 import { createMemoryPair } from '../rpc/connections/memory-pair.ts';
 import { PeerLink } from '../rpc/connections/peer-link.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
@@ -129,7 +131,20 @@ export class Network {
       follow: (members, learners) => this.#follow(members, learners),
       dropRemoved: () => this.#server?.dropRemoved(),
       peers: () => this.#statuses(),
-      versionOf: (id) => this.#peers.get(id)?.link.peerVersion ?? 0,
+      versionOf: (id) => this.#peers.get(id)?.link.peerVersion || this.#assumedVersion(),
+      introduce: () => {
+        for (const { link } of this.#peers.values()) link.introduce();
+      },
+      disconnect: (isChosen, error) => {
+        for (const { id, link } of this.#peers.values()) if (isChosen(id)) link.reconnect(error);
+        this.#server?.dropPeers(isChosen, error);
+      },
+      probe: (id) => {
+        const link = this.#peers.get(id)?.link;
+        if (link?.isOnline) link.wake();
+        return link?.isOnline ?? false;
+      },
+      haveAllBeenTried: () => [...this.#peers.values()].every(({ link }) => link.wasTried),
       sendSnapshot: (to, onDone) => void this.#sendSnapshot(to, onDone),
     };
   }
@@ -170,6 +185,7 @@ export class Network {
       log,
       protocolVersion,
       tls: this.#tls,
+      introducer: this.#introducer(),
       addressOf: (id) => this.#peers.get(id)?.address,
       clusterVersion: () => member.logTrim.versionMin,
       isMember: (id) => member.raft.progress.has(id),
@@ -291,6 +307,7 @@ export class Network {
       flushQueue: this.#flushQueue,
       openStream: this.#openStream,
       log,
+      introducer: this.#introducer(),
       onMessage: this.#receive,
       onRefused: (_id, error) => this.#hearRefusal(error),
       onOnline: (peer) => this.#member?.peerReachable(peer),
@@ -299,6 +316,22 @@ export class Network {
         this.#hintLost(peer, reason);
       },
     });
+  }
+
+  /** Links are created before the member is attached, and dial only afterwards. */
+  #introducer(): Introducer | undefined {
+    if (this.#options.protocolVersion < INCARNATIONS_VERSION) return undefined;
+    return {
+      introduce: (id) => this.#member!.standing.introduce(id),
+      hear: (id, introduction, isDialled) => {
+        this.#member!.standing.hear(id, introduction, isDialled);
+      },
+    };
+  }
+
+  /** A new cluster must get its identity even if a member of nodes.conf never starts. */
+  #assumedVersion(): number {
+    return this.#member?.standing.isClusterNew ? this.#options.protocolVersion : 0;
   }
 
   #versionMin(): number {

@@ -6,7 +6,6 @@
  * owner is told once and ends the process, which is what a restart recovers from.
  */
 
-import type { Duplex } from 'node:stream';
 import { crc32 } from 'node:zlib';
 import { LIMITS } from '../../include/limits.ts';
 import type { Log } from '../../include/log.ts';
@@ -16,6 +15,7 @@ import {
   type Configuration,
   ELECTION_MS,
   HEARTBEAT_MS,
+  INCARNATIONS_VERSION,
   INFLIGHT_BYTES_MAX,
   INFLIGHT_MESSAGES_MAX,
   LOG_START_READ_SHARE,
@@ -40,6 +40,7 @@ import type { GateOptions } from './clients/gate.ts';
 import { createSystemDisk, type Disk } from './disk/disk.ts';
 import { DiskRoom, withRoom } from './disk/room.ts';
 import { handOver } from './handover.ts';
+import { drawReplacement } from './incarnation/own-incarnation.ts';
 import { type LevelledLog, levelled } from './member/levelled-log.ts';
 import { LOG_KEPT, type LogKept } from './member/log-trim.ts';
 import { Member } from './member/member.ts';
@@ -50,12 +51,14 @@ import { Network, type NetworkOptions } from './network.ts';
 import { nodeOf } from './peers/nodes-conf.ts';
 import { firstConfiguration, recordOf, rosterOfNodes } from './peers/roster.ts';
 import { createRaft, type Raft } from './raft/raft.ts';
+import { type Node, type StartRun, type StopOptions, startRestartable } from './restarts.ts';
 import {
   type DataDirectory,
   type DataDirectoryOptions,
   openDataDirectory,
 } from './start/data-directory.ts';
 import { startForced } from './start/forced-start.ts';
+import { isReplaceable, planRollback, settleIncarnation } from './start/incarnation.ts';
 import { readLeaseOptions } from './start/read-lease-options.ts';
 import { reconcile } from './start/reconcile.ts';
 import { refuseNewer, refuseRemoved, removedFault } from './start/refused-starts.ts';
@@ -132,22 +135,7 @@ export type NodeMachine = {
   readonly measureRuntime: () => RuntimeMeter;
 };
 
-/** How a node is stopped. */
-export type StopOptions = {
-  /** Whether a leader waits for a successor first; true when left out. */
-  readonly handsOver?: boolean;
-};
-
-/** A running node. */
-export type Node = {
-  readonly member: Member;
-  /** Connects to the node from within its process. Closed at once when the node has stopped. */
-  readonly openStream: () => Duplex;
-  /** Takes a connection as if it had come to the port. @param remote who it is, for people */
-  readonly adopt: (stream: Duplex, remote: string) => void;
-  /** Closes and syncs everything; resolves when the directory is free again. */
-  readonly stop: (options?: StopOptions) => Promise<void>;
-};
+export type { Node, StopOptions };
 
 type Parts = {
   directory: DataDirectory;
@@ -168,11 +156,25 @@ export async function startNode(
   replaced: Partial<NodeMachine> = {},
 ): Promise<Node> {
   const machine: NodeMachine = { ...createMachine(), ...replaced };
-  const { cluster, clock } = options;
-  if (options.place === undefined) nodeOf(cluster, options.id);
-  const startedMs = clock.nowMs();
+  if (options.place === undefined) nodeOf(options.cluster, options.id);
   const onFatal = once(options.onFatal);
-  const log = levelled(options.log, clock.wallMs);
+  const log = levelled(options.log, options.clock.wallMs);
+  let next = { ...options, onFatal };
+  return startRestartable((restart) => {
+    const current = next;
+    next = { ...next, forcesNewCluster: false };
+    return startRun(current, machine, log, restart);
+  }, onFatal);
+}
+
+async function startRun(
+  options: NodeOptions,
+  machine: NodeMachine,
+  log: LevelledLog,
+  restart: Parameters<StartRun>[0],
+): Promise<Node> {
+  const { clock, onFatal } = options;
+  const startedMs = clock.nowMs();
   const metrics = new NodeMetrics();
 
   // The log calls back only after the member exists: it has nothing to sync before.
@@ -191,6 +193,7 @@ export async function startNode(
     wal,
     store,
     transport: network.transport,
+    directory,
     clock,
     random: machine.random,
     log,
@@ -202,13 +205,17 @@ export async function startNode(
       log.error('removed from the cluster', { dataDir: directory.path });
       stop({ handsOver: false }).then(() => onFatal(removedFault(options)), onFatal);
     },
+    onDiscard: (reason) =>
+      restart(() =>
+        stop({ handsOver: false }, () => setAside(options, machine, directory, reason)),
+      ),
     onFatal,
   });
   const running = member;
   let stopped: Promise<void> | undefined;
-  const stop = (how?: StopOptions): Promise<void> => {
+  const stop = (how?: StopOptions, onClosed?: () => void): Promise<void> => {
     runtime.stop();
-    stopped ??= stopNode(running, network, parts, how);
+    stopped ??= stopNode(running, network, parts, how, onClosed);
     return stopped;
   };
   network.attach(member);
@@ -305,8 +312,11 @@ async function openParts(
   const { random, disk, segmentBytes } = machine;
   const directory = await machine.openDirectory({ path: options.dataDir, clusterId, nodeId });
   const room = new DiskRoom(options.clock, options.log);
+  const isForced = options.forcesNewCluster === true;
   let store: Store | undefined;
+  let damage: string | undefined;
   try {
+    if (hasIncarnations(options)) settleIncarnation(directory, random, isForced);
     store = await machine.openStore(directory.path, room);
     const { wal, recovered } = openWal({
       clusterId,
@@ -323,22 +333,40 @@ async function openParts(
       ...(segmentBytes === undefined ? {} : { segmentBytes }),
     });
     const agreed = reconcile(wal, recovered, store, directory);
-    if (options.forcesNewCluster !== true) {
+    if (!isForced) {
       refuseSpentTerm(agreed, directory.walPath);
       return { directory, room, wal, recovered: agreed, store };
     }
     const forced = await startForced(options, agreed, wal, store);
     if (forced !== undefined) return { directory, room, wal, recovered: forced, store };
   } catch (cause) {
-    await store?.close();
-    await directory.close();
-    throw cause;
+    if (store === undefined || isForced || !isReplaceable(cause, store, nodeId)) {
+      await store?.close();
+      await directory.close();
+      throw cause;
+    }
+    damage = cause.message;
   }
-  // The revision was bumped: start again from what is now on disk.
-  room.close();
-  await store.close();
-  await directory.close();
+  // The revision was bumped or the log is damaged: start again from what is then on disk.
+  try {
+    room.close();
+    await store.close();
+    if (damage !== undefined) setAside(options, machine, directory, damage);
+  } finally {
+    await directory.close();
+  }
   return openParts({ ...options, forcesNewCluster: false }, machine, onSynced, onFatal);
+}
+
+/** Moves the closed log and store aside, so that the next start rejoins the cluster. */
+function setAside(
+  { clock, log }: NodeOptions,
+  { random }: NodeMachine,
+  directory: DataDirectory,
+  reason: string,
+): void {
+  const path = directory.setAside(drawReplacement(random), clock.wallMs());
+  log.error('data moved aside', { reason, path, remedy: 'delete it when it is no longer needed' });
 }
 
 function createCore(
@@ -347,8 +375,10 @@ function createCore(
   random: Random,
 ): Raft {
   const { heartbeatMs = HEARTBEAT_MS, electionMs = ELECTION_MS } = options;
+  const claim = hasIncarnations(options) ? directory.incarnation() : undefined;
   return createRaft({
     id: options.id,
+    ...(claim === undefined ? {} : { claim }),
     snapshot: recovered.snapshot,
     hardState: recovered.hardState,
     entries: recovered.entries,
@@ -366,27 +396,47 @@ function createCore(
   });
 }
 
+function hasIncarnations({ protocolVersion = PROTOCOL_VERSION }: NodeOptions): boolean {
+  return protocolVersion >= INCARNATIONS_VERSION;
+}
+
+/** @param onClosed called when the log and the store are closed, before the directory is free */
 async function stopNode(
   member: Member,
   network: Network,
   parts: Parts,
   { handsOver = true }: StopOptions = {},
+  onClosed: () => void = () => {},
 ): Promise<void> {
   const { log } = member.options;
   log.info('node stopping', {});
   if (handsOver) await handOver(member);
   member.stop();
   await network.close();
-  await closeParts(parts);
+  const { store, wal, directory } = parts;
+  const cutLog = member.isInstalling ? undefined : planRollback(member.raft, store, wal);
+  await closeParts(parts, cutLog, () => {
+    if (cutLog !== undefined && wal.pendingBytes === 0) directory.noteFormat(false);
+    onClosed();
+  });
   log.info('node stopped', {});
 }
 
 /** The store first: what it flushes is in the log already. */
-async function closeParts({ directory, room, wal, store }: Parts): Promise<void> {
+async function closeParts(
+  { directory, room, wal, store }: Parts,
+  onFlushed?: () => void,
+  onClosed?: () => void,
+): Promise<void> {
   room.close();
   await store.close();
+  onFlushed?.();
   await new Promise<void>((resolve) => wal.close(resolve));
-  await directory.close();
+  try {
+    onClosed?.();
+  } finally {
+    await directory.close();
+  }
 }
 
 function once(call: (cause: unknown) => void): (cause: unknown) => void {

@@ -69,6 +69,10 @@ export type MemoryHome = StoreHome & {
    * @returns the table; undefined when there is nothing yet
    */
   readonly rot: (below: (bound: number) => number) => Table | undefined;
+  /** Returns what is on the disk now. */
+  readonly save: () => Tables;
+  /** Replaces what is on the disk, while no map is open. Empties it if left out. */
+  readonly load: (tables?: Tables) => void;
 };
 
 /** How a simulated disk behaves. */
@@ -123,6 +127,11 @@ export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
       disk.incoming = undefined;
     },
     confirm: () => {},
+    save: () => disk.current,
+    load: (tables = NO_TABLES) => {
+      disk.current = tables;
+      disk.incoming = undefined;
+    },
     crash: () => {
       life += 1;
     },

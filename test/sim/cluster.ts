@@ -7,7 +7,7 @@ import { MemberGoal, type MemberRecord, type NodeId, Role } from '../../include/
 import type { MemberPlace } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../src/node/peers/roster.ts';
-import type { Raft } from '../../src/node/raft/raft.ts';
+import { incarnationRecord, type Raft } from '../../src/node/raft/raft.ts';
 import { hasReadLease } from '../../src/node/raft/read-lease.ts';
 import type { Random } from '../../src/random.ts';
 import type { Host } from './host.ts';
@@ -122,6 +122,22 @@ export class SimCluster {
     }
   }
 
+  /** Creates a second process of a member on a host of its own, where nobody dials it. */
+  createTwin({ options }: SimNode): SimNode {
+    const { world, createTime, fork } = this.#options;
+    const host = world.createHost(`twin${world.hosts.length}`);
+    const mood = { ...options.mood, isFull: false };
+    return new SimNode({ ...options, host, time: createTime(), random: fork(), mood });
+  }
+
+  /** Returns whether the cluster has committed the admission of a member's current directory. */
+  isAdmitted({ id, directory: { incarnation: own } }: SimNode): boolean {
+    const record = incarnationRecord(this.safety.configuration, id);
+    return (
+      record?.isAdmitted === true && record.incarnation === own?.incarnation && !own.isRejoining
+    );
+  }
+
   /** What is not as it should be in peace; undefined when all is. Starts whom nobody started. */
   findLacking(): string | undefined {
     const { roster, learners, outgoing } = this.safety.configuration;
@@ -135,6 +151,7 @@ export class SimCluster {
       if (isOnItsWay || goal === MemberGoal.Gone) return `member ${id} is not yet what it is to be`;
       if (member?.isGone) continue; // Lost for good, and not replaced any more.
       if (member?.node === undefined) return `member ${id} does not run`;
+      if (!this.isAdmitted(member)) return `member ${id} is not admitted`;
       if (member.isOdd) return `member ${id} is odd`;
       const { store } = member.node.member;
       // One that is lost for good keeps its alarm until it is removed.

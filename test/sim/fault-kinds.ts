@@ -310,8 +310,8 @@ function isolateOne(way: CutWay, victims: Victims, random: Random): string {
   return host.name;
 }
 
-/** Clients still reach it. */
-function isolate({ cluster, network }: Victims, host: Host, way: CutWay): void {
+/** Cuts a host off from the other members. Clients still reach it. */
+export function isolate({ cluster, network }: Victims, host: Host, way: CutWay): void {
   for (const { options } of cluster.nodes) {
     if (options.host === host) continue;
     if (way !== 'in') network.cut(host, options.host);

@@ -4,10 +4,14 @@
  */
 
 import type { Random } from '../../src/random.ts';
+import { DIRECTORY_FAULTS } from './directory-faults.ts';
 import { FAULTS, type Fault, mend } from './fault-kinds.ts';
 import { EventKind } from './host.ts';
 import { LEADER_LEFT } from './read-leases.ts';
 import type { Victims } from './victims.ts';
+
+/** The faults from which a run draws its selection. */
+export const ALL_FAULTS: readonly Fault[] = [...FAULTS, ...DIRECTORY_FAULTS];
 
 /** Misfortune, from its beginning to its end. */
 export class Faults {
@@ -26,8 +30,8 @@ export class Faults {
     this.#random = random;
     this.#kinds =
       only === undefined
-        ? FAULTS.filter(() => random.below(3) > 0)
-        : [...FAULTS, LEADER_LEFT].filter(({ name }) => only.includes(name));
+        ? ALL_FAULTS.filter(() => random.below(3) > 0)
+        : [...ALL_FAULTS, LEADER_LEFT].filter(({ name }) => only.includes(name));
     this.#pauseMs = pauseMs;
   }
 

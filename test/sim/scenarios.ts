@@ -4,6 +4,7 @@
  * checks would say if kvorum had the fault (docs/CORRECTNESS.md lists them).
  */
 
+import { accidents } from './directory-mutations.ts';
 import type { Scenario } from './plan.ts';
 import { LEADER_LEFT, LEASES_IN_DANGER } from './read-leases.ts';
 
@@ -75,6 +76,13 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
   [
     'reads by lease are not stale, whoever leads by then',
     { ...LEASES_IN_DANGER, happens: [LEADER_LEFT.name, 'kill', 'reads granted by lease'] },
+  ],
+  [
+    'members that lose their data directory rejoin, and no acknowledged write is lost',
+    {
+      ...accidents('wiped directory', 'damaged log', 'rolled-back directory', 'kill'),
+      happens: ['wiped directory', 'readmitted to the cluster'],
+    },
   ],
   [
     'members that crash while users begin to count hold the same',

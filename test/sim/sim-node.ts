@@ -27,7 +27,7 @@ import type { SimNetwork } from './network.ts';
 import { spoilHash } from './odd-store.ts';
 import { flipLastGroup } from './rotten-log.ts';
 import type { Safety, Watched } from './safety.ts';
-import { createSimDirectory } from './sim-directory.ts';
+import { SimDirectory } from './sim-directory.ts';
 import { LIMITS } from './store-limits.ts';
 import { createTimedDisk, type DiskMood, noSpace } from './timed-disk.ts';
 import type { Truth } from './truth.ts';
@@ -96,6 +96,9 @@ const EVENTS_COUNTED: readonly string[] = [
   'healing a corrupt member',
   'replacing a corrupt state',
   'corrupt member healed',
+  'data moved aside',
+  'data directory was rolled back',
+  'readmitted to the cluster',
 ];
 
 /** One member. */
@@ -114,7 +117,7 @@ export class SimNode {
   isGone = false;
   readonly disk: FaultDisk;
   readonly #home: MemoryHome;
-  readonly #openDirectory: ReturnType<typeof createSimDirectory>;
+  readonly directory: SimDirectory;
   #watched: Watched | undefined;
   #isRotten = false;
   #watchOn: () => void = () => {};
@@ -126,10 +129,14 @@ export class SimNode {
   constructor(options: SimNodeOptions) {
     const { random } = options;
     this.options = options;
-    this.#openDirectory = createSimDirectory(options.id);
     this.disk = createFaultDisk(createRandom(random.below(2 ** 32)));
     const { checksSeals = true } = options.sabotage;
     this.#home = createMemoryHome({ flushDelay: () => this.#flushDelay(), checksSeals });
+    this.directory = new SimDirectory(options.id, this.disk, this.#home);
+    this.directory.onSetAside = () => {
+      must(this.#isRotten, 'a sound log is not moved aside', () => `member ${this.id}`);
+      this.#isRotten = false;
+    };
   }
 
   /** The process that takes connections; undefined when none does. */
@@ -184,7 +191,7 @@ export class SimNode {
   }
 
   /**
-   * A bit of the last group of its log flips while it is down: it must not start again.
+   * A bit of the last group of its log flips while it is down: it must not use that log again.
    *
    * @returns whether there was a log
    */
@@ -312,7 +319,7 @@ export class SimNode {
       segmentBytes,
       openStream: network.wayOf(process),
       measureRuntime: () => ({ families: () => [], stop: () => {} }),
-      openDirectory: async () => this.#openDirectory(),
+      openDirectory: async () => this.directory.open(),
       openStore: async () => {
         const store = this.#observe(await openStore(sabotage.home?.(home) ?? home, LIMITS));
         return sabotage.store?.(store, own) ?? store;

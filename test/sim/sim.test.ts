@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { FAULTS } from './fault-kinds.ts';
+import { ALL_FAULTS } from './faults.ts';
 import { type Outcome, runSeed, SimFailure } from './run.ts';
 import { sumOf } from './tally.ts';
 import { doAll } from './workers.ts';
@@ -34,7 +34,8 @@ const HAPPENINGS = [
     'member replaced',
   ],
   ...['member removed', 'leader removed', 'removed node ends itself'],
-  ...['machine lost', 'log damaged', 'damaged log refused', 'lost member replaced'],
+  ...['machine lost', 'log damaged', 'data moved aside', 'lost member replaced'],
+  ...['data directory was rolled back', 'readmitted to the cluster'],
   ...['bit of a store flipped', 'store damaged'],
   ...['healing a corrupt member', 'replacing a corrupt state', 'corrupt member healed'],
   'member named',
@@ -71,7 +72,7 @@ t.test('no seed breaks a promise, and every cluster recovers', async (t) => {
   t.ok(total(({ watched }) => watched) > 100 * length, 'watches are told');
   t.ok(total(({ leases }) => leases) > length, 'leases are held');
   const counts = sumOf(outcomes.map((outcome) => outcome.counts));
-  for (const name of [...FAULTS.map((fault) => fault.name), ...HAPPENINGS]) {
+  for (const name of [...ALL_FAULTS.map((fault) => fault.name), ...HAPPENINGS]) {
     t.ok((counts[name] ?? 0) > 0, `happens: ${name}`);
   }
   t.strictSame([...new Set(outcomes.map(({ nodes }) => nodes))].sort(), [1, 3, 5, 7]);

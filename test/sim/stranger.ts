@@ -52,7 +52,8 @@ export function intrude(victims: Victims, node: SimNode, random: Random): string
   return `at ${options.host.name}, ${later} terms on`;
 }
 
-function forge(raft: Raft, term: number): Message[] {
+/** Returns messages that would do harm if a member sent them. */
+export function forge(raft: Raft, term: number): Message[] {
   const index = lastIndexOf(raft.log);
   const logTerm = lastTermOf(raft.log);
   const entry = { index: index + 1, term, type: EntryType.Command, data: FORGED };

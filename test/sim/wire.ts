@@ -101,6 +101,8 @@ export class Way {
   /** What a cut, a reader that is full, or a connection not yet accepted holds up; in order. */
   #held: Parcel[] = [];
   #lastArrivalMs = 0;
+  /** When the last introduction arrives. No message overtakes it. */
+  #introducedMs = 0;
   #onWayBytes = 0;
   #isFull = false;
   #isEnded = false;
@@ -190,13 +192,18 @@ export class Way {
   }
 
   #sendFrame(type: number, frame: Buffer): void {
-    if (type < RAFT_TYPE_MIN || type > RAFT_TYPE_MAX) return this.#send(frame);
+    if (type < RAFT_TYPE_MIN || type > RAFT_TYPE_MAX) {
+      this.#send(frame);
+      if (type === FrameType.Introduce) this.#introducedMs = this.#lastArrivalMs;
+      return;
+    }
     const { world, below, lostPermille, doubledPermille, delayMs } = this.#weather;
     if (below(1_000) < lostPermille) {
       world.tally.count('message lost');
       return this.#taken(frame.length);
     }
-    const travel = (delay: number): void => {
+    const travel = (drawnMs: number): void => {
+      const delay = Math.max(drawnMs, this.#introducedMs - world.nowMs);
       const letter = this.#letter(frame, world.nowMs + delay);
       world.after(this.#receiver, delay, EventKind.Arrival, () => this.#arriveAlone(letter));
     };

@@ -19,8 +19,8 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
   ],
   'etcd-files': ['store', 'wal', 'schema', 'bbolt', TOP],
   node: [
-    ...[TOP, 'clients', 'start', 'member', 'membership', 'serving', 'upkeep', 'requests'],
-    ...['audit', 'identity', 'metrics', 'peers', 'applying', 'wal', 'disk', 'raft'],
+    ...[TOP, 'clients', 'start', 'member', 'incarnation', 'membership', 'serving', 'upkeep'],
+    ...['requests', 'audit', 'identity', 'metrics', 'peers', 'applying', 'wal', 'disk', 'raft'],
   ],
   client: [TOP, 'recipes', 'terminal', 'operations', 'routing', 'requests'],
   gateway: [

@@ -336,7 +336,13 @@ export async function openNode(
       kept.close();
       return stopped;
     };
-    return { ...started, stop };
+    return {
+      ...started,
+      get member() {
+        return started.member;
+      },
+      stop,
+    };
   } catch (cause) {
     const text = cause instanceof Error ? cause.message : String(cause);
     throw new CommandError(isRemoval(cause) ? ExitCode.Removed : ExitCode.Error, text);

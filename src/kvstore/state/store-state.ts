@@ -1,5 +1,6 @@
 /** What a store remembers between requests, and the record that makes it durable. */
 
+import { INCARNATIONS_VERSION } from '../../../include/incarnation.ts';
 import {
   ALL_ANSWERS_BYTES_MAX,
   ALL_ANSWERS_MAX,
@@ -18,7 +19,11 @@ import {
   WATCHES_BYTES_MAX,
 } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
-import { decodeConfiguration, encodeConfiguration } from '../../configuration.ts';
+import {
+  decodeConfiguration,
+  encodeConfiguration,
+  withoutIncarnations,
+} from '../../configuration.ts';
 import { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { loadAlarms } from '../records/alarms.ts';
@@ -214,7 +219,10 @@ function encodeState(state: StoreState): Buffer {
   writeCounter(view, 56, term);
   const deletions = encodeDeletions(state.deletions);
   view.setUint32(64, deletions.length);
-  return Buffer.concat([bytes, deletions, encodeConfiguration(configuration)]);
+  // After a downgrade, the older release must be able to read the record.
+  const isOlder = state.clusterVersion < INCARNATIONS_VERSION;
+  const stored = isOlder ? withoutIncarnations(configuration) : configuration;
+  return Buffer.concat([bytes, deletions, encodeConfiguration(stored)]);
 }
 
 /**

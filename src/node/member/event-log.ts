@@ -39,12 +39,14 @@ export function logRaftEvent(log: Log, event: RaftEvent): void {
       const { voters, outgoing, learners } = event.of;
       return log.info('configuration', { index: event.index, voters, outgoing, learners });
     }
+    case 'rolled-back':
+      return; // incarnation/standing.ts logs it, once per incarnation.
     case 'committed-conflict': {
-      const remedy = 'a member lost acknowledged data: compare the members before going on';
       return log.error('committed entries contradicted', {
         from: event.from,
         index: event.index,
-        remedy,
+        reason: 'another member lost acknowledged writes and helped to elect this leader',
+        remedy: 'this member stops serving and rejoins; recover the writes from its old data',
       });
     }
   }

@@ -80,13 +80,17 @@ export class LogTrim {
   #trimToWall(): void {
     const { raft, store } = this.#options;
     if (!store.isDowngrading()) this.#wallIndex = 0;
-    else if (this.#wallIndex === 0 && isSwept(store)) this.#wallIndex = store.applied().index;
+    else if (this.#wallIndex === 0 && isReadableLater(raft, store)) {
+      this.#wallIndex = store.applied().index;
+    }
     if (core.startIndex(raft) >= this.#wallIndex) return;
     core.compact(raft, Math.min(this.#wallIndex, store.durableApplied()));
   }
 }
 
-/** Whether a compaction has nothing left to remove. */
-function isSwept(store: Store): boolean {
+/** Returns whether an older release can read the store and every entry that is not applied yet. */
+function isReadableLater(raft: core.Raft, store: Store): boolean {
+  const { configuration } = store.applied();
+  if (configuration.incarnations ?? raft.configuration.incarnations) return false;
   return store.compactedPhysically() === store.compactRevision();
 }

@@ -25,6 +25,8 @@ import { ErrorCode, type MemberReport, type ReplyHeader } from '../../../include
 import { assert } from '../../assert.ts';
 import type { Timer } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { Admission } from '../incarnation/admission.ts';
+import { Standing } from '../incarnation/standing.ts';
 import { Membership } from '../membership/membership.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { FirstElection } from '../peers/first-election.ts';
@@ -57,6 +59,8 @@ export class Member {
   readonly transfers: Transfers;
   readonly serving: Serving;
   readonly membership: Membership;
+  readonly standing: Standing;
+  readonly #admission: Admission;
   readonly #writes: DurableWrites;
   readonly logTrim: LogTrim;
   readonly #firstElection: FirstElection;
@@ -140,6 +144,22 @@ export class Member {
     const { serving, membership } = this;
     const swapping = { serving, membership, isStopped: () => this.#isStopped, schedulePump };
     this.#swap = new StoreSwap({ ...options, ...swapping });
+    this.standing = new Standing({ ...options, onChanged: () => this.#scheduleAdmission() });
+    this.#admission = new Admission({
+      ...options,
+      versions: serving.versions,
+      standing: this.standing,
+    });
+  }
+
+  #scheduleAdmission(): void {
+    this.#admission.schedule();
+    this.schedulePump();
+  }
+
+  #hurryFirstElection(): void {
+    this.standing.checkPeers();
+    this.#firstElection.hurry();
   }
 
   /** Starts to count ticks. */
@@ -150,7 +170,7 @@ export class Member {
       this.serving.tellProgress();
       this.schedulePump();
     });
-    this.#firstElection.hurry();
+    this.#hurryFirstElection();
     this.ticker.start();
     this.schedulePump();
   }
@@ -220,7 +240,7 @@ export class Member {
     this.ticker.catchUp();
     core.peerUnreachable(this.raft, id);
     this.serving.peerIsBack();
-    this.#firstElection.hurry();
+    this.#hurryFirstElection();
     this.schedulePump();
   }
 
@@ -282,6 +302,7 @@ export class Member {
       if (!this.isInstalling) {
         if (!this.isHealing) this.logTrim.run();
         this.serving.run();
+        if (this.#admission.run()) this.schedulePump();
       }
       this.options.transport.flush();
       this.ticker.plan();
@@ -304,7 +325,10 @@ export class Member {
   #carryOut(ready: Ready): void {
     const { transport, log } = this.options;
     // Before others hear of it: what several nodes log reads in the order in which it happened.
-    for (const event of ready.events) logRaftEvent(log, event);
+    for (const event of ready.events) {
+      logRaftEvent(log, event);
+      this.standing.notice(event);
+    }
     for (let slot = 0; slot < ready.messages.length; slot += 1)
       transport.send(ready.messages[slot]!);
     // On their way before the disk is asked: peers write at the same time.
@@ -320,6 +344,7 @@ export class Member {
       if (event.kind === 'leader' && event.leader !== NO_NODE) this.metrics.leaderChanges += 1;
       this.transfers.settle(event);
       if (event.kind === 'configuration') this.membership.follow();
+      if (event.kind === 'leader') this.#admission.schedule();
     }
   }
 
@@ -386,6 +411,9 @@ export class Member {
     });
     this.transfers.expire(nowMs);
     this.membership.tick(nowMs);
+    if (this.raft.isAwaitingPeers) this.#hurryFirstElection();
+    this.standing.tick(nowMs);
+    this.#admission.schedule();
   }
 
   /** Points a client at the leader, or says that there is none. */

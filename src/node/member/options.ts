@@ -7,6 +7,7 @@ import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Random } from '../../random.ts';
 import type { StateMark } from '../../rpc/connections/state-mark.ts';
+import type { StandingOptions } from '../incarnation/standing.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
@@ -26,8 +27,9 @@ export type MemberOptions = {
   readonly wal: Wal;
   readonly store: Store;
   readonly transport: Transport;
+  readonly directory: StandingOptions['directory'];
   readonly clock: Clock;
-  /** Draws the ids of leases. */
+  /** Draws the ids of leases, and incarnations. */
   readonly random: Random;
   readonly log: LevelledLog;
   readonly metrics: NodeMetrics;
@@ -49,6 +51,8 @@ export type MemberOptions = {
   readonly logKept: LogKept;
   /** The member was removed from the cluster: to be stopped. May be told more than once. */
   readonly onRemoved: () => void;
+  /** Its log and store must be moved aside, and the node restarted. May be called repeatedly. */
+  readonly onDiscard: (reason: string) => void;
   /** The member cannot go on: the disk failed, or an invariant broke. */
   readonly onFatal: (cause: unknown) => void;
 };

@@ -248,7 +248,10 @@ export class Membership {
   #health(): Health {
     const { raft, transport } = this.#options;
     const online = new Set([raft.id]);
-    for (const peer of transport.peers()) if (peer.isOnline) online.add(peer.id);
+    for (const { id, isOnline } of transport.peers()) {
+      const claim = raft.progress.get(id)?.claim;
+      if (isOnline && core.isAdmitted(raft.configuration, id, claim)) online.add(id);
+    }
     const { progress, lastIndex } = core.raftStatus(raft);
     return {
       isHealthy: (id) => online.has(id),

@@ -17,7 +17,7 @@ export class FirstElection {
 
   /** To be called when a peer has come online. */
   hurry(): void {
-    if (this.#hasHurried) return;
+    if (this.#hasHurried || this.#raft.isAwaitingPeers) return;
     const { voters } = this.#raft.configuration;
     const others = this.#transport.peers().filter((peer) => voters.includes(peer.id));
     const missing = others.filter((peer) => !peer.isOnline);

@@ -4,7 +4,7 @@
  */
 
 import type { LogIndex, MemberRecord, Message, NodeId, PeerStatus } from '../../../include/node.ts';
-import type { MemberReport } from '../../../include/rpc.ts';
+import type { KvorumError, MemberReport } from '../../../include/rpc.ts';
 import type { Traffic } from './traffic.ts';
 
 /** Says whether the peer has the snapshot, and of which index it was (0 if it never began). */
@@ -29,8 +29,19 @@ export type Transport = {
   readonly peers: () => readonly PeerStatus[];
   /** Messages both ways, counted while somebody looks. */
   readonly traffic: Traffic;
-  /** The protocol version that a peer spoke last; 0 before it was reached. */
+  /**
+   * The protocol version that a peer spoke last. Before it was reached: this member's own version
+   * in a new cluster, else 0.
+   */
   readonly versionOf: (id: NodeId) => number;
+  /** Sends this member's current introduction to every peer that is online. */
+  readonly introduce: () => void;
+  /** Closes the connections to and from the chosen peers. Both sides then dial again. */
+  readonly disconnect: (isChosen: (id: NodeId) => boolean, error: KvorumError) => void;
+  /** Returns whether a peer is online, and pings it so that a dead connection is noticed. */
+  readonly probe: (id: NodeId) => boolean;
+  /** Returns whether every peer has answered or failed to answer at least once. */
+  readonly haveAllBeenTried: () => boolean;
   /** Starts to stream the whole state to a peer; `onDone` is called once. */
   readonly sendSnapshot: (to: NodeId, onDone: OnSnapshotDone) => void;
 };

@@ -1,6 +1,6 @@
 /**
  * Keeping a member that cannot do a leader's work out of office: its disk is full or hung, or its
- * store is corrupt. Both functions affect only liveness. The member still votes and replicates.
+ * store is corrupt. These functions affect only liveness. The member still votes and replicates.
  */
 
 import { NO_NODE, Role } from '../../../include/node.ts';
@@ -16,6 +16,11 @@ export function abstain(raft: Raft, isAbstaining: boolean): void {
   const isCampaigning = raft.role === Role.PreCandidate || raft.role === Role.Candidate;
   if (isAbstaining && isCampaigning)
     becomeFollower(raft, raft.term, NO_NODE, 'it is unfit to lead');
+}
+
+/** Sets whether a member with an empty log still waits for its peers before its first campaign. */
+export function awaitPeers(raft: Raft, isAwaiting: boolean): void {
+  raft.isAwaitingPeers = isAwaiting;
 }
 
 /** Makes a leader a follower in the same term, so that the others elect a successor. */

@@ -31,7 +31,9 @@ export function isHeard(raft: Raft, message: Message): boolean {
   if (isMember(raft, message.from) || raft.progress.size === 0) return true;
   const { roster } = raft.configuration;
   if (roster !== undefined && message.from < roster.nextId) return false; // It was removed.
-  if (raft.silentTicks < NEWCOMER_PATIENCE * raft.settings.electionTicks) return false;
+  // A rejoining member starts from nodes.conf, which may list none of today's members.
+  const isPatient = raft.claim?.isRejoining !== true;
+  if (isPatient && raft.silentTicks < NEWCOMER_PATIENCE * raft.settings.electionTicks) return false;
   switch (message.type) {
     case MessageType.PreVote:
     case MessageType.Vote:

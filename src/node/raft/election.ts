@@ -83,7 +83,8 @@ export function handleVoteReply(raft: Raft, message: Message): void {
   if (raft.role !== (isPreVote ? Role.PreCandidate : Role.Candidate)) return;
   const isOfCampaign = message.term === raft.term + (isPreVote && !message.reject ? 1 : 0);
   if (!isOfCampaign) return;
-  if (!raft.progress.has(message.from) || raft.votes.has(message.from)) return;
+  const voter = raft.progress.get(message.from);
+  if (voter === undefined || voter.isLearner || raft.votes.has(message.from)) return;
   raft.votes.set(message.from, !message.reject);
   countVotes(raft);
 }

@@ -12,10 +12,16 @@
  * does not count itself (4.2.2). Then it tells the voter that is furthest to take over at once.
  */
 
-import type { Configuration, LogIndex, NodeId, Roster } from '../../../include/node.ts';
+import type {
+  Configuration,
+  Incarnations,
+  LogIndex,
+  NodeId,
+  Roster,
+} from '../../../include/node.ts';
 import { ChangeResult, EntryType, MessageType, NO_NODE, Role } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
-import { encodeConfiguration } from '../../configuration.ts';
+import { encodeConfiguration, isMember, withoutIncarnations } from '../../configuration.ts';
 import { advanceCommit } from './commit.ts';
 import { configurationAsOf, newestOf } from './configurations.ts';
 import { lastIndexOf } from './log.ts';
@@ -33,13 +39,42 @@ import { abortTransfer } from './transfer.ts';
  * Starts a change to `target`. If accepted, it has taken place when an entry of this term from here
  * on is committed and no joint configuration is in force any more.
  *
- * @param target not joint, with a voter; its lists have no member in common
+ * @param target not joint, with a voter; its lists have no member in common. Members keep their
+ *   incarnations, whatever it says.
  */
 export function changeConfiguration(raft: Raft, target: Configuration): ChangeResult {
   assert(target.voters.length > 0, 'somebody votes', target.voters.length);
   assert(target.outgoing.length === 0, 'what is aimed at is not joint', target.outgoing.length);
   const learners = new Set(target.learners);
   assert(!target.voters.some((id) => learners.has(id)), 'a voter is no learner');
+  const result = mayChange(raft);
+  if (result !== ChangeResult.Accepted) return result;
+  const { configuration } = raft;
+  const hasSameVoters = isSameList(target.voters, configuration.voters);
+  const next = hasSameVoters ? target : jointOf(configuration, target);
+  appendConfiguration(raft, next, configuration.incarnations);
+  return result;
+}
+
+/**
+ * Changes which data directories count, in one entry. The caller must follow the steps in
+ * include/incarnation.ts.
+ *
+ * @param incarnations undefined to stop using incarnations
+ */
+export function changeIncarnations(
+  raft: Raft,
+  roster: Roster,
+  incarnations: Incarnations | undefined,
+): ChangeResult {
+  const result = mayChange(raft);
+  if (result !== ChangeResult.Accepted) return result;
+  appendConfiguration(raft, { ...raft.configuration, roster }, incarnations);
+  return result;
+}
+
+/** Returns what would become of a configuration change that was requested now. */
+export function mayChange(raft: Raft): ChangeResult {
   if (raft.role !== Role.Leader) return ChangeResult.NotLeader;
   if (raft.transferTarget !== NO_NODE) return ChangeResult.Transferring;
   const { configuration, log } = raft;
@@ -47,9 +82,6 @@ export function changeConfiguration(raft: Raft, target: Configuration): ChangeRe
   // Before its term's first entry is committed a leader does not know what is (thesis 6.4).
   const isReady = log.commitIndex >= raft.termStartIndex;
   if (!isSettled || !isReady || configuration.outgoing.length > 0) return ChangeResult.Pending;
-
-  const hasSameVoters = isSameList(target.voters, configuration.voters);
-  appendConfiguration(raft, hasSameVoters ? target : jointOf(configuration, target));
   return ChangeResult.Accepted;
 }
 
@@ -69,11 +101,16 @@ export function isChangeDue(raft: Raft): boolean {
 export function continueChange(raft: Raft): void {
   assert(isChangeDue(raft), 'a change goes on when it is committed', raft.role);
   const { configuration } = raft;
-  if (configuration.outgoing.length > 0) appendConfiguration(raft, finalOf(configuration));
-  else resign(raft);
+  if (configuration.outgoing.length === 0) resign(raft);
+  else appendConfiguration(raft, finalOf(configuration), configuration.incarnations);
 }
 
-function appendConfiguration(raft: Raft, configuration: Configuration): void {
+function appendConfiguration(
+  raft: Raft,
+  next: Configuration,
+  incarnations: Incarnations | undefined,
+): void {
+  const configuration = withRecords(next, incarnations);
   appendOwn(raft, EntryType.Configuration, encodeConfiguration(configuration));
   enforceConfiguration(raft);
   const target = raft.progress.get(raft.transferTarget);
@@ -84,6 +121,13 @@ function appendConfiguration(raft: Raft, configuration: Configuration): void {
   // A smaller majority may be there already.
   advanceCommit(raft);
   confirmRound(raft);
+}
+
+/** Attaches the incarnations of the target's members, and drops those of removed members. */
+function withRecords(target: Configuration, incarnations: Incarnations | undefined): Configuration {
+  if (incarnations === undefined) return withoutIncarnations(target);
+  const members = incarnations.members.filter(({ id }) => isMember(target, id));
+  return { ...target, incarnations: { ...incarnations, members } };
 }
 
 /** What lies between: both lists of voters count, everybody is known. */

@@ -36,6 +36,7 @@ export function draft(raft: Raft, type: MessageType, to: NodeId): Draft {
 /** Queues a message; the draft is given away. */
 export function post(raft: Raft, message: Draft): void {
   assert(message.to !== raft.id, 'nobody writes to himself', raft.id, message.type);
+  if (raft.isDiverged) return;
   if (!isPromise(message)) {
     raft.outbox.messages.push(message);
     return;

@@ -18,7 +18,7 @@
  * only need another.
  */
 
-import type { LogIndex, NodeId } from '../../../include/node.ts';
+import type { DirectoryClaim, LogIndex, NodeId } from '../../../include/node.ts';
 import { ProgressState } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import type { Inflights } from './inflights.ts';
@@ -27,7 +27,10 @@ import { checkInflights, clearInflights, createInflights } from './inflights.ts'
 /** One member as its leader sees it. A leader keeps one of itself too. */
 export type Progress = {
   readonly id: NodeId;
+  /** Its votes and acknowledgements do not count: it is no voter, or it is not admitted. */
   isLearner: boolean;
+  /** The data directory that it last connected from; undefined if it has not connected. */
+  claim: DirectoryClaim | undefined;
   state: ProgressState;
   /** The highest index known to be on the member's disk. */
   match: LogIndex;
@@ -68,6 +71,7 @@ export function createProgress(
   return {
     id,
     isLearner: false,
+    claim: undefined,
     state: ProgressState.Probe,
     match: 0,
     next: 1,

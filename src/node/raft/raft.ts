@@ -13,6 +13,7 @@
  *   on an operator    changeConfiguration(raft, target)
  *   before any        tellTime(raft, nowMs)            where reads may go by the clock
  *   on a connection   peerLost(raft, id), peerUnreachable(raft, id), once electSoon(raft)
+ *   on a handshake    meet(raft, id, claim)
  *   on a stream       snapshotSent(raft, to, ok, index)
  *   then, once a turn:
  *     while (hasReady(raft)) carry out ready(raft)     what and in which order: see Ready
@@ -32,21 +33,24 @@
  * Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("Raft paper").
  */
 
-export { abstain, stepDown } from './abstain.ts';
+export { abstain, awaitPeers, stepDown } from './abstain.ts';
 export { checkRaft } from './check.ts';
 export { type CompactionLimits, compact, compactTo } from './compact.ts';
 export { electSoon, peerLost, peerUnreachable, snapshotSent } from './hints.ts';
-export { changeConfiguration, configurationAt } from './members.ts';
+export { incarnationRecord, isAdmitted } from './incarnations.ts';
+export { meet } from './meet.ts';
+export { changeConfiguration, changeIncarnations, configurationAt, mayChange } from './members.ts';
 export { propose } from './propose.ts';
 export { readIndex } from './read-index.ts';
 export { tellTime } from './read-lease.ts';
 export { handOutAgain, hasReady, persisted, ready } from './ready.ts';
 export type { Raft } from './state.ts';
-export { createRaft } from './state.ts';
+export { createRaft, isSelfAdmitted } from './state.ts';
 export {
   campaignTimer,
   commitIndex,
   entryOf,
+  isCommitOfTerm,
   isLeader,
   lastIndex,
   leaderOf,

@@ -60,6 +60,7 @@ export function sendHeartbeat(raft: Raft, progress: Progress): void {
   message.reject = !askPromise(raft, progress, message) && !isAnswerNeeded(raft, progress);
   // Not beyond match: the peer's log is only known to agree up to there.
   message.commit = Math.min(progress.match, raft.log.commitIndex);
+  message.logTerm = Math.max(0, termAt(raft.log, message.commit));
   message.context = raft.reads.sequence;
   progress.commitSent = Math.max(progress.commitSent, message.commit);
   post(raft, message);
@@ -113,6 +114,9 @@ function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): 
   message.index = progress.next - 1;
   message.logTerm = termAt(raft.log, message.index);
   message.commit = raft.log.commitIndex;
+  // Heartbeats reveal the loss of committed entries, and this flag the loss of the others.
+  const isProbe = progress.state === ProgressState.Probe;
+  message.reject = isProbe && message.index === progress.match && message.index > message.commit;
   const { hint, context } = comparison(raft.log, progress, message.index);
   message.hint = hint;
   message.context = context;

@@ -8,6 +8,7 @@
 
 import type {
   Configuration,
+  DirectoryClaim,
   LogIndex,
   Message,
   NodeId,
@@ -23,6 +24,7 @@ import { NO_NODE, Role, TERM_MAX } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import type { Configurations } from './configurations.ts';
 import { configurationAsOf, createConfigurations, newestOf } from './configurations.ts';
+import { isAdmitted } from './incarnations.ts';
 import type { Log } from './log.ts';
 import { createLog, lastIndexOf, lastTermOf } from './log.ts';
 import type { Progress } from './progress.ts';
@@ -35,7 +37,7 @@ const NO_LEASE: ReadLeaseOptions = { promiseMs: 0, nowMs: 0, boundMs: 0 };
 /** The options that stay in force. */
 export type RaftSettings = Omit<
   RaftOptions,
-  'id' | 'snapshot' | 'hardState' | 'entries' | 'applied' | 'readLease'
+  'id' | 'snapshot' | 'hardState' | 'entries' | 'applied' | 'readLease' | 'claim'
 >;
 
 /** A read that waits for a read index. */
@@ -91,6 +93,8 @@ export type Outbox = {
 export type Raft = {
   readonly id: NodeId;
   readonly settings: RaftSettings;
+  /** The data directory that this member runs on; undefined if incarnations are not used. */
+  claim: DirectoryClaim | undefined;
 
   term: Term;
   vote: NodeId;
@@ -104,7 +108,7 @@ export type Raft = {
   configuration: Configuration;
   /** All members by id, this one included. */
   readonly progress: Map<NodeId, Progress>;
-  /** All but this one, ascending; and those that count, with this one. */
+  /** All but this one, ascending; and the seats of the voters: see assignSeats. */
   others: Progress[];
   voters: Progress[];
   outgoing: Progress[];
@@ -135,6 +139,10 @@ export type Raft = {
   isContradicted: boolean;
   /** It does not campaign: see abstain.ts. */
   isAbstaining: boolean;
+  /** It does not campaign yet, because a peer may know that its directory is a replacement. */
+  isAwaitingPeers: boolean;
+  /** A leader has contradicted entries that are committed here: see memory-loss.ts. Final. */
+  isDiverged: boolean;
 
   /** On a leader: the index of its first entry; reads wait until that is committed (thesis 6.4). */
   termStartIndex: LogIndex;
@@ -158,7 +166,7 @@ export type Raft = {
  */
 export function createRaft(options: RaftOptions): Raft {
   checkOptions(options);
-  const { id, snapshot, hardState, entries, applied, readLease, ...settings } = options;
+  const { id, snapshot, hardState, entries, applied, readLease, claim, ...settings } = options;
   const log = createLog(snapshot, entries, hardState.commit, applied, settings.checksum);
   const configurations = createConfigurations(snapshot.index, snapshot.configuration, entries);
   const { configuration } = newestOf(configurations);
@@ -166,6 +174,7 @@ export function createRaft(options: RaftOptions): Raft {
   const raft: Raft = {
     id,
     settings,
+    claim,
     term: isTorn ? lastTermOf(log) : hardState.term,
     vote: isTorn ? NO_NODE : hardState.vote,
     role: Role.Follower,
@@ -190,6 +199,8 @@ export function createRaft(options: RaftOptions): Raft {
     lostPeers: new Set(),
     isContradicted: false,
     isAbstaining: false,
+    isAwaitingPeers: false,
+    isDiverged: false,
     termStartIndex: 0,
     uncommittedBytes: 0,
     areAppendsDue: false,
@@ -204,7 +215,12 @@ export function createRaft(options: RaftOptions): Raft {
   return raft;
 }
 
-/** Whether this member's vote counts. */
+/** Returns whether this member's data directory is admitted, as far as it knows. */
+export function isSelfAdmitted({ configuration, id, claim }: Raft): boolean {
+  return isAdmitted(configuration, id, claim);
+}
+
+/** Returns whether the configuration lists this member as a voter. */
 export function isVoter(raft: Raft): boolean {
   const { voters, outgoing } = raft.configuration;
   return voters.includes(raft.id) || outgoing.includes(raft.id);
@@ -216,7 +232,8 @@ export function isVoter(raft: Raft): boolean {
  * it (thesis 4.2.2).
  */
 export function mayCampaign(raft: Raft): boolean {
-  if (raft.isAbstaining) return false;
+  if (raft.isAbstaining || raft.isAwaitingPeers || raft.isDiverged) return false;
+  if (!isSelfAdmitted(raft)) return false;
   if (isVoter(raft)) return true;
   const { configurations, log, id } = raft;
   if (newestOf(configurations).index <= log.commitIndex) return false;
@@ -278,17 +295,31 @@ function installConfiguration(raft: Raft, configuration: Configuration): void {
     if (raft.progress.has(id)) continue;
     const progress = createProgress(id, inflightMessagesMax, inflightBytesMax);
     resetProgress(progress, lastIndexOf(raft.log));
+    if (id === raft.id) progress.claim = raft.claim;
     // It had no time yet to be heard of: the next check of the quorum must not count that.
     progress.isActive = raft.role === Role.Leader;
     raft.progress.set(id, progress);
   }
+  assignSeats(raft);
+}
+
+/**
+ * Decides whose progress counts towards majorities. A voter that is not admitted still raises the
+ * size of a majority, but its seat holds an empty progress that never advances.
+ */
+export function assignSeats(raft: Raft): void {
+  const { configuration } = raft;
+  const { voters, outgoing } = configuration;
   const members = [...raft.progress.values()].sort((a, b) => a.id - b.id);
   for (const member of members) {
-    member.isLearner = !voters.includes(member.id) && !outgoing.includes(member.id);
+    const isListed = voters.includes(member.id) || outgoing.includes(member.id);
+    member.isLearner = !isListed || !isAdmitted(configuration, member.id, member.claim);
   }
+  const seatOf = (member: Progress): Progress =>
+    member.isLearner ? createProgress(member.id, 1, 1) : member;
   raft.others = members.filter((member) => member.id !== raft.id);
-  raft.voters = members.filter((member) => voters.includes(member.id));
-  raft.outgoing = members.filter((member) => outgoing.includes(member.id));
+  raft.voters = members.filter((member) => voters.includes(member.id)).map(seatOf);
+  raft.outgoing = members.filter((member) => outgoing.includes(member.id)).map(seatOf);
 }
 
 function createReads(settings: RaftSettings): Reads {

@@ -10,9 +10,9 @@ import type {
 } from '../../../include/node.ts';
 import { Role } from '../../../include/node.ts';
 import { newestOf } from './configurations.ts';
-import { entryAt, lastIndexOf, lastTermOf, sliceLog } from './log.ts';
+import { entryAt, lastIndexOf, lastTermOf, sliceLog, termAt } from './log.ts';
 import type { Raft } from './state.ts';
-import { campaignTicks, isVoter, mayCampaign } from './state.ts';
+import { campaignTicks, isSelfAdmitted, isVoter, mayCampaign } from './state.ts';
 
 /** Whether this member leads, as far as it knows. */
 export function isLeader(raft: Raft): boolean {
@@ -37,6 +37,11 @@ export function lastIndex(raft: Raft): LogIndex {
 /** The last index known to be committed. */
 export function commitIndex(raft: Raft): LogIndex {
   return raft.log.commitIndex;
+}
+
+/** Returns whether an entry of the current term is known to be committed. */
+export function isCommitOfTerm({ log, term }: Raft): boolean {
+  return termAt(log, log.commitIndex) === term;
 }
 
 /** The place before the first entry in memory. */
@@ -73,7 +78,7 @@ export function raftStatus(raft: Raft): RaftStatus {
   return {
     id: raft.id,
     role: raft.role,
-    isLearner: !isVoter(raft),
+    isLearner: !isVoter(raft) || !isSelfAdmitted(raft),
     term: raft.term,
     vote: raft.vote,
     leader: raft.leader,

@@ -2,7 +2,7 @@
  * What a follower does with what its leader sends: the receiver's half of AppendEntries (thesis
  * figure 3.1, 3.5), heartbeats, snapshots (5.1) and the order to campaign (3.10).
  *
- * Nothing a message says may hurt: what contradicts committed entries is refused and reported.
+ * A message that contradicts committed entries changes no entry: see memory-loss.ts.
  */
 
 import type { Entry, LogIndex, Message, SnapshotMeta } from '../../../include/node.ts';
@@ -18,10 +18,10 @@ import {
   lastIndexOf,
   lastIndexWithin,
   restoreLog,
-  TERM_UNKNOWN,
   termAt,
   truncateLog,
 } from './log.ts';
+import { checkAcknowledged, checkCommitted, diverge } from './memory-loss.ts';
 import { draft, post } from './message.ts';
 import { handleReadIndexReply } from './read-index.ts';
 import { givePromise } from './read-lease.ts';
@@ -37,6 +37,7 @@ export function stepFollower(
 ): void {
   assert(raft.role === Role.Follower, 'a follower follows', raft.role);
   assert(raft.leader === message.from, 'a follower has one leader', raft.leader, message.from);
+  if (raft.isDiverged) return;
   switch (message.type) {
     case MessageType.Append:
       handleAppend(raft, message);
@@ -48,7 +49,10 @@ export function stepFollower(
       if (snapshot !== undefined) handleSnapshot(raft, message, snapshot);
       return;
     case MessageType.ReadIndexReply:
-      handleReadIndexReply(raft, message);
+      // A read index is the leader's commit index, and that entry is of the leader's term.
+      if (message.reject || checkCommitted(raft, message.index, message.term)) {
+        handleReadIndexReply(raft, message);
+      }
       return;
     case MessageType.TimeoutNow:
       if (mayCampaign(raft)) startElection(raft, 'the leader handed over', CONTEXT_TRANSFER);
@@ -59,24 +63,21 @@ export function stepFollower(
 function handleAppend(raft: Raft, message: Message): void {
   const { log } = raft;
   if (!isWellFormed(message)) return;
-  const previousTerm = termAt(log, message.index);
-  if (message.index > log.commitIndex && previousTerm !== message.logTerm) {
+  if (message.reject && !checkAcknowledged(raft, message.index, message.logTerm)) return;
+  if (message.index > log.commitIndex && termAt(log, message.index) !== message.logTerm) {
     refuseAppend(raft, message);
     return;
   }
-  const isKnown = previousTerm !== TERM_UNKNOWN;
-  if (isKnown && previousTerm !== message.logTerm) {
-    reportConflict(raft, message);
-    return;
-  }
-
+  if (!checkCommitted(raft, message.index, message.logTerm)) return;
+  const last = message.entries.at(-1);
+  if (last !== undefined && !checkCommitted(raft, last.index, last.term)) return;
   if (!agrees(raft, message)) return;
 
   const conflict = findConflict(raft, message.entries);
   if (conflict < message.entries.length) {
     const index = message.index + conflict + 1;
     if (index <= log.commitIndex) {
-      reportConflict(raft, message);
+      diverge(raft, index);
       return;
     }
     takeEntries(raft, message.entries, conflict, index);
@@ -136,10 +137,9 @@ function acknowledge(raft: Raft, index: LogIndex): void {
 }
 
 function handleHeartbeat(raft: Raft, message: Message): void {
-  // A commit index beyond the log means that this disk lost what it had acknowledged: the entries
-  // must come first. What is not what the leader meant is not applied.
-  const isMeant = message.commit <= lastIndexOf(raft.log) && !raft.isContradicted;
-  if (isMeant) commitTo(raft.log, message.commit);
+  // The leader sends no commit index beyond what this member has acknowledged.
+  if (!checkAcknowledged(raft, message.commit, message.logTerm)) return;
+  if (!raft.isContradicted) commitTo(raft.log, message.commit);
   if (message.reject) return;
   const reply = draft(raft, MessageType.HeartbeatReply, message.from);
   reply.context = message.context;
@@ -151,7 +151,7 @@ function handleSnapshot(raft: Raft, message: Message, snapshot: SnapshotMeta): v
   const { log, writes } = raft;
   if (snapshot.index > TERM_MAX || snapshot.term > message.term) return;
   if (snapshot.index <= log.commitIndex) {
-    acknowledge(raft, log.commitIndex);
+    if (checkCommitted(raft, snapshot.index, snapshot.term)) acknowledge(raft, log.commitIndex);
     return;
   }
   if (termAt(log, snapshot.index) === snapshot.term && !raft.isContradicted) {
@@ -185,9 +185,4 @@ function isWellFormed(message: Message): boolean {
     term = entry.term;
   }
   return term <= message.term;
-}
-
-function reportConflict(raft: Raft, message: Message): void {
-  const { from, index } = message;
-  raft.outbox.events.push({ kind: 'committed-conflict', from, index });
 }

@@ -2,22 +2,24 @@
  * The directory that holds all a member has: who it is, its log, its store. Held by one process or
  * thread at a time.
  *
- *   identity   format version, cluster and node id; text; written once, when log and store exist;
+ *   identity   format version, cluster and node id; text; first written when log and store exist;
  *              of one made from a snapshot also the list of members that it is started with
+ *   incarnation  see incarnation-file.ts
  *   lock       see disk/directory-lock.ts
  *   promise    for how many milliseconds the member may have promised its leader to elect nobody
  *              else (read-lease-options.ts); not there if it promises nothing
  *   wal/       the log (docs/STORAGE.md)
  *   store/     the applied state
+ *   set-aside-TIME/  a log and a store that were given up; kvorum never deletes them
  *   events     what a server remembers of its log (commands/server/kept-events.ts)
  *
  * Invariant: an identity file or a store means that the member has run, so its log must exist: it
- * is made before both. A member that lost its log must not start from nothing: it would forget its
- * vote (thesis 3.8).
+ * is made before both. A member that lost its log has forgotten its vote (thesis 3.8), so it may
+ * start from nothing only as a new incarnation.
  */
 
 import * as fs from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import {
   DATA_DIRECTORY_FORMAT_VERSION,
   FaultKind,
@@ -26,6 +28,20 @@ import {
   PROMISE_MS_MAX,
 } from '../../../include/node.ts';
 import { type DirectoryLock, lockDirectory } from '../disk/directory-lock.ts';
+import type { IncarnationKeeper, OwnIncarnation } from '../incarnation/own-incarnation.ts';
+import {
+  DIRECTORY_MODE,
+  hasFiles,
+  makeDirectory,
+  unusable,
+  writeWhole,
+} from './directory-files.ts';
+import {
+  asideName,
+  moveAside,
+  readIncarnationFile,
+  writeIncarnationFile,
+} from './incarnation-file.ts';
 
 /** Who the member is that opens a directory. */
 export type DataDirectoryOptions = {
@@ -40,11 +56,11 @@ export type DataDirectoryOptions = {
 };
 
 /** A data directory in use by this thread. */
-export type DataDirectory = {
+export type DataDirectory = IncarnationKeeper & {
   readonly path: string;
   readonly walPath: string;
   readonly storePath: string;
-  /** No identity and no store yet: the log may be created. */
+  /** No identity and no store yet, or the old data was moved aside: the log may be created. */
   readonly isNew: boolean;
   /** Other users may look into it. Its files are not for them, but their names and sizes are. */
   readonly isOpenToOthers: boolean;
@@ -54,6 +70,13 @@ export type DataDirectory = {
   readonly notePromise: (promisedMs: number) => void;
   /** Writes the identity, once log and store exist. Does nothing when it is there. Synchronous. */
   readonly confirm: () => void;
+  /**
+   * Moves the closed log and store aside. The directory must then be closed and opened again.
+   *
+   * @returns where they are now
+   * @throws NodeFault DirectoryUnusable
+   */
+  readonly setAside: (replacement: OwnIncarnation, wallMs: number) => string;
   /** Gives the directory free. */
   readonly close: () => Promise<void>;
 };
@@ -61,8 +84,6 @@ export type DataDirectory = {
 /** Whose a directory is. */
 export type Identity = Pick<DataDirectoryOptions, 'clusterId' | 'nodeId' | 'bornId'>;
 
-const DIRECTORY_MODE = 0o700;
-const FILE_MODE = 0o600;
 const IDENTITY_NAME = 'identity';
 const PROMISE_NAME = 'promise';
 const IDENTITY_BYTES_MAX = 4096;
@@ -78,41 +99,76 @@ const FORMAT_PATTERN = /^format (\d{1,9})$/m;
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const path = resolve(options.path);
-  const walPath = join(path, 'wal');
-  const storePath = join(path, 'store');
   let lock: DirectoryLock | undefined;
   try {
     makeDirectory(path);
     const isOpenToOthers = !closeToOthers(path);
-    const held = await lockDirectory(path);
-    lock = held;
-    let isConfirmed = checkIdentity(path, options);
-    makeDirectory(walPath);
-    let isFree = false;
-    return {
-      path,
-      walPath,
-      storePath,
-      isNew: !isConfirmed && !hasFiles(storePath),
-      isOpenToOthers,
-      promisedMs: readPromise(path),
-      notePromise: (promisedMs) => {
-        if (!isFree) writePromise(path, promisedMs);
-      },
-      confirm: () => {
-        if (!isConfirmed) writeWhole(path, IDENTITY_NAME, identityText(options));
-        isConfirmed = true;
-      },
-      close: () => {
-        isFree = true;
-        return held.release();
-      },
-    };
+    lock = await lockDirectory(path);
+    return { ...openLocked(path, options, lock), isOpenToOthers };
   } catch (error) {
     await lock?.release();
     if (error instanceof NodeFault) throw error;
     throw unusable(path, error);
   }
+}
+
+function openLocked(
+  path: string,
+  options: DataDirectoryOptions,
+  lock: DirectoryLock,
+): Omit<DataDirectory, 'isOpenToOthers'> {
+  const walPath = join(path, 'wal');
+  const storePath = join(path, 'store');
+  const known = checkIdentity(path, options);
+  let written = known && fs.readFileSync(join(path, IDENTITY_NAME), 'utf8');
+  let holdsIncarnations = written?.startsWith('format 3') ?? false;
+  let file = readIncarnationFile(path);
+  if (file?.moving !== undefined) moveAside(path, file.moving);
+  makeDirectory(walPath);
+  let isFree = false;
+  const writeIdentity = (): void => {
+    const text = identityText(known ?? options, holdsIncarnations);
+    if (text !== written) writeWhole(path, IDENTITY_NAME, text);
+    written = text;
+  };
+  const note = (own: OwnIncarnation, moving: string | undefined): void => {
+    if (!isFree) writeIncarnationFile(path, { own, moving });
+    file = { own, moving };
+  };
+  return {
+    path,
+    walPath,
+    storePath,
+    isNew: file?.moving !== undefined || (known === undefined && !hasFiles(storePath)),
+    promisedMs: readPromise(path),
+    notePromise: (promisedMs) => {
+      if (!isFree) writePromise(path, promisedMs);
+    },
+    incarnation: () => file?.own,
+    noteIncarnation: (own) => note(own, file?.moving),
+    noteFormat: (holds) => {
+      holdsIncarnations = holds;
+      try {
+        if (!isFree && written !== undefined) writeIdentity();
+      } catch {
+        // The next call tries again. Until then an older release refuses with a vaguer message.
+      }
+    },
+    confirm: () => {
+      writeIdentity();
+      if (file?.moving !== undefined) note(file.own, undefined);
+    },
+    setAside: (replacement, wallMs) => {
+      const name = asideName(wallMs);
+      note(replacement, name);
+      moveAside(path, name);
+      return join(path, name);
+    },
+    close: () => {
+      isFree = true;
+      return lock.release();
+    },
+  };
 }
 
 /**
@@ -128,16 +184,6 @@ export function readIdentity(path: string): Identity | undefined {
     if (error instanceof NodeFault) throw error;
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
     throw unusable(path, error);
-  }
-}
-
-/** Makes a directory and those above it, each name stable in its parent. */
-function makeDirectory(path: string): void {
-  const first = fs.mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE });
-  fs.accessSync(path, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
-  if (first === undefined) return;
-  for (let made = path; made.length >= first.length; made = dirname(made)) {
-    syncDirectory(dirname(made));
   }
 }
 
@@ -158,14 +204,10 @@ function closeToOthers(path: string): boolean {
   return isClosed();
 }
 
-function hasFiles(path: string): boolean {
-  return fs.existsSync(path) && fs.readdirSync(path).length > 0;
-}
-
-/** Whether the directory has the identity of this member; throws when it has another. */
-function checkIdentity(path: string, options: DataDirectoryOptions): boolean {
+/** Returns the directory's identity, if it has one. Throws if that is another member's. */
+function checkIdentity(path: string, options: DataDirectoryOptions): Identity | undefined {
   const identity = readIdentity(path);
-  if (identity === undefined) return false;
+  if (identity === undefined) return undefined;
   if (identity.clusterId !== options.clusterId || identity.nodeId !== options.nodeId) {
     const what = `the directory of ${nameOf(identity)}, this is ${nameOf(options)}`;
     throw new NodeFault(FaultKind.DirectoryForeign, what, {
@@ -174,7 +216,7 @@ function checkIdentity(path: string, options: DataDirectoryOptions): boolean {
         'give each node its own data directory, and keep nodes.conf as it was at its first start',
     });
   }
-  return true;
+  return identity;
 }
 
 function parseIdentity(text: string, path: string): Identity {
@@ -186,7 +228,7 @@ function parseIdentity(text: string, path: string): Identity {
   }
   const match = IDENTITY_PATTERN.exec(text);
   const [, , cluster = '', node = '', born] = match ?? [];
-  if (match === null || format !== (born === undefined ? 1 : 2)) {
+  if (match === null || (format !== 3 && format !== (born === undefined ? 1 : 2))) {
     throw new NodeFault(FaultKind.DirectoryDamaged, 'the identity cannot be understood', {
       path,
       remedy: 'restore the file: three lines, format, cluster and node',
@@ -218,52 +260,20 @@ function removePromise(path: string): void {
   }
 }
 
-/** Writes a file: whole under another name, then renamed, each step stable. */
-function writeWhole(path: string, name: string, text: string): void {
-  const draft = join(path, `${name}.tmp`);
-  try {
-    const file = fs.openSync(draft, 'w', FILE_MODE);
-    try {
-      fs.writeFileSync(file, text);
-      fs.fsyncSync(file);
-    } finally {
-      fs.closeSync(file);
-    }
-    fs.renameSync(draft, join(path, name));
-    syncDirectory(path);
-  } catch (error) {
-    throw unusable(path, error);
-  }
-}
-
-/** An older kvorum must not start a restored directory: it would not know its cluster. */
-function identityText({ clusterId, nodeId, bornId }: DataDirectoryOptions): string {
-  const lines = [`cluster ${clusterName(clusterId)}`, `node ${nodeId}`];
-  if (bornId === undefined) return `format 1\n${lines.join('\n')}\n`;
-  return `format 2\n${lines.join('\n')}\nborn ${clusterName(bornId)}\n`;
+/** Names the oldest format that fits, so that older releases refuse only what they cannot read. */
+function identityText({ clusterId, nodeId, bornId }: Identity, holdsIncarnations: boolean): string {
+  const oldFormat = bornId === undefined ? 1 : 2;
+  const lines = [
+    `format ${holdsIncarnations ? 3 : oldFormat}`,
+    `cluster ${clusterName(clusterId)}`,
+    `node ${nodeId}`,
+    ...(bornId === undefined ? [] : [`born ${clusterName(bornId)}`]),
+  ];
+  return `${lines.join('\n')}\n`;
 }
 
 function clusterName(id: bigint): string {
   return id.toString(16).padStart(16, '0');
-}
-
-/** Makes the names in a directory stable. */
-export function syncDirectory(path: string): void {
-  const directory = fs.openSync(path, 'r');
-  try {
-    fs.fsyncSync(directory);
-  } finally {
-    fs.closeSync(directory);
-  }
-}
-
-function unusable(path: string, cause: unknown): NodeFault {
-  const why = cause instanceof Error ? cause.message : String(cause);
-  return new NodeFault(FaultKind.DirectoryUnusable, `the data directory cannot be used: ${why}`, {
-    path,
-    remedy: 'give --data-dir a directory that this user may make and write to',
-    cause,
-  });
 }
 
 function nameOf(who: { clusterId: bigint; nodeId: NodeId }): string {

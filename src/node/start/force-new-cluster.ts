@@ -21,7 +21,7 @@ import {
   type Roster,
   TERM_USABLE_MAX,
 } from '../../../include/node.ts';
-import { encodeConfiguration } from '../../configuration.ts';
+import { encodeConfiguration, withoutIncarnations } from '../../configuration.ts';
 import { recordOf } from '../peers/roster.ts';
 import { createConfigurations, newestOf } from '../raft/configurations.ts';
 import type { Recovered } from '../wal/recover.ts';
@@ -65,7 +65,7 @@ export function forceNewCluster(
   };
   const data = encodeConfiguration(alone);
   const isSpent = recovered.hardState.term >= TERM_USABLE_MAX;
-  const isAlone = data.equals(encodeConfiguration(configuration));
+  const isAlone = data.equals(encodeConfiguration(withoutIncarnations(configuration)));
   if (isAlone && !isSpent && !isAlwaysWritten) return recovered;
 
   const term = (isSpent ? lastTermOf(recovered) : recovered.hardState.term) + 1;

@@ -6,7 +6,7 @@
  * all of which is committed. It may not be behind what the log has dropped.
  */
 
-import { FaultKind, NodeFault } from '../../../include/node.ts';
+import { EntryType, FaultKind, NodeFault, type SnapshotMeta } from '../../../include/node.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Recovered } from '../wal/recover.ts';
 import type { Wal } from '../wal/wal.ts';
@@ -30,7 +30,29 @@ export function reconcile(
     const remedy = 'put back the store that belongs to this log';
     throw new NodeFault(FaultKind.StoreBehind, what, { path: directory.storePath, remedy });
   }
-  if (applied.index <= wal.lastIndex) return recovered;
+  if (applied.index <= wal.lastIndex) {
+    return withIncarnations(withCommit(recovered, applied), applied);
+  }
   wal.saveSnapshot(applied);
   return { ...recovered, snapshot: applied, entries: [] };
+}
+
+/**
+ * The log's commit index is not synced and may lag behind the store. The core must know that applied
+ * entries are committed, or a leader could replace them unnoticed.
+ */
+function withCommit(recovered: Recovered, { index, term }: SnapshotMeta): Recovered {
+  const { snapshot, entries, hardState } = recovered;
+  const isInLog = entries[index - snapshot.index - 1]?.term === term;
+  if (!isInLog || hardState.commit >= index) return recovered;
+  return { ...recovered, hardState: { ...hardState, commit: index } };
+}
+
+/** The log's markers omit the incarnations. The store has them, unless a later entry does. */
+function withIncarnations(recovered: Recovered, applied: SnapshotMeta): Recovered {
+  const { snapshot, entries } = recovered;
+  const first = entries.find(({ type }) => type === EntryType.Configuration);
+  const isReplaced = first !== undefined && first.index <= applied.index;
+  if (isReplaced || applied.configuration.incarnations === undefined) return recovered;
+  return { ...recovered, snapshot: { ...snapshot, configuration: applied.configuration } };
 }

@@ -26,13 +26,10 @@ import {
 } from '../../kvstore/snapshots/restore.ts';
 import { createRandom, drawSeed } from '../../random.ts';
 import { createSystemDisk } from '../disk/disk.ts';
+import { drawIncarnation } from '../incarnation/own-incarnation.ts';
 import { openWal } from '../wal/wal.ts';
-import {
-  type DataDirectory,
-  openDataDirectory,
-  readIdentity,
-  syncDirectory,
-} from './data-directory.ts';
+import { type DataDirectory, openDataDirectory, readIdentity } from './data-directory.ts';
+import { syncDirectory } from './directory-files.ts';
 
 /** The file that says where a directory's state came from. */
 export const ORIGIN_NAME = 'origin';
@@ -105,6 +102,8 @@ async function fill(path: string, options: RestoreOptions): Promise<RestoredStor
     if (options.origin !== undefined) {
       fs.writeFileSync(join(path, ORIGIN_NAME), options.origin, { mode: 0o600, flush: true });
     }
+    const incarnation = drawIncarnation(createRandom(drawSeed()));
+    directory.noteIncarnation({ incarnation, isRejoining: false, isUpgraded: false });
     directory.confirm();
     return restored;
   } finally {

@@ -16,7 +16,11 @@ import {
   WAL_CONFIGURATION_MEMBERS_MAX,
 } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
-import { decodeConfiguration, encodeConfiguration } from '../../configuration.ts';
+import {
+  decodeConfiguration,
+  encodeConfiguration,
+  withoutIncarnations,
+} from '../../configuration.ts';
 import { readCounter, writeCounter } from './counter.ts';
 
 /** The kinds of marker; entries take the numbers below. */
@@ -41,11 +45,14 @@ export type RecordFault = { readonly offset: number; readonly why: string };
 const MARKER_OVERHEAD_BYTES = 1 + 4;
 const MARKER_FIXED_BYTES = 8 + 8;
 
-/** Encodes a marker. */
+/**
+ * Encodes a marker. It omits the incarnations, because markers stay in a segment after a downgrade
+ * and the older release decodes all of them. start/reconcile.ts takes them from the store.
+ */
 export function encodeMarker(kind: MarkerKind, meta: SnapshotMeta): Buffer {
   const count = countIds(meta.configuration);
   assert(count <= WAL_CONFIGURATION_MEMBERS_MAX, 'a configuration has its limit', count);
-  const configuration = encodeConfiguration(meta.configuration);
+  const configuration = encodeConfiguration(withoutIncarnations(meta.configuration));
   const head = Buffer.alloc(MARKER_OVERHEAD_BYTES + MARKER_FIXED_BYTES);
   const view = new DataView(head.buffer, head.byteOffset);
   view.setUint8(0, kind);

@@ -3,6 +3,7 @@
  * Byte tables: docs/PROTOCOL.md 4.
  */
 
+import { INCARNATIONS_VERSION } from '../../../include/node.ts';
 import {
   ConnectionRole,
   ERROR_TEXT_BYTES_MAX,
@@ -18,6 +19,7 @@ import {
 import { assert } from '../../assert.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
+import { putIntroduction, readIntroduction } from './introduction.ts';
 
 const body = new BodyReader();
 
@@ -32,6 +34,7 @@ export function writeHello(writer: FrameWriter, hello: Hello): void {
   writer.id64(hello.clusterId);
   writer.node(hello.nodeId);
   writer.node(hello.targetId);
+  if (hello.introduction !== undefined) putIntroduction(writer, hello.introduction);
   writer.end();
 }
 
@@ -58,8 +61,11 @@ export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
   const clusterId = body.id64('cluster id');
   const nodeId = body.nodeOrNone('node id');
   const targetId = body.nodeOrNone('target id');
+  const hello = { version, role, clusterId, nodeId, targetId };
+  const mayIntroduce = role === ConnectionRole.Peer && version >= INCARNATIONS_VERSION;
+  const introduction = mayIntroduce && body.leftBytes > 0 ? readIntroduction(body) : undefined;
   body.close();
-  return { version, role, clusterId, nodeId, targetId };
+  return introduction === undefined ? hello : { ...hello, introduction };
 }
 
 /**

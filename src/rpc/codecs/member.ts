@@ -10,6 +10,7 @@ import {
   MemberStepKind,
   type ReplyHeader,
 } from '../../../include/rpc.ts';
+import { withoutIncarnations } from '../../configuration.ts';
 import { type BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putConfiguration, readConfiguration } from './configuration.ts';
@@ -59,7 +60,7 @@ export function readMemberChangeRequest(body: BodyReader): MemberChangeRequest {
 
 /** Puts a reply to a MEMBER_LIST after its header. */
 export function putMemberListReply(writer: FrameWriter, reply: MemberListReply): void {
-  putConfiguration(writer, reply.configuration);
+  putConfiguration(writer, withoutIncarnations(reply.configuration));
 }
 
 /** Reads a reply to a MEMBER_LIST after its header. @throws KvorumError FrameMalformed */
@@ -71,7 +72,7 @@ export function readMemberListReply(body: BodyReader, header: ReplyHeader): Memb
 export function putMemberChangeReply(writer: FrameWriter, reply: MemberChangeReply): void {
   writer.u32(reply.added.length);
   for (const id of reply.added) writer.node(id);
-  putConfiguration(writer, reply.configuration);
+  putConfiguration(writer, withoutIncarnations(reply.configuration));
 }
 
 /** Reads a reply to a MEMBER_CHANGE after its header. @throws KvorumError FrameMalformed */

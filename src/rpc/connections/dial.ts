@@ -74,6 +74,8 @@ export type DialCallbacks = {
    * (what came is no kvorum node, or another one than meant) or Local (closed by the caller).
    */
   readonly onFailed: (reason: CloseReason, error: KvorumError) => void;
+  /** Checks the node's HELLO further, before `onReady`. Throws a KvorumError to fail the attempt. */
+  readonly onHello?: ((hello: Hello) => void) | undefined;
   /** The port is for clients of etcd, and names the node's own; a failure when left out. */
   readonly onRedirect?: ((redirect: Redirect) => void) | undefined;
 };
@@ -119,6 +121,7 @@ function awaitHello(
     }
     const heard = decodeHello(buffer, start, end);
     checkAnswer(hello, heard, connection.remote, versionMin);
+    callbacks.onHello?.(heard);
     timer.cancel();
     connection.hello = heard;
     connection.onFrame = unexpectedFrame;

@@ -5,7 +5,7 @@
  * A refusal repeats what the caller said, and tells nothing that it did not know.
  */
 
-import { NO_NODE, type NodeId } from '../../../include/node.ts';
+import { type Introduction, NO_NODE, type NodeId } from '../../../include/node.ts';
 import {
   ConnectionRole,
   ErrorCode,
@@ -86,3 +86,21 @@ function tooOld({ nodeId, version }: Hello, clusterVersion: number): KvorumError
   const rule = `all members of this cluster speak ${clusterVersion}: upgrade it`;
   return new KvorumError(ErrorCode.VersionMismatch, `${why}, ${rule}`);
 }
+
+/** How a member exchanges introductions with its peers (include/incarnation.ts). */
+export type Introducer = {
+  /** Returns this member's current introduction to a peer. */
+  readonly introduce: (peerId: NodeId) => Introduction;
+  /**
+   * Takes a peer's introduction, before any Raft message of that connection.
+   *
+   * @param introduction undefined if the peer sent none
+   * @param isDialled whether this member opened the connection
+   * @throws KvorumError if the connection must be refused
+   */
+  readonly hear: (
+    peerId: NodeId,
+    introduction: Introduction | undefined,
+    isDialled: boolean,
+  ) => void;
+};

@@ -36,11 +36,13 @@ import type { Clock, Timer } from '../../clock.ts';
 import { Histogram } from '../../metrics.ts';
 import type { Random } from '../../random.ts';
 import { decodeStamp, writePing } from '../codecs/connection.ts';
+import { writeIntroduction } from '../codecs/introduction.ts';
 import { decodeMessageBetween, isMessageType, writeMessage } from '../codecs/raft.ts';
 import { writeReport } from '../codecs/report.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import type { Connection, OnClose, OnFrame } from './connection.ts';
 import { dial, type OpenStream } from './dial.ts';
+import type { Introducer } from './handshake.ts';
 import { CONNECTION_TICK_MS, peerLimits } from './limits.ts';
 import { remoteName } from './remote-name.ts';
 import { addTraffic, createTraffic, type Traffic } from './traffic.ts';
@@ -66,6 +68,8 @@ export type PeerLinkOptions = {
   readonly protocolVersion?: number;
   /** What the peer must speak; any version when left out. */
   readonly clusterVersion?: () => number;
+  /** Without it the link neither sends nor reads introductions. */
+  readonly introducer?: Introducer | undefined;
   /** A message of the peer, from it and to this member. */
   readonly onMessage: (message: Message) => void;
   /** The peer refused this member, for good or until something is put right. */
@@ -86,6 +90,7 @@ export class PeerLink {
   #isOnline = false;
   #isClosed = false;
   #isStarted = false;
+  #wasTried = false;
   /** A message was sent since the last tick. */
   #isInUse = false;
   /** The next message takes a PING along: it wakes the peer anyway. */
@@ -115,6 +120,11 @@ export class PeerLink {
     assert(options.selfId !== options.peerId, 'a member does not dial itself', options.selfId);
     this.#options = options;
     this.#remote = remoteName(options.address, options.port);
+  }
+
+  /** Whether an attempt to connect has succeeded or failed since the start. */
+  get wasTried(): boolean {
+    return this.#wasTried;
   }
 
   /** Whether messages reach the peer, as far as known. */
@@ -191,6 +201,19 @@ export class PeerLink {
     if (this.#isOnline) writeReport(this.#connection!.writer, report);
   }
 
+  /** Sends this member's current introduction, if the peer is online and knows the frame. */
+  introduce(): void {
+    const { introducer, peerId } = this.#options;
+    if (introducer === undefined || !this.#isOnline) return;
+    if (this.#peerVersion < sinceVersion(FrameType.Introduce)) return;
+    writeIntroduction(this.#connection!.writer, introducer.introduce(peerId));
+  }
+
+  /** Closes the connection, so that the link dials again and repeats the handshake. */
+  reconnect(error: KvorumError): void {
+    if (this.#isOnline) this.#connection!.close(CloseReason.Local, error);
+  }
+
   /** Writes what was sent, now, instead of at the end of the turn. */
   flush(): void {
     if (this.#isOnline) this.#connection!.flush();
@@ -247,6 +270,7 @@ export class PeerLink {
         ...{ clock, flushQueue, openStream },
       },
       {
+        onHello: ({ introduction }) => this.#options.introducer?.hear(peerId, introduction, true),
         onReady: () => this.#goOnline(connection),
         onFailed: (reason, error) => this.#onFailed(connection, reason, error),
       },
@@ -262,8 +286,9 @@ export class PeerLink {
     this.#isOnline = true;
     this.#isAwaitedSaid = true;
     this.#peerVersion = connection.hello?.version ?? 0;
-    this.#failedAttempts = 0;
+    this.#wasTried = true;
     this.#loggedCodes.clear();
+    this.introduce();
     this.#ping();
     log.info('peer online', { peer: peerId, address: this.#remote });
     onOnline(peerId);
@@ -272,6 +297,7 @@ export class PeerLink {
   #onFailed(connection: Connection, reason: CloseReason, error: KvorumError): void {
     if (connection !== this.#connection) return;
     this.#connection = undefined;
+    this.#wasTried = true;
     this.#logFailure(reason, error);
     this.#waitAndDial();
     const { peerId, onRefused } = this.#options;
@@ -318,6 +344,8 @@ export class PeerLink {
     if (type !== FrameType.Pong) {
       throw new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} does not belong on a link`);
     }
+    // Not earlier: the peer may still refuse the introduction, and the pauses must then grow.
+    this.#failedAttempts = 0;
     const micros = this.#nowMicros() - decodeStamp(buffer, start, end);
     if (micros < 0) return;
     const isFirst = this.#roundTripSmoothedMicros === 0;

@@ -14,7 +14,13 @@
 import type { Duplex } from 'node:stream';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
-import { type Message, NO_NODE, type NodeId } from '../../../include/node.ts';
+import {
+  INCARNATIONS_VERSION,
+  type Introduction,
+  type Message,
+  NO_NODE,
+  type NodeId,
+} from '../../../include/node.ts';
 import {
   CLIENTS_QUEUED_BYTES_MAX,
   CloseReason,
@@ -36,12 +42,13 @@ import type { Clock, Timer } from '../../clock.ts';
 import type { Guest } from '../../tls/door.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { decodeHello, writeHello, writeRedirect } from '../codecs/connection.ts';
+import { decodeIntroduction } from '../codecs/introduction.ts';
 import { decodeMessageBetween, writeMessage } from '../codecs/raft.ts';
 import { decodeReport, isReportType } from '../codecs/report.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import { checkGuest } from './check-guest.ts';
 import { Connection, type OnClose, type OnFrame } from './connection.ts';
-import { checkCaller } from './handshake.ts';
+import { checkCaller, type Introducer } from './handshake.ts';
 import {
   CLIENT_LIMITS,
   CONNECTION_TICK_MS,
@@ -95,6 +102,8 @@ export type ServerOptions = {
   readonly protocolVersion?: number;
   /** What a peer must speak; any version when left out. */
   readonly clusterVersion?: () => number;
+  /** Without it the server neither sends nor reads introductions. */
+  readonly introducer?: Introducer | undefined;
   /** A client said HELLO. Set onFrame and onClose here: frames may follow at once. */
   readonly onClient: (connection: Connection) => void;
   /** A peer has connected: it is up, so dial it at once (PeerLink.wake). */
@@ -133,6 +142,8 @@ export class Server {
   readonly #entrance: Port;
   readonly #connections: Set<Connection> = new Set();
   readonly #places: PeerPlaces;
+  /** Connections of peers whose introduction is still to come. */
+  readonly #unintroduced: WeakSet<Connection> = new WeakSet();
   /** Of connections that are gone, by member; all others' under NO_NODE. */
   readonly #goneTraffic: Map<NodeId, Traffic> = new Map();
   #ticker: Timer | undefined = undefined;
@@ -216,7 +227,14 @@ export class Server {
   answerPeer(message: Message): void {
     const connection = this.#places.linkOf(message.to);
     if (connection === undefined || connection.queuedBytes > PEER_QUEUED_BYTES_MAX) return;
-    writeMessage(connection.writer, message);
+    if (!this.#unintroduced.has(connection)) writeMessage(connection.writer, message);
+  }
+
+  /** Closes the connections that the chosen peers have opened, and tells them why. */
+  dropPeers(isChosen: (peerId: NodeId) => boolean, error: KvorumError): void {
+    for (const [peerId, connection] of this.#places.links()) {
+      if (isChosen(peerId)) connection.refuse(error, CloseReason.Local);
+    }
   }
 
   /** Tells those peers that were removed, and are still connected, that they were. */
@@ -288,7 +306,7 @@ export class Server {
   }
 
   #welcome(connection: Connection, hello: Hello): void {
-    const { clusterId, nodeId, limits = LIMITS } = this.#options;
+    const { clusterId, nodeId, limits = LIMITS, introducer } = this.#options;
     if (hello.role === ConnectionRole.Client) {
       const refusal = this.#quota.take(addressOf(connection));
       if (refusal !== undefined) throw refusal;
@@ -296,6 +314,9 @@ export class Server {
       this.#places.take(hello.role, hello.nodeId, connection);
     }
     connection.hello = hello;
+    const isIntroduced =
+      hello.role === ConnectionRole.Peer && hello.version >= INCARNATIONS_VERSION;
+    const introduction = isIntroduced ? introducer?.introduce(hello.nodeId) : undefined;
     writeHello(connection.writer, {
       version: this.#options.protocolVersion ?? PROTOCOL_VERSION,
       role: hello.role,
@@ -303,6 +324,7 @@ export class Server {
       clusterId: hello.clusterId === 0n ? 0n : clusterId,
       nodeId,
       targetId: hello.nodeId,
+      ...(introduction === undefined ? {} : { introduction }),
     });
     switch (hello.role) {
       case ConnectionRole.Client:
@@ -321,17 +343,30 @@ export class Server {
   }
 
   #adoptPeer(connection: Connection, peerId: NodeId): void {
-    const { nodeId, onMessage, onReport, onPeer, onPeerLost } = this.#options;
+    const { nodeId, introducer, onMessage, onReport, onPeer, onPeerLost } = this.#options;
+    let isAccepted = false;
+    const accept = (introduction: Introduction | undefined): void => {
+      introducer?.hear(peerId, introduction, false);
+      if (isAccepted) return;
+      isAccepted = true;
+      this.#unintroduced.delete(connection);
+      onPeer(peerId);
+    };
     connection.onFrame = (_connection, type, _id, buffer, start, end) => {
       if (type === FrameType.Pong) return;
+      if (type === FrameType.Introduce) return accept(decodeIntroduction(buffer, start, end));
+      if (!isAccepted) accept(undefined);
       if (isReportType(type)) return onReport(peerId, decodeReport(type, buffer, start, end));
       onMessage(decodeMessageBetween(peerId, nodeId, type, buffer, start, end));
     };
     connection.onClose = (_connection, reason, error) => {
       this.#places.give(ConnectionRole.Peer, peerId, connection);
-      onPeerLost(peerId, reason, error);
+      if (isAccepted) onPeerLost(peerId, reason, error);
     };
-    onPeer(peerId);
+    this.#unintroduced.add(connection);
+    if (introducer === undefined || connection.hello!.version < INCARNATIONS_VERSION) {
+      accept(undefined);
+    }
   }
 
   #keepTraffic(connection: Connection): void {

@@ -106,6 +106,8 @@ export function formatEvent(id: NodeId, event: RaftEvent): string {
       return `${id} gives up the transfer to ${event.target}: ${event.reason}`;
     case 'configuration':
       return `${id} takes configuration ${event.index}: ${describeConfiguration(event.of)}`;
+    case 'rolled-back':
+      return `${id} lacks entry ${event.index}, which it acknowledged to ${event.from}`;
     case 'committed-conflict':
       return `${id} refuses ${event.from}: conflict with committed entries at ${event.index}`;
   }

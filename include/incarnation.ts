@@ -1,0 +1,67 @@
+/**
+ * Incarnations: which data directory may vote as a member. Exported by include/raft.ts.
+ *
+ * Raft assumes that a member never forgets its vote or its log (thesis 3.8). An emptied or restored
+ * disk breaks that assumption. So each data directory has a random incarnation, and the replicated
+ * configuration records one incarnation per member. Votes and acknowledgements from any other
+ * directory do not count.
+ *
+ * The leader replaces a member's incarnation in two configuration entries:
+ *
+ *   old admitted --> new, not admitted --> new admitted
+ *
+ * Neither directory counts while the first entry is in force, so a majority of the other members
+ * commits it. The second follows when the new directory has caught up. Every majority of one
+ * configuration overlaps every majority of the next, so no joint configuration is needed.
+ *
+ * A member without a record has not been seen before. It counts at once, so that two of three
+ * members can form a cluster and the third can follow later.
+ */
+
+/** A random 48-bit number that identifies one data directory, or one cluster. */
+export type Incarnation = number;
+
+/** No incarnation: the member runs an older release, or nothing is recorded yet. */
+export const NO_INCARNATION = 0;
+
+/** The largest incarnation. */
+export const INCARNATION_MAX: number = 2 ** 48 - 1;
+
+/** The protocol version that introduced incarnations. */
+export const INCARNATIONS_VERSION = 6;
+
+/** The data directory that a member runs on. */
+export type DirectoryClaim = {
+  readonly incarnation: Incarnation;
+  /** The directory is known to replace another one, and has not been admitted yet. */
+  readonly isRejoining: boolean;
+};
+
+/** The incarnation that the cluster has recorded for one member. */
+export type IncarnationRecord = {
+  /** The member's node id. */
+  readonly id: number;
+  readonly incarnation: Incarnation;
+  /** False while the directory catches up. No directory counts for the member in that time. */
+  readonly isAdmitted: boolean;
+};
+
+/** The part of a configuration that identifies the cluster and its members' directories. */
+export type Incarnations = {
+  /** Drawn by the first leader. It tells clusters with the same nodes.conf apart. */
+  readonly cluster: Incarnation;
+  /** The cluster existed before it had incarnations, so it may have directories of that time. */
+  readonly isUpgraded: boolean;
+  /** Ascending by id. */
+  readonly members: readonly IncarnationRecord[];
+};
+
+/** What a member tells a peer before any Raft message, and again when it changes. */
+export type Introduction = DirectoryClaim & {
+  /** The sender's cluster as of its commit index, or NO_INCARNATION. */
+  readonly cluster: Incarnation;
+  /** Incarnations.isUpgraded; without a cluster, whether an older release wrote the directory. */
+  readonly isUpgraded: boolean;
+  /** The incarnation that the sender has recorded for the receiver, or NO_INCARNATION. */
+  readonly recorded: Incarnation;
+};

@@ -1,0 +1,129 @@
+/**
+ * The leader's part in incarnations: it gives the cluster its identity, records each member's data
+ * directory, and replaces a record in the two steps that include/incarnation.ts describes.
+ */
+
+import type { Log } from '../../../include/log.ts';
+import {
+  ChangeResult,
+  type Configuration,
+  INCARNATIONS_VERSION,
+  type IncarnationRecord,
+  type Incarnations,
+  NO_INCARNATION,
+  type NodeId,
+  ProgressState,
+  Role,
+  type Roster,
+} from '../../../include/node.ts';
+import { LEARNER_LAG_ENTRIES_MAX } from '../../../include/rpc.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { Random } from '../../random.ts';
+import type { Transport } from '../peers/transport.ts';
+import type { Versions } from '../peers/versions.ts';
+import * as core from '../raft/raft.ts';
+import { drawIncarnation } from './own-incarnation.ts';
+import type { Standing } from './standing.ts';
+
+/** What an Admission needs from its member. */
+export type AdmissionOptions = {
+  readonly raft: core.Raft;
+  readonly store: Pick<Store, 'isDowngrading'>;
+  readonly transport: Pick<Transport, 'peers'>;
+  readonly versions: Pick<Versions, 'admitsVersion'>;
+  readonly standing: Pick<Standing, 'hasUpgradedDirectory'>;
+  /** The members, if the configuration has no roster. */
+  readonly roster: Roster;
+  readonly random: Random;
+  readonly log: Log;
+};
+
+/** Keeps the recorded incarnations up to date while this member leads. */
+export class Admission {
+  readonly #options: AdmissionOptions;
+  #isDue = false;
+
+  constructor(options: AdmissionOptions) {
+    this.#options = options;
+  }
+
+  /** Requests a check, which `run` makes as soon as the configuration can be changed. */
+  schedule(): void {
+    this.#isDue = this.#options.raft.claim !== undefined;
+  }
+
+  /** Makes a check that is due. @returns whether it appended an entry */
+  run(): boolean {
+    if (!this.#isDue) return false;
+    const { raft, store, versions } = this.#options;
+    if (raft.role === Role.Leader && core.mayChange(raft) !== ChangeResult.Accepted) return false;
+    this.#isDue = false;
+    if (raft.role !== Role.Leader) return false;
+
+    const current = raft.configuration.incarnations;
+    if (store.isDowngrading()) return current !== undefined && this.#change(undefined);
+    const changed = this.#changedRecords();
+    if (changed.length === 0 || !versions.admitsVersion(INCARNATIONS_VERSION)) return false;
+    const kept = current?.members.filter(({ id }) => !changed.some((each) => each.id === id));
+    const members = [...(kept ?? []), ...changed].sort((a, b) => a.id - b.id);
+    this.#logChanges(changed);
+    return this.#change({ ...(current ?? this.#drawIdentity()), members });
+  }
+
+  #change(incarnations: Incarnations | undefined): boolean {
+    const { raft } = this.#options;
+    const { roster = this.#options.roster } = raft.configuration;
+    return core.changeIncarnations(raft, roster, incarnations) === ChangeResult.Accepted;
+  }
+
+  #drawIdentity(): Omit<Incarnations, 'members'> {
+    const { random, standing } = this.#options;
+    return { cluster: drawIncarnation(random), isUpgraded: standing.hasUpgradedDirectory };
+  }
+
+  #changedRecords(): IncarnationRecord[] {
+    const { raft, transport } = this.#options;
+    const online = [raft.id];
+    for (const peer of transport.peers()) if (peer.isOnline) online.push(peer.id);
+    // An entry that cannot be committed would also lock out the old directory, should it return.
+    const { voters } = raft.configuration;
+    const counted = online.filter((id) => raft.progress.get(id)?.isLearner === false);
+    if (2 * counted.length <= voters.length) return [];
+    return online.flatMap((id) => nextRecord(raft, id) ?? []);
+  }
+
+  #logChanges(changed: readonly IncarnationRecord[]): void {
+    const { raft, log } = this.#options;
+    for (const { id, isAdmitted } of changed) {
+      const before = core.incarnationRecord(raft.configuration, id);
+      if (!isAdmitted) log.warn('member has a new data directory, catching it up', { peer: id });
+      else if (before !== undefined) log.info('readmitting member', { peer: id });
+    }
+  }
+}
+
+/** Returns whether the other voters of a configuration could readmit a member. */
+export function canReadmit({ voters, incarnations }: Configuration, id: NodeId): boolean {
+  const others = voters.filter((voter) => voter !== id);
+  return incarnations !== undefined && 2 * others.length > voters.length;
+}
+
+/** Returns the record that a member should get now, or undefined if it keeps its current one. */
+function nextRecord(raft: core.Raft, id: NodeId): IncarnationRecord | undefined {
+  const claim = raft.progress.get(id)?.claim;
+  if (claim === undefined || claim.incarnation === NO_INCARNATION) return undefined;
+  const { incarnation } = claim;
+  const record = core.incarnationRecord(raft.configuration, id);
+  if (record?.incarnation !== incarnation) {
+    return { id, incarnation, isAdmitted: core.isAdmitted(raft.configuration, id, claim) };
+  }
+  return !record.isAdmitted && hasCaughtUp(raft, id) ? { ...record, isAdmitted: true } : undefined;
+}
+
+/** The member must hold the entry that excluded its old directory, and so all before it. */
+function hasCaughtUp(raft: core.Raft, id: NodeId): boolean {
+  const { progress, configurationIndex, lastIndex } = core.raftStatus(raft);
+  const peer = progress.find((each) => each.id === id);
+  if (peer?.state !== ProgressState.Replicate || peer.match < configurationIndex) return false;
+  return lastIndex - peer.match <= LEARNER_LAG_ENTRIES_MAX;
+}

@@ -1,0 +1,30 @@
+/** What a data directory stores about its own incarnation (include/incarnation.ts). */
+
+import type { DirectoryClaim, Incarnation } from '../../../include/node.ts';
+import type { Random } from '../../random.ts';
+
+/** The content of a directory's `incarnation` file. */
+export type OwnIncarnation = DirectoryClaim & {
+  /** A release without incarnations created the directory. */
+  readonly isUpgraded: boolean;
+};
+
+/** The part of a data directory that keeps its incarnation. Writes are synchronous and durable. */
+export type IncarnationKeeper = {
+  /** Undefined until one is noted, if the directory is new or an older release wrote it. */
+  readonly incarnation: () => OwnIncarnation | undefined;
+  /** @throws NodeFault DirectoryUnusable */
+  readonly noteIncarnation: (own: OwnIncarnation) => void;
+  /** Sets whether the log or the store holds incarnations, which older releases cannot read. */
+  readonly noteFormat: (holdsIncarnations: boolean) => void;
+};
+
+/** Returns a random incarnation, never NO_INCARNATION. */
+export function drawIncarnation({ below }: Random): Incarnation {
+  return below(2 ** 24) * 2 ** 24 + below(2 ** 24 - 1) + 1;
+}
+
+/** Returns the incarnation of a directory that takes the place of a lost or damaged one. */
+export function drawReplacement(random: Random): OwnIncarnation {
+  return { incarnation: drawIncarnation(random), isRejoining: true, isUpgraded: false };
+}

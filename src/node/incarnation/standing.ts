@@ -1,0 +1,269 @@
+/**
+ * A member's own standing in its cluster (include/incarnation.ts). It exchanges introductions with
+ * the peers, refuses those of another cluster, and reacts when its directory turns out to be a
+ * replacement, a rolled-back copy or diverged.
+ *
+ * Invariant: all open connections to and from a peer lead to the one directory that the core has
+ * been told about.
+ */
+
+import type { Log } from '../../../include/log.ts';
+import {
+  FaultKind,
+  type Introduction,
+  NO_INCARNATION,
+  NO_NODE,
+  NodeFault,
+  type NodeId,
+  type RaftEvent,
+  TICK_MS,
+} from '../../../include/node.ts';
+import { ErrorCode, KvorumError, PROTOCOL_VERSION_MIN } from '../../../include/rpc.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { Random } from '../../random.ts';
+import type { Transport } from '../peers/transport.ts';
+import * as core from '../raft/raft.ts';
+import {
+  areForeign,
+  committedConfiguration,
+  introductionTo,
+  NOT_INTRODUCED,
+  revealsReplacement,
+} from './introductions.ts';
+import { drawReplacement, type IncarnationKeeper, type OwnIncarnation } from './own-incarnation.ts';
+
+/** Election timeouts without a leader after which a member that is not admitted logs why. */
+const WAIT_REPORT_TIMEOUTS = 3;
+
+/**
+ * Election timeouts for which a diverged member must hear one leader before it gives up its data.
+ * The member is silent, so a leader without another majority steps down within two.
+ */
+const DIVERGED_TIMEOUTS = 3;
+
+/** Most introductions kept before those of non-members are dropped. */
+const INTRODUCTIONS_MAX = 256;
+
+const FOREIGN_REASON =
+  'belong to different clusters with the same member list: stop the one from the earlier ' +
+  'cluster, move its data directory away and start it again';
+
+/** What a Standing needs from its member. */
+export type StandingOptions = {
+  readonly raft: core.Raft;
+  readonly store: Pick<Store, 'clusterVersion' | 'revision'>;
+  readonly transport: Transport;
+  readonly directory: IncarnationKeeper & { readonly path: string };
+  readonly random: Random;
+  readonly log: Log;
+  /** The core was told about a directory, and may have work to do. */
+  readonly onChanged: () => void;
+  /** The log and the store must be moved aside, and the node restarted without them. */
+  readonly onDiscard: (reason: string) => void;
+  readonly onFatal: (cause: unknown) => void;
+};
+
+/** The standing of one member. Inactive if the member speaks a version without incarnations. */
+export class Standing {
+  readonly #options: StandingOptions;
+  /** The last introduction of each peer. */
+  readonly #heard: Map<NodeId, Introduction> = new Map();
+  /** The cluster that the peers were last told about. */
+  #cluster = NO_INCARNATION;
+  #isAdmitted = true;
+  #isWaitReported = false;
+  #divergedUnder: { readonly term: number; readonly sinceMs: number } | undefined;
+
+  constructor(options: StandingOptions) {
+    this.#options = options;
+    const { raft } = options;
+    if (raft.claim === undefined) return;
+    this.#cluster = this.#committedCluster();
+    core.awaitPeers(raft, core.lastIndex(raft) === 0);
+    if (raft.configuration.incarnations !== undefined) options.directory.noteFormat(true);
+  }
+
+  /** Whether this release created the directory, and no leader has set a cluster version yet. */
+  get isClusterNew(): boolean {
+    const { raft, store } = this.#options;
+    if (raft.claim === undefined || this.hasUpgradedDirectory) return false;
+    return store.clusterVersion() === PROTOCOL_VERSION_MIN;
+  }
+
+  /** Whether an older release created this directory or that of a peer. */
+  get hasUpgradedDirectory(): boolean {
+    return this.#own.isUpgraded || [...this.#heard.values()].some((peer) => peer.isUpgraded);
+  }
+
+  /** Returns this member's introduction to a peer. */
+  introduce(peer: NodeId): Introduction {
+    return introductionTo(peer, this.#options.raft, this.#own);
+  }
+
+  /** Takes a peer's introduction: see Introducer. @throws KvorumError to refuse the connection */
+  hear(peer: NodeId, sent: Introduction | undefined, isDialled: boolean): void {
+    const introduction = sent ?? NOT_INTRODUCED;
+    const { raft, transport, onChanged } = this.#options;
+    const own = this.introduce(peer);
+    if (areForeign(own, introduction)) throw this.#refuseForeign(peer, introduction);
+    const known = this.#heard.get(peer) ?? introduction;
+    if (known.incarnation !== introduction.incarnation) {
+      // The member is the process that answers at its address.
+      const why = `another process with another data directory answers as node ${peer}`;
+      const error = new KvorumError(ErrorCode.AlreadyConnected, why);
+      if (isDialled) transport.disconnect((id) => id === peer, error);
+      else if (transport.probe(peer)) throw error;
+    }
+    this.#remember(peer, introduction);
+    core.meet(raft, peer, introduction);
+    if (!own.isRejoining && revealsReplacement(own, introduction)) {
+      this.#become({ ...this.#own, isRejoining: true });
+    }
+    onChanged();
+  }
+
+  /** Takes an event of the core, before the Ready that holds it is carried out. */
+  notice(event: RaftEvent): void {
+    const { raft, directory } = this.#options;
+    if (event.kind === 'configuration') {
+      if (event.of.incarnations !== undefined) directory.noteFormat(true);
+      for (const [peer, introduction] of this.#heard) core.meet(raft, peer, introduction);
+    } else if (event.kind === 'rolled-back') {
+      if (event.incarnation === (raft.claim?.incarnation ?? NO_INCARNATION)) this.#renew(event);
+    }
+  }
+
+  /** Lets a member with an empty log campaign once every peer had the chance to object. */
+  checkPeers(): void {
+    const { raft, transport } = this.#options;
+    if (!raft.isAwaitingPeers) return;
+    if (raft.leader !== NO_NODE || transport.haveAllBeenTried()) core.awaitPeers(raft, false);
+  }
+
+  /** Makes the periodic checks. */
+  tick(nowMs: number): void {
+    const { raft } = this.#options;
+    if (raft.isDiverged) this.#watchLeader(nowMs);
+    if (raft.claim === undefined) return;
+    if (this.#own.isRejoining && this.#hasRejoined()) {
+      this.#become({ ...this.#own, isRejoining: false });
+    }
+    if (this.#cluster !== this.#committedCluster()) this.#announceCluster();
+    this.#report();
+  }
+
+  get #own(): OwnIncarnation {
+    return this.#options.directory.incarnation() ?? NOT_INTRODUCED;
+  }
+
+  #committedCluster(): number {
+    return committedConfiguration(this.#options.raft).incarnations?.cluster ?? NO_INCARNATION;
+  }
+
+  #remember(peer: NodeId, introduction: Introduction): void {
+    if (this.#heard.size >= INTRODUCTIONS_MAX) {
+      const { progress } = this.#options.raft;
+      for (const id of this.#heard.keys()) if (!progress.has(id)) this.#heard.delete(id);
+    }
+    this.#heard.set(peer, introduction);
+  }
+
+  #become(own: OwnIncarnation): void {
+    const { raft, directory, transport, onFatal } = this.#options;
+    const isSame = own.incarnation === this.#own.incarnation;
+    try {
+      directory.noteIncarnation(own);
+    } catch (cause) {
+      return onFatal(cause);
+    }
+    core.meet(raft, raft.id, own);
+    if (isSame) return transport.introduce();
+    const why = `node ${raft.id} has a new incarnation`;
+    transport.disconnect(() => true, new KvorumError(ErrorCode.AlreadyConnected, why));
+  }
+
+  /** A rolled-back log is a valid prefix of the leader's, so the member keeps its data. */
+  #renew({ from, index }: RaftEvent & { kind: 'rolled-back' }): void {
+    const { raft, directory, random, log, onFatal } = this.#options;
+    const leader = this.#heard.get(from) ?? NOT_INTRODUCED;
+    if (raft.claim === undefined || leader.incarnation === NO_INCARNATION) {
+      const what = `the log lacks entry ${index}, which this member acknowledged to node ${from}`;
+      const remedy = 'upgrade all members, or remove this member and add it again';
+      return onFatal(
+        new NodeFault(FaultKind.LogRolledBack, what, { path: directory.path, remedy }),
+      );
+    }
+    log.warn('data directory was rolled back', {
+      leader: from,
+      acknowledgedIndex: index,
+      lastIndex: core.lastIndex(raft),
+    });
+    this.#become(drawReplacement(random));
+  }
+
+  #hasRejoined(): boolean {
+    const { raft } = this.#options;
+    const committed = committedConfiguration(raft);
+    if (committed.incarnations !== undefined) return core.isAdmitted(committed, raft.id, this.#own);
+    // A cluster without incarnations admits nobody. Catching up is the best that can be done.
+    const isLeaderWithout = this.#heard.get(raft.leader)?.cluster === NO_INCARNATION;
+    return isLeaderWithout && core.isCommitOfTerm(raft);
+  }
+
+  /** Peers that connected before this member had a cluster have not been checked against it. */
+  #announceCluster(): void {
+    const { transport } = this.#options;
+    this.#cluster = this.#committedCluster();
+    const isForeign = (id: NodeId): boolean =>
+      areForeign(this.introduce(id), this.#heard.get(id) ?? NOT_INTRODUCED);
+    const error = new KvorumError(ErrorCode.ClusterMismatch, `the two nodes ${FOREIGN_REASON}`);
+    transport.disconnect(isForeign, error);
+    transport.introduce();
+  }
+
+  #refuseForeign(peer: NodeId, introduction: Introduction): KvorumError {
+    const { raft, store, onDiscard } = this.#options;
+    // The first member of a cluster that grew from one node founds a new cluster when it is wiped.
+    const isAlone = raft.progress.size === 1 && raft.progress.has(raft.id);
+    if (isAlone && store.revision() <= 1 && introduction.recorded !== NO_INCARNATION) {
+      onDiscard(`node ${peer} belongs to an older cluster of which this node is a member`);
+    }
+    const why = `nodes ${peer} and ${raft.id} ${FOREIGN_REASON}`;
+    return new KvorumError(ErrorCode.ClusterMismatch, why);
+  }
+
+  #watchLeader(nowMs: number): void {
+    const { raft, onDiscard } = this.#options;
+    const { electionTicks } = raft.settings;
+    if (raft.leader === NO_NODE || raft.silentTicks >= electionTicks) {
+      this.#divergedUnder = undefined;
+    } else if (this.#divergedUnder?.term !== raft.term) {
+      this.#divergedUnder = { term: raft.term, sinceMs: nowMs };
+    } else if (nowMs - this.#divergedUnder.sinceMs >= DIVERGED_TIMEOUTS * electionTicks * TICK_MS) {
+      onDiscard(`the leader, node ${raft.leader}, lacks entries that this member has committed`);
+    }
+  }
+
+  #report(): void {
+    const { raft, log } = this.#options;
+    const isAdmitted = core.isSelfAdmitted(raft) && !this.#own.isRejoining;
+    if (isAdmitted !== this.#isAdmitted) {
+      this.#isAdmitted = isAdmitted;
+      this.#isWaitReported = false;
+      if (isAdmitted) log.info('readmitted to the cluster', {});
+      else log.warn('rejoining the cluster without a vote', { reason: REJOIN_REASON });
+    }
+    const isWaiting = raft.silentTicks >= WAIT_REPORT_TIMEOUTS * raft.settings.electionTicks;
+    if (isAdmitted || !isWaiting || this.#isWaitReported) return;
+    this.#isWaitReported = true;
+    log.error('waiting for readmission', { reason: WAIT_REASON, remedy: WAIT_REMEDY });
+  }
+}
+
+const REJOIN_REASON = 'the data directory is new or rolled back, and may lack votes and entries';
+
+const WAIT_REASON = 'no leader: only a majority without this member can readmit it';
+
+const WAIT_REMEDY =
+  'start the other members. If a majority has lost its data, start the survivor with ' +
+  '--force-new-cluster, restore a backup, or stop all members and empty all data directories';

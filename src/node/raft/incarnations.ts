@@ -1,0 +1,35 @@
+/** Decides which data directories count, by the rules in include/incarnation.ts. */
+
+import type {
+  Configuration,
+  DirectoryClaim,
+  IncarnationRecord,
+  NodeId,
+} from '../../../include/node.ts';
+
+/** Returns the incarnation that a configuration records for a member. */
+export function incarnationRecord(
+  { incarnations }: Configuration,
+  id: NodeId,
+): IncarnationRecord | undefined {
+  return incarnations?.members.find((record) => record.id === id);
+}
+
+/**
+ * Returns whether a directory may vote and acknowledge entries as member `id`.
+ *
+ * @param claim undefined if the member has not connected, so that it has sent nothing to count
+ */
+export function isAdmitted(
+  configuration: Configuration,
+  id: NodeId,
+  claim: DirectoryClaim | undefined,
+): boolean {
+  const record = incarnationRecord(configuration, id);
+  if (claim === undefined) return record?.isAdmitted ?? true;
+  if (record?.incarnation === claim.incarnation) return record.isAdmitted;
+  // A sole voter has no other member that could admit it, or that relies on its earlier votes.
+  const { voters, outgoing } = configuration;
+  const isSoleVoter = voters.length === 1 && voters[0] === id && outgoing.length === 0;
+  return (record === undefined || isSoleVoter) && !claim.isRejoining;
+}

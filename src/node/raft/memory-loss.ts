@@ -1,0 +1,47 @@
+/**
+ * Detects that a disk has lost acknowledged entries, from messages of the current leader.
+ *
+ * Rolled back: this member acknowledged an entry and no longer has it. Its log is still a valid
+ * prefix, but its votes may be forgotten, so its directory needs a new incarnation.
+ *
+ * Diverged: the leader was elected without entries that are committed here, so another member lost
+ * them. This member may have applied them, and its store is then wrong for the rest of the cluster.
+ */
+
+import { type LogIndex, NO_INCARNATION, type Term } from '../../../include/node.ts';
+import { lastIndexOf, TERM_UNKNOWN, termAt } from './log.ts';
+import type { Raft } from './state.ts';
+
+/**
+ * Checks that an entry of the leader's log can coexist with the entries committed here, and marks
+ * this member as diverged if not. It also covers compacted entries, because terms never fall.
+ */
+export function checkCommitted(raft: Raft, index: LogIndex, term: Term): boolean {
+  const { log } = raft;
+  if (index > log.commitIndex) return true;
+  const own = termAt(log, index);
+  if (own === TERM_UNKNOWN ? term <= log.startTerm : term === own) return true;
+  diverge(raft, index);
+  return false;
+}
+
+/**
+ * Checks that the log has an entry that this member acknowledged, and reports a rollback if not.
+ *
+ * @param term the entry's term, or 0 if the leader did not send it
+ */
+export function checkAcknowledged(raft: Raft, index: LogIndex, term: Term): boolean {
+  const { log, leader: from, claim } = raft;
+  if (index <= log.commitIndex) return term === 0 || checkCommitted(raft, index, term);
+  if (index <= lastIndexOf(log) && (term === 0 || termAt(log, index) === term)) return true;
+  const incarnation = claim?.incarnation ?? NO_INCARNATION;
+  raft.outbox.events.push({ kind: 'rolled-back', from, index, incarnation });
+  return false;
+}
+
+/** Takes this member out of the cluster's work until its data is replaced. */
+export function diverge(raft: Raft, index: LogIndex): void {
+  raft.isDiverged = true;
+  raft.isContradicted = true;
+  raft.outbox.events.push({ kind: 'committed-conflict', from: raft.leader, index });
+}

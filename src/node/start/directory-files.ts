@@ -1,0 +1,63 @@
+/** Durable changes to the small files and subdirectories of a data directory. Synchronous. */
+
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { FaultKind, NodeFault } from '../../../include/node.ts';
+
+/** Only the owner may enter a directory. */
+export const DIRECTORY_MODE = 0o700;
+
+const FILE_MODE = 0o600;
+
+/** Makes a directory and those above it, each name stable in its parent. */
+export function makeDirectory(path: string): void {
+  const first = fs.mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE });
+  fs.accessSync(path, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
+  if (first === undefined) return;
+  for (let made = path; made.length >= first.length; made = dirname(made)) {
+    syncDirectory(dirname(made));
+  }
+}
+
+/** Returns whether a directory exists and is not empty. */
+export function hasFiles(path: string): boolean {
+  return fs.existsSync(path) && fs.readdirSync(path).length > 0;
+}
+
+/** Writes a file: whole under another name, then renamed, each step stable. */
+export function writeWhole(path: string, name: string, text: string): void {
+  const draft = join(path, `${name}.tmp`);
+  try {
+    const file = fs.openSync(draft, 'w', FILE_MODE);
+    try {
+      fs.writeFileSync(file, text);
+      fs.fsyncSync(file);
+    } finally {
+      fs.closeSync(file);
+    }
+    fs.renameSync(draft, join(path, name));
+    syncDirectory(path);
+  } catch (error) {
+    throw unusable(path, error);
+  }
+}
+
+/** Makes the names in a directory stable. */
+export function syncDirectory(path: string): void {
+  const directory = fs.openSync(path, 'r');
+  try {
+    fs.fsyncSync(directory);
+  } finally {
+    fs.closeSync(directory);
+  }
+}
+
+/** Returns the fault for a system error in a data directory. */
+export function unusable(path: string, cause: unknown): NodeFault {
+  const why = cause instanceof Error ? cause.message : String(cause);
+  return new NodeFault(FaultKind.DirectoryUnusable, `the data directory cannot be used: ${why}`, {
+    path,
+    remedy: 'give --data-dir a directory that this user may make and write to',
+    cause,
+  });
+}

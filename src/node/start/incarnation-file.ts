@@ -1,0 +1,83 @@
+/**
+ * A data directory's `incarnation` file, and moving its log and store aside.
+ *
+ *   incarnation 00000a1b2c3d      48 bits in hex
+ *   rejoining no
+ *   upgraded no
+ *   moving set-aside-2026-01-31T12-00-00-000Z      only while a move is unfinished
+ *
+ * A move first writes the new incarnation and the target, so the next start finishes it after a
+ * crash. The line stays until the new log exists.
+ */
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { FaultKind, NodeFault } from '../../../include/node.ts';
+import type { OwnIncarnation } from '../incarnation/own-incarnation.ts';
+import { hasFiles, makeDirectory, syncDirectory, writeWhole } from './directory-files.ts';
+
+/** The content of the file. */
+export type IncarnationFile = {
+  readonly own: OwnIncarnation;
+  /** The subdirectory to which the log and the store are being moved. */
+  readonly moving?: string | undefined;
+};
+
+const NAME = 'incarnation';
+const PATTERN = new RegExp(
+  '^incarnation ([0-9a-f]{12})\nrejoining (yes|no)\nupgraded (yes|no)\n' +
+    '(?:moving (set-aside-[0-9TZ-]+)\n)?$',
+);
+
+/** Reads the file. A missing or damaged one gives undefined: a new incarnation is always safe. */
+export function readIncarnationFile(path: string): IncarnationFile | undefined {
+  const file = join(path, NAME);
+  const match = fs.existsSync(file) ? PATTERN.exec(fs.readFileSync(file, 'utf8')) : null;
+  if (match === null) return undefined;
+  const [, hex = '', rejoining, upgraded, moving] = match;
+  const incarnation = Number.parseInt(hex, 16);
+  const own = { incarnation, isRejoining: rejoining === 'yes', isUpgraded: upgraded === 'yes' };
+  return { own, moving };
+}
+
+/** Writes the file. @throws NodeFault DirectoryUnusable */
+export function writeIncarnationFile(path: string, { own, moving }: IncarnationFile): void {
+  const lines = [
+    `incarnation ${own.incarnation.toString(16).padStart(12, '0')}`,
+    `rejoining ${own.isRejoining ? 'yes' : 'no'}`,
+    `upgraded ${own.isUpgraded ? 'yes' : 'no'}`,
+    ...(moving === undefined ? [] : [`moving ${moving}`]),
+  ];
+  writeWhole(path, NAME, `${lines.join('\n')}\n`);
+}
+
+/** Returns the name of the subdirectory for data that is moved aside at a time. */
+export function asideName(wallMs: number): string {
+  return `set-aside-${new Date(wallMs).toISOString().replace(/[:.]/g, '-')}`;
+}
+
+/**
+ * Moves the log and the store into a subdirectory and copies the identity there, so that it is a
+ * data directory itself. Skips what has been moved already.
+ *
+ * @throws NodeFault DirectoryUnusable
+ */
+export function moveAside(path: string, name: string): void {
+  const target = join(path, name);
+  try {
+    makeDirectory(target);
+    const identity = join(path, 'identity');
+    if (fs.existsSync(identity)) writeWhole(target, 'identity', fs.readFileSync(identity, 'utf8'));
+    for (const part of ['store', 'wal']) {
+      const isDue = hasFiles(join(path, part)) && !fs.existsSync(join(target, part));
+      if (isDue) fs.renameSync(join(path, part), join(target, part));
+    }
+    syncDirectory(target);
+    syncDirectory(path);
+  } catch (cause) {
+    const why = cause instanceof Error ? cause.message : String(cause);
+    const remedy = 'move the files in wal/ and store/ elsewhere, then start with the same flags';
+    const what = `the old data cannot be moved aside: ${why}`;
+    throw new NodeFault(FaultKind.DirectoryUnusable, what, { path, remedy, cause });
+  }
+}

@@ -1,0 +1,56 @@
+/** The steps of a node's start and stop that concern its incarnation. */
+
+import { FaultKind, INCARNATIONS_VERSION, NodeFault, type NodeId } from '../../../include/node.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { Random } from '../../random.ts';
+import { canReadmit } from '../incarnation/admission.ts';
+import { drawIncarnation } from '../incarnation/own-incarnation.ts';
+import type { Raft } from '../raft/raft.ts';
+import type { Wal } from '../wal/wal.ts';
+import type { DataDirectory } from './data-directory.ts';
+
+/** Faults of the log from which a member recovers by rejoining without its data. */
+const LOST_LOG: readonly FaultKind[] = [FaultKind.LogCorrupt, FaultKind.LogMissing];
+
+/**
+ * Gives a directory an incarnation if it has none or has lost its data.
+ *
+ * @param isForced the operator has declared this directory the cluster's only one
+ * @throws NodeFault DirectoryUnusable
+ */
+export function settleIncarnation(
+  directory: DataDirectory,
+  random: Random,
+  isForced: boolean,
+): void {
+  const own = directory.incarnation();
+  const isRejoining = own?.isRejoining === true && !isForced;
+  if (own === undefined || directory.isNew) {
+    const incarnation = drawIncarnation(random);
+    directory.noteIncarnation({ incarnation, isRejoining, isUpgraded: !directory.isNew });
+  } else if (isRejoining !== own.isRejoining) {
+    directory.noteIncarnation({ ...own, isRejoining });
+  }
+}
+
+/** Returns whether a start failed on a damaged log that the other members can replace. */
+export function isReplaceable(cause: unknown, store: Store, id: NodeId): cause is NodeFault {
+  if (!(cause instanceof NodeFault) || !LOST_LOG.includes(cause.kind)) return false;
+  return canReadmit(store.applied().configuration, id);
+}
+
+/**
+ * Cuts all incarnations out of the log after a downgrade, so that the older release can open it.
+ * The store must be flushed before the log is closed.
+ *
+ * @returns a function to call between the two, or undefined if the log must keep its incarnations
+ */
+export function planRollback(raft: Raft, store: Store, wal: Wal): (() => void) | undefined {
+  if (store.clusterVersion() >= INCARNATIONS_VERSION) return undefined;
+  const applied = store.applied();
+  const found = raft.configurations.filter(({ configuration }) => configuration.incarnations);
+  if (found.length === 0) return () => {};
+  const isCut = found.every(({ index }) => index <= applied.index);
+  if (!isCut || applied.index < wal.baseIndex || applied.index > wal.lastIndex) return undefined;
+  return () => void wal.cutBefore(applied);
+}
