@@ -60,6 +60,10 @@ import { PEER_SNAPSHOT_LIMITS } from './serving/snapshot-views.ts';
 /** What a network is made from. */
 export type NetworkOptions = {
   readonly clusterId: bigint;
+  /** Of a restored cluster: the id that its member list alone gives. */
+  readonly bornId?: bigint | undefined;
+  /** See NodeOptions. */
+  readonly onRestored?: ((clusterId: bigint) => void) | undefined;
   readonly selfId: NodeId;
   /** Where this node listens. */
   readonly address: string;
@@ -177,6 +181,7 @@ export class Network {
       address,
       port: listens ? port : undefined,
       clusterId,
+      bornId: this.#options.bornId,
       nodeId: selfId,
       ...(connectionsMax === undefined ? {} : { connectionsMax }),
       limits,
@@ -309,6 +314,9 @@ export class Network {
       log,
       introducer: this.#introducer(),
       onMessage: this.#receive,
+      onRestored: (restoredId) => {
+        if (this.#member?.standing.hearRestored()) this.#options.onRestored?.(restoredId);
+      },
       onRefused: (_id, error) => this.#hearRefusal(error),
       onOnline: (peer) => this.#member?.peerReachable(peer),
       onOffline: (peer, reason, error) => {

@@ -87,6 +87,13 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits'> & {
   readonly forcesNewCluster?: boolean;
   /** With `forcesNewCluster`: adds this to the revision and compacts up to it; 0 if left out. */
   readonly bumpRevision?: number;
+  /** The cluster says that this member has run, so an empty directory is a replacement. */
+  readonly hasRunBefore?: boolean;
+  /**
+   * Called if the log is empty and a peer says that the cluster was restored under another id. To
+   * rejoin, stop the node, call adoptRestoredCluster and start it with that id.
+   */
+  readonly onRestored?: (clusterId: bigint) => void;
   readonly version: string;
   /** What it speaks; PROTOCOL_VERSION when left out. A lower one stands for an older release. */
   readonly protocolVersion?: number;
@@ -185,7 +192,7 @@ async function startRun(
   const { directory, room, wal, store } = parts;
   const raft = createCore(options, parts, machine.random);
   const place = placeOf(options, raft.configuration);
-  const network = createNetwork(options, machine, store, place);
+  const network = createNetwork(options, machine, parts, place);
   const runtime = machine.measureRuntime();
   member = new Member({
     ...memberSettings(options),
@@ -260,7 +267,7 @@ function memberSettings(options: NodeOptions) {
 function createNetwork(
   options: NodeOptions,
   { random, openStream }: NodeMachine,
-  store: Store,
+  { store, directory }: Parts,
   place: MemberPlace,
 ): Network {
   const { id: selfId, cluster, clock, log, listens = true } = options;
@@ -268,6 +275,8 @@ function createNetwork(
   const { protocolVersion = PROTOCOL_VERSION, connectionsMax, limits } = options;
   return new Network({
     clusterId,
+    bornId: directory.bornId,
+    onRestored: options.onRestored,
     protocolVersion,
     selfId,
     ...place,
@@ -316,7 +325,7 @@ async function openParts(
   let store: Store | undefined;
   let damage: string | undefined;
   try {
-    if (hasIncarnations(options)) settleIncarnation(directory, random, isForced);
+    if (hasIncarnations(options)) settleIncarnation(directory, random, options);
     store = await machine.openStore(directory.path, room);
     const { wal, recovered } = openWal({
       clusterId,

@@ -106,9 +106,9 @@ function readSize(text: string | undefined): number {
 /** Whether a member is among those that are awaited. @throws CommandError when it has no place */
 function isRegistered(before: readonly Registration[], own: Registration, size: number): boolean {
   const there = before.find(({ id }) => id === own.id);
-  if (there !== undefined && (there.value !== own.value || before.length >= size)) {
+  if (there !== undefined && there.value !== own.value) {
     const what = `${there.value} has registered already`;
-    const remedy = 'start it with its data directory, or collect a new cluster with a new token';
+    const remedy = 'start it under that name, or collect a new cluster with a new token';
     throw refusal(`found duplicate id: ${what}: ${remedy}`);
   }
   if (there !== undefined) return true;

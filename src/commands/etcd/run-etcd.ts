@@ -5,13 +5,13 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterConfig, NodeId } from '../../../include/node.ts';
+import type { NodeId } from '../../../include/node.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { LevelledLog } from '../../node/member/levelled-log.ts';
 import { readIdentity } from '../../node/start/data-directory.ts';
 import type { CommandContext } from '../line/context.ts';
 import { refuseBusyPorts } from '../server/busy-ports.ts';
-import { joinCluster, type Publication, publishMember } from '../server/join.ts';
+import { type Joined, joinCluster, type Publication, publishMember } from '../server/join.ts';
 import { createServerLog } from '../server/log.ts';
 import { LogFile } from '../server/log-file.ts';
 import type { OwnNode } from '../server/member-client.ts';
@@ -33,7 +33,7 @@ export async function runEtcd(given: EtcdPlan, context: CommandContext): Promise
   const plan = await besideEtcd(given, context.terminal);
   await refuseBusyPorts([...plan.listenClients, ...plan.listenMetrics]);
   const tls = plan.tls.selfSigned.length === 0 ? plan.tls.settings : await makeTls(plan);
-  const { id, cluster } = await findSelf(plan, tls, context.terminal);
+  const { id, cluster, hasRunBefore = false } = await findSelf(plan, tls, context.terminal);
   const { logFile, log } = openLog(id, plan, context.terminal);
   for (const warning of plan.warnings) log.warn(warning);
   const listenPeers = await choosePort(plan.listenPeers);
@@ -60,6 +60,7 @@ export async function runEtcd(given: EtcdPlan, context: CommandContext): Promise
         cluster,
         dataDir,
         forcesNewCluster,
+        hasRunBefore,
         isUnsafe,
         tls,
         secret,
@@ -95,7 +96,7 @@ async function findSelf(
   plan: EtcdPlan,
   tls: TlsNodeSettings | undefined,
   { writeError }: Terminal,
-): Promise<{ readonly id: NodeId; readonly cluster: ClusterConfig }> {
+): Promise<Omit<Joined, 'self'>> {
   const { dataDir, isExisting, name, peer, client, discovery } = plan;
   const known = readIdentity(dataDir);
   if (known !== undefined) {
@@ -120,6 +121,7 @@ async function findSelf(
   const joining = {
     endpoints,
     place,
+    listen: memberPlace(plan.listenPeers),
     clientPort,
     name,
     isLearner: false,

@@ -2,8 +2,8 @@
  * Joining a cluster that is there, with `serve --join`: an empty directory gets its member id from
  * the cluster, one that has run is that member again without asking anybody.
  *
- * A member that was added before (`member add`) and never ran is found by its place; else it is
- * added now. Once it runs it names itself, as etcd's members do: a member without a name has not
+ * A member that was added before (`member add`) is found by its place; else it is added now. If it
+ * has run already, it has lost its directory and rejoins without a vote. Once it runs it names itself, as etcd's members do: a member without a name has not
  * been started yet.
  *
  * With authentication enabled, only root adds members. A joining server can then look up its own
@@ -22,6 +22,7 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 import { showOwnJoining } from '../terminal/member-progress.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { awaitPeer } from './await-peer.ts';
 import { type FlagReader, readPort, readSwitch } from './flags.ts';
 import {
   connectAsJoiner,
@@ -58,6 +59,8 @@ export const JOIN_FLAGS = {
 export type JoinSettings = {
   readonly endpoints: readonly string[];
   readonly place: MemberPlace;
+  /** Where it listens, if that is not `place`. */
+  readonly listen?: MemberPlace;
   readonly clientPort: number | undefined;
   readonly name: string | undefined;
   readonly isLearner: boolean;
@@ -72,6 +75,8 @@ export type Joined = {
   readonly cluster: ClusterConfig;
   /** This node as a line of nodes.conf would have it, for its gateway. */
   readonly self: NodeConfig;
+  /** The member has run, but not in this directory. */
+  readonly hasRunBefore?: boolean;
 };
 
 /** Milliseconds until a member that could not be named tries again. */
@@ -108,13 +113,15 @@ export async function joinCluster(settings: JoinSettings, dataDir: string): Prom
   const options = { endpoints, requestTimeoutMs: MEMBER_REQUEST_TIMEOUT_MS };
   const client = connectAsMember(options, credentials);
   try {
-    const { members, clusterId } = await client.members().catch((cause: unknown) => {
+    const listed = await client.members().catch((cause: unknown) => {
       if (!hasCode(cause, ErrorCode.UserEmpty)) throw cause;
       return listAsJoiner(settings);
     });
+    if (listed === undefined) return await rejoinUnlisted(settings);
+    const { members, clusterId } = listed;
     const there = members.find((member) => isAt(member, place));
     if (there !== undefined) {
-      return joinedAs(checkUnstarted(there, dataDir).id, clusterId, settings);
+      return { ...joinedAs(there.id, clusterId, settings), hasRunBefore: there.name !== '' };
     }
     if (isAdded) throw notAdded(place);
     const member = { ...place, isLearner, ...(clientPort === undefined ? {} : { clientPort }) };
@@ -129,24 +136,35 @@ export async function joinCluster(settings: JoinSettings, dataDir: string): Prom
 /**
  * Lists this server's own member. Members of release 0.2 close the connection on this login, so it
  * is tried only after the cluster has asked for authentication.
+ *
+ * @returns undefined if the cluster does not reveal a member at this address
  */
 async function listAsJoiner({
   endpoints,
   place,
   credentials,
-}: JoinSettings): Promise<MembersReply> {
+}: JoinSettings): Promise<MembersReply | undefined> {
   const client = connectAsJoiner(endpoints, place, credentials);
   try {
     return await client.members();
   } catch (cause) {
     if (!hasCode(cause, ErrorCode.MemberNotFound)) throw cause;
-    const at = formatEndpoint(place.address, place.port);
-    const what = `authentication is enabled, and the cluster has no unstarted member at ${at}`;
-    const remedy = 'as root, remove any old member at that address and run member add';
-    throw new CommandError(ExitCode.Error, `${what}: ${remedy}`);
+    return undefined;
   } finally {
     await client.close();
   }
+}
+
+/** The members dial this address if one of them is there and has lost its directory. */
+async function rejoinUnlisted(settings: JoinSettings): Promise<Joined> {
+  const { place, listen = place, credentials } = settings;
+  const hello = await awaitPeer(listen, credentials.tls);
+  if (hello !== undefined) {
+    return { ...joinedAs(hello.targetId, hello.clusterId, settings), hasRunBefore: true };
+  }
+  const at = formatEndpoint(place.address, place.port);
+  const what = `authentication is enabled, and the cluster has no member at ${at}`;
+  throw new CommandError(ExitCode.Error, `${what}: as root, add it with member add`);
 }
 
 function hasCode(cause: unknown, code: ErrorCode): boolean {
@@ -227,13 +245,4 @@ export async function publishMember(
 function notAdded({ address, port }: MemberPlace): CommandError {
   const what = `the cluster has no member at http://${formatEndpoint(address, port)}`;
   return new CommandError(ExitCode.Error, `${what}: add it first, with member add`);
-}
-
-/** A member that has run has voted, and must not forget that: its id is not for an empty disk. */
-function checkUnstarted(member: Member, dataDir: string): Member {
-  if (member.name === '') return member;
-  const who = `member ${member.id.toString(16)} at ${member.address}:${member.port}`;
-  const what = `${who} has run already, and ${dataDir} is not its data directory`;
-  const remedy = `put that back, or remove the member and join anew`;
-  throw new CommandError(ExitCode.Error, `${what}: ${remedy}`);
 }

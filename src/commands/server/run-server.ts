@@ -67,6 +67,8 @@ export type NodeSettings = Pick<
   | 'watchProgressMs'
   | 'forcesNewCluster'
   | 'bumpRevision'
+  | 'hasRunBefore'
+  | 'onRestored'
   | 'slowRequestMs'
   | 'connectionsMax'
   | 'tls'
@@ -131,7 +133,13 @@ export async function serve(
   const self = joined?.self ?? nodeOf(settings.cluster, id);
   const start: ServerStart = {
     id,
-    node: { ...settings, ...place, ...forcing, secret },
+    node: {
+      ...settings,
+      ...place,
+      ...forcing,
+      secret,
+      hasRunBefore: joined?.hasRunBefore ?? false,
+    },
     gateway: gatewayOf(self, settings, secret),
     dns: dnsOf(settings.dns, {
       ...{ id, clusterId: settings.cluster.clusterId, tls: settings.tls, secret },
@@ -187,16 +195,39 @@ export async function runServer(
     process.once('SIGINT', resolve);
   });
   const manager = findServiceManager(environment, createSystemClock(), log);
-  const { node, fronts } = await openAll(start, startWorker);
-  tuneHeap(Ballast.Node);
-  manager?.ready();
-  const stopping = new AbortController();
-  onServing(stopping.signal, node.openStream);
-  await stopAsked;
-  manager?.stopping();
-  stopping.abort();
-  await Promise.all(fronts.map((front) => front.stop()));
-  await node.stop();
+  for (let current = start; ; ) {
+    let onRestored: (clusterId: bigint) => void = () => {};
+    const restored = new Promise<bigint>((resolve) => {
+      onRestored = resolve;
+    });
+    const settings = { ...current.node, onRestored };
+    const { node, fronts } = await openAll({ ...current, node: settings }, startWorker);
+    if (current === start) tuneHeap(Ballast.Node);
+    manager?.ready();
+    const stopping = new AbortController();
+    onServing(stopping.signal, node.openStream);
+    const restoredId = await Promise.race([stopAsked.then(() => undefined), restored]);
+    if (restoredId === undefined) manager?.stopping();
+    stopping.abort();
+    await Promise.all(fronts.map((front) => front.stop()));
+    await node.stop();
+    if (restoredId === undefined) return;
+    current = await intoRestoredCluster(current, restoredId);
+  }
+}
+
+/** Prepares an empty member of a restored cluster for a start with that cluster's id. */
+async function intoRestoredCluster(start: ServerStart, clusterId: bigint): Promise<ServerStart> {
+  const { id, node, gateway, dns, log } = start;
+  log.warn('rejoining a restored cluster', { clusterId: clusterId.toString(16) });
+  const { adoptRestoredCluster } = await import('../../node/start/restore.ts');
+  await adoptRestoredCluster(node.dataDir, id, node.cluster.clusterId, clusterId);
+  return {
+    ...start,
+    node: { ...node, cluster: { ...node.cluster, clusterId } },
+    gateway: gateway && { ...gateway, clusterId },
+    dns: dns && { ...dns, clusterId },
+  };
 }
 
 /** Starts a node and what serves in front of it side by side. Their ports open when its has. */

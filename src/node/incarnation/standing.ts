@@ -122,6 +122,18 @@ export class Standing {
     onChanged();
   }
 
+  /**
+   * A peer belongs to a cluster that was restored from the same member list.
+   *
+   * @returns whether this member is empty, and so a lost member of that cluster
+   */
+  hearRestored(): boolean {
+    const { raft } = this.#options;
+    if (raft.claim === undefined || core.lastIndex(raft) > 0) return false;
+    if (!this.#own.isRejoining) this.#become({ ...this.#own, isRejoining: true });
+    return true;
+  }
+
   /** Takes an event of the core, before the Ready that holds it is carried out. */
   notice(event: RaftEvent): void {
     const { raft, directory } = this.#options;
@@ -145,11 +157,11 @@ export class Standing {
     const { raft } = this.#options;
     if (raft.isDiverged) this.#watchLeader(nowMs);
     if (raft.claim === undefined) return;
+    this.#report();
     if (this.#own.isRejoining && this.#hasRejoined()) {
       this.#become({ ...this.#own, isRejoining: false });
     }
     if (this.#cluster !== this.#committedCluster()) this.#announceCluster();
-    this.#report();
   }
 
   get #own(): OwnIncarnation {
@@ -177,6 +189,7 @@ export class Standing {
       return onFatal(cause);
     }
     core.meet(raft, raft.id, own);
+    this.#report();
     if (isSame) return transport.introduce();
     const why = `node ${raft.id} has a new incarnation`;
     transport.disconnect(() => true, new KvorumError(ErrorCode.AlreadyConnected, why));

@@ -36,8 +36,10 @@ export function logRaftEvent(log: Log, event: RaftEvent): void {
     case 'transfer-aborted':
       return log.warn('leader transfer aborted', { target: event.target, reason: event.reason });
     case 'configuration': {
-      const { voters, outgoing, learners } = event.of;
-      return log.info('configuration', { index: event.index, voters, outgoing, learners });
+      const { voters, outgoing, learners, incarnations } = event.of;
+      const admitted = incarnations?.members.filter((each) => each.isAdmitted).map(({ id }) => id);
+      const lists = { voters, outgoing, learners, ...(admitted && { admitted }) };
+      return log.info('configuration', { index: event.index, ...lists });
     }
     case 'rolled-back':
       return; // incarnation/standing.ts logs it, once per incarnation.

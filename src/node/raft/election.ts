@@ -6,7 +6,7 @@
  */
 
 import type { Message, NodeId } from '../../../include/node.ts';
-import { MessageType, NO_NODE, Role } from '../../../include/node.ts';
+import { MessageType, NO_INCARNATION, NO_NODE, Role } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import { lastIndexOf, lastTermOf } from './log.ts';
 import { draft, post } from './message.ts';
@@ -60,7 +60,8 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
   // Only what its leader has ordered frees a member that is bound to it.
   const isOrdered = !isPreVote && message.context === CONTEXT_TRANSFER;
   const isFaithful = isOrdered || !isBound(raft);
-  const isGranted = mayVote && isFaithful && isUpToDate(raft, message);
+  const isGranted =
+    mayVote && isFaithful && isUpToDate(raft, message) && !wouldMiscount(raft, message.from);
   if (isGranted && !isPreVote) castVote(raft, message.from);
 
   const type = isPreVote ? MessageType.PreVoteReply : MessageType.VoteReply;
@@ -116,6 +117,12 @@ function requestVotes(raft: Raft, type: MessageType, context: number): void {
     message.context = context;
     post(raft, message);
   }
+}
+
+/** A candidate without incarnations would count the vote of a directory that is not admitted. */
+function wouldMiscount(raft: Raft, candidate: NodeId): boolean {
+  if (raft.claim?.isRejoining !== true) return false;
+  return (raft.progress.get(candidate)?.claim?.incarnation ?? NO_INCARNATION) === NO_INCARNATION;
 }
 
 /** Thesis 3.6.1: the later last term wins, then the longer log. */

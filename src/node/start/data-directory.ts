@@ -58,6 +58,8 @@ export type DataDirectoryOptions = {
 /** A data directory in use by this thread. */
 export type DataDirectory = IncarnationKeeper & {
   readonly path: string;
+  /** See DataDirectoryOptions; undefined unless the cluster was restored. */
+  readonly bornId?: bigint | undefined;
   readonly walPath: string;
   readonly storePath: string;
   /** No identity and no store yet, or the old data was moved aside: the log may be created. */
@@ -137,6 +139,7 @@ function openLocked(
   };
   return {
     path,
+    bornId: (known ?? options).bornId,
     walPath,
     storePath,
     isNew: file?.moving !== undefined || (known === undefined && !hasFiles(storePath)),
@@ -169,6 +172,11 @@ function openLocked(
       return lock.release();
     },
   };
+}
+
+/** Replaces the identity of a directory that the caller holds. @throws NodeFault */
+export function rewriteIdentity({ path }: DataDirectory, identity: Identity): void {
+  writeWhole(path, IDENTITY_NAME, identityText(identity, false));
 }
 
 /**

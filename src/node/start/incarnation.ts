@@ -12,19 +12,25 @@ import type { DataDirectory } from './data-directory.ts';
 /** Faults of the log from which a member recovers by rejoining without its data. */
 const LOST_LOG: readonly FaultKind[] = [FaultKind.LogCorrupt, FaultKind.LogMissing];
 
+/** The options of a node that affect its incarnation. */
+export type IncarnationOptions = {
+  readonly forcesNewCluster?: boolean;
+  readonly hasRunBefore?: boolean;
+};
+
 /**
  * Gives a directory an incarnation if it has none or has lost its data.
  *
- * @param isForced the operator has declared this directory the cluster's only one
  * @throws NodeFault DirectoryUnusable
  */
 export function settleIncarnation(
   directory: DataDirectory,
   random: Random,
-  isForced: boolean,
+  { forcesNewCluster = false, hasRunBefore = false }: IncarnationOptions,
 ): void {
   const own = directory.incarnation();
-  const isRejoining = own?.isRejoining === true && !isForced;
+  const isReplacement = own?.isRejoining === true || (directory.isNew && hasRunBefore);
+  const isRejoining = isReplacement && !forcesNewCluster;
   if (own === undefined || directory.isNew) {
     const incarnation = drawIncarnation(random);
     directory.noteIncarnation({ incarnation, isRejoining, isUpgraded: !directory.isNew });

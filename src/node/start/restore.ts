@@ -18,6 +18,7 @@ import {
   NodeFault,
   type NodeId,
 } from '../../../include/node.ts';
+import { createSystemClock } from '../../clock.ts';
 import { createLmdbHome } from '../../kvstore/lmdb/home.ts';
 import {
   type FillStore,
@@ -26,9 +27,14 @@ import {
 } from '../../kvstore/snapshots/restore.ts';
 import { createRandom, drawSeed } from '../../random.ts';
 import { createSystemDisk } from '../disk/disk.ts';
-import { drawIncarnation } from '../incarnation/own-incarnation.ts';
+import { drawIncarnation, drawReplacement } from '../incarnation/own-incarnation.ts';
 import { openWal } from '../wal/wal.ts';
-import { type DataDirectory, openDataDirectory, readIdentity } from './data-directory.ts';
+import {
+  type DataDirectory,
+  openDataDirectory,
+  readIdentity,
+  rewriteIdentity,
+} from './data-directory.ts';
 import { syncDirectory } from './directory-files.ts';
 
 /** The file that says where a directory's state came from. */
@@ -67,6 +73,29 @@ export function restoredCluster(cluster: ClusterConfig, dataDir: string): Cluste
   const identity = readIdentity(dataDir);
   if (identity?.bornId !== cluster.clusterId) return cluster;
   return { ...cluster, clusterId: identity.clusterId };
+}
+
+/**
+ * Turns the directory of a stopped member with an empty log into that of a rejoining member of the
+ * cluster that was restored from the same member list.
+ *
+ * @param bornId the cluster id with which the member was started
+ * @throws NodeFault (as rejection)
+ */
+export async function adoptRestoredCluster(
+  path: string,
+  nodeId: NodeId,
+  bornId: bigint,
+  clusterId: bigint,
+): Promise<void> {
+  const directory = await openDataDirectory({ path, nodeId, clusterId: bornId });
+  try {
+    // The log's segments carry the cluster id, so the log must start again.
+    directory.setAside(drawReplacement(createRandom(drawSeed())), createSystemClock().wallMs());
+    rewriteIdentity(directory, { nodeId, clusterId, bornId });
+  } finally {
+    await directory.close();
+  }
 }
 
 /**

@@ -141,7 +141,8 @@ export function recoverLog(options: RecoverOptions): { recovered: Recovered; end
   throw new NodeFault(FaultKind.LogMissing, 'this member has run before, and its log is gone', {
     path: directory,
     remedy:
-      'restore it, or remove the member from the cluster and add it again with an empty directory',
+      'restore it. If a majority of the members is running without this one, move its data ' +
+      'directory away and start it with the same flags',
   });
 }
 

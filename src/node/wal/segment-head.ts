@@ -137,8 +137,8 @@ export function damaged(path: string, offset: number | undefined, what: string):
     path,
     ...(offset === undefined ? {} : { offset }),
     remedy:
-      'restore the file, or remove this member from the cluster, delete its data directory and ' +
-      'add it again as a new member, which takes a snapshot from the others',
+      'restore the file. If a majority of the members is running without this one, move its ' +
+      'data directory away and start it with the same flags',
   });
 }
 

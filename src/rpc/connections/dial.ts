@@ -76,6 +76,8 @@ export type DialCallbacks = {
   readonly onFailed: (reason: CloseReason, error: KvorumError) => void;
   /** Checks the node's HELLO further, before `onReady`. Throws a KvorumError to fail the attempt. */
   readonly onHello?: ((hello: Hello) => void) | undefined;
+  /** The node answered with the id of a restored cluster. The attempt then fails. */
+  readonly onRestored?: ((clusterId: bigint) => void) | undefined;
   /** The port is for clients of etcd, and names the node's own; a failure when left out. */
   readonly onRedirect?: ((redirect: Redirect) => void) | undefined;
 };
@@ -120,6 +122,7 @@ function awaitHello(
       throw new KvorumError(ErrorCode.HelloExpected, why);
     }
     const heard = decodeHello(buffer, start, end);
+    if (heard.clusterId !== hello.clusterId) callbacks.onRestored?.(heard.clusterId);
     checkAnswer(hello, heard, connection.remote, versionMin);
     callbacks.onHello?.(heard);
     timer.cancel();

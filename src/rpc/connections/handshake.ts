@@ -9,10 +9,19 @@ import { type Introduction, NO_NODE, type NodeId } from '../../../include/node.t
 import {
   ConnectionRole,
   ErrorCode,
+  FrameType,
   type Hello,
   KvorumError,
   PROTOCOL_VERSION_MIN,
 } from '../../../include/rpc.ts';
+import { decodeHello } from '../codecs/connection.ts';
+
+/** Reads the first frame of an accepted connection. @throws KvorumError unless it is a HELLO */
+export function readHello(type: number, buffer: Buffer, start: number, end: number): Hello {
+  if (type === FrameType.Hello) return decodeHello(buffer, start, end);
+  const why = `frame type ${type} came before HELLO: is this a kvorum client?`;
+  throw new KvorumError(ErrorCode.HelloExpected, why);
+}
 
 /**
  * Checks the HELLO of whoever connected to this node.

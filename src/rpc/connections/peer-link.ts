@@ -72,6 +72,8 @@ export type PeerLinkOptions = {
   readonly introducer?: Introducer | undefined;
   /** A message of the peer, from it and to this member. */
   readonly onMessage: (message: Message) => void;
+  /** The peer's cluster was restored from this member's list of members, under another id. */
+  readonly onRestored?: ((clusterId: bigint) => void) | undefined;
   /** The peer refused this member, for good or until something is put right. */
   readonly onRefused: (peerId: NodeId, error: KvorumError) => void;
   /** Messages reach the peer from now on. */
@@ -271,6 +273,7 @@ export class PeerLink {
       },
       {
         onHello: ({ introduction }) => this.#options.introducer?.hear(peerId, introduction, true),
+        onRestored: this.#options.onRestored,
         onReady: () => this.#goOnline(connection),
         onFailed: (reason, error) => this.#onFailed(connection, reason, error),
       },

@@ -41,14 +41,14 @@ import {
 import type { Clock, Timer } from '../../clock.ts';
 import type { Guest } from '../../tls/door.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
-import { decodeHello, writeHello, writeRedirect } from '../codecs/connection.ts';
+import { writeHello, writeRedirect } from '../codecs/connection.ts';
 import { decodeIntroduction } from '../codecs/introduction.ts';
 import { decodeMessageBetween, writeMessage } from '../codecs/raft.ts';
 import { decodeReport, isReportType } from '../codecs/report.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import { checkGuest } from './check-guest.ts';
 import { Connection, type OnClose, type OnFrame } from './connection.ts';
-import { checkCaller, type Introducer } from './handshake.ts';
+import { checkCaller, type Introducer, readHello } from './handshake.ts';
 import {
   CLIENT_LIMITS,
   CONNECTION_TICK_MS,
@@ -77,6 +77,8 @@ export type ServerOptions = {
   /** 0 to 65535; 0 for any free one. Undefined: connections come from within, by `adopt`. */
   readonly port: number | undefined;
   readonly clusterId: bigint;
+  /** Of a restored cluster: the id that its member list alone gives. */
+  readonly bornId?: bigint | undefined;
   readonly nodeId: NodeId;
   /** Of clients; CONNECTIONS_MAX and CONNECTIONS_PER_ADDRESS_MAX when left out. */
   readonly connectionsMax?: ConnectionsMax;
@@ -284,7 +286,10 @@ export class Server {
       connection.refuse(new KvorumError(ErrorCode.HelloExpected, why));
     });
     connection.onFrame = (_connection, type, _id, buffer, start, end) => {
-      const hello = this.#hear(type, buffer, start, end);
+      const hello = readHello(type, buffer, start, end);
+      if (this.#isLostMember(hello)) return this.#nameCluster(connection, hello);
+      const { clusterId, nodeId, wasRemoved } = this.#options;
+      checkCaller(hello, clusterId, nodeId, wasRemoved, this.#options.clusterVersion?.());
       checkGuest(hello, connection.guest, this.#options);
       timer.cancel();
       this.#welcome(connection, hello);
@@ -293,16 +298,26 @@ export class Server {
     connection.onGone = this.#onGone;
   }
 
-  /** Reads a HELLO and judges it. @throws KvorumError with the reason of the refusal */
-  #hear(type: number, buffer: Buffer, start: number, end: number): Hello {
-    if (type !== FrameType.Hello) {
-      const why = `frame type ${type} came before HELLO: is this a kvorum client?`;
-      throw new KvorumError(ErrorCode.HelloExpected, why);
-    }
-    const hello = decodeHello(buffer, start, end);
-    const { clusterId, nodeId, wasRemoved } = this.#options;
-    checkCaller(hello, clusterId, nodeId, wasRemoved, this.#options.clusterVersion?.());
-    return hello;
+  /** A member of a restored cluster that has lost its directory knows only the member list. */
+  #isLostMember({ role, version, clusterId, targetId }: Hello): boolean {
+    const { bornId, nodeId } = this.#options;
+    const mayRejoin = role === ConnectionRole.Peer && version >= INCARNATIONS_VERSION;
+    return mayRejoin && clusterId === bornId && targetId === nodeId;
+  }
+
+  /** Answers with the cluster's id and closes the connection. */
+  #nameCluster(connection: Connection, hello: Hello): void {
+    checkGuest(hello, connection.guest, this.#options);
+    const { clusterId, nodeId, protocolVersion: version = PROTOCOL_VERSION } = this.#options;
+    writeHello(connection.writer, {
+      version,
+      role: hello.role,
+      clusterId,
+      nodeId,
+      targetId: hello.nodeId,
+    });
+    const why = `node ${hello.nodeId} does not run on a directory of this restored cluster`;
+    connection.end(CloseReason.Protocol, new KvorumError(ErrorCode.ClusterMismatch, why));
   }
 
   #welcome(connection: Connection, hello: Hello): void {

@@ -1,0 +1,76 @@
+/**
+ * Learns a member's ids from the first peer that dials its address.
+ *
+ * With authentication enabled, a cluster reveals a started member's ids only to a server with a
+ * verified peer certificate. Without such certificates, receiving the peers' connections is the
+ * server's proof that it is that member.
+ */
+
+import { NO_LOG } from '../../../include/log.ts';
+import { NO_NODE } from '../../../include/node.ts';
+import {
+  CONNECTIONS_RESERVED,
+  ConnectionRole,
+  type Hello,
+  PEER_SILENCE_MAX_MS,
+  RECONNECT_MAX_MS,
+} from '../../../include/rpc.ts';
+import type { TlsNodeSettings } from '../../../include/tls.ts';
+import { createSystemClock } from '../../clock.ts';
+import type { MemberPlace } from '../../node/node.ts';
+import { checkGuest } from '../../rpc/connections/check-guest.ts';
+import { Connection } from '../../rpc/connections/connection.ts';
+import { readHello } from '../../rpc/connections/handshake.ts';
+import { STRANGER_LIMITS } from '../../rpc/connections/limits.ts';
+import { Port } from '../../rpc/connections/port.ts';
+import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
+import { openPortTls } from '../../tls/member-tls.ts';
+
+/** Long enough for a peer to give up one attempt, pause and dial again. */
+const WAIT_MS = PEER_SILENCE_MAX_MS + 2 * RECONNECT_MAX_MS;
+
+/**
+ * Listens until a peer says HELLO.
+ *
+ * @returns that HELLO, or undefined if no peer dials within a few seconds
+ * @throws KvorumError BadEndpoint, BadCredentials (as rejection)
+ */
+export async function awaitPeer(
+  { address, port }: MemberPlace,
+  settings: TlsNodeSettings | undefined,
+): Promise<Hello | undefined> {
+  const clock = createSystemClock();
+  const flushQueue = new FlushQueue(clock);
+  const tls = settings && openPortTls(settings, { clock, log: NO_LOG });
+  const connections: Set<Connection> = new Set();
+  let settle: (hello: Hello | undefined) => void = () => {};
+  const heard = new Promise<Hello | undefined>((resolve) => {
+    settle = resolve;
+  });
+  const entrance = new Port({
+    openMax: CONNECTIONS_RESERVED,
+    tls,
+    clock,
+    log: NO_LOG,
+    onFailed: () => {},
+    onConnection: (stream, remote, guest) => {
+      const connection = new Connection(stream, remote, STRANGER_LIMITS, clock, flushQueue);
+      connections.add(connection);
+      connection.onGone = () => void connections.delete(connection);
+      connection.onFrame = (_connection, type, _id, buffer, start, end) => {
+        const hello = readHello(type, buffer, start, end);
+        checkGuest(hello, guest, { tls });
+        connection.close();
+        if (hello.role === ConnectionRole.Peer && hello.targetId !== NO_NODE) settle(hello);
+      };
+    },
+  });
+  await entrance.open(address, port);
+  const timer = clock.after(WAIT_MS, () => settle(undefined));
+  const hello = await heard;
+  timer.cancel();
+  const closed = entrance.close();
+  for (const connection of connections) connection.close();
+  await closed;
+  return hello;
+}
