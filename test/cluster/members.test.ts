@@ -193,6 +193,5 @@ t.test('a node that cannot join says why', async (t) => {
   t.match(odd.errorOutput, 'Error: bad endpoint "nowhere"');
   const twin = await serve('--listen', endpoint);
   t.equal(twin.code, 1);
-  t.match(twin.errorOutput, `Error: member 0 at ${endpoint} has run already`);
-  t.match(twin.errorOutput, 'remove the member and join anew');
+  t.match(twin.errorOutput, `cannot listen on ${endpoint}`);
 });

@@ -39,6 +39,8 @@ async function choosePorts() {
   return { endpoint, clientPort, flags: [`--listen=${endpoint}`, `--client-port=${clientPort}`] };
 }
 
+t.setTimeout(300_000);
+
 t.test('init writes the cluster that dev runs without a file, and never overwrites', async (t) => {
   enterEmptyDirectory(t);
   const builtIn = readDevCluster(NO_FLAGS);

@@ -91,7 +91,7 @@ t.test('a store whose log and identity were lost is refused, again and again', a
   for (let count = 0; count < 2; count += 1) {
     const refused = await startNode(home.options).catch((error: unknown) => error);
     t.equal(refused instanceof NodeFault && refused.kind, FaultKind.LogMissing);
-    t.match(String(refused), /add it again with an empty directory/);
+    t.match(String(refused), /move its data directory away and start it with the same flags/);
   }
 });
 

@@ -15,6 +15,7 @@ import {
   PROTOCOL_VERSION,
   type Request,
 } from '../../include/rpc.ts';
+import { drawIncarnation } from '../../src/node/incarnation/own-incarnation.ts';
 import type { Random } from '../../src/random.ts';
 import { decodeCommand, encodeCommand } from '../../src/rpc/codecs/command.ts';
 import {
@@ -30,6 +31,7 @@ import {
   writePong,
   writeRedirect,
 } from '../../src/rpc/codecs/connection.ts';
+import { decodeIntroduction, writeIntroduction } from '../../src/rpc/codecs/introduction.ts';
 import { decodeMessage, writeMessage } from '../../src/rpc/codecs/raft.ts';
 import { decodeReport, writeReport } from '../../src/rpc/codecs/report.ts';
 import { decodeRequest, writeRequest } from '../../src/rpc/codecs/request.ts';
@@ -127,6 +129,20 @@ const connectionFrames: Sample<unknown>[] = [
     write: (writer, id) => writeCancel(writer, id),
     decode: decodeCancel,
     isCutRefused: true,
+  }),
+  sample({
+    name: 'INTRODUCE',
+    type: FrameType.Introduce,
+    draw: (random) => ({
+      incarnation: drawIncarnation(random),
+      cluster: drawIncarnation(random),
+      recorded: drawIncarnation(random),
+      isRejoining: random.below(2) === 0,
+      isUpgraded: random.below(2) === 0,
+    }),
+    decode: decodeIntroduction,
+    isCutRefused: true,
+    write: (writer, _id, introduction) => writeIntroduction(writer, introduction),
   }),
   sample({
     name: 'PING',

@@ -71,8 +71,8 @@ t.test('members come to the same cluster, first come first, and a late one does 
     ['b=http://g:1,b=http://h:2', 'a=http://[::1]:3'],
   );
   await t.rejects(join('c', 'http://h:4'), /^discovery: cluster is full: it has b=http:\/\/g:1/);
-  // Whoever is one of them may have voted: only its data directory knows.
-  await t.rejects(join('a', 'http://[::1]:3'), /^discovery: found duplicate id: a=http/);
+  t.strictSame(await join('a', 'http://[::1]:3'), cluster, 'a member that lost its directory');
+  await t.rejects(join('z', 'http://[::1]:3'), /^discovery: found duplicate id: a=http/);
 });
 
 const refused: readonly (readonly [what: string, size: string | undefined, RegExp, string[]])[] = [

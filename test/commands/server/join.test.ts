@@ -55,15 +55,17 @@ const UNPROVEN: Readonly<Record<string, readonly (TlsNodeSettings | undefined)[]
   'mutual TLS': [{ client: member }, { peer: elsewhere }],
 };
 
+// Each test mostly waits for a peer that never dials.
+t.jobs = Object.keys(MODES).length;
+
 for (const [mode, tls] of Object.entries(MODES)) {
   t.test(`only an added member joins, and it publishes its name: ${mode}`, async (t) => {
     const { cluster, root, place, settings, join } = await start(t, tls);
-    await t.rejects(join(), /no unstarted member at .*: as root/, 'a server cannot add itself');
-    await t.rejects(
-      join({ place: { address: HOST, port: cluster.ports.get(0)! } }),
-      mode in UNPROVEN ? /has run already/ : /no unstarted member/,
-      'only a verified peer learns of a member that has started',
-    );
+    await t.rejects(join(), /has no member at .*: as root/, 'a server cannot add itself');
+    const asFirst = join({ place: { address: HOST, port: cluster.ports.get(0)! } });
+    if (mode in UNPROVEN) t.match(await asFirst, { id: 0, hasRunBefore: true });
+    else
+      await t.rejects(asFirst, /cannot listen/, 'only a verified peer learns of a started member');
 
     const { added, clusterId } = await root.addMember(place);
     for (const other of UNPROVEN[mode] ?? []) {

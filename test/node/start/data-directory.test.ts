@@ -116,7 +116,7 @@ t.test('another cluster and another node are refused', async (t) => {
 
 t.test('a newer format and a damaged identity are refused', async (t) => {
   const cases = [
-    ['format 3\nanything\n', FaultKind.DirectoryNewer],
+    ['format 4\nanything\n', FaultKind.DirectoryNewer],
     ['', FaultKind.DirectoryDamaged],
     ['format 1\n', FaultKind.DirectoryDamaged],
     ['format 0\ncluster 0000000000000abc\nnode 1\n', FaultKind.DirectoryDamaged],

@@ -1,0 +1,82 @@
+/** What a follower concludes when its leader's messages do not fit its own log. */
+
+import t from 'tap';
+import { EntryType, type Message, MessageType, NO_ENTRIES } from '../../../include/node.ts';
+import * as core from '../../../src/node/raft/raft.ts';
+import { DEFAULT_SETTINGS } from './cluster.ts';
+
+const configuration = { voters: [1, 2, 3], outgoing: [], learners: [] };
+const entry = (index: number, term: number) => ({
+  index,
+  term,
+  type: EntryType.Empty,
+  data: Buffer.alloc(0),
+});
+
+/** Member 2: compacted up to 10, committed up to 12, with entries up to 14, all of term 1. */
+function follower(): core.Raft {
+  const { randomOf, ...settings } = DEFAULT_SETTINGS;
+  return core.createRaft({
+    ...settings,
+    id: 2,
+    claim: { incarnation: 7, isRejoining: false },
+    snapshot: { index: 10, term: 1, configuration },
+    hardState: { term: 1, vote: 1, commit: 12 },
+    entries: [11, 12, 13, 14].map((index) => entry(index, 1)),
+    applied: 12,
+    randomBelow: randomOf(2),
+  });
+}
+
+/** Steps a message of leader 1 in term 2. @returns the findings and whether it answered */
+function hear(raft: core.Raft, type: MessageType, fields: Partial<Message>) {
+  const empty = { index: 0, logTerm: 0, commit: 0, context: 0, reject: false, hint: 0 };
+  core.step(raft, { ...empty, type, from: 1, to: 2, term: 2, entries: NO_ENTRIES, ...fields });
+  const { events, messages, messagesAfterSync } = core.ready(raft);
+  const found = events.map(({ kind }) => kind).filter((kind) => kind !== 'leader');
+  return { found, isAnswered: messages.length + messagesAfterSync.length > 0 };
+}
+
+const { Append, Heartbeat, ReadIndexReply, PreVote } = MessageType;
+const CASES: readonly (readonly [string, MessageType, Partial<Message>, string[]])[] = [
+  ['a commit index within the log', Heartbeat, { commit: 14, logTerm: 1 }, []],
+  ['a commit index beyond the log', Heartbeat, { commit: 15, logTerm: 2 }, ['rolled-back']],
+  ['a commit index over a stale tail', Heartbeat, { commit: 14, logTerm: 2 }, ['rolled-back']],
+  ['a probe beyond the log', Append, { index: 15, logTerm: 2 }, []],
+  ['an acknowledged probe', Append, { index: 15, logTerm: 2, reject: true }, ['rolled-back']],
+  ['an old probe of compacted entries', Append, { index: 5, logTerm: 1 }, []],
+  ['another committed entry', Append, { index: 12, logTerm: 2 }, ['committed-conflict']],
+  [
+    'a later term among compacted entries',
+    Append,
+    { index: 5, logTerm: 1, entries: [entry(6, 2)] },
+    ['committed-conflict'],
+  ],
+];
+
+for (const [name, type, fields, found] of CASES) {
+  t.test(`${name}: ${found[0] ?? 'nothing is wrong'}`, async (t) => {
+    const raft = follower();
+    t.strictSame(hear(raft, type, fields), { found, isAnswered: found.length === 0 });
+    if (found.length > 0) t.equal(core.commitIndex(raft), 12, 'nothing more is committed');
+  });
+}
+
+t.test('a read index among entries of an earlier term grants no read', async (t) => {
+  const raft = follower();
+  hear(raft, Heartbeat, {});
+  core.readIndex(raft, 1);
+  const [{ context }] = core.ready(raft).messages as [Message];
+  t.match(hear(raft, ReadIndexReply, { context, index: 11 }), { found: ['committed-conflict'] });
+  t.equal(raft.reads.running.length, 1);
+});
+
+t.test('a diverged member reports once, and neither answers nor campaigns', async (t) => {
+  const raft = follower();
+  const conflict = { index: 12, logTerm: 2 };
+  hear(raft, Append, conflict);
+  t.strictSame(hear(raft, Append, conflict), { found: [], isAnswered: false });
+  for (let count = 0; count < 100; count += 1) core.tick(raft);
+  t.strictSame(core.ready(raft).messages, []);
+  t.equal(hear(raft, PreVote, { from: 3, term: 3, index: 20, logTerm: 2 }).isAnswered, false);
+});
