@@ -3,8 +3,8 @@
  * the cluster, one that has run is that member again without asking anybody.
  *
  * A member that was added before (`member add`) is found by its place; else it is added now. If it
- * has run already, it has lost its directory and rejoins without a vote. Once it runs it names itself, as etcd's members do: a member without a name has not
- * been started yet.
+ * has run already, it has lost its directory and rejoins without a vote. Once it runs it names
+ * itself, as etcd's members do: a member without a name has not been started yet.
  *
  * With authentication enabled, only root adds members. A joining server can then look up its own
  * member and nothing else (src/node/clients/joiner.ts).

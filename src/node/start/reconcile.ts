@@ -40,8 +40,8 @@ export function reconcile(
 }
 
 /**
- * The log's commit index is not synced and may lag behind the store. The core must know that applied
- * entries are committed, or a leader could replace them unnoticed.
+ * The log's commit index is not synced and may lag behind the store. The core must know that
+ * applied entries are committed, or a leader could replace them unnoticed.
  */
 function withCommit(recovered: Recovered, { index, term }: SnapshotMeta): Recovered {
   const { snapshot, entries, hardState } = recovered;

@@ -74,7 +74,7 @@ export type DialCallbacks = {
    * (what came is no kvorum node, or another one than meant) or Local (closed by the caller).
    */
   readonly onFailed: (reason: CloseReason, error: KvorumError) => void;
-  /** Checks the node's HELLO further, before `onReady`. Throws a KvorumError to fail the attempt. */
+  /** Checks the node's HELLO before `onReady`. Throws a KvorumError to fail the attempt. */
   readonly onHello?: ((hello: Hello) => void) | undefined;
   /** The node answered with the id of a restored cluster. The attempt then fails. */
   readonly onRestored?: ((clusterId: bigint) => void) | undefined;
