@@ -7,6 +7,9 @@
  * them. Meanwhile its keys must not be written: whoever applies entries asks first (touches), and
  * waits with the entry and all behind it. Everything else goes on.
  *
+ * A transaction may start several deletions, which share its revision with its other writes. All
+ * watches wait for such a revision.
+ *
  * Guarantees: what is read, counted, compared and watched is the same as if all had been removed at
  * once, on every member, however far each has come; a restart or a snapshot goes on with the rest.
  * Watches are told of the revision once it is whole; those of other keys do not wait for it.
@@ -46,11 +49,16 @@ export type EndedDeletion = {
   readonly answer: DeleteRangeResult | ErrorCode;
 };
 
+/** The first protocol version whose watches handle a revision that deletions share. */
+export const SHARED_DELETIONS_VERSION = 6;
+
 /** The deletions of a store that are under way. */
 export type Deletions = {
   readonly count: () => number;
   /** Whether the deletion that made a revision is among them. */
   readonly has: (revision: number) => boolean;
+  /** Whether one of them shares its revision with other writes of a transaction. */
+  readonly sharesRevision: () => boolean;
   /** Whether a write of keys, named as in a request, must wait. */
   readonly touches: (keys: { readonly key: Buffer; readonly rangeEnd: Buffer }) => boolean;
   /** Whether a grant or the end of a lease must wait. */
@@ -59,6 +67,6 @@ export type Deletions = {
   readonly isAnswered: (mark: SessionMark) => boolean;
   /** Removes some of the keys, a few milliseconds at most. Returns whether more is left. */
   readonly step: () => boolean;
-  /** The deletions of ranges that ended since the last call. */
+  /** The deletions of ranges that ended since the last call, except those of transactions. */
   readonly takeEnded: () => readonly EndedDeletion[];
 };

@@ -229,7 +229,15 @@ export type Store = {
   ) => DeleteRangeResult | DeletionUnderWay | ErrorCode;
   /** Applies a compaction: older revisions are refused from now on; compactStep removes them. */
   readonly compact: (request: CompactRequest) => CompactResult | ErrorCode;
-  /** Applies a transaction that passed checkRequest, whole or not at all, in one revision. */
+  /**
+   * Does a few milliseconds of the reading that the next entry's transaction needs, and changes
+   * nothing. Call it with the same object until it returns true; `txn` then takes bounded time.
+   */
+  readonly prepareTxn: (request: TxnRequest) => boolean;
+  /**
+   * Applies a transaction that passed checkRequest, whole or not at all, in one revision. It may
+   * leave deletions in progress.
+   */
   readonly txn: (request: TxnRequest) => TxnResult | ErrorCode;
   /** Applies a grant; its id is not 0n. */
   readonly leaseGrant: (request: LeaseGrantRequest) => LeaseGrantResult | ErrorCode;
@@ -367,8 +375,11 @@ export type Store = {
    * src/node/start/bump-revision.ts. Reopen the store before serving from it.
    */
   readonly bumpRevision: (count: number) => void;
-  /** Flushes, then opens a view of the whole store to be sent to another member. */
-  readonly exportSnapshot: () => Promise<SnapshotReader>;
+  /**
+   * Flushes, then opens a view of the whole store to be sent to another member.
+   * @param waitFor delays the view: it is taken at a moment when this returns undefined
+   */
+  readonly exportSnapshot: (waitFor?: () => Promise<void> | undefined) => Promise<SnapshotReader>;
   /** Starts receiving a snapshot; the one before is given up. */
   readonly importSnapshot: () => Promise<SnapshotWriter>;
   /** Swaps in the snapshot that was finished. Until it resolves the store must not be used. */

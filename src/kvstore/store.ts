@@ -68,7 +68,7 @@ import {
   openSession,
   visitSessions,
 } from './writes/sessions.ts';
-import { txn } from './writes/txn.ts';
+import { TxnPlanner } from './writes/txn-planner.ts';
 import { beginWrite, finishWrite, put } from './writes/write-transaction.ts';
 
 export type { SnapshotReader, SnapshotWriter, Store } from '../../include/kvstore.ts';
@@ -85,7 +85,8 @@ export async function openStore(home: StoreHome, limits = STORE_LIMITS): Promise
     deleteRange: (request) => change(() => deleteRange(store.state, request)),
     compact: (request) => change(() => store.compact(request)),
     bumpRevision: (count) => change(() => store.bumpRevision(count)),
-    txn: (request) => change(() => txn(store.state, request)),
+    prepareTxn: (request) => change(() => store.planner.prepare(store.state, request)),
+    txn: (request) => change(() => store.planner.apply(store.state, request)),
     leaseGrant: (request) => change(() => grantLease(store.state, request)),
     leaseRevoke: (request) => change(() => revokeLease(store.state, request)),
     raiseClusterVersion: (version) => change(() => store.raiseClusterVersion(version)),
@@ -110,6 +111,7 @@ export async function openStore(home: StoreHome, limits = STORE_LIMITS): Promise
     deletions: {
       count: () => store.state.deletions.length,
       has: (revision) => store.state.deletions.some(({ main }) => main === revision),
+      sharesRevision: () => store.state.deletions.some(({ sharesRevision }) => sharesRevision),
       touches: (keys) => touches(store.state, keys),
       touchesLease: (id) => touchesLease(store.state, id),
       isAnswered: (mark) => isAnswered(store.state, mark),
@@ -132,7 +134,7 @@ export async function openStore(home: StoreHome, limits = STORE_LIMITS): Promise
     flushIfDue: (nowMs) => store.flushIfDue(nowMs),
     flush: () => store.flush(),
     unflushedBytes: () => store.state.map.unflushedBytes(),
-    exportSnapshot: () => store.exportSnapshot(),
+    exportSnapshot: (waitFor) => store.exportSnapshot(waitFor),
     importSnapshot: () => store.importSnapshot(),
     installSnapshot: () => store.installSnapshot(),
     size: () => store.state.map.size(),
@@ -151,6 +153,7 @@ class OpenStore {
   durableIndex: LogIndex;
   readonly watches: StoreWatches;
   readonly halt = new Halt();
+  readonly planner = new TxnPlanner();
   compactedCount = 0;
   readonly v2: StoreV2;
   readonly #home: StoreHome;
@@ -210,6 +213,7 @@ class OpenStore {
     assert(position.index === index + 1, 'entries are applied one by one', position.index, index);
     this.state.applied = position;
     this.state.hasOpenEffects = false;
+    this.planner.clear();
   }
 
   deleteStep(): boolean {
@@ -261,8 +265,12 @@ class OpenStore {
     return this.#beginFlush(() => this.state.map.flush());
   }
 
-  async exportSnapshot(): Promise<SnapshotReader> {
-    while (this.#flushing !== undefined) await this.#flushing;
+  async exportSnapshot(waitFor?: () => Promise<void> | undefined): Promise<SnapshotReader> {
+    for (;;) {
+      const pending = this.#flushing ?? waitFor?.();
+      if (pending === undefined) break;
+      await pending;
+    }
     const damage = this.state.map.damage();
     if (damage !== undefined) throw damage;
     const views: ByteMapSnapshot[] = [];
@@ -319,6 +327,7 @@ class OpenStore {
     await incoming.close();
     await this.state.map.close();
     await this.#home.installIncoming();
+    this.planner.clear();
     const { limits } = this.state;
     this.state = loadState(await this.#home.open(), this.#home.path, limits);
     this.durableIndex = this.state.applied.index;

@@ -1,12 +1,15 @@
 /** Conditions of transactions (Compare in include/kvstore.ts), tried on the state as it is. */
 
 import { type Compare, CompareResult, CompareTarget } from '../../../include/kvstore.ts';
+import { assert } from '../../assert.ts';
 import { createRevisionOf, headMain, leaseOf, versionOf } from '../records/key.ts';
 import { storedValue } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { newestRevision } from './candidate.ts';
-import { boundsOf, isSingleKey } from './key-range.ts';
+import { type Candidate, fetch, newestRevision } from './candidate.ts';
+import { boundsOf, boundsOfSpan, isSingleKey } from './key-range.ts';
 import { liveRecord, scanLive } from './live-keys.ts';
+import { type Pace, type Steps, spendBytes } from './steps.ts';
+import { walkKeys } from './visit-keys.ts';
 
 /** Whether a condition holds: for its key, or for every key of its range. */
 export function holds(state: StoreState, compare: Compare): boolean {
@@ -18,6 +21,27 @@ export function holds(state: StoreState, compare: Compare): boolean {
     doesHold = holdsFor(state, compare, record);
     return doesHold;
   });
+  return isEmpty ? holdsFor(state, compare, undefined) : doesHold;
+}
+
+/** Like `holds`, in steps. No entry may be applied until it has finished. */
+export function* holdsInSteps(pace: Pace, compare: Compare): Steps<boolean> {
+  const state = pace.state();
+  let isEmpty = true;
+  let doesHold = true;
+  const take = (candidate: Candidate): boolean => {
+    isEmpty = false;
+    if (compare.target === CompareTarget.Value) {
+      const value = fetch(state, candidate);
+      spendBytes(pace, value.length);
+      doesHold = fits(compare, value.compare(compare.value));
+    } else {
+      doesHold = holdsFor(state, compare, candidate.keyRecord);
+    }
+    return doesHold;
+  };
+  const isWhole = yield* walkKeys(pace, [boundsOfSpan(compare)], state.revision, take);
+  assert(isWhole, 'the newest revision is never compacted');
   return isEmpty ? holdsFor(state, compare, undefined) : doesHold;
 }
 

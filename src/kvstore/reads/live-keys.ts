@@ -34,7 +34,7 @@ export function removes(deletion: Deletion, key: Buffer, record: Buffer): boolea
 }
 
 /** Whether a key lies within the bounds of a deletion. */
-export function isWithin({ from, to }: Deletion, key: Buffer): boolean {
+export function isWithin({ from, to }: Pick<Deletion, 'from' | 'to'>, key: Buffer): boolean {
   return key.compare(from) >= 0 && (to === undefined || key.compare(to) < 0);
 }
 
@@ -99,17 +99,19 @@ export function visibleParts(
   revision: number,
 ): readonly ScanBounds[] {
   if (state.deletions.length === 0) return isEmptyRange(bounds) ? [] : [bounds];
-  let parts = [bounds];
-  for (const { main, lease, from, to } of state.deletions) {
-    if (lease !== 0n || main > revision) continue;
-    parts = parts.flatMap((part) => {
-      if (!overlaps(part, { from, to })) return [part];
-      const left = { ...part, to: from };
-      const right = to === undefined ? [] : [{ ...part, from: to }];
-      return part.reverse ? [...right, left] : [left, ...right];
-    });
+  const hidden = state.deletions
+    .filter((each) => each.lease === 0n && each.main <= revision && overlaps(each, bounds))
+    .sort((a, b) => a.from.compare(b.from));
+  const parts: ScanBounds[] = [];
+  let from: Buffer | undefined = bounds.from;
+  for (const range of hidden) {
+    if (from === undefined) break;
+    parts.push({ ...bounds, from, to: range.from });
+    if (range.to === undefined || range.to.compare(from) > 0) from = range.to;
   }
-  return parts.filter((part) => !isEmptyRange(part));
+  if (from !== undefined) parts.push({ ...bounds, from });
+  const visible = parts.filter((part) => !isEmptyRange(part));
+  return bounds.reverse ? visible.reverse() : visible;
 }
 
 /** The last revision from one on that, with all in between, is whole: all of it is written. */

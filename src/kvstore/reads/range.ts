@@ -29,6 +29,12 @@ import { type Pace, runAll, type Steps, spendBytes, takeTurns } from './steps.ts
 import { walkKeys } from './visit-keys.ts';
 
 /**
+ * A sort with a limit up to this keeps only its best candidates. A response with more pairs always
+ * exceeds SESSION_ANSWER_BYTES_MAX, so no session remembers it (see StoreLimits.responseBytesMax).
+ */
+const SELECT_PAIRS_MAX = 2_000;
+
+/**
  * Answers a range that passed checkRequest, in one turn.
  * @param bytesMax most bytes to gather for the answer; beyond, it is refused with ReplyTooLarge
  */
@@ -46,6 +52,7 @@ export function range(
  * Answers a range that passed checkRequest.
  * @param current the newest revision when it was asked: what is read if no other is
  * @param parts of the range, in order: as if there were no keys but theirs; all if undefined
+ * @param sortBytesMax most bytes of keys and values that a sort may consider
  */
 export function* readRange(
   pace: Pace,
@@ -53,6 +60,7 @@ export function* readRange(
   bytesMax: number,
   current: number,
   parts?: readonly KeySpan[],
+  sortBytesMax: number = bytesMax,
 ): Steps<RangeResult | ErrorCode> {
   if (isSingleKey(request)) return readKey(pace.state(), request, bytesMax, current);
   const revision = request.revision <= 0 ? current : request.revision;
@@ -64,7 +72,7 @@ export function* readRange(
   if (!request.countOnly) {
     const isByKey = request.sortTarget === SortTarget.Key;
     const read = isByKey ? readInOrder : readSorted;
-    count = yield* read(pace, request, ranges, revision, pairs, bytesMax);
+    count = yield* read(pace, request, ranges, revision, pairs, bytesMax, sortBytesMax);
     if (pairs.refusal !== 0) return pairs.refusal;
   }
   if (request.uncounted) count = 0;
@@ -147,12 +155,15 @@ function* readSorted(
   revision: number,
   pairs: PairList,
   bytesMax: number,
+  sortBytesMax: number,
 ): Steps<number | undefined> {
   const { limit, sortTarget, sortOrder } = request;
   const isCutByKey = limit > 0 && sortOrder === SortOrder.None && !hasFilter(request);
   const most = isCutByKey ? limit + 1 : Number.POSITIVE_INFINITY;
   const needsValues = sortTarget === SortTarget.Value;
-  const candidates: Candidate[] = [];
+  const keepsBest = limit > 0 && limit <= SELECT_PAIRS_MAX && !isCutByKey;
+  const returnsMany = (limit <= 0 || limit > SELECT_PAIRS_MAX) && request.pageBytes === 0;
+  let candidates: Candidate[] = [];
   let visited = 0;
   let sizeBytes = 0;
   const take = (candidate: Candidate): boolean => {
@@ -164,7 +175,12 @@ function* readSorted(
     const recordBytes = value === undefined ? 0 : revisionBytes(candidate.key, value);
     spendBytes(pace, recordBytes);
     sizeBytes += candidate.key.length + recordBytes + PAIR_BYTES;
-    if (sizeBytes > bytesMax) pairs.refusal = ErrorCode.ReplyTooLarge;
+    const holdsTooMuch =
+      returnsMany && candidates.length > SELECT_PAIRS_MAX && sizeBytes > bytesMax;
+    if (sizeBytes > sortBytesMax || holdsTooMuch) pairs.refusal = ErrorCode.ReplyTooLarge;
+    if (keepsBest && candidates.length > limit + SELECT_PAIRS_MAX) {
+      candidates = selectBest(pace.state(), candidates, request);
+    }
     return pairs.refusal === 0 && candidates.length < most;
   };
   if (!(yield* walkKeys(pace, ranges, revision, take))) {
@@ -177,6 +193,16 @@ function* readSorted(
     if (pairs.refusal !== 0 || !addPair(pace, pairs, candidate)) break;
   }
   return candidates.length >= most ? undefined : visited;
+}
+
+/** Returns the first `limit` + 1 candidates of the request's order, in key order. */
+function selectBest(
+  state: StoreState,
+  candidates: Candidate[],
+  { limit, sortTarget, sortOrder }: RangeRequest,
+): Candidate[] {
+  const sorted = runAll(state, (pace) => sortCandidates(pace, candidates, sortTarget, sortOrder));
+  return sorted.slice(0, limit + 1).sort((a, b) => a.key.compare(b.key));
 }
 
 function reversed({ from, to }: ScanBounds): ScanBounds {

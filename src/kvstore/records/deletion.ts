@@ -2,7 +2,8 @@
  * What a store remembers of deletions under way, and how the state's record keeps it:
  *
  *   count u32, each: revision u64 | compact revision + 1 u64 | lease i64 | session u64
- *   | sequence u64 | keys deleted u32 | flags u8: 1 has an end, 2 answers pairs, 4 has a long key
+ *   | sequence u64 | keys deleted u32 | flags u8: 1 has an end, 2 answers pairs, 4 has a long key,
+ *     8 belongs to a transaction, 16 shares its revision (0.2 ignores these two)
  *   | first key | end | next key, each length u16 and bytes; where one is long, u32
  */
 
@@ -23,12 +24,16 @@ export type Deletion = {
   readonly compactRevision: number;
   /** Whether it answers the pairs it removes. */
   readonly hasPrevKvs: boolean;
+  /** Whether a transaction started it. The response is then known in advance. */
+  readonly isOfTxn: boolean;
+  /** Whether a transaction made other changes in the same revision. */
+  readonly sharesRevision: boolean;
   /** The session that asked for it, and the number of its write; 0 for none. */
   session: number;
   sequence: number;
   /** Where the next step starts. */
   next: Buffer;
-  /** How many keys are deleted: the next one's sub revision. */
+  /** The sub revision of the next key. Outside a transaction, also the number of keys deleted. */
   sub: number;
   /** The pairs removed; undefined when there are too many, or some before a restart. Not kept. */
   prevKvs: KeyValue[] | undefined;
@@ -45,6 +50,8 @@ const HAS_END = 1;
 const HAS_PREV_KVS = 2;
 /** A key is longer than 16 bits say. */
 const HAS_LONG_KEY = 4;
+const IS_OF_TXN = 8;
+const SHARES_REVISION = 16;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
@@ -68,7 +75,9 @@ function encodeDeletion(deletion: Deletion): Buffer[] {
   const keys = [from, to ?? NO_BYTES, deletion.next];
   const longKey = keys.some(({ length }) => length > 0xffff) ? HAS_LONG_KEY : 0;
   const flags = (to === undefined ? 0 : HAS_END) | (hasPrevKvs ? HAS_PREV_KVS : 0) | longKey;
-  view.setUint8(FLAGS_OFFSET, flags);
+  const txnFlags =
+    (deletion.isOfTxn ? IS_OF_TXN : 0) | (deletion.sharesRevision ? SHARES_REVISION : 0);
+  view.setUint8(FLAGS_OFFSET, flags | txnFlags);
   const encodeKey = (key: Buffer): Buffer[] => {
     const length = Buffer.alloc(lengthBytes(flags));
     length.writeUIntBE(key.length, 0, length.length);
@@ -120,6 +129,8 @@ function decodeDeletion(fixed: Buffer, keys: readonly Buffer[]): Deletion {
     lease: readLease(fixed, 16),
     compactRevision: readCounter(fixed, 8) - 1,
     hasPrevKvs: (flags & HAS_PREV_KVS) !== 0,
+    isOfTxn: (flags & IS_OF_TXN) !== 0,
+    sharesRevision: (flags & SHARES_REVISION) !== 0,
     session: readCounter(fixed, 24),
     sequence: readCounter(fixed, 32),
     next,

@@ -18,6 +18,7 @@ import {
   V2_HISTORY_EVENTS_MAX,
   WATCHES_BYTES_MAX,
 } from '../../../include/kvstore.ts';
+import { RANGE_BYTES_MAX } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import {
   decodeConfiguration,
@@ -94,6 +95,12 @@ export type StoreLimits = {
   /** The last events of v2 that are kept: the same on all members. */
   readonly v2HistoryEventsMax: number;
   readonly v2HistoryBytesMax: number;
+  /**
+   * Most bytes of pairs that a write returns. Above it the write takes effect and fails with
+   * AnswerForgotten. Members may differ, provided that it is at least twice
+   * SESSION_ANSWER_BYTES_MAX: a session remembers any response of that size as AnswerForgotten.
+   */
+  readonly responseBytesMax: number;
   /** Of all watches. */
   readonly watchesBytesMax: number;
   /** Keys that one step of a read visits. */
@@ -108,6 +115,7 @@ export const STORE_LIMITS: StoreLimits = {
   answersMax: ALL_ANSWERS_MAX,
   v2HistoryEventsMax: V2_HISTORY_EVENTS_MAX,
   v2HistoryBytesMax: V2_HISTORY_BYTES_MAX,
+  responseBytesMax: RANGE_BYTES_MAX,
   watchesBytesMax: WATCHES_BYTES_MAX,
   readVisitsMax: 500,
 };

@@ -5,6 +5,8 @@
  *     |--- watches of its keys ---> held at 7 --- it has ended ---> a lagging cohort
  *     '--- all others ------------> go on at 8
  *
+ * If a transaction made other changes in that revision, all watches wait for it.
+ *
  * A cohort is sorted out in steps, since it may have a million watches.
  *
  * A held cohort is *owed* what it waits for: it was in sync, and is not ended by a compaction.
@@ -87,8 +89,8 @@ export class HeldCohorts {
 
   /** Returns how many watches may still be moved in this step. */
   #moveRanges(cohort: Cohort, deletion: Deletion): number {
-    const from = deletion.from.toString('latin1');
-    const to = deletion.to?.toString('latin1');
+    const from = deletion.sharesRevision ? '' : deletion.from.toString('latin1');
+    const to = deletion.sharesRevision ? undefined : deletion.to?.toString('latin1');
     let left = STEP_WATCHES_MAX;
     while (left > 0) {
       const group = cohort.ranges.overlapping(from, to);
@@ -138,8 +140,9 @@ export class HeldCohorts {
   }
 }
 
-/** Whether a deletion removes a key, or has removed it. */
+/** Whether the revision of a deletion may change a key. */
 function concerns(state: StoreState, deletion: Deletion, text: string): boolean {
+  if (deletion.sharesRevision) return true;
   const key = Buffer.from(text, 'latin1');
   if (!isWithin(deletion, key)) return false;
   if (deletion.lease === 0n) return true;

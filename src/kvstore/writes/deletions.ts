@@ -40,6 +40,7 @@ import {
   finishWrite,
   readHead,
   removeKey,
+  type WriteTransaction,
 } from './write-transaction.ts';
 
 const ZERO_BYTE = Buffer.alloc(1);
@@ -51,34 +52,57 @@ const STEP_BYTES_MAX = 1024 * 1024;
 export function deleteRange(
   state: StoreState,
   request: DeleteRangeRequest,
-): DeleteRangeResult | DeletionUnderWay {
-  const { deleteAtOnceKeysMax } = state.limits;
+): DeleteRangeResult | DeletionUnderWay | ErrorCode {
+  const { deleteAtOnceKeysMax, responseBytesMax } = state.limits;
   const found = findKeys(state, request, deleteAtOnceKeysMax + 1);
   if (!isSingleKey(request) && isMany(found, deleteAtOnceKeysMax)) {
     const { from, to } = boundsOf(request);
     return { revision: begin(state, { from, to, lease: 0n }, request.prevKv), isUnderWay: true };
   }
   const write = beginWrite(state);
-  const { deleted, prevKvs } = deleteFound(write, found, request.prevKv);
-  return { revision: finishWrite(write), deleted, prevKvs };
+  const prevKvs = deleteFound(write, found, request.prevKv, responseBytesMax);
+  const revision = finishWrite(write);
+  if (prevKvs === undefined) return ErrorCode.AnswerForgotten;
+  return { revision, deleted: found.length, prevKvs };
 }
 
 /**
  * Deletes the keys of a lease, which is gone already: at once, or, if they are many, by beginning
  * it.
- * @returns the revision made, or the current one when there are none
+ * @param keysMax most keys to delete at once
+ * @returns how many keys were deleted at once
  */
-export function deleteLeaseKeys(state: StoreState, lease: bigint): number {
-  const { deleteAtOnceKeysMax } = state.limits;
-  const found = findLeaseKeys(state, lease, ALL_PAIRS, deleteAtOnceKeysMax + 1);
-  if (isMany(found, deleteAtOnceKeysMax)) {
+export function deleteLeaseKeys(state: StoreState, lease: bigint, keysMax: number): number {
+  const found = findLeaseKeys(state, lease, ALL_PAIRS, keysMax + 1);
+  if (isMany(found, keysMax)) {
     const last = lastLeaseKey(state, lease);
     const to = last === undefined ? undefined : Buffer.concat([last, ZERO_BYTE]);
-    return begin(state, { from: found[0]![0], to, lease }, false);
+    begin(state, { from: found[0]![0], to, lease }, false);
+    return 0;
   }
   const write = beginWrite(state);
-  deleteFound(write, found, false);
-  return finishWrite(write);
+  deleteFound(write, found, false, 0);
+  finishWrite(write);
+  return found.length;
+}
+
+/**
+ * Starts the deletion of a range as part of a transaction, and reserves its sub revisions.
+ *
+ * @param count the exact number of keys in the range, at least 1
+ * @param sharesRevision whether the transaction has other writes
+ */
+export function deferDeletion(
+  write: WriteTransaction,
+  { from, to }: ScanBounds,
+  count: number,
+  sharesRevision: boolean,
+): void {
+  const { state, main, sub } = write;
+  state.revision = main;
+  const deletion = newDeletion(state, { from, to, lease: 0n });
+  state.deletions.push({ ...deletion, sub, isOfTxn: true, sharesRevision });
+  write.sub += count;
 }
 
 function isMany(found: readonly FoundKey[], visitsMax: number): boolean {
@@ -89,27 +113,37 @@ function isMany(found: readonly FoundKey[], visitsMax: number): boolean {
 
 function begin(
   state: StoreState,
-  { from, to, lease }: Pick<Deletion, 'from' | 'to' | 'lease'>,
+  keys: Pick<Deletion, 'from' | 'to' | 'lease'>,
   hasPrevKvs: boolean,
 ): number {
   state.hasOpenEffects = true;
   state.revision += 1;
-  state.deletions.push({
+  state.deletions.push({ ...newDeletion(state, keys), hasPrevKvs });
+  return state.revision;
+}
+
+/** Returns a deletion that makes the current revision. */
+function newDeletion(
+  state: StoreState,
+  { from, to, lease }: Pick<Deletion, 'from' | 'to' | 'lease'>,
+): Deletion {
+  return {
     main: state.revision,
     // What names the keys is borrowed.
     from: Buffer.from(from),
     to: to === undefined ? undefined : Buffer.from(to),
     lease,
     compactRevision: state.compactRevision,
-    hasPrevKvs,
+    hasPrevKvs: false,
+    isOfTxn: false,
+    sharesRevision: false,
     session: 0,
     sequence: 0,
     next: Buffer.from(from),
     sub: 0,
     prevKvs: [],
     prevBytes: 0,
-  });
-  return state.revision;
+  };
 }
 
 /**
@@ -177,7 +211,8 @@ function keepPair(state: StoreState, deletion: Deletion, record: Buffer): number
   const kv = readHead(state, record);
   const pairBytes = kv.key.length + kv.value.length + PAIR_BYTES;
   deletion.prevBytes += pairBytes;
-  if (deletion.prevBytes > DELETE_ANSWER_BYTES_MAX) deletion.prevKvs = undefined;
+  const bytesMax = Math.min(DELETE_ANSWER_BYTES_MAX, state.limits.responseBytesMax);
+  if (deletion.prevBytes > bytesMax) deletion.prevKvs = undefined;
   else deletion.prevKvs.push(kv);
   return pairBytes;
 }
@@ -185,7 +220,7 @@ function keepPair(state: StoreState, deletion: Deletion, record: Buffer): number
 function end(state: StoreState, deletion: Deletion): void {
   state.deletions.splice(state.deletions.indexOf(deletion), 1);
   const { main: revision, sub: deleted, prevKvs, lease } = deletion;
-  if (lease !== 0n) return;
+  if (lease !== 0n || deletion.isOfTxn) return;
   const answer = prevKvs === undefined ? ErrorCode.AnswerForgotten : { revision, deleted, prevKvs };
   state.endedDeletions.push({ revision, answer });
   rememberEnd(state, deletion);

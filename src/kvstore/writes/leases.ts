@@ -42,7 +42,8 @@ export function revokeLease(
 ): LeaseRevokeResult | ErrorCode {
   state.hasOpenEffects = true;
   if (!hasLease(state, request.id)) return ErrorCode.LeaseNotFound;
-  return { revision: endLease(state, request.id) };
+  endLease(state, request.id, state.limits.deleteAtOnceKeysMax);
+  return { revision: state.revision };
 }
 
 /** Applies a checkpoint. */
@@ -57,8 +58,10 @@ export function checkpointLeases(state: StoreState, request: LeaseCheckpointRequ
 /** Applies an expiry. */
 export function expire(state: StoreState, request: ExpireRequest): void {
   state.hasOpenEffects = true;
+  // The leader counted the keys when it proposed the entry, but more may have been attached since.
+  let keysLeft = state.limits.deleteAtOnceKeysMax;
   for (const { id, grantIndex } of request.leases) {
-    if (findLease(state, id)?.grantIndex === grantIndex) endLease(state, id);
+    if (findLease(state, id)?.grantIndex === grantIndex) keysLeft -= endLease(state, id, keysLeft);
   }
   for (const { session, lastIndex } of request.sessions) {
     if (state.sessions.open.get(session)?.lastIndex === lastIndex) {
@@ -67,8 +70,8 @@ export function expire(state: StoreState, request: ExpireRequest): void {
   }
 }
 
-/** Deletes a lease and its keys; returns the revision made, or the current one. */
-function endLease(state: StoreState, id: bigint): number {
+/** Deletes a lease and its keys, at most `keysMax` of them at once. Returns how many those were. */
+function endLease(state: StoreState, id: bigint, keysMax: number): number {
   deleteLease(state, id);
-  return deleteLeaseKeys(state, id);
+  return deleteLeaseKeys(state, id, keysMax);
 }

@@ -4,16 +4,21 @@
  * First all compares, nested ones too, are tried on the state as it is, which settles the branch
  * taken at each level: the course. Then what the course asks of the state is checked, and only then
  * does it run. So it is applied whole or not at all.
+ *
+ * This file runs a transaction in one step. large-txn.ts handles those that cover many keys.
  */
 
 import {
+  type DeleteRangeRequest,
   type DeleteRangeResult,
   FROM_KEY,
+  type KeyValue,
   OpKind,
   type PutRequest,
   type PutResult,
   type RangeRequest,
   type RangeResult,
+  SortTarget,
   Table,
   TXN_ANSWER_BYTES_MAX,
   type TxnOp,
@@ -23,14 +28,16 @@ import {
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
-import { holds } from '../reads/compare.ts';
+import { holds, holdsInSteps } from '../reads/compare.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
 import { range } from '../reads/range.ts';
+import type { Pace, Steps } from '../reads/steps.ts';
 import { hasLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import {
   beginWrite,
-  deleteRange,
+  deleteFound,
+  findKeys,
   finishWrite,
   put,
   type WriteTransaction,
@@ -45,9 +52,9 @@ export type Course = {
 };
 
 /** A course under way. */
-type Run = {
+export type Run = {
   readonly write: WriteTransaction;
-  /** What the answer may still grow by; negative once it is too large, and not gathered further. */
+  /** What is left of TXN_ANSWER_BYTES_MAX, which is the same on every member. */
   bytesLeft: number;
 };
 
@@ -55,12 +62,35 @@ type Run = {
 export function txn(state: StoreState, request: TxnRequest): TxnResult | ErrorCode {
   state.hasOpenEffects = true;
   const course = chooseCourse(state, request);
-  const refusal = checkPuts(state, course) || checkRanges(state, course);
+  const refusal = checkCourse(state, course);
   if (refusal !== 0) return refusal;
-  const run: Run = { write: beginWrite(state), bytesLeft: TXN_ANSWER_BYTES_MAX };
+  const run = beginRun(state);
   const result = runCourse(run, course);
   finishWrite(run.write);
-  return run.bytesLeft < 0 ? ErrorCode.AnswerForgotten : result;
+  return answerBytesLeft(run) < 0 ? ErrorCode.AnswerForgotten : result;
+}
+
+/** Starts the writes of a transaction. */
+export function beginRun(state: StoreState): Run {
+  return { write: beginWrite(state), bytesLeft: TXN_ANSWER_BYTES_MAX };
+}
+
+/**
+ * Returns how many bytes the response may still grow by on this member. Once that is negative,
+ * nothing more is collected.
+ */
+export function answerBytesLeft({ write, bytesLeft }: Run): number {
+  return bytesLeft - Math.max(0, TXN_ANSWER_BYTES_MAX - write.state.limits.responseBytesMax);
+}
+
+/** Counts pairs that were added to the response. */
+export function spendOnPairs(run: Run, kvs: readonly KeyValue[]): void {
+  for (const kv of kvs) run.bytesLeft -= kv.key.length + kv.value.length + PAIR_BYTES;
+}
+
+/** Returns the error that the operations of a course are rejected with, or 0. */
+export function checkCourse(state: StoreState, course: Course): ErrorCode | 0 {
+  return checkPuts(state, course) || checkRanges(state, course);
 }
 
 /** Tries the compares on the state as it is: the course of a transaction. */
@@ -70,6 +100,18 @@ export function chooseCourse(state: StoreState, request: TxnRequest): Course {
   const nested: Course[] = [];
   for (const op of ops) {
     if (op.kind === OpKind.Txn) nested.push(chooseCourse(state, op.request));
+  }
+  return { succeeded, ops, nested };
+}
+
+/** Like chooseCourse, in steps. No entry may be applied until it has finished. */
+export function* chooseCourseInSteps(pace: Pace, request: TxnRequest): Steps<Course> {
+  let succeeded = true;
+  for (const compare of request.compares) succeeded &&= yield* holdsInSteps(pace, compare);
+  const ops = succeeded ? request.success : request.failure;
+  const nested: Course[] = [];
+  for (const op of ops) {
+    if (op.kind === OpKind.Txn) nested.push(yield* chooseCourseInSteps(pace, op.request));
   }
   return { succeeded, ops, nested };
 }
@@ -140,13 +182,9 @@ function runCourse(run: Run, course: Course): TxnResult {
       case OpKind.Put:
         results.push({ kind: op.kind, result: runPut(run, op.request) });
         break;
-      case OpKind.DeleteRange: {
-        const { deleted, prevKvs } = deleteRange(run.write, op.request);
-        const result: DeleteRangeResult = { revision: revisionAsOf(run), deleted, prevKvs };
-        for (const kv of prevKvs) run.bytesLeft -= kv.key.length + kv.value.length + PAIR_BYTES;
-        results.push({ kind: op.kind, result });
+      case OpKind.DeleteRange:
+        results.push({ kind: op.kind, result: runDeletion(run, op.request) });
         break;
-      }
       case OpKind.Txn:
         results.push({ kind: op.kind, result: runCourse(run, course.nested[nested++]!) });
         break;
@@ -156,27 +194,39 @@ function runCourse(run: Run, course: Course): TxnResult {
 }
 
 /** The revision that an operation that just ran shows: that of the transaction once it wrote. */
-function revisionAsOf({ write }: Run): number {
+export function revisionAsOf({ write }: Run): number {
   return write.sub > 0 ? write.main : write.state.revision;
 }
 
 /** Undefined when the answer is too large. */
 function runRange(run: Run, request: RangeRequest): RangeResult | undefined {
-  if (run.bytesLeft < 0) return undefined;
-  const result = range(run.write.state, request, run.bytesLeft);
+  if (answerBytesLeft(run) < 0) return undefined;
+  // A sort counts keys that the response leaves out, so its limit must be the same on every member.
+  const bytesMax = request.sortTarget === SortTarget.Key ? answerBytesLeft(run) : run.bytesLeft;
+  const result = range(run.write.state, request, bytesMax);
   if (typeof result === 'number') {
     assert(result === ErrorCode.ReplyTooLarge, 'a range of a course was checked', result);
     run.bytesLeft = -1;
     return undefined;
   }
-  for (const kv of result.kvs) run.bytesLeft -= kv.key.length + kv.value.length + PAIR_BYTES;
+  spendOnPairs(run, result.kvs);
   return { ...result, revision: revisionAsOf(run) };
 }
 
-function runPut(run: Run, request: PutRequest): PutResult {
+function runDeletion(run: Run, request: DeleteRangeRequest): DeleteRangeResult {
+  const found = findKeys(run.write.state, request, Number.POSITIVE_INFINITY);
+  const prevKvs = deleteFound(run.write, found, request.prevKv, answerBytesLeft(run));
+  if (prevKvs === undefined) run.bytesLeft = -1;
+  else spendOnPairs(run, prevKvs);
+  return { revision: revisionAsOf(run), deleted: found.length, prevKvs: prevKvs ?? [] };
+}
+
+/** Runs a put of a course that passed checkCourse. */
+export function runPut(run: Run, request: PutRequest): PutResult {
   const done = put(run.write, request);
   assert(typeof done !== 'number', 'a put of a course was checked', done);
   const { prevKv } = done;
   if (prevKv !== undefined) run.bytesLeft -= prevKv.key.length + prevKv.value.length + PAIR_BYTES;
-  return { revision: revisionAsOf(run), prevKv };
+  const isKept = prevKv !== undefined && answerBytesLeft(run) >= 0;
+  return { revision: revisionAsOf(run), prevKv: isKept ? prevKv : undefined };
 }

@@ -10,7 +10,6 @@
 
 import {
   type DeleteRangeRequest,
-  type DeleteRangeResult,
   type KeyValue,
   type PutRequest,
   type PutResult,
@@ -21,6 +20,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 import { newestRevision } from '../reads/candidate.ts';
 import { boundsOf, isSingleKey } from '../reads/key-range.ts';
+import { PAIR_BYTES } from '../reads/pair-list.ts';
 import { visitsOf } from '../reads/steps.ts';
 import {
   createRevisionOf,
@@ -96,27 +96,30 @@ export function put(
   return { prevKv: request.prevKv ? before : undefined };
 }
 
-/** Deletes the keys of a range, in key order. The request is borrowed. */
-export function deleteRange(
-  transaction: WriteTransaction,
-  request: DeleteRangeRequest,
-): Omit<DeleteRangeResult, 'revision'> {
-  const found = findKeys(transaction.state, request, Number.POSITIVE_INFINITY);
-  return deleteFound(transaction, found, request.prevKv);
-}
-
-/** Deletes keys that were found, in their order. */
+/**
+ * Deletes keys that were found, in their order.
+ *
+ * @returns the deleted pairs if `hasPrevKvs`, or undefined if they exceed `prevBytesMax`. The keys
+ *   are deleted either way.
+ */
 export function deleteFound(
   transaction: WriteTransaction,
   found: readonly FoundKey[],
   hasPrevKvs: boolean,
-): Omit<DeleteRangeResult, 'revision'> {
-  const prevKvs: KeyValue[] = [];
+  prevBytesMax: number,
+): KeyValue[] | undefined {
+  let prevKvs: KeyValue[] | undefined = [];
+  let prevBytes = 0;
   for (const [key, record] of found) {
-    if (hasPrevKvs) prevKvs.push(readHead(transaction.state, record));
+    if (hasPrevKvs && prevKvs !== undefined) {
+      const kv = readHead(transaction.state, record);
+      prevBytes += kv.key.length + kv.value.length + PAIR_BYTES;
+      if (prevBytes > prevBytesMax) prevKvs = undefined;
+      else prevKvs.push(kv);
+    }
     removeKey(transaction, key, record);
   }
-  return { deleted: found.length, prevKvs };
+  return prevKvs;
 }
 
 /** The first keys that a request names, as many as `visitsMax`. The request is borrowed. */

@@ -1,6 +1,14 @@
 /** What an entry of the log does to the store. Deterministic: the same on every member. */
 
-import type { Asker, SessionOpenRequest, WriteResult } from '../../../include/kvstore.ts';
+import {
+  type Asker,
+  type KeySpan,
+  OpKind,
+  type SessionOpenRequest,
+  type TxnOp,
+  type TxnRequest,
+  type WriteResult,
+} from '../../../include/kvstore.ts';
 import {
   type Command,
   ErrorCode,
@@ -11,6 +19,7 @@ import {
 import { checkAccess, checkV2Write } from '../../kvstore/auth/check-access.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { isFull, isGrowth } from './full-store.ts';
+import { writeOf } from './write-of.ts';
 
 /** What applying came to; of what a leader proposes on its own account only the revision. */
 export type ApplyResult = WriteResult | ErrorCode;
@@ -40,10 +49,42 @@ export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
   }
 }
 
-function applyWrite(store: Store, command: Command, asker: Asker): ApplyResult {
+/**
+ * Does one step of the reading that a command needs before it can be applied in bounded time.
+ * Returns whether the command is ready. A transaction that will not run is not read for.
+ */
+export function prepareCommand(store: Store, logged: LoggedCommand): boolean {
+  const write = writeOf(logged);
+  if (write.type !== FrameType.Txn || !hasKeyRange(write.body)) return true;
+  const asker = logged.type === FrameType.As ? logged.asker : undefined;
+  const command = logged.type === FrameType.As ? logged.command : logged;
+  if (command.type === FrameType.Once && store.deletions.isAnswered(command.mark)) return true;
+  return refusalOf(store, write, asker) !== 0 || store.prepareTxn(write.body);
+}
+
+function hasKeyRange({ compares, success, failure }: TxnRequest): boolean {
+  return compares.some(isKeyRange) || success.some(opHasKeyRange) || failure.some(opHasKeyRange);
+}
+
+function opHasKeyRange(op: TxnOp): boolean {
+  if (op.kind === OpKind.Txn) return hasKeyRange(op.request);
+  return op.kind !== OpKind.Put && isKeyRange(op.request);
+}
+
+function isKeyRange({ rangeEnd }: KeySpan): boolean {
+  return rangeEnd.length > 0;
+}
+
+/** Returns the error that permissions or a full store reject a write with, or 0. */
+function refusalOf(store: Store, command: Command, asker: Asker): ErrorCode | 0 {
   const refusal = store.auth.status().isEnabled ? judge(store, command, asker) : 0;
   if (refusal !== 0) return refusal;
-  if (isFull(store) && isGrowth(command)) return ErrorCode.NoSpace;
+  return isFull(store) && isGrowth(command) ? ErrorCode.NoSpace : 0;
+}
+
+function applyWrite(store: Store, command: Command, asker: Asker): ApplyResult {
+  const refusal = refusalOf(store, command, asker);
+  if (refusal !== 0) return refusal;
   switch (command.type) {
     case FrameType.Put:
       return store.put(command.body);

@@ -76,6 +76,7 @@ function isOpHeldUp(deletions: Deletions, op: TxnOp): boolean {
     case OpKind.Put:
       return deletions.touches({ key: op.request.key, rangeEnd: NO_RANGE_END });
     case OpKind.DeleteRange:
+      if (op.request.rangeEnd.length > 0 && deletions.count() >= DELETIONS_MAX) return true;
       return deletions.touches(op.request);
     case OpKind.Txn:
       return isTxnHeldUp(deletions, op.request);

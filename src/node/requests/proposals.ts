@@ -66,6 +66,12 @@ export class Proposals {
     this.#waiting.push(proposal);
   }
 
+  /** Returns the decoded command of an entry, if it belongs to the oldest waiting proposal. */
+  commandOf(index: LogIndex, term: Term): LoggedCommand | undefined {
+    const oldest = this.#waiting.peek();
+    return oldest?.index === index && oldest.term === term ? oldest.command : undefined;
+  }
+
   /**
    * Takes out the proposal that an applied entry settles.
    *

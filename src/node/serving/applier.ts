@@ -6,6 +6,7 @@
  * on every member.
  *
  * While a large deletion is under way, an entry that would write its keys waits, and all behind it.
+ * A transaction over many keys is first prepared in steps, and later entries wait for that too.
  *
  * Invariant: the store's applied index ascends by one; entries it has already are skipped.
  */
@@ -38,7 +39,7 @@ import { checkV2Path } from '../../kvstore/auth/check-access.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { Ring } from '../../ring.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
-import { type ApplyResult, applyCommand } from '../applying/apply-command.ts';
+import { type ApplyResult, applyCommand, prepareCommand } from '../applying/apply-command.ts';
 import { isHeldUp } from '../applying/held-by-deletion.ts';
 import { writeOf } from '../applying/write-of.ts';
 import { writeReply } from '../applying/write-reply.ts';
@@ -85,14 +86,20 @@ type WaitingDeletion = {
   readonly proposal: Proposal;
 };
 
+/** A transaction that is answered once its deletions have ended. */
+type WaitingTxn = { readonly proposal: Proposal; readonly result: WriteResult };
+
 /** The committed entries of a member that wait to be applied. */
 export class Applier {
   readonly #options: ApplierOptions;
   readonly #waiting = new Ring<Entry>();
   #compactions: PhysicalCompaction[] = [];
   #deletions: WaitingDeletion[] = [];
+  #txns: WaitingTxn[] = [];
   /** The next entry waits for a deletion under way. */
   #isHeldUp = false;
+  /** The decoded command of the next entry, while that is held up or being prepared. */
+  #nextCommand: LoggedCommand | undefined = undefined;
   /** What the last entry was, if it was a write, and whether the store refused it. */
   #appliedType: FrameType | undefined = undefined;
   #isRefused = false;
@@ -123,10 +130,15 @@ export class Applier {
     for (let count = 0; count < APPLY_SLICE_ENTRIES && !store.isHalted(); count += 1) {
       const entry = this.#waiting.peek();
       if (entry === undefined || store.unflushedBytes() >= UNFLUSHED_BYTES_MAX) return;
-      this.#isHeldUp = this.#mustWait(entry);
-      if (this.#isHeldUp) return;
+      const command = this.#commandOf(entry);
+      this.#isHeldUp = command !== undefined && isHeldUp(store, command);
+      if (command !== undefined && (this.#isHeldUp || !prepareCommand(store, command))) {
+        this.#nextCommand = command;
+        return;
+      }
+      this.#nextCommand = undefined;
       this.#waiting.shift();
-      const answered = this.#apply(entry);
+      const answered = this.#apply(entry, command);
       const nowMs = clock.nowMs();
       this.#measure(nowMs - beganMs);
       if (answered !== undefined) onAnswered(answered, nowMs, this.#isRefused);
@@ -154,6 +166,7 @@ export class Applier {
   /** A snapshot took the place of what waited. */
   clear(): void {
     this.#waiting.clear();
+    this.#nextCommand = undefined;
     this.#isHeldUp = false;
   }
 
@@ -172,6 +185,7 @@ export class Applier {
     const lost = this.#deletions.filter(({ revision }) => !deletions.has(revision));
     this.#deletions = this.#deletions.filter(({ revision }) => deletions.has(revision));
     for (const { proposal } of lost) giveUp(proposal);
+    this.#answerTxns();
     this.#answerCompactions();
   }
 
@@ -187,6 +201,7 @@ export class Applier {
         if (this.#settle(proposal, answer)) onAnswered(proposal, clock.nowMs(), false);
       }
     }
+    if (this.#txns.length > 0) this.#answerTxns();
     return hasMore;
   }
 
@@ -200,6 +215,17 @@ export class Applier {
     return hasMore;
   }
 
+  #answerTxns(): void {
+    const { store, clock, onAnswered } = this.#options;
+    const waiting = this.#txns;
+    this.#txns = waiting.filter(({ result }) => store.deletions.has(result.revision));
+    for (const { proposal, result } of waiting) {
+      if (store.deletions.has(result.revision)) continue;
+      this.#answer(proposal, result);
+      onAnswered(proposal, clock.nowMs(), false);
+    }
+  }
+
   #answerCompactions(): void {
     const { store, clock, onAnswered } = this.#options;
     const removed = store.compactedPhysically();
@@ -211,14 +237,15 @@ export class Applier {
     }
   }
 
-  #mustWait(entry: Entry): boolean {
-    const { store } = this.#options;
-    if (store.deletions.count() === 0 || entry.type !== EntryType.Command) return false;
-    return isHeldUp(store, decodeCommand(entry.data));
+  /** Returns the command of the next entry; undefined if it has none or was applied already. */
+  #commandOf({ index, term, type, data }: Entry): LoggedCommand | undefined {
+    const { store, proposals } = this.#options;
+    if (type !== EntryType.Command || index <= store.applied().index) return undefined;
+    return this.#nextCommand ?? proposals.commandOf(index, term) ?? decodeCommand(data);
   }
 
   /** Returns the proposal that the entry was, if that is answered. */
-  #apply(entry: Entry): Proposal | undefined {
+  #apply(entry: Entry, command: LoggedCommand | undefined): Proposal | undefined {
     const { store, proposals, onLost, configurationAt, onConfiguration, metrics } = this.#options;
     const { index, term } = entry;
     const applied = store.applied().index;
@@ -228,15 +255,21 @@ export class Applier {
     const proposal = proposals.take(index, term, onLost);
     let isAnswered = false;
     this.#appliedType = undefined;
-    if (entry.type === EntryType.Command) {
-      const command = proposal?.command ?? decodeCommand(entry.data);
+    if (command !== undefined) {
+      const deletionsBefore = store.deletions.count();
       const result = this.#carryOut(command, proposal);
       const write = writeOf(command);
       metrics.writes.add(write, result);
       this.#appliedType = write.type;
       this.#isRefused = typeof result === 'number';
       this.#tellLessor(command, result);
-      if (proposal !== undefined) isAnswered = this.#settle(proposal, result);
+      const isDeleting = write.type === FrameType.Txn && store.deletions.count() > deletionsBefore;
+      if (proposal !== undefined && isDeleting && typeof result !== 'number') {
+        // If the client wrote to these keys right away, its write would hold up the whole log.
+        this.#txns.push({ proposal, result });
+      } else if (proposal !== undefined) {
+        isAnswered = this.#settle(proposal, result);
+      }
       if (command.type === FrameType.HashCheck) this.#options.onHashCheck(index);
     }
     const configuration = configurationAt(index);

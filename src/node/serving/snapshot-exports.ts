@@ -10,7 +10,7 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { StoreDamage, type TableSize } from '../../../include/kvstore.ts';
+import { SHARED_DELETIONS_VERSION, StoreDamage, type TableSize } from '../../../include/kvstore.ts';
 import {
   ErrorCode,
   KvorumError,
@@ -40,6 +40,9 @@ const AIM_MS = 300_000;
 
 /** Milliseconds until a client that has too much to read is looked at again. */
 const FULL_PAUSE_MS = 5;
+
+/** Milliseconds between checks whether the deletions that a snapshot waits for have ended. */
+const DELETION_PAUSE_MS = 10;
 
 /** Where a client's snapshot goes. */
 export type SnapshotSink = {
@@ -86,7 +89,7 @@ export class SnapshotExports {
   async open(limits: ViewLimits): Promise<SnapshotView> {
     const { store, isOpen, onFatal } = this.#options;
     try {
-      return this.#views.add(await store.exportSnapshot(), limits);
+      return this.#views.add(await store.exportSnapshot(() => this.#awaitDeletions()), limits);
     } catch (cause) {
       if (isOpen() && !(cause instanceof StoreDamage)) onFatal(cause);
       throw cause;
@@ -115,6 +118,19 @@ export class SnapshotExports {
     } finally {
       this.#streamCount -= 1;
     }
+  }
+
+  /**
+   * Returns a promise to wait for while the state cannot be exported. The watches of an older
+   * member would miss events if it received the deletions of a transaction half done.
+   */
+  #awaitDeletions(): Promise<void> | undefined {
+    const { store, clock, isOpen } = this.#options;
+    if (store.clusterVersion() >= SHARED_DELETIONS_VERSION || store.isHalted()) return undefined;
+    if (!store.deletions.sharesRevision()) return undefined;
+    return new Promise<void>((resolve, reject) => {
+      clock.after(DELETION_PAUSE_MS, () => (isOpen() ? resolve() : reject(storeClosed())));
+    });
   }
 
   async #send(reader: SnapshotView, sink: SnapshotSink): Promise<void> {
@@ -149,10 +165,12 @@ export class SnapshotExports {
   }
 
   #next(reader: SnapshotView): Buffer | undefined {
-    if (!this.#options.isOpen()) {
-      const why = 'kvorum: the state is being replaced, or the node stops: ask again';
-      throw new KvorumError(ErrorCode.SnapshotFailed, why);
-    }
+    if (!this.#options.isOpen()) throw storeClosed();
     return reader.next();
   }
+}
+
+function storeClosed(): KvorumError {
+  const why = 'kvorum: the state is being replaced, or the node stops: ask again';
+  return new KvorumError(ErrorCode.SnapshotFailed, why);
 }

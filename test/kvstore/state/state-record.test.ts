@@ -16,6 +16,8 @@ const deletion = {
   to: Buffer.from('z'),
   lease: 0n,
   compactRevision: 3,
+  isOfTxn: false,
+  sharesRevision: false,
   hasPrevKvs: true,
   session: 0,
   sequence: 0,

@@ -5,7 +5,7 @@ import type { Store, WatchStream } from '../../../include/kvstore.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryHome } from '../memory-base.ts';
-import { deleteOf, putOf } from '../store-requests.ts';
+import { deleteOf, delOp, putOf, putOp, txnOf } from '../store-requests.ts';
 import { Listener, watchOf } from './watch-requests.ts';
 import { account, catchUp } from './watched-store.ts';
 
@@ -211,4 +211,15 @@ t.test('thousands of watches are sorted out in steps, and all are told', async (
   t.equal(new Set(listener.take()).size, watchers + watchers / 2, 'ranges are told of b3 too');
   apply(put('b2'));
   t.equal(listener.take().length, watchers);
+});
+
+t.test('every watch receives its events of a transaction that deletes in steps', async (t) => {
+  const stage = await createStage(t);
+  const { store, stream, listener, apply } = stage;
+  stream.create(1, watchOf('a1'));
+  stream.create(2, watchOf('c', 'd'));
+  apply(() => store.txn(txnOf([], [putOp('a1', 'w'), delOp('b', 'c'), delOp('c', 'd')])));
+  t.equal(store.deletions.count(), 1);
+  finish(stage);
+  t.match(listener.take().sort(), [/^1: put a1/, '2: delete c1 8']);
 });

@@ -330,3 +330,22 @@ t.test('further large deletions wait when there are many', async (t) => {
     account(store);
   }
 });
+
+t.test(
+  'a large transaction is prepared in steps and answered when its keys are gone',
+  async (t) => {
+    const { store, applier, commit, told } = await createStage(t);
+    for (let i = 0; i < 2 * DELETE_AT_ONCE_KEYS_MAX; i += 1) commit(put(`k${i}`));
+    while (applier.canRun) applier.run();
+    const revision = store.revision();
+    commit({ type: FrameType.Txn, body: txnOf([], [putOp('a'), delOp('k', 'l', true)]) }, 1);
+    commit(put('b'), 2);
+    applier.run();
+    t.equal(store.revision(), revision, 'nothing is applied in the first step');
+    while (applier.canRun) applier.run();
+    t.same(told, ['2 answered']);
+    while (applier.deleteStep());
+    t.same(told, ['2 answered', '1 answered']);
+    t.equal(store.keyCount(), 2);
+  },
+);

@@ -3,6 +3,8 @@
 import t from 'tap';
 import type { SnapshotReader, Store } from '../../../include/kvstore.ts';
 import { ErrorCode, SNAPSHOT_QUEUED_BYTES, SNAPSHOT_STREAMS_MAX } from '../../../include/rpc.ts';
+import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
+import { openStore } from '../../../src/kvstore/store.ts';
 import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
 import { SnapshotExports, type SnapshotSink } from '../../../src/node/serving/snapshot-exports.ts';
 import {
@@ -12,6 +14,9 @@ import {
 } from '../../../src/node/serving/snapshot-views.ts';
 import { Throttle } from '../../../src/node/serving/throttle.ts';
 import { nextTick } from '../../cluster/processes.ts';
+import { createMemoryHome } from '../../kvstore/memory-base.ts';
+import { delOp, putOf, putOp, txnOf } from '../../kvstore/store-requests.ts';
+import { account } from '../../kvstore/watch/watched-store.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { clientOf } from '../clients/guarded.ts';
 import { LoneMember } from '../lone-member.ts';
@@ -279,4 +284,26 @@ t.test('a member aborts a stalled snapshot, and its file stops growing', async (
   const abortedBytes = member.store.size().dbSizeBytes;
   for (let round = 0; round < 12; round += 1) await overwrite();
   t.ok((await overwrite()) < abortedBytes + quotaBytes);
+});
+
+t.test('with members of 0.2, a snapshot waits for the deletions of a transaction', async (t) => {
+  for (const version of [5, 6]) {
+    const clock = new ManualClock();
+    const store = await openStore(createMemoryHome(), { ...STORE_LIMITS, deleteAtOnceKeysMax: 0 });
+    store.raiseClusterVersion(version);
+    store.put(putOf('k', 'v'));
+    store.txn(txnOf([], [putOp('a'), delOp('k', 'l')]));
+    account(store);
+    const exports = new SnapshotExports({
+      ...{ store, clock, throttle: new Throttle(clock, () => 0), metrics: new NodeMetrics() },
+      ...{ quotaBytes: QUOTA_BYTES, isOpen: () => true, onFatal: () => t.fail('fatal') },
+    });
+    const opening = exports.open(PEER_SNAPSHOT_LIMITS);
+    const isOpened = await Promise.race([opening.then(() => true), nextTick().then(() => false)]);
+    t.equal(isOpened, version === 6);
+    while (store.deletions.step());
+    clock.advance(1_000);
+    (await opening).close();
+    await store.close();
+  }
 });

@@ -1,0 +1,282 @@
+/**
+ * Applies transactions whose ranges cover too many keys for one event-loop iteration.
+ *
+ *   plan     in steps, while the entry and all later ones wait. The transaction runs on a scratch
+ *            copy of the state, where a range deletion only counts and masks its keys. This yields
+ *            the response and a list of writes, and changes nothing in the store.
+ *   commit   in one step. Puts and the first few deletions are written. The other ranges become
+ *            deletions in progress (deletions.ts), each with its share of sub revisions reserved.
+ *
+ * Invariant: the response and the stored records are exactly those of txn.ts. Members may therefore
+ * choose either path independently, and members of older releases agree with both.
+ *
+ * A deletion in progress requires that its range holds no live key, but a transaction may put a key
+ * into a range that it deletes. So ranges are split at the keys that the transaction puts, and
+ * those keys are handled one by one.
+ */
+
+import {
+  CompareTarget,
+  type DeleteRangeRequest,
+  type DeleteRangeResult,
+  type KeyValue,
+  OpKind,
+  type PutRequest,
+  type RangeRequest,
+  type RangeResult,
+  type ScanBounds,
+  SortOrder,
+  SortTarget,
+  Table,
+  type TxnOp,
+  type TxnOpResult,
+  type TxnRequest,
+  type TxnResult,
+} from '../../../include/kvstore.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
+import { assert } from '../../assert.ts';
+import { isEmptyRange } from '../map/pair-cursor.ts';
+import { createScratchMap } from '../map/scratch-map.ts';
+import { countKeys } from '../reads/count.ts';
+import { boundsOf, isSingleKey, type KeyRange } from '../reads/key-range.ts';
+import { isWithin, liveRecord, visibleParts } from '../reads/live-keys.ts';
+import { readRange } from '../reads/range.ts';
+import { type Pace, type Steps, takeTurns, visitsOf } from '../reads/steps.ts';
+import { RecentCounts } from '../state/recent-counts.ts';
+import { RecentValues } from '../state/recent-values.ts';
+import type { StoreState } from '../state/store-state.ts';
+import { deferDeletion } from './deletions.ts';
+import {
+  answerBytesLeft,
+  beginRun,
+  type Course,
+  checkCourse,
+  chooseCourseInSteps,
+  type Run,
+  revisionAsOf,
+  runPut,
+  spendOnPairs,
+} from './txn.ts';
+import { beginWrite, findInBounds, finishWrite, put, removeKey } from './write-transaction.ts';
+
+/** ByteMap.countSome looks at one unflushed write per this many keys that it may count. */
+const COUNTS_PER_KEY = 32;
+
+const ZERO_BYTE = Buffer.alloc(1);
+
+/** A range request for all pairs at the newest revision, without its keys. */
+const ALL_CURRENT_PAIRS: Omit<RangeRequest, 'key' | 'rangeEnd'> = {
+  ...{ limit: 0, revision: 0, sortOrder: SortOrder.None, sortTarget: SortTarget.Key },
+  ...{ serializable: false, keysOnly: false, countOnly: false, pageBytes: 0, uncounted: true },
+  ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
+};
+
+/** One write of a planned transaction. */
+type PlannedWrite =
+  | { readonly kind: 'put'; readonly request: PutRequest }
+  | { readonly kind: 'deleteKey'; readonly key: Buffer }
+  | { readonly kind: 'deleteRange'; readonly bounds: ScanBounds; readonly count: number };
+
+/** The outcome of a transaction. Valid until the next entry is applied. */
+export type TxnPlan = {
+  readonly writes: readonly PlannedWrite[];
+  readonly result: TxnResult | ErrorCode;
+};
+
+/** A transaction that is running on the scratch state. */
+type Planning = Run & {
+  readonly pace: Pace;
+  /** The keys that the transaction puts, in order. */
+  readonly putKeys: readonly Buffer[];
+  readonly writes: PlannedWrite[];
+};
+
+/** Whether the ranges of a transaction, in either branch, cover too many keys for one step. */
+export function isLargeTxn(state: StoreState, request: TxnRequest): boolean {
+  return keysLeftAfter(state, request, state.limits.deleteAtOnceKeysMax) < 0;
+}
+
+/** Subtracts the keys in the ranges of a transaction from `keysMax`; stops once it is negative. */
+function keysLeftAfter(state: StoreState, request: TxnRequest, keysMax: number): number {
+  let left = keysMax;
+  for (const compare of request.compares) {
+    if (isSingleKey(compare)) continue;
+    // The size of the values is unknown until they are read.
+    if (compare.target === CompareTarget.Value) return -1;
+    left = keysLeftAfterRange(state, Table.Keys, compare, left);
+  }
+  for (const op of request.success) left = keysLeftAfterOp(state, op, left);
+  for (const op of request.failure) left = keysLeftAfterOp(state, op, left);
+  return left;
+}
+
+function keysLeftAfterOp(state: StoreState, op: TxnOp, keysMax: number): number {
+  if (op.kind === OpKind.Txn) return keysLeftAfter(state, op.request, keysMax);
+  if (op.kind === OpKind.Put || isSingleKey(op.request)) return keysMax;
+  const left = keysLeftAfterRange(state, Table.Keys, op.request, keysMax);
+  const isHistorical = op.kind === OpKind.Range && op.request.revision > 0;
+  return isHistorical ? keysLeftAfterRange(state, Table.Tombstones, op.request, left) : left;
+}
+
+function keysLeftAfterRange(
+  state: StoreState,
+  table: Table,
+  keys: KeyRange,
+  keysMax: number,
+): number {
+  if (keysMax < 0) return keysMax;
+  const { count, rest } = state.map.countSome(
+    table,
+    boundsOf(keys),
+    COUNTS_PER_KEY * (keysMax + 1),
+  );
+  const mayHaveLongKeys = count > 0 && state.outsized.longCount > 0;
+  return rest !== undefined || mayHaveLongKeys ? -1 : keysMax - count;
+}
+
+/**
+ * Returns a copy of the state that can be written to without effect on the store. It stays valid
+ * while deletions and compaction continue, but not after another entry is applied.
+ */
+export function scratchState(state: StoreState): StoreState {
+  return {
+    ...state,
+    map: createScratchMap(state.map),
+    recent: new RecentValues(),
+    counts: new RecentCounts(),
+    deletions: [...state.deletions],
+    outsized: { ...state.outsized },
+  };
+}
+
+/** Plans a transaction that passed checkRequest. `pace.state()` must be a scratch state. */
+export function* planTxn(pace: Pace, request: TxnRequest): Steps<TxnPlan> {
+  const state = pace.state();
+  const course = yield* chooseCourseInSteps(pace, request);
+  const refusal = checkCourse(state, course);
+  if (refusal !== 0) return { writes: [], result: refusal };
+  const putKeys = putKeysOf(course).sort(Buffer.compare);
+  const planning: Planning = { ...beginRun(state), pace, putKeys, writes: [] };
+  const result = yield* planCourse(planning, course);
+  const isForgotten = answerBytesLeft(planning) < 0;
+  return { writes: planning.writes, result: isForgotten ? ErrorCode.AnswerForgotten : result };
+}
+
+/** Applies the plan of the current entry to the store's state. */
+export function commitTxn(state: StoreState, { writes, result }: TxnPlan): TxnResult | ErrorCode {
+  const write = beginWrite(state);
+  const isOnlyWrite = writes.length === 1;
+  let keysLeft = state.limits.deleteAtOnceKeysMax;
+  for (const planned of writes) {
+    if (planned.kind === 'put') {
+      const done = put(write, { ...planned.request, prevKv: false });
+      assert(typeof done !== 'number', 'a planned put succeeds', done);
+    } else if (planned.kind === 'deleteKey') {
+      const record = state.map.get(Table.Keys, planned.key);
+      assert(record !== undefined, 'a key exists when its planned deletion is applied');
+      removeKey(write, planned.key, record);
+    } else {
+      const { bounds, count } = planned;
+      const found = count <= keysLeft ? findInBounds(state, bounds, keysLeft) : [];
+      for (const [key] of found) keysLeft -= visitsOf(key);
+      if (found.length < count) deferDeletion(write, bounds, count, !isOnlyWrite);
+      else for (const [key, record] of found) removeKey(write, key, record);
+    }
+  }
+  finishWrite(write);
+  return result;
+}
+
+function putKeysOf({ ops, nested }: Course): Buffer[] {
+  const own = ops.flatMap((op) => (op.kind === OpKind.Put ? [op.request.key] : []));
+  return own.concat(nested.flatMap(putKeysOf));
+}
+
+function* planCourse(planning: Planning, course: Course): Steps<TxnResult> {
+  const { pace, writes } = planning;
+  const results: TxnOpResult[] = [];
+  let nested = 0;
+  for (const op of course.ops) {
+    switch (op.kind) {
+      case OpKind.Range: {
+        const result = yield* planRange(planning, op.request);
+        if (result !== undefined) results.push({ kind: op.kind, result });
+        break;
+      }
+      case OpKind.Put:
+        results.push({ kind: op.kind, result: runPut(planning, op.request) });
+        writes.push({ kind: 'put', request: op.request });
+        break;
+      case OpKind.DeleteRange:
+        results.push({ kind: op.kind, result: yield* planDeletion(planning, op.request) });
+        break;
+      case OpKind.Txn: {
+        const result = yield* planCourse(planning, course.nested[nested++]!);
+        results.push({ kind: op.kind, result });
+        break;
+      }
+    }
+    pace.visitsLeft -= 1;
+    yield* takeTurns(pace);
+  }
+  return { revision: revisionAsOf(planning), succeeded: course.succeeded, results };
+}
+
+/** Returns undefined when the response is too large. */
+function* planRange(planning: Planning, request: RangeRequest): Steps<RangeResult | undefined> {
+  const bytesMax = answerBytesLeft(planning);
+  if (bytesMax < 0) return undefined;
+  const { pace, bytesLeft: sortBytesMax } = planning;
+  const { revision } = pace.state();
+  const result = yield* readRange(pace, request, bytesMax, revision, undefined, sortBytesMax);
+  if (typeof result === 'number') {
+    assert(result === ErrorCode.ReplyTooLarge, 'a range of a course was checked', result);
+    planning.bytesLeft = -1;
+    return undefined;
+  }
+  spendOnPairs(planning, result.kvs);
+  return { ...result, revision: revisionAsOf(planning) };
+}
+
+function* planDeletion(planning: Planning, request: DeleteRangeRequest): Steps<DeleteRangeResult> {
+  const { key, rangeEnd } = request;
+  let prevKvs: readonly KeyValue[] = [];
+  if (request.prevKv) {
+    prevKvs = (yield* planRange(planning, { ...ALL_CURRENT_PAIRS, key, rangeEnd }))?.kvs ?? [];
+  }
+  const subBefore = planning.write.sub;
+  if (isSingleKey(request)) {
+    planKeyDeletion(planning, key);
+  } else {
+    const bounds = boundsOf(request);
+    let { from } = bounds;
+    for (const putKey of planning.putKeys) {
+      if (!isWithin({ from, to: bounds.to }, putKey)) continue;
+      yield* planRangeDeletion(planning, { from, to: putKey, reverse: false });
+      planKeyDeletion(planning, putKey);
+      from = Buffer.concat([putKey, ZERO_BYTE]);
+    }
+    yield* planRangeDeletion(planning, { ...bounds, from });
+  }
+  return { revision: revisionAsOf(planning), deleted: planning.write.sub - subBefore, prevKvs };
+}
+
+function planKeyDeletion({ write, writes }: Planning, key: Buffer): void {
+  const record = liveRecord(write.state, key);
+  if (record === undefined) return;
+  removeKey(write, key, record);
+  writes.push({ kind: 'deleteKey', key });
+}
+
+/** Counts and masks the keys in `range` that earlier operations have not masked already. */
+function* planRangeDeletion({ pace, write, writes }: Planning, range: ScanBounds): Steps<void> {
+  if (isEmptyRange(range)) return;
+  const { state } = write;
+  for (const bounds of visibleParts(state, range, state.revision)) {
+    const count = yield* countKeys(pace, [bounds], state.revision);
+    assert(count !== undefined, 'the newest revision is never compacted');
+    if (count === 0) continue;
+    deferDeletion(write, bounds, count, true);
+    writes.push({ kind: 'deleteRange', bounds, count });
+  }
+}
