@@ -16,6 +16,12 @@ export const LEASE_TTL_SECONDS_MAX = 9_000_000_000;
 /** Seconds between checkpoints of what is left of long leases (etcd: 5 minutes). */
 export const LEASE_CHECKPOINT_SECONDS = 300;
 
+/**
+ * Milliseconds of each stall of the leader that count against leases and sessions. The rest of the
+ * stall does not. Shorter waits are normal under load.
+ */
+export const LEASE_STALL_GRACE_MS = 250;
+
 /** Most leases and sessions that one ExpireRequest ends: a millisecond or two of applying. */
 export const EXPIRE_BATCH_MAX = 200;
 

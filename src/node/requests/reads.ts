@@ -3,6 +3,8 @@
  * it. What concerns a lease's time counts as one: only who has just been confirmed as leader may
  * say how long a lease lives.
  *
+ * A keep-alive may leave its round once that is granted, without waiting for the store.
+ *
  * Reads that arrive while a round is under way share the next one, so that a node has at most one
  * round in flight and its cost is spread over all who came meanwhile.
  *
@@ -15,7 +17,7 @@ import {
   type ReadGrant,
   type Term,
 } from '../../../include/node.ts';
-import { ErrorCode, type FrameType, type Request } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, type Request } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 import type { Clock } from '../../clock.ts';
 import { Ring } from '../../ring.ts';
@@ -56,6 +58,13 @@ export type Round = Required<ReadStage> & {
   readonly reads: readonly Read[];
 };
 
+/** A granted round that waits for the store. */
+type Granted = Omit<Round, 'reads'> & {
+  reads: readonly Read[];
+  /** It has keep-alives that `offerKeepAlives` has not offered yet. Undefined until checked. */
+  hasKeepAlives?: boolean;
+};
+
 /** The waiting reads of a member. */
 export class Reads {
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -64,7 +73,7 @@ export class Reads {
   #round = 0;
   #isAsked = false;
   #askedMs = 0;
-  readonly #granted = new Ring<Round>();
+  readonly #granted = new Ring<Granted>();
   #count = 0;
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
@@ -85,6 +94,11 @@ export class Reads {
   /** Whether reads wait for a round and none is under way. */
   get isRoundDue(): boolean {
     return !this.#isAsked && this.#gathering.length > 0;
+  }
+
+  /** When the round that waits for its index began; infinite when there is none. */
+  get askedSinceMs(): number {
+    return this.#isAsked ? this.#askedMs : Number.POSITIVE_INFINITY;
   }
 
   /** Begins a round when one is due; returns its number, or 0 for none. */
@@ -134,6 +148,33 @@ export class Reads {
     return oldest;
   }
 
+  /** Whether keep-alives that were granted by `grantedByMs` wait and have not been offered. */
+  hasKeepAlives(grantedByMs: number): boolean {
+    for (let slot = 0; slot < this.#granted.count; slot += 1) {
+      const round = this.#granted.at(slot)!;
+      if (round.grantedMs > grantedByMs) break;
+      round.hasKeepAlives ??= round.reads.some(isKeepAlive);
+      if (round.hasKeepAlives) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Offers each keep-alive of the granted rounds up to `index` once.
+   * @param answer returns whether it answered the keep-alive; if not, that stays in its round
+   */
+  offerKeepAlives(index: LogIndex, answer: (read: Read, round: Round) => boolean): void {
+    for (let slot = 0; slot < this.#granted.count; slot += 1) {
+      const round = this.#granted.at(slot)!;
+      if (round.index > index) return;
+      if (round.hasKeepAlives === false) continue;
+      round.hasKeepAlives = false;
+      const kept = round.reads.filter((read) => !isKeepAlive(read) || !answer(read, round));
+      this.#count -= round.reads.length - kept.length;
+      round.reads = kept;
+    }
+  }
+
   /**
    * Takes out the reads whose time is up, and those for which nobody waits any more.
    * @param onExpired is told of the former how far each has come
@@ -163,6 +204,10 @@ export class Reads {
     this.#asked = [];
     this.#isAsked = false;
   }
+}
+
+function isKeepAlive({ request }: Read): boolean {
+  return request.type === FrameType.LeaseKeepAlive;
 }
 
 function sift(reads: readonly Read[], nowMs: number, onExpired: (read: Read) => void): Read[] {

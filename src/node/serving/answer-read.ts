@@ -28,6 +28,7 @@ import type { Asker } from '../requests/asker.ts';
 import type { LongReads } from '../requests/long-reads.ts';
 import type { Read, ReadRequest, Round } from '../requests/reads.ts';
 import type { Lessor } from './lessor.ts';
+import type { PendingLeaseChanges } from './pending-lease-changes.ts';
 import type { V2Clock } from './v2-clock.ts';
 
 /** What answering needs of a member. */
@@ -99,6 +100,25 @@ export function answerRead(member: AnswerOptions, read: Read, round: Round | und
       orLoss(asker, id, () => answerLease(member, asker, id, request));
       return member.onAnswered(read, round, false);
   }
+}
+
+/**
+ * Answers a keep-alive of a granted round before the store has reached the round's index, if it
+ * succeeds and no unapplied entry changes its lease. Returns whether it did.
+ */
+export function answerKeepAliveEarly(
+  member: AnswerOptions,
+  read: Read,
+  round: Round,
+  pending: Pick<PendingLeaseChanges, 'has'>,
+): boolean {
+  const { request, term } = read;
+  if (request.type !== FrameType.LeaseKeepAlive || member.lessor.term !== term) return false;
+  const { id } = request.body;
+  if (pending.has(id) || !member.lessor.isRenewable(id)) return false;
+  if (checkRead(member.store, read) !== 0) return false;
+  answerRead(member, read, round);
+  return true;
 }
 
 /** Whether who asks may read that, as things are now. */

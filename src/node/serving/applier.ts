@@ -113,6 +113,13 @@ export class Applier {
     return this.#waiting.count;
   }
 
+  /** Returns the waiting entry with that index, if there is one. */
+  entryAt(index: LogIndex): Entry | undefined {
+    const first = this.#waiting.peek();
+    if (first === undefined || index < first.index) return undefined;
+    return this.#waiting.at(index - first.index);
+  }
+
   /** Takes committed entries, in log order. */
   add(entries: readonly Entry[]): void {
     for (let slot = 0; slot < entries.length; slot += 1) this.#waiting.push(entries[slot]!);

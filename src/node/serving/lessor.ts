@@ -62,6 +62,7 @@ export type LessorOptions = {
     Store,
     'lease' | 'session' | 'countLeaseKeys' | 'visitLeases' | 'visitSessions'
   >;
+  /** Stands still while the leader is stalled (lease-clock.ts). */
   readonly clock: Pick<Clock, 'nowMs'>;
   /** Puts a command into the log; returns whether it was taken. */
   readonly propose: (command: InternalCommand) => boolean;
@@ -178,8 +179,8 @@ export class Lessor {
   }
 
   /**
-   * Gives a lease its full time again. The caller knows that this member still leads and has
-   * applied all that was committed when it was asked; clears the checkpoint first (see
+   * Gives a lease its full time again. The caller knows that this member still leads and that
+   * no committed, unapplied entry changes the lease; it clears the checkpoint first (see
    * `isCheckpointed`).
    *
    * @returns its seconds; 0 when it is gone, or its end is in the log already
@@ -201,6 +202,12 @@ export class Lessor {
   isCheckpointed(id: bigint): boolean {
     const lease = this.#find(id);
     return lease?.isCheckpointed === true && !lease.isExpiring;
+  }
+
+  /** Whether `renew` would succeed without an entry in the log. */
+  isRenewable(id: bigint): boolean {
+    const lease = this.#find(id);
+    return lease !== undefined && !lease.isExpiring && !lease.isCheckpointed;
   }
 
   /** The clearing of a lease's checkpoint was proposed: none may follow it until it is applied. */

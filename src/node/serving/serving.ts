@@ -37,9 +37,17 @@ import type { Read, Reads, Round } from '../requests/reads.ts';
 import { type RequestTimes, UNTIMED } from '../requests/request-times.ts';
 import type { ScrubState } from '../upkeep/scrub.ts';
 import { MemberUpkeep } from '../upkeep/upkeep.ts';
-import { type AnswerOptions, answerHash, answerLeaseList, answerRead } from './answer-read.ts';
+import {
+  type AnswerOptions,
+  answerHash,
+  answerKeepAliveEarly,
+  answerLeaseList,
+  answerRead,
+} from './answer-read.ts';
 import { Applier } from './applier.ts';
+import { LeaseClock } from './lease-clock.ts';
 import { Lessor, NO_TERM } from './lessor.ts';
+import { PendingLeaseChanges } from './pending-lease-changes.ts';
 import { Removal } from './removal.ts';
 import { SnapshotExports } from './snapshot-exports.ts';
 import { Throttle } from './throttle.ts';
@@ -83,10 +91,18 @@ export type ServingOptions = {
 /** Watches that one turn looks at when rights have changed. */
 const LOOKS_MAX = 1_000;
 
+/**
+ * Milliseconds that a keep-alive waits for a backlog that is being applied. Skipping ahead means
+ * decoding that backlog twice, which is not worth it for a short one.
+ */
+const KEEP_ALIVE_WAIT_MS = 50;
+
 /** The store of a member at work. */
 export class Serving {
   readonly #options: ServingOptions;
   readonly #lessor: Lessor;
+  readonly #leaseClock: LeaseClock;
+  readonly #pendingLeases = new PendingLeaseChanges();
   readonly #applier: Applier;
   readonly #answers: AnswerOptions;
   readonly #upkeep: MemberUpkeep;
@@ -114,7 +130,12 @@ export class Serving {
   constructor(options: ServingOptions) {
     this.#options = options;
     const { store, clock, proposals, header, redirect, raft, proposer, metrics, times } = options;
-    const lessor = new Lessor({ store, clock, propose: (command) => proposer.propose(command) });
+    this.#leaseClock = new LeaseClock(clock);
+    const lessor = new Lessor({
+      store,
+      clock: this.#leaseClock,
+      propose: (command) => proposer.propose(command),
+    });
     this.#lessor = lessor;
     this.versions = new Versions({ ...options, propose: (command) => proposer.propose(command) });
     const { answerMembers } = options;
@@ -186,6 +207,7 @@ export class Serving {
     const { store, reads, clock, schedulePump } = this.#options;
     this.#followTerm();
     unlessDamaged(() => this.#applier.run(), undefined);
+    this.#observeStalls();
     this.#raiseMark();
     this.v2Clock.follow();
     const isLooking = this.#followRights();
@@ -196,10 +218,11 @@ export class Serving {
       if (ready === undefined) break;
       this.#answerRound(ready);
     }
+    const isScanning = unlessDamaged(() => this.#answerKeepAlives(), false);
     const hasRead = this.#longReads.step();
     const hasUntold = this.#tellWatches();
     unlessDamaged(() => this.#flush(clock.nowMs()), undefined);
-    if (hasUntold || this.#applier.canRun || hasRead || isLooking) schedulePump();
+    if (hasUntold || this.#applier.canRun || hasRead || isLooking || isScanning) schedulePump();
     this.#removal.run();
   }
 
@@ -212,6 +235,7 @@ export class Serving {
   /** One tick of the clock, or several slept through. */
   tick(): void {
     this.#followTerm();
+    this.#observeStalls();
     unlessDamaged(() => this.#lessor.tick(), undefined);
     if (!this.isCorrupt) unlessDamaged(() => this.#v2Expiry.tick(), undefined);
     this.#upkeep.tick();
@@ -279,6 +303,26 @@ export class Serving {
   /** Names all leases. */
   answerLeaseList(asker: Asker, id: number): void {
     answerLeaseList(this.#answers, asker, id);
+  }
+
+  #observeStalls(): void {
+    const { store, raft, reads } = this.#options;
+    this.#leaseClock.observe(store.applied().index, core.lastIndex(raft), reads.askedSinceMs);
+  }
+
+  /** Answers keep-alives that only wait for the store. Returns whether it needs another pump. */
+  #answerKeepAlives(): boolean {
+    const { store, reads, clock } = this.#options;
+    const applier = this.#applier;
+    if (applier.backlog === 0 || this.#lessor.term === NO_TERM) return false;
+    const waitMs = applier.canRun ? KEEP_ALIVE_WAIT_MS : 0;
+    if (!reads.hasKeepAlives(clock.nowMs() - waitMs)) return false;
+    const pending = this.#pendingLeases;
+    const hasMore = pending.scan(store.applied().index, (index) => applier.entryAt(index));
+    reads.offerKeepAlives(pending.scannedIndex, (read, round) =>
+      answerKeepAliveEarly(this.#answers, read, round, pending),
+    );
+    return hasMore;
   }
 
   /** Tells watches what is new, or ends them; returns whether some are left for another pump. */
