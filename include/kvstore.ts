@@ -309,8 +309,8 @@ export type Store = {
   readonly visitLeases: (visit: (lease: Lease) => unknown, from?: bigint) => void;
   /** How many keys hang on a lease, counted up to about `countMax`. */
   readonly countLeaseKeys: (id: bigint, countMax: number) => number;
-  /** The keys that hang on a lease, in key order. */
-  readonly leaseKeys: (id: bigint) => readonly Buffer[];
+  /** The keys attached to a lease, in key order, up to the one that exceeds `bytesMax`. */
+  readonly leaseKeys: (id: bigint, bytesMax?: number) => readonly Buffer[];
   /** The session of an id; undefined when there is none. */
   readonly session: (id: number) => Session | undefined;
   /** Visits every session, in no promised order. */

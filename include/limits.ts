@@ -7,7 +7,7 @@ import { REQUEST_BYTES_MAX, TXN_OPS_MAX, TXN_PARTS_MAX } from './kvstore.ts';
 import { SLOW_APPLY_MS } from './node.ts';
 import { LEARNERS_MAX, PEER_SILENCE_MAX_MS } from './rpc.ts';
 
-/** One of each; all have a value. */
+/** The limits of one server. */
 export type Limits = {
   /** Bytes of a write, key and value included (--max-request-bytes). */
   readonly requestBytesMax: number;
@@ -29,6 +29,8 @@ export type Limits = {
   readonly pingTimeoutMs: number;
   /** Milliseconds from which on an entry counts as slow to apply (--warning-apply-duration). */
   readonly slowApplyMs: number;
+  /** Memory that limits are sized from; detected if 0 or left out (--memory-limit-bytes). */
+  readonly memoryBytes?: number;
 };
 
 /** What holds unless flags say otherwise. */

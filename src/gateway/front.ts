@@ -7,13 +7,7 @@
  */
 
 import type { Socket } from 'node:net';
-import {
-  type AccessRules,
-  type EtcdRelease,
-  OPEN_ACCESS,
-  UNFINISHED_BYTES_MAX,
-  UNREAD_BYTES_MAX,
-} from '../../include/gateway.ts';
+import { type AccessRules, type EtcdRelease, OPEN_ACCESS } from '../../include/gateway.ts';
 import { ENVELOPE_BYTES } from '../../include/limits.ts';
 import type { Log } from '../../include/log.ts';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
@@ -97,16 +91,17 @@ export class Front {
   /** @throws KvorumError BadCredentials */
   constructor(options: FrontOptions) {
     this.#options = options;
-    const { limits } = options.node;
+    const { limits, memory } = options.node;
     const { threadCount } = options;
+    const messageBytesMax = limits.requestBytesMax + ENVELOPE_BYTES;
     this.#budget = {
       heldBytes: 0,
-      heldBytesMax: UNFINISHED_BYTES_MAX / threadCount,
-      messageBytesMax: limits.requestBytesMax + ENVELOPE_BYTES,
+      heldBytesMax: Math.max(memory.unfinishedBytesMax / threadCount, messageBytesMax),
+      messageBytesMax,
     };
     this.#keepAlive = new KeepAlive(options.clock, limits);
     this.#refusals = new Refusals(options.clock, options.log);
-    this.#outboxes = new Outboxes(options.clock, UNREAD_BYTES_MAX / threadCount);
+    this.#outboxes = new Outboxes(options.clock, memory.unreadBytesMax / threadCount);
     this.#timeouts = new RequestTimeouts(options.clock);
     this.#http1 = new Http1Server(this.#outboxes, this.#timeouts, (exchange) =>
       this.#onExchange(exchange),

@@ -17,6 +17,9 @@ import type { Flags } from '../line/settings.ts';
 /** A peer says something so often; one sign of life may be late. */
 const PEER_MS_MIN = 2 * PING_INTERVAL_MS;
 
+/** Rejects a number that was meant as megabytes. */
+const MEMORY_LIMIT_BYTES_MIN = 64 * 1024 * 1024;
+
 /** What a flag is about, what it takes, and what is said of it. */
 type LimitFlag = {
   readonly limit: keyof Limits;
@@ -41,6 +44,11 @@ export const LIMIT_FLAGS: Readonly<Record<string, LimitFlag>> = {
     ...{ limit: 'txnOpsMax', kind: 'integer', least: 1, most: TXN_OPS_CEILING },
     initial: String(LIMITS.txnOpsMax),
     text: `most operations of a transaction; for all members alike, at most ${TXN_OPS_CEILING}`,
+  },
+  'memory-limit-bytes': {
+    ...{ limit: 'memoryBytes', kind: 'integer', least: MEMORY_LIMIT_BYTES_MIN, most: NO_END },
+    initial: '',
+    text: 'Memory that response and buffer limits are sized from (default: cgroup limit or RAM)',
   },
   'max-learners': {
     ...{ limit: 'learnersMax', kind: 'integer', least: 1, most: NO_END },

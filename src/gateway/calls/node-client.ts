@@ -10,6 +10,7 @@ import { DIAL_TIMEOUT_MS } from '../../../include/client.ts';
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
+import type { MemoryBudget } from '../../../include/memory.ts';
 import type { NodeId, NodeStatus } from '../../../include/node.ts';
 import {
   ErrorCode,
@@ -30,6 +31,7 @@ import { openMemberWay } from '../../client/routing/member-way.ts';
 import { Router } from '../../client/routing/router.ts';
 import type { Way } from '../../client/routing/way.ts';
 import type { Clock } from '../../clock.ts';
+import { memoryBudget } from '../../memory.ts';
 import type { Random } from '../../random.ts';
 import type { OpenStream } from '../../rpc/connections/dial.ts';
 import { type MarkMemory, StateMark } from '../../rpc/connections/state-mark.ts';
@@ -92,6 +94,7 @@ export class NodeClient {
   readonly endpoint: Endpoint;
   /** What it takes. */
   readonly limits: Limits;
+  readonly memory: MemoryBudget;
   /** By what an answer of the node may be kept; undefined where it is to be asked each time. */
   readonly mark: StateMark | undefined;
   /** As of the last answer. */
@@ -109,6 +112,7 @@ export class NodeClient {
     this.memberId = memberIdOf(options.clusterId, options.nodeId);
     const { tls, limits = LIMITS } = options;
     this.limits = limits;
+    this.memory = memoryBudget(limits);
     this.peerScheme = tls?.peer === undefined ? 'http' : 'https';
     this.clientScheme = tls?.client === undefined ? 'http' : 'https';
     this.endpoint = parseEndpoint(options.endpoint);

@@ -3,7 +3,6 @@
  * and answered by a promise.
  */
 
-import { UNFINISHED_BYTES_MAX } from '../../../include/gateway.ts';
 import type { Behalf } from '../calls/asker.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -15,6 +14,7 @@ import * as auth from './auth.ts';
 import { roleChangeIn, userChangeIn } from './auth-changes.ts';
 import { identify } from './basic-logins.ts';
 import { readBody } from './body.ts';
+import { FORM_BYTES_MAX } from './form.ts';
 import { Keys } from './keys.ts';
 import * as members from './members.ts';
 import { allowsMethod, answerError, answerJson, MessageError } from './messages.ts';
@@ -54,7 +54,8 @@ export class V2Api {
   constructor(node: NodeClient, hash: HashPassword, siblings: Siblings) {
     this.#node = node;
     this.#hash = hash;
-    this.#budget = { heldBytes: 0, heldBytesMax: UNFINISHED_BYTES_MAX / siblings.threadCount };
+    const shareBytes = node.memory.unfinishedBytesMax / siblings.threadCount;
+    this.#budget = { heldBytes: 0, heldBytesMax: Math.max(shareBytes, FORM_BYTES_MAX) };
     this.#keys = new Keys(node, this.#budget, this.#counts);
     this.#askCounts = siblings.share('v2', () => this.#counts.facts());
     this.#clusterHeader = { 'x-etcd-cluster-id': node.clusterId.toString(16) };

@@ -3,7 +3,7 @@
  * range_end).
  */
 
-import type { ScanBounds } from '../../../include/kvstore.ts';
+import { OpKind, type ScanBounds, type TxnOp, type TxnRequest } from '../../../include/kvstore.ts';
 
 /** The part of a request that names keys. */
 export type KeyRange = { readonly key: Buffer; readonly rangeEnd: Buffer };
@@ -11,6 +11,16 @@ export type KeyRange = { readonly key: Buffer; readonly rangeEnd: Buffer };
 /** Whether it names the single key `key`. */
 export function isSingleKey(range: KeyRange): boolean {
   return range.rangeEnd.length === 0;
+}
+
+/** Whether any compare or operation of a transaction, in either branch, names a range of keys. */
+export function hasKeyRange({ compares, success, failure }: TxnRequest): boolean {
+  return !compares.every(isSingleKey) || success.some(namesRange) || failure.some(namesRange);
+}
+
+function namesRange(op: TxnOp): boolean {
+  if (op.kind === OpKind.Txn) return hasKeyRange(op.request);
+  return op.kind !== OpKind.Put && !isSingleKey(op.request);
 }
 
 /** The bounds of a range that is not a single key, upwards. */

@@ -18,6 +18,7 @@ import { leaseOf } from '../records/key.ts';
 import { countLeaseKeys, hasLease, scanLeaseKeys } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { coversAll, overlaps } from './key-range.ts';
+import { PAIR_BYTES } from './pair-list.ts';
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 
@@ -69,14 +70,20 @@ export function countLive(state: StoreState, bounds: ScanBounds, countMax: numbe
   return { count: count - goneCount, rest: rest ?? next?.from };
 }
 
-/** The keys that hang on a lease, in key order. Views of the table's keys. */
-export function leaseKeys(state: StoreState, id: bigint): Buffer[] {
+/**
+ * Returns the keys attached to a lease, in key order, as views of the table's keys.
+ * @param bytesMax the list ends with the key that exceeds this
+ */
+export function leaseKeys(state: StoreState, id: bigint, bytesMax: number = NO_LIMIT): Buffer[] {
   const keys: Buffer[] = [];
+  let sizeBytes = 0;
   if (!hasLease(state, id)) return keys;
   const ranges = state.deletions.filter(({ lease }) => lease === 0n);
   scanLeaseKeys(state, id, ALL_PAIRS, (key) => {
-    if (!ranges.some((deletion) => isWithin(deletion, key))) keys.push(key);
-    return true;
+    if (ranges.some((deletion) => isWithin(deletion, key))) return true;
+    keys.push(key);
+    sizeBytes += key.length + PAIR_BYTES;
+    return sizeBytes <= bytesMax;
   });
   return keys;
 }

@@ -1,14 +1,6 @@
 /** What an entry of the log does to the store. Deterministic: the same on every member. */
 
-import {
-  type Asker,
-  type KeySpan,
-  OpKind,
-  type SessionOpenRequest,
-  type TxnOp,
-  type TxnRequest,
-  type WriteResult,
-} from '../../../include/kvstore.ts';
+import type { Asker, SessionOpenRequest, WriteResult } from '../../../include/kvstore.ts';
 import {
   type Command,
   ErrorCode,
@@ -17,6 +9,7 @@ import {
   type LoggedCommand,
 } from '../../../include/rpc.ts';
 import { checkAccess, checkV2Write } from '../../kvstore/auth/check-access.ts';
+import { hasKeyRange } from '../../kvstore/reads/key-range.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { isFull, isGrowth } from './full-store.ts';
 import { writeOf } from './write-of.ts';
@@ -60,19 +53,6 @@ export function prepareCommand(store: Store, logged: LoggedCommand): boolean {
   const command = logged.type === FrameType.As ? logged.command : logged;
   if (command.type === FrameType.Once && store.deletions.isAnswered(command.mark)) return true;
   return refusalOf(store, write, asker) !== 0 || store.prepareTxn(write.body);
-}
-
-function hasKeyRange({ compares, success, failure }: TxnRequest): boolean {
-  return compares.some(isKeyRange) || success.some(opHasKeyRange) || failure.some(opHasKeyRange);
-}
-
-function opHasKeyRange(op: TxnOp): boolean {
-  if (op.kind === OpKind.Txn) return hasKeyRange(op.request);
-  return op.kind !== OpKind.Put && isKeyRange(op.request);
-}
-
-function isKeyRange({ rangeEnd }: KeySpan): boolean {
-  return rangeEnd.length > 0;
 }
 
 /** Returns the error that permissions or a full store reject a write with, or 0. */

@@ -7,17 +7,18 @@
  * on, nor begin, until that has changed.
  *
  * A step gathers a megabyte or two. What is gathered for all but the oldest that can go on is
- * bounded by YOUNG_STEPS_MAX: beyond, only that one goes on. What goes on with its result (the
+ * bounded by `gatheredBytesMax`: beyond, only that one goes on. What goes on with its result (the
  * writing of a large reply) takes the read's place, so that results do not gather.
  */
 
 import type { LongRead } from '../../../include/kvstore.ts';
+import { READS_GATHERED_BYTES_MAX } from '../../../include/memory.ts';
 import { LONG_READS_MAX } from '../../../include/node.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import type { Reader } from './asker.ts';
 
-/** Steps done for reads that are not the oldest, at which they wait for it. */
-const YOUNG_STEPS_MAX = 64;
+/** Most bytes that one step gathers, about. */
+const STEP_BYTES = 2 * 1024 * 1024;
 
 /** Nothing can go on. */
 const NONE = -1;
@@ -38,6 +39,13 @@ export class LongReads {
   #youngSlot = 0;
   /** The one whose step is under way. */
   #current: Waiting | undefined;
+
+  /** Steps done for reads that are not the oldest, at which they wait for it. */
+  readonly #youngStepsMax: number;
+
+  constructor(gatheredBytesMax: number = READS_GATHERED_BYTES_MAX) {
+    this.#youngStepsMax = gatheredBytesMax / STEP_BYTES;
+  }
 
   /** How many are under way. */
   get count(): number {
@@ -69,7 +77,7 @@ export class LongReads {
   ): void {
     let steps = 0;
     for (const each of this.#waiting) steps += each.steps;
-    if (steps < YOUNG_STEPS_MAX) this.add(reader, id, begin, onEnd);
+    if (steps < this.#youngStepsMax) this.add(reader, id, begin, onEnd);
     else this.#wait(reader, id, begin, onEnd);
   }
 
@@ -136,7 +144,7 @@ export class LongReads {
     if (this.#isOldestsTurn || oldest === NONE) return oldest;
     let youngSteps = -this.#waiting[oldest]!.steps;
     for (const { steps } of this.#waiting) youngSteps += steps;
-    if (youngSteps >= YOUNG_STEPS_MAX) return oldest;
+    if (youngSteps >= this.#youngStepsMax) return oldest;
     // The rest in turn, from behind the one before.
     const behind = Math.max(oldest, Math.min(this.#youngSlot, this.#waiting.length - 1)) + 1;
     const young = this.#nextReady(behind, this.#waiting.length);

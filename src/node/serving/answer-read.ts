@@ -11,9 +11,11 @@ import {
   type RangeRequest,
   type RangeResult,
   StoreDamage,
+  type TxnRequest,
   type TxnResult,
   type V2ReadRequest,
 } from '../../../include/kvstore.ts';
+import type { MemoryBudget } from '../../../include/memory.ts';
 import { RANGE_BYTES_MAX } from '../../../include/node.ts';
 import {
   ErrorCode,
@@ -22,7 +24,8 @@ import {
   type ReplyHeader,
 } from '../../../include/rpc.ts';
 import { answeredParts, checkAccess, checkV2Path } from '../../kvstore/auth/check-access.ts';
-import { isSingleKey } from '../../kvstore/reads/key-range.ts';
+import { hasKeyRange, isSingleKey } from '../../kvstore/reads/key-range.ts';
+import { PAIR_BYTES } from '../../kvstore/reads/pair-list.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Asker } from '../requests/asker.ts';
 import type { LongReads } from '../requests/long-reads.ts';
@@ -37,6 +40,7 @@ export type AnswerOptions = {
   readonly lessor: Lessor;
   /** Where reads go that take several turns. */
   readonly longReads: LongReads;
+  readonly memory: Pick<MemoryBudget, 'memoryBytes' | 'responseBytesMax'>;
   readonly v2Clock: Pick<V2Clock, 'now'>;
   /** The head of a reply as of now. */
   readonly header: (revision: number) => ReplyHeader;
@@ -71,20 +75,7 @@ export function answerRead(member: AnswerOptions, read: Read, round: Round | und
     case FrameType.Range:
       return readRange(member, read, request.body, round);
     case FrameType.Txn:
-      return member.longReads.add(
-        asker,
-        id,
-        guarded(
-          member.store,
-          () => checkRead(member.store, read),
-          () => member.store.beginReadTxn(request.body, RANGE_BYTES_MAX),
-        ),
-        (result) => {
-          answerTxn(member, asker, id, result);
-          if (result === ErrorCode.Cancelled) return;
-          member.onAnswered(read, round, typeof result === 'number');
-        },
-      );
+      return readTxn(member, read, request.body, round);
     case FrameType.MemberList:
       member.answerMembers(asker, id);
       return member.onAnswered(read, round, false);
@@ -180,7 +171,7 @@ function readRange(
   const begin = guarded(store, check, () => {
     const parts = answeredParts(store.auth, asker.who, body);
     spans = parts ?? [body];
-    return store.beginRange(body, RANGE_BYTES_MAX, parts);
+    return store.beginRange(body, member.memory.responseBytesMax, parts);
   });
   const onEnd = (result: RangeResult | ErrorCode): void => {
     answerRange(member, asker, id, result, body.asMessages === true);
@@ -188,6 +179,38 @@ function readRange(
   };
   if (isSingleKey(body)) longReads.add(asker, id, begin, onEnd);
   else longReads.addLong(asker, id, begin, onEnd);
+}
+
+/** Like a range, a transaction that may be long waits while much is gathered for other reads. */
+function readTxn(
+  member: AnswerOptions,
+  read: Read,
+  body: TxnRequest,
+  round: Round | undefined,
+): void {
+  const { longReads, store, memory } = member;
+  const { asker, id } = read;
+  const begin = guarded(
+    store,
+    () => checkRead(store, read),
+    () => store.beginReadTxn(body, memory.responseBytesMax),
+  );
+  const onEnd = (result: TxnResult | ErrorCode): void => {
+    answerTxn(member, asker, id, result);
+    if (result !== ErrorCode.Cancelled) member.onAnswered(read, round, typeof result === 'number');
+  };
+  if (hasKeyRange(body)) longReads.addLong(asker, id, begin, onEnd);
+  else longReads.add(asker, id, begin, onEnd);
+}
+
+/** Rejects a read. If its response is too large, the message gives the limit and the remedy. */
+function reject({ memory }: AnswerOptions, asker: Asker, id: number, code: ErrorCode): void {
+  if (code !== ErrorCode.ReplyTooLarge) return asker.refuse(id, code, undefined);
+  const { memoryBytes, responseBytesMax } = memory;
+  const what = `kvorum: the answer is too large: more than ${responseBytesMax} bytes`;
+  const why = `the limit with ${memoryBytes} bytes of memory`;
+  const orMore = responseBytesMax < RANGE_BYTES_MAX ? ', or add memory (--memory-limit-bytes)' : '';
+  asker.refuse(id, code, `${what}, ${why}; set a limit to read in pages${orMore}`);
 }
 
 /** What concerns the time of a lease. */
@@ -269,7 +292,7 @@ function answerRange(
   result: RangeResult | ErrorCode,
   asMessages: boolean,
 ): void {
-  if (typeof result === 'number') return asker.refuse(id, result, undefined);
+  if (typeof result === 'number') return reject(member, asker, id, result);
   const { clusterId, nodeId, revision, term } = member.header(result.revision);
   const { kvs, more, count } = result;
   const body = { clusterId, nodeId, revision, term, kvs, more, count, asMessages };
@@ -282,7 +305,7 @@ function answerTxn(
   id: number,
   result: TxnResult | ErrorCode,
 ): void {
-  if (typeof result === 'number') return asker.refuse(id, result, undefined);
+  if (typeof result === 'number') return reject(member, asker, id, result);
   const { succeeded, results } = result;
   const body = { ...member.header(result.revision), succeeded, results };
   asker.answer(id, { type: FrameType.Txn, body });
@@ -313,7 +336,12 @@ function answerTimeToLive(
   hasKeys: boolean,
 ): void {
   const { lessor, store } = member;
-  const keys = hasKeys ? store.leaseKeys(lease) : [];
+  const { responseBytesMax } = member.memory;
+  const keys = hasKeys ? store.leaseKeys(lease, responseBytesMax) : [];
+  if (keys.reduce((sum, key) => sum + key.length + PAIR_BYTES, 0) > responseBytesMax) {
+    const what = `kvorum: the lease's keys exceed the response limit of ${responseBytesMax} bytes`;
+    return asker.refuse(id, ErrorCode.ReplyTooLarge, `${what}; request its TTL without keys`);
+  }
   const body = {
     ...member.header(store.revision()),
     id: lease,

@@ -6,6 +6,7 @@
  */
 
 import { type Alarm, type AuthStatus, StoreDamage } from '../../../include/kvstore.ts';
+import type { Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import {
   type Configuration,
@@ -23,6 +24,7 @@ import {
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { memoryBudget } from '../../memory.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import type { StateMark } from '../../rpc/connections/state-mark.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
@@ -74,8 +76,7 @@ export type ServingOptions = {
   /** What this member speaks. */
   readonly protocolVersion: number;
   readonly upkeep: Upkeep;
-  /** Milliseconds from which on an entry counts as slow to apply. */
-  readonly slowApplyMs: number;
+  readonly limits: Pick<Limits, 'slowApplyMs' | 'memoryBytes'>;
   readonly log: Log;
   /** A configuration was applied. */
   readonly onConfiguration: (entry: Entry, configuration: Configuration) => void;
@@ -111,7 +112,7 @@ export class Serving {
   readonly #v2Expiry: V2Expiry;
   /** What the members speak. */
   readonly versions: Versions;
-  readonly #longReads = new LongReads();
+  readonly #longReads: LongReads;
   /** The state on its way out. */
   readonly snapshots: SnapshotExports;
   /** Reads of a round that is being answered. */
@@ -142,7 +143,9 @@ export class Serving {
     const alarms = (): readonly Alarm[] => this.alarms;
     const propose = (asker: Asker, id: number, command: InternalCommand): boolean =>
       proposer.proposeFor(asker, id, encodeCommand(command), command);
-    const longReads = this.#longReads;
+    const memory = memoryBudget(options.limits);
+    const longReads = new LongReads(memory.gatheredBytesMax);
+    this.#longReads = longReads;
     const { isOpen, onFatal } = options;
     const { quotaBytes } = options.upkeep;
     const throttle = new Throttle(clock, () => store.applied().index + this.#readsCount);
@@ -154,9 +157,9 @@ export class Serving {
     this.v2Clock = new V2Clock(options);
     this.#v2Expiry = new V2Expiry({ ...options, time: this.v2Clock });
     const { v2Clock } = this;
-    this.#answers = { store, lessor, longReads, v2Clock, ...asking, onAnswered };
+    this.#answers = { store, lessor, longReads, memory, v2Clock, ...asking, onAnswered };
     this.#applier = new Applier({
-      slowApplyMs: options.slowApplyMs,
+      slowApplyMs: options.limits.slowApplyMs,
       store,
       clock,
       proposals,

@@ -5,6 +5,7 @@ import { AuthAction, type AuthRequest, NO_V2_TIME, type Store } from '../../../i
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { memoryBudget } from '../../../src/memory.ts';
 import { type Asker, PATIENT } from '../../../src/node/requests/asker.ts';
 import { LongReads } from '../../../src/node/requests/long-reads.ts';
 import { type AnswerOptions, answerRead } from '../../../src/node/serving/answer-read.ts';
@@ -40,6 +41,7 @@ function memberOf(store: Store, longReads: LongReads): AnswerOptions {
     store,
     v2Clock: { now: () => NO_V2_TIME },
     longReads,
+    memory: memoryBudget(undefined),
     lessor: new Lessor({ clock: { nowMs: () => 0 }, store, propose: () => false }),
     header: (revision) => ({ clusterId: 1n, nodeId: 1, revision, term: 1 }),
     isCorrupt: () => false,

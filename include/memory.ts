@@ -1,0 +1,40 @@
+/**
+ * The limits that depend on how much memory a server has (src/memory.ts computes them).
+ *
+ * They are local to one member. Nothing that is replicated may depend on them.
+ */
+
+const MIB = 1024 * 1024;
+
+/** Bytes that a busy server needs for its runtime, Raft log, unflushed writes and caches. */
+export const MEMORY_BASE_BYTES: number = 256 * MIB;
+
+/**
+ * Each limit is the rest of the memory divided by this. A response is held about four times on its
+ * way through the node and a gateway, and a small pair takes four times the bytes it counts as.
+ */
+export const MEMORY_SHARE_DIVISOR = 8;
+
+/** The smallest value of each limit, however little memory there is. The largest request fits. */
+export const MEMORY_SHARE_BYTES_MIN: number = 16 * MIB;
+
+/** The limits of one server, in bytes. Each is capped by the constant that is named. */
+export type MemoryBudget = {
+  /** The memory that the limits were computed from. */
+  readonly memoryBytes: number;
+  /** Keys and values of one response, plus 64 bytes per pair (RANGE_BYTES_MAX). */
+  readonly responseBytesMax: number;
+  /** Partial results of all reads but the oldest (READS_GATHERED_BYTES_MAX). */
+  readonly gatheredBytesMax: number;
+  /** Unread responses and events of all native clients (CLIENTS_QUEUED_BYTES_MAX). */
+  readonly clientsQueuedBytesMax: number;
+  /** Unread responses and events on the client port (UNREAD_BYTES_MAX). */
+  readonly unreadBytesMax: number;
+  /** Partly received requests on the client port (UNFINISHED_BYTES_MAX). */
+  readonly unfinishedBytesMax: number;
+  /** All watches (WATCHES_BYTES_MAX). */
+  readonly watchesBytesMax: number;
+};
+
+/** Most bytes that reads other than the oldest have gathered before they wait for it. */
+export const READS_GATHERED_BYTES_MAX: number = 128 * MIB;
