@@ -33,6 +33,7 @@ import type { TlsNodeSettings } from '../../include/tls.ts';
 import { assert } from '../assert.ts';
 import type { Clock } from '../clock.ts';
 import type { Store } from '../kvstore/store.ts';
+import { memoryBudget } from '../memory.ts';
 import { counter } from '../metrics.ts';
 import type { Random } from '../random.ts';
 import type { Connection } from '../rpc/connections/connection.ts';
@@ -185,6 +186,7 @@ export class Network {
       nodeId: selfId,
       ...(connectionsMax === undefined ? {} : { connectionsMax }),
       limits,
+      clientsQueuedBytesMax: memoryBudget(limits).clientsQueuedBytesMax,
       clock,
       flushQueue: this.#flushQueue,
       log,

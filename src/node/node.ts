@@ -31,7 +31,9 @@ import {
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import type { Clock } from '../clock.ts';
 import { createLmdbHome } from '../kvstore/lmdb/home.ts';
+import { STORE_LIMITS } from '../kvstore/state/store-state.ts';
 import { openStore, type Store } from '../kvstore/store.ts';
+import { memoryBudget } from '../memory.ts';
 import { createRandom, drawSeed, type Random } from '../random.ts';
 import { type OpenStream, openTcp } from '../rpc/connections/dial.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
@@ -162,7 +164,7 @@ export async function startNode(
   options: NodeOptions,
   replaced: Partial<NodeMachine> = {},
 ): Promise<Node> {
-  const machine: NodeMachine = { ...createMachine(), ...replaced };
+  const machine: NodeMachine = { ...createMachine(options), ...replaced };
   if (options.place === undefined) nodeOf(options.cluster, options.id);
   const onFatal = once(options.onFatal);
   const log = levelled(options.log, options.clock.wallMs);
@@ -299,12 +301,18 @@ function placeOf(options: NodeOptions, { roster }: Configuration): MemberPlace {
   return { address, port };
 }
 
-function createMachine(): NodeMachine {
+function createMachine({ limits }: NodeOptions): NodeMachine {
+  const { responseBytesMax, watchesBytesMax } = memoryBudget(limits);
+  const storeLimits = { ...STORE_LIMITS, responseBytesMax, watchesBytesMax };
   return {
     random: createRandom(drawSeed()),
     openDirectory: openDataDirectory,
     disk: createSystemDisk(),
-    openStore: (path, room) => openStore(createLmdbHome(path, (attempt) => room.until(attempt))),
+    openStore: (path, room) =>
+      openStore(
+        createLmdbHome(path, (attempt) => room.until(attempt)),
+        storeLimits,
+      ),
     openStream: openTcp,
     measureRuntime,
   };

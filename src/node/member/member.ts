@@ -125,7 +125,7 @@ export class Member {
       protocolVersion: options.protocolVersion,
       upkeep: options.upkeep,
       mark: options.mark,
-      slowApplyMs: options.limits.slowApplyMs,
+      limits: options.limits,
       log: options.log,
       onConfiguration: (entry, now) => this.membership.applied(entry, now),
       answerMembers: (asker, id) => this.membership.answer(asker, id),
