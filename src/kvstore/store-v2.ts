@@ -23,7 +23,8 @@ export type StoreV2 = V2Tree & {
 export function createV2(state: () => StoreState, change: <T>(run: () => T) => T): StoreV2 {
   const waits = new V2Waits(state);
   const tellChange: TellChange = (event, removed) => waits.tell(event, removed);
-  const ground = () => ({ state: state(), tellChange });
+  const isAwaited = (path: string): boolean => waits.has(path);
+  const ground = () => ({ state: state(), tellChange, isAwaited });
   return {
     write: (request) => change(() => writeTree(ground(), request)),
     expire: (request) => change(() => expireTree(ground(), request)),

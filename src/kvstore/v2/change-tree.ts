@@ -37,11 +37,16 @@ const REMOVE_SLICE = 1_000;
 /** Digits of the names that a Post makes. */
 const NAME_DIGITS = 20;
 
-/** Told of each change: the event, and the paths that went with a directory. */
+/** Told of each change: the event, and the awaited paths that were removed with a directory. */
 export type TellChange = (event: V2Event, removed: readonly string[]) => void;
 
 /** A change under way. */
-type Ground = { readonly state: StoreState; readonly tellChange: TellChange };
+type Ground = {
+  readonly state: StoreState;
+  readonly tellChange: TellChange;
+  /** Whether a client waits for a change of exactly this path. */
+  readonly isAwaited: (path: string) => boolean;
+};
 
 /** Applies a write. */
 export function writeTree(ground: Ground, request: V2WriteRequest): V2Result {
@@ -229,7 +234,7 @@ function remove(
   action: 'delete' | 'compareAndDelete' | 'expire',
 ): V2Event {
   const { state, tellChange } = ground;
-  const removed = record.isDirectory ? removeBelow(state, path) : [];
+  const removed = record.isDirectory ? removeBelow(ground, path) : [];
   replaceNode(state, path, record, undefined);
   const { isDirectory, createdIndex } = record;
   const node = {
@@ -248,20 +253,21 @@ function remove(
   return event;
 }
 
-/** Removes all that is in a directory, level by level. Returns the paths. */
-function removeBelow(state: StoreState, directory: string): readonly string[] {
-  const removed: string[] = [];
+/** Removes all that is in a directory, level by level. Returns the awaited paths among them. */
+function removeBelow({ state, isAwaited }: Ground, directory: string): readonly string[] {
+  const awaited: string[] = [];
   for (let level = 1; ; level += 1) {
-    const removedAbove = removed.length;
-    for (let behind = ''; ; behind = removed.at(-1) ?? '') {
-      const slice = findSlice(state, directory, level, behind);
+    let last = '';
+    for (;;) {
+      const slice = findSlice(state, directory, level, last);
       for (const [path, record] of slice) {
         replaceNode(state, path, record, undefined);
-        removed.push(path);
+        if (isAwaited(path)) awaited.push(path);
+        last = path;
       }
       if (slice.length < REMOVE_SLICE) break;
     }
-    if (removed.length === removedAbove) return removed;
+    if (last === '') return awaited;
   }
 }
 
@@ -274,7 +280,8 @@ function findSlice(
 ): readonly (readonly [string, V2Record])[] {
   const slice: (readonly [string, V2Record])[] = [];
   const visit = (path: string, record: V2Record): boolean => {
-    slice.push([path, record]);
+    // Removing a node does not need its value, and a slice of values could take gigabytes.
+    slice.push([path, { ...record, value: NO_VALUE }]);
     return slice.length < REMOVE_SLICE;
   };
   scanLevel(state, directory, level, visit, behind);

@@ -65,6 +65,11 @@ export class V2Waits {
     if (siblings?.size === 0) this.#byPath.delete(path);
   }
 
+  /** Whether a client waits at exactly this path. */
+  has(path: string): boolean {
+    return this.#byPath.has(path);
+  }
+
   /** Tells those whom an event concerns. @param removed the paths that went with a directory */
   tell(event: V2Event, removed: readonly string[]): void {
     if (event.isRefresh || this.count === 0) return;
