@@ -80,7 +80,9 @@ export async function replay(
         type === REQUEST ? await changeOf(data, (password) => passwords.hash(password)) : undefined;
       if (change !== undefined) apply(store, entry, change, alarms);
       store.setApplied({ index, term, configuration });
-      while (store.deletions.step());
+      while (store.deletions.step()) {
+        if (store.unflushedBytes() >= FLUSH_BYTES) await store.flush();
+      }
       if (store.unflushedBytes() >= FLUSH_BYTES) await store.flush();
     }
     await store.flush();
