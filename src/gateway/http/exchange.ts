@@ -46,6 +46,8 @@ export type Exchange = {
   /** Begins the answer. */
   readonly respond: (status: number, headers: HttpHeaders) => void;
   readonly write: (text: string) => void;
+  /** Writes part of a body that has a content-length, without copying it. Absent if unsupported. */
+  readonly writeBytes?: (bytes: Buffer) => void;
   readonly end: () => void;
 };
 
@@ -64,11 +66,21 @@ export function answerWith(
   exchange: Exchange,
   status: number,
   headers: HttpHeaders,
-  text: string,
+  body: string | readonly Buffer[],
 ): void {
-  const length = { 'content-length': String(Buffer.byteLength(text)) };
-  exchange.respond(status, { ...CORS_HEADERS, ...headers, ...length });
-  if (text !== '') exchange.write(text);
+  const isText = typeof body === 'string';
+  const sizeBytes = isText
+    ? Buffer.byteLength(body)
+    : body.reduce((sum, { length }) => sum + length, 0);
+  exchange.respond(status, { ...CORS_HEADERS, ...headers, 'content-length': String(sizeBytes) });
+  if (isText) {
+    if (body !== '') exchange.write(body);
+  } else {
+    for (const piece of body) {
+      if (exchange.writeBytes === undefined) exchange.write(piece.toString());
+      else exchange.writeBytes(piece);
+    }
+  }
   exchange.end();
 }
 

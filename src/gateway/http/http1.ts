@@ -193,10 +193,14 @@ class Http1Exchange implements Exchange {
     if (!this.#response.headersSent) this.#response.writeHead(status, headers);
   }
 
-  write(text: string): void {
+  write(part: string | Buffer): void {
     if (this.#response.writableEnded) return;
-    this.#response.write(text);
+    this.#response.write(part);
     this.#pipeline.changed();
+  }
+
+  writeBytes(bytes: Buffer): void {
+    this.write(bytes);
   }
 
   end(): void {

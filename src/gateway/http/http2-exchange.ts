@@ -50,6 +50,10 @@ export class Http2Exchange implements Exchange, StreamListener {
     this.#stream.write(Buffer.from(text));
   }
 
+  writeBytes(bytes: Buffer): void {
+    if (this.method !== 'HEAD') this.#stream.write(bytes);
+  }
+
   end(): void {
     this.#stream.end();
   }

@@ -18,7 +18,7 @@ import type { Outbox } from '../calls/outbox.ts';
 import { Pace, UNREAD } from '../calls/pace.ts';
 import { deadlineMs } from '../grpc/timeout.ts';
 import { encodeBorrowed } from '../protobuf/encode.ts';
-import { fromJson, JsonError, toJson } from '../protobuf/json.ts';
+import { fromJson, JsonError, toJson, toJsonPieces } from '../protobuf/json.ts';
 import { cookieToken } from './cookie.ts';
 import {
   answerText,
@@ -116,7 +116,8 @@ export class JsonCall implements Call, ExchangeListener {
     if (this.#isEnded) return;
     this.#entry.meter.sentCount += 1;
     this.#settle(GrpcCode.Ok);
-    answerWith(this.#exchange, 200, JSON_HEADERS, toJson(this.#entry.method.response, response));
+    const body = toJsonPieces(this.#entry.method.response, response);
+    answerWith(this.#exchange, 200, JSON_HEADERS, body);
   }
 
   send(response: unknown): void {

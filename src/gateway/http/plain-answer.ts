@@ -52,11 +52,16 @@ export class PlainAnswer {
       this.#after += text;
       return '';
     }
-    const part = this.#rest + chunkOf(text);
+    return this.take() + chunkOf(text);
+  }
+
+  /** Returns what has not been sent yet, and forgets it. */
+  take(): string {
+    const rest = this.#rest;
     this.#before = '';
     this.#date = '';
     this.#after = '';
-    return part;
+    return rest;
   }
 
   /** @returns the rest */

@@ -142,9 +142,10 @@ class PlainConnection implements TimedConnection {
   };
 
   /** Sends a part of an answer. */
-  send(text: string): void {
+  send(part: string | Buffer): void {
     this.#hasSent = true;
-    writeWholeText(this.socket, text);
+    if (typeof part === 'string') writeWholeText(this.socket, part);
+    else this.socket.write(part);
     this.#noteQueued();
   }
 
@@ -315,6 +316,14 @@ class PlainExchange implements Exchange {
     if (this.#isEnded) return;
     const sent = this.#answer.add(text);
     if (sent !== '') this.#connection.send(sent);
+  }
+
+  writeBytes(bytes: Buffer): void {
+    if (this.#isEnded || this.method === 'HEAD') return;
+    this.#keepAnswer = undefined;
+    const head = this.#answer.take();
+    if (head !== '') this.#connection.send(head);
+    this.#connection.send(bytes);
   }
 
   end(): void {

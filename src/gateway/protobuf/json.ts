@@ -21,6 +21,12 @@ const LONG_NUMBER = /\d{16}/;
 /** Repeats no group: a pattern that does runs out of stack at a few MiB. */
 const BASE64 = /^[A-Za-z0-9+/_-]*(={0,2})$/;
 
+/** Characters after which a piece ends, at the next element of a list. */
+const PIECE_LENGTH = 64 * 1024;
+
+/** JSON being written: the finished pieces, followed by `text`. */
+type Output = { text: string; readonly pieces: Buffer[]; readonly pieceLengthMax: number };
+
 /** JSON that is not such a message. */
 export class JsonError extends Error {
   override readonly name = 'JsonError';
@@ -28,7 +34,19 @@ export class JsonError extends Error {
 
 /** Writes a message as JSON. */
 export function toJson<T>(type: MessageType<T>, message: T): string {
-  return writeMessage(type, message as Message);
+  const out: Output = { text: '', pieces: [], pieceLengthMax: Number.POSITIVE_INFINITY };
+  writeMessage(out, type, message as Message);
+  return out.text;
+}
+
+/**
+ * Like toJson, but returns a large message as pieces of UTF-8. One long string would be copied
+ * several times on its way to the socket.
+ */
+export function toJsonPieces<T>(type: MessageType<T>, message: T): string | readonly Buffer[] {
+  const out: Output = { text: '', pieces: [], pieceLengthMax: PIECE_LENGTH };
+  writeMessage(out, type, message as Message);
+  return out.pieces.length === 0 ? out.text : [...out.pieces, Buffer.from(out.text)];
 }
 
 /** Reads a message from JSON; empty text is an empty message. @throws JsonError */
@@ -39,31 +57,45 @@ export function fromJson<T>(type: MessageType<T>, text: string): T {
 
 // ---- out ----
 
-function writeMessage(type: MessageType, message: Message): string {
-  let text = '{';
+function writeMessage(out: Output, type: MessageType, message: Message): void {
+  let separator = '';
+  out.text += '{';
   for (const field of type.fields) {
     const value = message[field.name];
     if (value === undefined) continue;
     if (field.isRepeated) {
       const values = value as readonly unknown[];
       if (values.length === 0) continue;
-      text += `${text.length > 1 ? ',' : ''}"${field.name}":[`;
-      for (let slot = 0; slot < values.length; slot += 1) {
-        text +=
-          slot === 0 ? writeValue(field, values[slot]) : `,${writeValue(field, values[slot])}`;
-      }
-      text += ']';
+      out.text += `${separator}"${field.name}":[`;
+      writeList(out, field, values);
+      out.text += ']';
+      separator = ',';
     } else if (field.oneof !== undefined || !isZero(value)) {
-      text += `${text.length > 1 ? ',' : ''}"${field.name}":${writeValue(field, value)}`;
+      out.text += `${separator}"${field.name}":`;
+      writeValue(out, field, value);
+      separator = ',';
     }
   }
-  return `${text}}`;
+  out.text += '}';
 }
 
-function writeValue(field: Field, value: unknown): string {
+function writeList(out: Output, field: Field, values: readonly unknown[]): void {
+  for (let slot = 0; slot < values.length; slot += 1) {
+    if (slot > 0) out.text += ',';
+    writeValue(out, field, values[slot]);
+    if (out.text.length < out.pieceLengthMax) continue;
+    out.pieces.push(Buffer.from(out.text));
+    out.text = '';
+  }
+}
+
+function writeValue(out: Output, field: Field, value: unknown): void {
+  if (field.kind === Kind.Message) writeMessage(out, field.message!, value as Message);
+  else out.text += scalarText(field, value);
+}
+
+function scalarText(field: Field, value: unknown): string {
   switch (field.kind) {
-    case Kind.Message:
-      return writeMessage(field.message!, value as Message);
     case Kind.Bytes:
       return `"${(value as Buffer).toString('base64')}"`;
     case Kind.String:

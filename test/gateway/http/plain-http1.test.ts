@@ -191,3 +191,16 @@ t.test('only spaces and tabs are no part of a value', async (t) => {
   t.equal(read('X: a\xa0 \t')?.headers.at(-1), 'a\xa0');
   t.equal(read('Content-Length: 5\xa0'), undefined);
 });
+
+t.test(
+  'a body in pieces follows its head, and the connection serves the next request',
+  async (t) => {
+    const { socket, until } = await open(t, (exchange) =>
+      answerWith(exchange, 200, {}, [Buffer.from('é'), Buffer.from(exchange.path)]),
+    );
+    socket.write('GET /mine/1 HTTP/1.1\r\nhost: a\r\n\r\n');
+    t.match(await until('/mine/1'), /^HTTP.*content-length: 9\r\n.*\r\n\r\né\/mine\/1$/s);
+    socket.write('GET /mine/2 HTTP/1.1\r\nhost: a\r\n\r\n');
+    t.match(await until('/mine/2'), /\/mine\/1HTTP.*é\/mine\/2$/s);
+  },
+);

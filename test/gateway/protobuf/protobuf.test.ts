@@ -5,11 +5,12 @@ import { resolve } from 'node:path';
 import t from 'tap';
 import { decode, ProtobufError } from '../../../src/gateway/protobuf/decode.ts';
 import { encode, encodeField } from '../../../src/gateway/protobuf/encode.ts';
-import { fromJson, JsonError, toJson } from '../../../src/gateway/protobuf/json.ts';
+import { fromJson, JsonError, toJson, toJsonPieces } from '../../../src/gateway/protobuf/json.ts';
 import {
   Compare,
   PutRequest,
   RangeRequest,
+  RangeResponse,
   RequestOp,
   TxnRequest,
 } from '../../../src/gateway/schema/kv.ts';
@@ -203,4 +204,12 @@ t.test('bytes are base64 of whole characters, however long', async (t) => {
     t.throws(() => read(text), { message: 'illegal base64 data in value' }, text);
   }
   t.equal(read('A'.repeat(8 * 1024 * 1024)), 6 * 1024 * 1024);
+});
+
+t.test('a large message is written as JSON in pieces, which add up to the same text', async (t) => {
+  const kv = { key: 'aw==', value: Buffer.alloc(30_000).toString('base64') };
+  const response = fromJson(RangeResponse, JSON.stringify({ kvs: Array(10).fill(kv), count: 10 }));
+  const pieces = toJsonPieces(RangeResponse, response);
+  t.ok(typeof pieces !== 'string' && pieces.length >= 5);
+  t.ok([pieces].flat().join('') === toJson(RangeResponse, response));
 });
