@@ -18,14 +18,15 @@ import { CLIENTS_QUEUED_BYTES_MAX } from '../include/rpc.ts';
 export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): MemoryBudget {
   const memoryBytes = limits?.memoryBytes || detectMemoryBytes();
   const share = Math.floor((memoryBytes - MEMORY_BASE_BYTES) / MEMORY_SHARE_DIVISOR);
-  const upTo = (bytesMax: number): number =>
-    Math.min(bytesMax, Math.max(MEMORY_SHARE_BYTES_MIN, share));
+  const upTo = (bytesMax: number, shareCount: number = 1): number =>
+    Math.min(bytesMax, shareCount * Math.max(MEMORY_SHARE_BYTES_MIN, share));
   return {
     memoryBytes,
     responseBytesMax: upTo(RANGE_BYTES_MAX),
     gatheredBytesMax: upTo(READS_GATHERED_BYTES_MAX),
-    clientsQueuedBytesMax: upTo(CLIENTS_QUEUED_BYTES_MAX),
-    unreadBytesMax: upTo(UNREAD_BYTES_MAX),
+    // Exceeding these two disconnects a client, so they leave room for several large responses.
+    clientsQueuedBytesMax: upTo(CLIENTS_QUEUED_BYTES_MAX, 2),
+    unreadBytesMax: upTo(UNREAD_BYTES_MAX, 2),
     unfinishedBytesMax: upTo(UNFINISHED_BYTES_MAX),
     watchesBytesMax: upTo(WATCHES_BYTES_MAX),
   };

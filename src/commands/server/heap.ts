@@ -14,11 +14,13 @@
  * - The heap would grow to four times what lives before it is marked, and what buffers took once
  *   the process keeps. It grows by GROWTH_PERCENT.
  * - Where little lives, that share is used up at once. A ballast, which counts and is never
- *   touched, so that it takes no memory, adds a fixed amount to it.
+ *   touched, so that it takes no memory, adds a fixed amount to it. The garbage that it allows does
+ *   take memory, so it shrinks with the cgroup's limit.
  */
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { memoryBudget } from '../../memory.ts';
 
 const MIB = 1024 * 1024;
 
@@ -66,7 +68,7 @@ export function tuneHeap(ballast: Ballast): void {
     setFlagsFromString('--no-allocation-site-pretenuring');
     setFlagsFromString('--external-memory-accounted-in-global-limit');
     setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
-    kept.ballast = new ArrayBuffer(ballast);
+    kept.ballast = new ArrayBuffer(Math.min(ballast, memoryBudget(undefined).responseBytesMax));
   });
   observer.observe({ entryTypes: ['gc'] });
 }
