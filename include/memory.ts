@@ -11,19 +11,24 @@ export const MEMORY_BASE_BYTES: number = 256 * MIB;
 
 /**
  * Each limit is the rest of the memory divided by this. A response is held about four times on its
- * way through the node and a gateway, and a small pair takes four times the bytes it counts as.
+ * way through the node and a gateway.
  */
 export const MEMORY_SHARE_DIVISOR = 8;
 
 /** The smallest value of each limit, however little memory there is. The largest request fits. */
 export const MEMORY_SHARE_BYTES_MIN: number = 16 * MIB;
 
-/** The limits of one server, in bytes. Each is capped by the constant that is named. */
+/** Bytes of the share per pair of a range: however small, a pair is several objects on the heap. */
+export const MEMORY_PAIR_BYTES = 256;
+
+/** The limits of one server. Those in bytes are capped by the constant that is named. */
 export type MemoryBudget = {
   /** The memory that the limits were computed from. */
   readonly memoryBytes: number;
   /** Keys and values of one response, plus 64 bytes per pair (RANGE_BYTES_MAX). */
   readonly responseBytesMax: number;
+  /** Pairs of one range or deletion in a response. */
+  readonly responsePairsMax: number;
   /** Partial results of all reads but the oldest (READS_GATHERED_BYTES_MAX). */
   readonly gatheredBytesMax: number;
   /** Unread responses and events of all native clients (CLIENTS_QUEUED_BYTES_MAX). */

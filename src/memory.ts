@@ -6,6 +6,7 @@ import { WATCHES_BYTES_MAX } from '../include/kvstore.ts';
 import type { Limits } from '../include/limits.ts';
 import {
   MEMORY_BASE_BYTES,
+  MEMORY_PAIR_BYTES,
   MEMORY_SHARE_BYTES_MIN,
   MEMORY_SHARE_DIVISOR,
   type MemoryBudget,
@@ -23,6 +24,7 @@ export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): M
   return {
     memoryBytes,
     responseBytesMax: upTo(RANGE_BYTES_MAX),
+    responsePairsMax: Math.floor(upTo(Number.POSITIVE_INFINITY) / MEMORY_PAIR_BYTES),
     gatheredBytesMax: upTo(READS_GATHERED_BYTES_MAX),
     // Exceeding these two disconnects a client, so they leave room for several large responses.
     clientsQueuedBytesMax: upTo(CLIENTS_QUEUED_BYTES_MAX, 2),

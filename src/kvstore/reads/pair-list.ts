@@ -62,7 +62,8 @@ export class PairList {
     }
     kvs.push(kv);
     this.pairBytes = pairBytes;
-    if (pairBytes + kvs.length * PAIR_BYTES > this.#bytesMax) {
+    const isTooMany = kvs.length > state.limits.responsePairsMax;
+    if (isTooMany || pairBytes + kvs.length * PAIR_BYTES > this.#bytesMax) {
       this.refusal = ErrorCode.ReplyTooLarge;
     }
     return this.refusal === 0;

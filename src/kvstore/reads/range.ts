@@ -163,6 +163,8 @@ function* readSorted(
   const needsValues = sortTarget === SortTarget.Value;
   const keepsBest = limit > 0 && limit <= SELECT_PAIRS_MAX && !isCutByKey;
   const returnsMany = (limit <= 0 || limit > SELECT_PAIRS_MAX) && request.pageBytes === 0;
+  const { responsePairsMax } = pace.state().limits;
+  const returnsAll = returnsMany && (limit <= 0 || limit > responsePairsMax);
   let candidates: Candidate[] = [];
   let visited = 0;
   let sizeBytes = 0;
@@ -178,6 +180,7 @@ function* readSorted(
     const holdsTooMuch =
       returnsMany && candidates.length > SELECT_PAIRS_MAX && sizeBytes > bytesMax;
     if (sizeBytes > sortBytesMax || holdsTooMuch) pairs.refusal = ErrorCode.ReplyTooLarge;
+    if (returnsAll && candidates.length > responsePairsMax) pairs.refusal = ErrorCode.ReplyTooLarge;
     if (keepsBest && candidates.length > limit + SELECT_PAIRS_MAX) {
       candidates = selectBest(pace.state(), candidates, request);
     }

@@ -101,6 +101,8 @@ export type StoreLimits = {
    * SESSION_ANSWER_BYTES_MAX: a session remembers any response of that size as AnswerForgotten.
    */
   readonly responseBytesMax: number;
+  /** Most pairs that a range or deletion returns. Members may differ likewise, from 2,000 on. */
+  readonly responsePairsMax: number;
   /** Of all watches. */
   readonly watchesBytesMax: number;
   /** Keys that one step of a read visits. */
@@ -116,6 +118,7 @@ export const STORE_LIMITS: StoreLimits = {
   v2HistoryEventsMax: V2_HISTORY_EVENTS_MAX,
   v2HistoryBytesMax: V2_HISTORY_BYTES_MAX,
   responseBytesMax: RANGE_BYTES_MAX,
+  responsePairsMax: Number.POSITIVE_INFINITY,
   watchesBytesMax: WATCHES_BYTES_MAX,
   readVisitsMax: 500,
 };

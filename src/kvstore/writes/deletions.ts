@@ -212,7 +212,8 @@ function keepPair(state: StoreState, deletion: Deletion, record: Buffer): number
   const pairBytes = kv.key.length + kv.value.length + PAIR_BYTES;
   deletion.prevBytes += pairBytes;
   const bytesMax = Math.min(DELETE_ANSWER_BYTES_MAX, state.limits.responseBytesMax);
-  if (deletion.prevBytes > bytesMax) deletion.prevKvs = undefined;
+  const isFull = deletion.prevKvs.length >= state.limits.responsePairsMax;
+  if (isFull || deletion.prevBytes > bytesMax) deletion.prevKvs = undefined;
   else deletion.prevKvs.push(kv);
   return pairBytes;
 }

@@ -40,7 +40,7 @@ export type AnswerOptions = {
   readonly lessor: Lessor;
   /** Where reads go that take several turns. */
   readonly longReads: LongReads;
-  readonly memory: Pick<MemoryBudget, 'memoryBytes' | 'responseBytesMax'>;
+  readonly memory: MemoryBudget;
   readonly v2Clock: Pick<V2Clock, 'now'>;
   /** The head of a reply as of now. */
   readonly header: (revision: number) => ReplyHeader;
@@ -206,8 +206,9 @@ function readTxn(
 /** Rejects a read. If its response is too large, the message gives the limit and the remedy. */
 function reject({ memory }: AnswerOptions, asker: Asker, id: number, code: ErrorCode): void {
   if (code !== ErrorCode.ReplyTooLarge) return asker.refuse(id, code, undefined);
-  const { memoryBytes, responseBytesMax } = memory;
-  const what = `kvorum: the answer is too large: more than ${responseBytesMax} bytes`;
+  const { memoryBytes, responseBytesMax, responsePairsMax } = memory;
+  const size = `more than ${responseBytesMax} bytes or ${responsePairsMax} keys`;
+  const what = `kvorum: the answer is too large: ${size}`;
   const why = `the limit with ${memoryBytes} bytes of memory`;
   const orMore = responseBytesMax < RANGE_BYTES_MAX ? ', or add memory (--memory-limit-bytes)' : '';
   asker.refuse(id, code, `${what}, ${why}; set a limit to read in pages${orMore}`);

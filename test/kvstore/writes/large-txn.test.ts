@@ -161,6 +161,17 @@ t.test('members with different response limits remember the same in a session', 
   t.match(showRange(newest), /\[k2493=.*, k2486=[^,]*\]/, 'a sort keeps its best candidates');
 });
 
+t.test('no range or deletion returns more pairs than the limit', async (t) => {
+  const store = await filled(t, { ...STEPPED, responsePairsMax: 20 }, 22);
+  t.match(store.range(rangeOf('k', 'l', { limit: 20 })), { more: true });
+  t.equal(store.range(rangeOf('k', 'l')), ErrorCode.ReplyTooLarge);
+  t.equal(store.range(rangeOf('k', 'l', { sortTarget: SortTarget.Mod })), ErrorCode.ReplyTooLarge);
+  store.deleteRange(deleteOf('k', 'l', true));
+  account(store);
+  while (store.deletions.step());
+  t.match(store.deletions.takeEnded(), [{ answer: ErrorCode.AnswerForgotten }]);
+});
+
 t.test('deleting a few large values returns no more than the response limit', async (t) => {
   const value = 'v'.repeat(STEPPED.responseBytesMax / 2);
   const deletions = [
