@@ -302,8 +302,8 @@ function placeOf(options: NodeOptions, { roster }: Configuration): MemberPlace {
 }
 
 function createMachine({ limits }: NodeOptions): NodeMachine {
-  const { responseBytesMax, watchesBytesMax } = memoryBudget(limits);
-  const storeLimits = { ...STORE_LIMITS, responseBytesMax, watchesBytesMax };
+  const { responseBytesMax, responsePairsMax, watchesBytesMax } = memoryBudget(limits);
+  const storeLimits = { ...STORE_LIMITS, responseBytesMax, responsePairsMax, watchesBytesMax };
   return {
     random: createRandom(drawSeed()),
     openDirectory: openDataDirectory,
