@@ -186,7 +186,7 @@ export type StoreHome = {
   /** Puts the incoming map in place of the other, atomically and durably. Both must be closed. */
   readonly installIncoming: () => Promise<void>;
   /** The map was closed, or has served for a while: it does not end the process. */
-  readonly confirm: () => void;
+  readonly confirm: () => Promise<void>;
 };
 
 /** What a table comes to. `sizeBytes` is at least what its keys and values have together. */

@@ -386,7 +386,7 @@ export type Store = {
   /** As ByteMap.scrub. */
   readonly scrub: (place: ScrubPlace) => ScrubStep;
   /** Says that the store has served for a while (StoreHome.confirm). */
-  readonly confirm: () => void;
+  readonly confirm: () => Promise<void>;
   readonly size: () => StoreSize;
   /** How many keys there are now. */
   readonly keyCount: () => number;

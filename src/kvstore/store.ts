@@ -337,7 +337,7 @@ class OpenStore {
       this.#closeExports();
       await this.#incoming?.close();
       await this.state.map.close();
-      this.#home.confirm();
+      await this.#home.confirm();
     }
   }
 

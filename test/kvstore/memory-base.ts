@@ -122,7 +122,7 @@ export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
       disk.current = disk.incoming ?? disk.current;
       disk.incoming = undefined;
     },
-    confirm: () => {},
+    confirm: async () => {},
     crash: () => {
       life += 1;
     },

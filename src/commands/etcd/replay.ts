@@ -136,6 +136,6 @@ function homeOf(map: ByteMap, path: string): StoreHome {
     createIncoming: never,
     discardIncoming: never,
     installIncoming: never,
-    confirm: () => {},
+    confirm: async () => {},
   };
 }

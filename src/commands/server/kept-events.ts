@@ -3,8 +3,9 @@
  * event a line as JSON.
  *
  * It is written whole, KEPT_AFTER_MS after something was logged, in the thread pool: a disk that
- * hangs delays nobody. With an error it is written at once, which may be the last word of the
- * process. It is never synced: who loses power forgets his last moments, other members tell them.
+ * hangs delays nobody. Only `close` writes synchronously; it also runs when the process
+ * exits, so that a fatal error is kept. The file is never synced, so a power failure loses the
+ * newest events.
  *
  * Limit: KEPT_BYTES_MAX; beyond it the oldest events are left out.
  */
@@ -57,19 +58,21 @@ export class KeptEvents {
   /** Keeps what is remembered from now on. Called once the directory is this node's. */
   begin(): void {
     this.#tail.onNoted = this.#noted;
+    process.on('exit', this.close);
     this.#noted('info');
   }
 
   /** Writes what is not written yet, and keeps nothing more. */
-  close(): void {
+  readonly close = (): void => {
+    process.off('exit', this.close);
     this.#tail.onNoted = undefined;
     this.#writeNow();
-  }
+  };
 
   readonly #noted = (level: LogLevel): void => {
     this.#isBehind = true;
-    if (level === 'error') this.#writeNow();
-    else this.#timer ??= this.#clock.after(KEPT_AFTER_MS, () => void this.#write());
+    const delayMs = level === 'error' ? 0 : KEPT_AFTER_MS;
+    this.#timer ??= this.#clock.after(delayMs, () => void this.#write());
   };
 
   async #write(): Promise<void> {

@@ -7,7 +7,8 @@
  * all pages looked at (findPageFault) before LMDB sees them, and what that finds is told.
  */
 
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { StoreError } from '../../../include/kvstore.ts';
 import { checkLmdbFile } from './file.ts';
 import { findPageFault } from './scrub.ts';
@@ -39,9 +40,9 @@ export function noteOpening(path: string): void {
   }
 }
 
-/** The store has been closed, or has served. */
-export function confirmOpening(path: string): void {
-  rmSync(markOf(path), { force: true });
+/** The store has been closed, or has served. Never rejects: a leftover mark only costs a check. */
+export async function confirmOpening(path: string): Promise<void> {
+  await rm(markOf(path), { force: true }).catch(() => {});
 }
 
 function readDeaths(path: string): number {

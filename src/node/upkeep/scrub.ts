@@ -66,7 +66,7 @@ export class Scrub {
     const nowMs = clock.nowMs();
     if (!this.#isConfirmed && nowMs - this.#startedMs >= STORE_PROVEN_MS) {
       this.#isConfirmed = true;
-      store.confirm();
+      void store.confirm();
     }
     if (scrubMs === 0 || nowMs < this.#beginMs || store.damage() !== undefined) return;
     const dueBytes = ((nowMs - this.#beginMs) / 1_000) * SCRUB_BYTES_PER_SECOND;

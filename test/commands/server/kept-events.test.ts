@@ -1,5 +1,7 @@
 /** What a server remembers of its log when it has started again. */
 
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -49,11 +51,28 @@ t.test('what was logged is there after a restart', async (t) => {
     ['{"port":7}', '{}', '{"peer":2}', '{"port":8}'],
   );
 
-  after.note('error', 'node failed');
-  t.ok(await isThere('node failed'), 'the last word of a process is written at once');
+  after.note('error', 'store damaged');
+  t.notMatch(readFileSync(file, 'utf8'), 'store damaged', 'an error does not wait for the disk');
   after.note('info', 'node stopping');
   kept.close();
+  t.ok(await isThere('store damaged'));
   t.ok(await isThere('node stopping'));
+});
+
+t.test('the error with which a process exits is kept', async (t) => {
+  const path = await makeDirectory(t);
+  const urlOf = (file: string): string => new URL(`../../../src/${file}`, import.meta.url).href;
+  const program = `
+    import { KeptEvents } from '${urlOf('commands/server/kept-events.ts')}';
+    import { LogTail } from '${urlOf('node/member/log-tail.ts')}';
+    const tail = new LogTail(() => 1);
+    const clock = { after: () => ({ cancel: () => {} }) };
+    (await KeptEvents.open(process.argv[1], tail, clock)).begin();
+    tail.note('error', 'node failed');
+    process.exit(1);`;
+  const { status } = spawnSync(process.execPath, ['--input-type=module', '-e', program, path]);
+  t.equal(status, 1);
+  t.match(await readFile(join(path, 'events'), 'utf8'), 'node failed');
 });
 
 t.test('a file that is damaged costs what is damaged of it', async (t) => {

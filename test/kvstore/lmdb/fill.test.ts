@@ -70,7 +70,7 @@ for (const [name, shape] of SHAPES) {
     await map.flush();
     t.equal(map.count(Table.Revisions, ALL_PAIRS), Math.ceil(shape.count / 4));
     await map.close();
-    home.confirm();
+    await home.confirm();
     t.equal(findPageFault(path), undefined);
   });
 }

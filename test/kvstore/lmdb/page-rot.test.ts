@@ -89,7 +89,7 @@ t.test('a sound file has no fault, in any state that it was left in', async (t) 
   await t.test('a store that has served is proven', async (t) => {
     const store = await openStore(createLmdbHome(directory));
     t.ok(existsSync(`${path}-unproven`));
-    store.confirm();
+    await store.confirm();
     t.notOk(existsSync(`${path}-unproven`));
     await store.close();
   });

@@ -21,7 +21,7 @@ function createStore(pages: number, isDamaged = false) {
   return {
     state,
     damage: () => state.damage,
-    confirm: () => {
+    confirm: async () => {
       state.confirmed += 1;
     },
     scrub: () => {
