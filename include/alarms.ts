@@ -7,19 +7,34 @@
  *
  * - NoSpace, of any member: every member refuses what would make stores grow.
  * - Corrupt: the member named refuses to serve; the others go on.
+ *
+ * Disk alarms are the exception (src/node/upkeep/fitness.ts). Stalled, and NoSpace for lack of free
+ * disk space, are reported while their cause lasts. They are not replicated and need no disarming.
  */
 
 import type { NodeId } from './configuration.ts';
 
 /** What is wrong. The number is what log and wire carry (etcd AlarmType). */
 export const AlarmKind = {
-  /** Its store is larger than its quota. */
+  /** Its store is larger than its quota, or its disk is low on space. */
   NoSpace: 1,
   /** What its store holds differs from what most others hold. */
   Corrupt: 2,
+  /** Its disk does not complete writes. etcd has no such alarm; it never enters the log. */
+  Stalled: 3,
 } as const;
 /** One of the values of AlarmKind. */
 export type AlarmKind = (typeof AlarmKind)[keyof typeof AlarmKind];
+
+/** The name of each alarm in logs, metrics and command output. */
+export const ALARM_KIND_NAMES: Readonly<Record<AlarmKind, string>> = {
+  [AlarmKind.NoSpace]: 'NOSPACE',
+  [AlarmKind.Corrupt]: 'CORRUPT',
+  [AlarmKind.Stalled]: 'STALLED',
+};
+
+/** The first protocol version whose clients can decode AlarmKind.Stalled. */
+export const STALLED_ALARM_VERSION = 6;
 
 /** One alarm: of a kind a member has at most one. */
 export type Alarm = { readonly nodeId: NodeId; readonly kind: AlarmKind };

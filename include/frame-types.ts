@@ -94,6 +94,8 @@ export const FrameType = {
   V2Expire: 0x54,
   /** Told by a node unasked: this watch sees what the last WatchEvents of the connection said. */
   WatchAgain: 0x55,
+  /** A member to all its peers: why it is unfit to lead, or that it is fit again. */
+  Fitness: 0x5e,
 } as const;
 /** One of the values of FrameType. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
@@ -127,6 +129,7 @@ const SINCE_VERSION: ReadonlyMap<number, number> = new Map([
   [FrameType.Observe, 5],
   [FrameType.WatchAgain, 5],
   [FrameType.Downgrade, 5],
+  [FrameType.Fitness, 6],
 ]);
 
 /** The least protocol version of whoever may be sent a frame, or an entry, of this type. */

@@ -145,7 +145,23 @@ export type AsCommand = {
 export type MemberReport =
   | { readonly type: typeof FrameType.AlarmSet; readonly body: AlarmRequest }
   | { readonly type: typeof FrameType.HashReport; readonly body: HashReport }
-  | { readonly type: typeof FrameType.TokenUses; readonly body: TokenUses };
+  | { readonly type: typeof FrameType.TokenUses; readonly body: TokenUses }
+  | { readonly type: typeof FrameType.Fitness; readonly body: FitnessReport };
+
+/** The condition of a member's data and disk, sent to all its peers. */
+export type FitnessReport = {
+  readonly isCorrupt: boolean;
+  /** It has been waiting for its disk for longer than the stall limit. */
+  readonly isStalled: boolean;
+  /** A write has failed for lack of space and is being retried. */
+  readonly isFull: boolean;
+  /** Only the reserve is left on its disk. */
+  readonly isLow: boolean;
+  /** Sent only to a leader that cannot write: the sender reaches a majority that can. */
+  readonly hasQuorum: boolean;
+  /** Its longest recent wait for the disk; 0 if that was below half the stall limit. */
+  readonly latencyMs: number;
+};
 
 /** Tokens that somebody used at a member since it told the leader last, by their SHA-256. */
 export type TokenUses = { readonly digests: readonly Buffer[] };

@@ -89,7 +89,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const hash: HashPassword = (password) => passwords.hash(password, options.bcryptCost);
   const streams: WatchStreams = new Set();
   const { release = etcdRelease(ETCD_VERSION)! } = options;
-  addServices(methods, node, release, hash, streams);
+  addServices(methods, node, release, hash, streams, options.clock);
   const v2 = options.hasV2 === true ? new V2Api(node, hash, siblings).serve : undefined;
   const traffic = new ClientTraffic(counts, options.connectionsMax);
   const healthCounts = new HealthCounts(options.clock);
@@ -144,6 +144,7 @@ function addServices(
   release: EtcdRelease,
   hash: HashPassword,
   streams: WatchStreams,
+  clock: GatewayOptions['clock'],
 ): void {
   addKv(methods, node);
   addWatch(methods, node, streams);
@@ -153,6 +154,6 @@ function addServices(
   addAuth(methods, node, hash);
   addLock(methods, node);
   addElection(methods, node);
-  addHealth(methods);
+  addHealth(methods, node, clock);
   addReflection(methods);
 }

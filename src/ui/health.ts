@@ -48,6 +48,7 @@ export function judge({ members, atSeconds }: ClusterView): Health {
 
 const ALARMS: readonly (readonly [string, string])[] = [
   ['CORRUPT', 'holds other data than most: it has to be replaced.'],
+  ['STALLED', 'has a disk that does not complete writes: check the disk.'],
   [
     'NOSPACE',
     'has no space left: it takes no writes until there is room and the alarm is disarmed.',

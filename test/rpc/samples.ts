@@ -327,6 +327,21 @@ const reports: Sample<unknown>[] = [
     decode: (buffer, start, end) => decodeReport(FrameType.TokenUses, buffer, start, end).body,
     isCutRefused: true,
   }),
+  sample({
+    name: 'FITNESS',
+    type: FrameType.Fitness,
+    draw: (random) => ({
+      isCorrupt: random.below(2) === 0,
+      isStalled: random.below(2) === 0,
+      isFull: random.below(2) === 0,
+      isLow: random.below(2) === 0,
+      hasQuorum: random.below(2) === 0,
+      latencyMs: drawCounter(random),
+    }),
+    write: (writer, _id, body) => writeReport(writer, { type: FrameType.Fitness, body }),
+    decode: (buffer, start, end) => decodeReport(FrameType.Fitness, buffer, start, end).body,
+    isCutRefused: true,
+  }),
 ];
 
 const snapshotFrames: Sample<unknown>[] = [

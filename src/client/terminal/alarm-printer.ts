@@ -9,6 +9,7 @@ import type { AlarmPrinter, Output } from './printer.ts';
 const KIND_NAMES: ReadonlyMap<AlarmKind, string> = new Map([
   [AlarmKind.NoSpace, 'NOSPACE'],
   [AlarmKind.Corrupt, 'CORRUPT'],
+  [AlarmKind.Stalled, 'STALLED'],
 ]);
 
 /** Makes the one of the simple format. */

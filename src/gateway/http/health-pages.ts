@@ -3,18 +3,20 @@
  * member, and one that does not answer in time fails: its event loop or its process stands still.
  *
  *   /livez    serializable_read: this member answers from its own state
- *   /readyz   data_corruption, linearizable_read, non_learner, serializable_read
+ *   /readyz   data_corruption, linearizable_read, non_learner, serializable_read, disk_writable
+ *
+ * etcd has no disk_writable. /readyz lists it only when it fails, so a ready member answers exactly
+ * as etcd does. /livez ignores the disk, because a restart does not repair it.
  *
  * A check has a page of its own below. `?exclude=CHECK` leaves one out, `?verbose` tells each.
  */
 
 import { LIVE_TIMEOUT_MS, READY_TIMEOUT_MS } from '../../../include/gateway.ts';
-import { AlarmKind } from '../../../include/kvstore.ts';
+import { ALARM_KIND_NAMES, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { ALARM_NAMES } from '../v3/alarms.ts';
-import { isReadable } from '../v3/probe.ts';
+import { isReadable, isStalled } from '../v3/probe.ts';
 import { answerText, answerWith, type Exchange, TEXT_TYPE } from './exchange.ts';
 import type { HealthCounts } from './health-counts.ts';
 
@@ -34,12 +36,22 @@ const CHECKS: Readonly<Record<string, Check>> = {
     const { isLearner } = await node.askOwn({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
     if (isLearner) throw new Error('the member is a learner');
   },
+  disk_writable: async (node) => {
+    const status = await node.askOwn({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
+    if (isStalled(status)) throw new Error('alarm activated: STALLED');
+  },
 };
 
-/** The checks of each page, as etcd 3.6 has them. */
+/** The checks of each page. */
 const PAGES: Readonly<Record<string, readonly string[]>> = {
   '/livez': ['serializable_read'],
-  '/readyz': ['data_corruption', 'linearizable_read', 'non_learner', 'serializable_read'],
+  '/readyz': [
+    'data_corruption',
+    'linearizable_read',
+    'non_learner',
+    'serializable_read',
+    'disk_writable',
+  ],
 };
 
 /** The pages by path, those of single checks included. */
@@ -80,6 +92,7 @@ async function answerChecks(
   const lines = asked.map((name, slot) => {
     const why = results[slot]!;
     onChecked(name, why === '');
+    if (why === '' && name === 'disk_writable' && names.length > 1) return '';
     return why === '' ? `[+]${name} ok\n` : `[-]${name} failed: ${why}\n`;
   });
   const isPassed = results.every((why) => why === '');
@@ -111,7 +124,7 @@ async function whyUnhealthy(
 ): Promise<string> {
   try {
     const status = await node.askOwn({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
-    const names = status.alarms.map(({ kind }) => ALARM_NAMES.get(kind) ?? 'UNKNOWN');
+    const names = status.alarms.map(({ kind }) => ALARM_KIND_NAMES[kind]);
     const alarm = names.find((name) => !excluded.includes(name));
     if (alarm !== undefined) return `ALARM ${alarm}`;
     if (status.leader === NO_NODE && !isSerializable) return 'RAFT NO LEADER';

@@ -6,7 +6,7 @@
 
 import type { ClusterView, MemberLog, MemberView } from '../../../include/dashboard.ts';
 import { LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
-import { AlarmKind } from '../../../include/kvstore.ts';
+import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { Lookout, type WorkingNode } from '../../client/operations/lookout.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
@@ -131,7 +131,7 @@ function memberView(
     quotaBytes: status.quotaBytes,
     alarms: status.alarms
       .filter(({ nodeId }) => nodeId === status.nodeId)
-      .map(({ kind }) => (kind === AlarmKind.NoSpace ? 'NOSPACE' : 'CORRUPT')),
+      .map(({ kind }) => ALARM_KIND_NAMES[kind]),
     ...(work === undefined ? {} : { work, requests }),
   };
 }

@@ -1,7 +1,7 @@
 /** etcd's alarms: what is wrong with members. */
 
 import { GrpcCode } from '../../../include/gateway.ts';
-import { type Alarm, AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
+import { ALARM_KIND_NAMES, type Alarm, AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE, type NodeStatus } from '../../../include/node.ts';
 import { type AlarmsReply, ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
 import type { Behalf } from '../calls/asker.ts';
@@ -18,7 +18,7 @@ const LIST = 0;
 /** Stands for any kind of alarm. */
 const ANY_KIND = 0;
 
-/** The alarms as etcd names them. */
+/** The alarms that etcd's AlarmType can express, with their names. */
 export const ALARM_NAMES: ReadonlyMap<AlarmKind, string> = new Map([
   [AlarmKind.NoSpace, 'NOSPACE'],
   [AlarmKind.Corrupt, 'CORRUPT'],
@@ -37,7 +37,8 @@ export async function answerAlarm(
   }
   if (!isChange) {
     const reply = await node.request({ type: FrameType.AlarmList }, call);
-    const isMeant = (each: Alarm): boolean => alarm === ANY_KIND || each.kind === alarm;
+    const isMeant = (each: Alarm): boolean =>
+      ALARM_NAMES.has(each.kind) && (alarm === ANY_KIND || each.kind === alarm);
     return alarmResponse(node, { ...reply, alarms: reply.alarms.filter(isMeant) });
   }
   await checkRoot(node, call);
@@ -69,7 +70,7 @@ export function errorsOf(node: NodeClient, { leader, alarms }: NodeStatus): stri
   const noLeader = leader === NO_NODE ? [new KvorumError(ErrorCode.NoLeader).message] : [];
   const raised = alarms.map(
     ({ nodeId, kind }) =>
-      `memberID:${memberIdOf(node.clusterId, nodeId)} alarm:${ALARM_NAMES.get(kind)} `,
+      `memberID:${memberIdOf(node.clusterId, nodeId)} alarm:${ALARM_KIND_NAMES[kind]} `,
   );
   return [...noLeader, ...raised];
 }

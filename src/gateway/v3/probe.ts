@@ -1,6 +1,7 @@
-/** Whether the node itself can be read from. */
+/** Whether the node itself can be read from and written to. */
 
-import { NO_RANGE_END, SortOrder, SortTarget } from '../../../include/kvstore.ts';
+import { AlarmKind, NO_RANGE_END, SortOrder, SortTarget } from '../../../include/kvstore.ts';
+import type { NodeStatus } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
@@ -21,4 +22,9 @@ export async function isReadable(
     ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
   };
   await node.askOwn({ type: FrameType.Range, body }, timeoutMs);
+}
+
+/** Whether the node's own disk does not complete writes, because it hangs or is full. */
+export function isStalled({ nodeId, alarms }: NodeStatus): boolean {
+  return alarms.some((alarm) => alarm.nodeId === nodeId && alarm.kind === AlarmKind.Stalled);
 }

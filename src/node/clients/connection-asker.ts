@@ -6,7 +6,12 @@
  * used again: a CANCEL that crosses the answer concerns nobody.
  */
 
-import type { Identity, Asker as Who } from '../../../include/kvstore.ts';
+import {
+  AlarmKind,
+  type Identity,
+  STALLED_ALARM_VERSION,
+  type Asker as Who,
+} from '../../../include/kvstore.ts';
 import {
   CLIENT_INFLIGHT_MAX,
   CLIENT_QUEUED_BYTES_PAUSE,
@@ -107,7 +112,7 @@ export class ClientAsker implements Asker {
     this.begin(id);
     const { writer } = this.connection;
     try {
-      writeReply(writer, id, reply);
+      writeReply(writer, id, decodableBy(this.connection, reply));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       writeError(writer, id, error.code, error.message);
@@ -127,4 +132,12 @@ export class ClientAsker implements Asker {
     this.begin(id);
     writeRedirect(this.connection.writer, id, to);
   }
+}
+
+/** Leaves out the alarms that a client of an older release would reject as malformed. */
+function decodableBy({ hello }: Connection, reply: Reply): Reply {
+  if (reply.type !== FrameType.Status && reply.type !== FrameType.AlarmList) return reply;
+  if ((hello?.version ?? 0) >= STALLED_ALARM_VERSION) return reply;
+  const alarms = reply.body.alarms.filter(({ kind }) => kind !== AlarmKind.Stalled);
+  return { ...reply, body: { ...reply.body, alarms } } as Reply;
 }

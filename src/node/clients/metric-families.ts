@@ -3,7 +3,7 @@
  * where they mean the same; what only kvorum has begins with kvorum_. Made when somebody asks.
  */
 
-import { AlarmKind } from '../../../include/kvstore.ts';
+import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import {
   DISK_SECONDS_BOUNDS,
   LEASE_SECONDS_BOUNDS,
@@ -40,7 +40,7 @@ function membershipFamilies({ metrics }: Member, { alarms }: NodeStatus): Metric
     value,
   }));
   const raised = alarms.map(({ nodeId, kind }) => {
-    const name = kind === AlarmKind.NoSpace ? 'NOSPACE' : 'CORRUPT';
+    const name = ALARM_KIND_NAMES[kind];
     const labels = [['server_id', String(nodeId)] as const, ['alarm_type', name] as const];
     return { labels, value: 1 };
   });

@@ -20,7 +20,10 @@ export function readAlarmRequest(body: BodyReader): AlarmRequest {
   if (action !== AlarmAction.Raise && action !== AlarmAction.Disarm) {
     throw malformed('action', `${action} is unknown`);
   }
-  return { action, ...readAlarm(body) };
+  const alarm = readAlarm(body);
+  // Only replicated alarms can be raised or disarmed.
+  if (alarm.kind === AlarmKind.Stalled) throw malformed('kind', `${alarm.kind} is unknown`);
+  return { action, ...alarm };
 }
 
 /** Puts alarms: the reply to an ALARM_LIST or ALARM_SET after its header. */
@@ -50,7 +53,7 @@ function putAlarm(writer: FrameWriter, { nodeId, kind }: Alarm): void {
 function readAlarm(body: BodyReader): Alarm {
   const nodeId = body.node('node id');
   const kind = body.u8('kind');
-  if (kind !== AlarmKind.NoSpace && kind !== AlarmKind.Corrupt) {
+  if (kind !== AlarmKind.NoSpace && kind !== AlarmKind.Corrupt && kind !== AlarmKind.Stalled) {
     throw malformed('kind', `${kind} is unknown`);
   }
   return { nodeId, kind };

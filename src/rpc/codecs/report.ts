@@ -1,6 +1,6 @@
 /** What members tell their leader about themselves, on their links. Docs/PROTOCOL.md 10. */
 
-import { FrameType, type MemberReport } from '../../../include/rpc.ts';
+import { type FitnessReport, FrameType, type MemberReport } from '../../../include/rpc.ts';
 import { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putAlarmRequest, readAlarmRequest } from './alarm.ts';
@@ -12,7 +12,10 @@ const body = new BodyReader();
 /** Whether a frame of this type is a report. */
 export function isReportType(type: number): type is MemberReport['type'] {
   return (
-    type === FrameType.AlarmSet || type === FrameType.HashReport || type === FrameType.TokenUses
+    type === FrameType.AlarmSet ||
+    type === FrameType.HashReport ||
+    type === FrameType.TokenUses ||
+    type === FrameType.Fitness
   );
 }
 
@@ -28,6 +31,9 @@ export function writeReport(writer: FrameWriter, report: MemberReport): void {
       break;
     case FrameType.TokenUses:
       putDigests(writer, report.body.digests);
+      break;
+    case FrameType.Fitness:
+      putFitness(writer, report.body);
       break;
   }
   writer.end();
@@ -54,5 +60,27 @@ function readReport(type: MemberReport['type']): MemberReport {
       return { type, body: readHashReport(body) };
     case FrameType.TokenUses:
       return { type, body: readDigests(body) };
+    case FrameType.Fitness:
+      return { type, body: readFitness() };
   }
+}
+
+function putFitness(writer: FrameWriter, report: FitnessReport): void {
+  writer.flag(report.isCorrupt);
+  writer.flag(report.isStalled);
+  writer.flag(report.isFull);
+  writer.flag(report.isLow);
+  writer.flag(report.hasQuorum);
+  writer.u64(report.latencyMs);
+}
+
+function readFitness(): FitnessReport {
+  return {
+    isCorrupt: body.flag('is corrupt'),
+    isStalled: body.flag('is stalled'),
+    isFull: body.flag('is full'),
+    isLow: body.flag('is low'),
+    hasQuorum: body.flag('has quorum'),
+    latencyMs: body.u64('latency'),
+  };
 }
