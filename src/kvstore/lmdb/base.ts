@@ -162,8 +162,9 @@ class LmdbBase implements MapBase {
 
   /** LMDB must not run out of disk space or address space in the midst of a transaction. */
   #reserve({ count, sizeBytes }: SharedRecords): Promise<void> {
-    const usedBytes = this.size().dbSizeBytes;
-    const endBytes = usedBytes + transactionBytesMax(this.#pageBytes, usedBytes, count, sizeBytes);
+    const { dbSizeBytes, dbSizeInUseBytes } = this.size();
+    const addedBytes = transactionBytesMax(this.#pageBytes, dbSizeInUseBytes, count, sizeBytes);
+    const endBytes = dbSizeBytes + addedBytes;
     checkMapGrowth(this.#path, this.#mapBytes, endBytes);
     return this.#untilRoom(() => reserve(this.#path, endBytes));
   }

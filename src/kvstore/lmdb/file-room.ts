@@ -34,7 +34,7 @@ const ZEROS = Buffer.alloc(1024 * 1024);
  * a leaf and some branches a pair, and puts what is new into new pages.
  *
  * @param pageBytes the file's page size
- * @param usedBytes of the file, up to its last page
+ * @param usedBytes of the pages in use; free pages are never copied
  * @param pairCount pairs written or deleted
  * @param pairBytes bytes of these pairs
  */

@@ -35,6 +35,11 @@ import { copyUnsealed } from './unsealed.ts';
 /** The owner alone: the store holds every value. */
 const DIRECTORY_MODE = 0o700;
 
+/** Returns the path of the store's file in a data directory. */
+export function storeFileOf(dataDir: string): string {
+  return join(dataDir, 'store', 'store.lmdb');
+}
+
 /**
  * Makes the home in a data directory, which must exist and belong to this process alone.
  *
@@ -44,7 +49,7 @@ const DIRECTORY_MODE = 0o700;
 export function createLmdbHome(dataDir: string, untilRoom: UntilRoom = ONCE): StoreHome {
   const directory = join(dataDir, 'store');
   const incoming = join(dataDir, 'store.incoming');
-  const file = join(directory, 'store.lmdb');
+  const file = storeFileOf(dataDir);
   const incomingFile = join(incoming, 'store.lmdb');
 
   const openMap = async (path: string, filePath: string, trees: LmdbTrees, until: UntilRoom) => {

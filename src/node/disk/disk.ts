@@ -11,7 +11,7 @@
  */
 
 import * as fs from 'node:fs';
-import { open, unlink } from 'node:fs/promises';
+import { open, stat, statfs, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { callbackify, promisify } from 'node:util';
 
@@ -20,6 +20,15 @@ export type FileId = number;
 
 /** Called once, with null or with why it failed. */
 export type DiskDone = (error: Error | null) => void;
+
+/** The space on a disk at one moment. */
+export type SpaceSample = {
+  readonly totalBytes: number;
+  /** What an unprivileged process can still allocate. */
+  readonly freeBytes: number;
+  /** The length of the store's file. */
+  readonly storeFileBytes: number;
+};
 
 /** The operations. Paths are whole; `chunks` are borrowed until the write has called back. */
 export type Disk = {
@@ -43,6 +52,11 @@ export type Disk = {
   readonly write: (file: FileId, chunks: readonly Buffer[], offset: number, done: DiskDone) => void;
   readonly rename: (from: string, to: string, done: DiskDone) => void;
   readonly remove: (path: string, done: DiskDone) => void;
+  /**
+   * Measures the file system that holds the store's file. Resolves to undefined if that fails.
+   * A disk of unlimited size leaves it out.
+   */
+  readonly measureSpace?: (storeFile: string) => Promise<SpaceSample | undefined>;
 };
 
 const { O_CREAT, O_DIRECTORY, O_DSYNC, O_RDONLY, O_RDWR, O_TRUNC } = fs.constants;
@@ -88,7 +102,21 @@ export function createSystemDisk(syncs = true): Disk {
       });
     },
     remove: (path, done) => callbackify(removeByPieces)(path, done),
+    measureSpace,
   };
+}
+
+async function measureSpace(storeFile: string): Promise<SpaceSample | undefined> {
+  try {
+    // In this order, space that the file takes in between is counted as neither free nor allocated.
+    const { size } = await stat(storeFile);
+    const { bsize, blocks, bavail } = await statfs(storeFile);
+    // Some FUSE and network file systems report no size.
+    if (blocks === 0) return undefined;
+    return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, storeFileBytes: size };
+  } catch {
+    return undefined;
+  }
 }
 
 function readNow(file: FileId, target: Buffer, offset: number): number {

@@ -79,7 +79,7 @@ export function openWal(options: WalOptions): { wal: Wal; recovered: Recovered }
 export class Wal {
   readonly #options: WalOptions;
   readonly #disk: Disk;
-  readonly #segmentBytes: number;
+  #segmentBytes: number;
   readonly #segments: Segment[];
   #file: FileId;
   #salt: number;
@@ -137,6 +137,15 @@ export class Wal {
   /** How many segments the log has on disk. */
   get segmentCount(): number {
     return this.#segments.length;
+  }
+
+  /**
+   * Lowers the size at which a new segment begins, so that trimming frees disk space sooner.
+   *
+   * @param bytesMax infinity restores the configured size
+   */
+  limitSegments(bytesMax: number): void {
+    this.#segmentBytes = Math.min(bytesMax, this.#options.segmentBytes ?? WAL_SEGMENT_BYTES);
   }
 
   /**

@@ -1,0 +1,194 @@
+/**
+ * Keeps a reserve of free space on a member's disk, so that a store that fills the disk can still
+ * be cleaned up. Deleting and compacting need space before they free any: both are written to the
+ * WAL, and LMDB copies every page that it changes.
+ *
+ * Spare space is the free space minus what the store may still need: for the entries that it has
+ * not flushed, and for deleting and compacting everything that it holds.
+ *
+ *   spare < 4 margins   the WAL is kept short
+ *   spare < 1 margin    the disk is low; upkeep/fitness.ts decides what follows
+ *
+ * The store's file never shrinks, so a cleanup returns nothing to the file system. The threshold
+ * therefore falls with the share of the file that can be reused, down to a quarter of the margin.
+ */
+
+import { FLUSH_MS, type Store, UNFLUSHED_BYTES_MAX } from '../../../include/kvstore.ts';
+import type { Log } from '../../../include/log.ts';
+import { DEADLINE_CHECK_MS, type LogIndex } from '../../../include/node.ts';
+import type { Clock } from '../../clock.ts';
+import { entryAt, lastIndexOf, sizeOf } from '../raft/log.ts';
+import type { Raft } from '../raft/raft.ts';
+import type { SpaceSample } from './disk.ts';
+
+const MIB = 1024 * 1024;
+
+/** The margin is an eighth of the disk, up to this. It absorbs writes between two measurements. */
+const MARGIN_BYTES_MAX = 64 * MIB;
+
+/** A flush is bounded, so the space that a cleanup needs stops growing with the store. */
+const CLEANUP_BYTES_MAX = 1024 * MIB;
+
+/** Removing one record copies at most a leaf page and three branch pages. */
+const CLEANUP_BYTES_PER_RECORD = 16 * 1024;
+
+/** A flush allocates three times its size in advance (lmdb/file-room.ts), then keeps it once. */
+const FLUSH_FACTOR = 4;
+
+/** With this much free space, unflushed entries cannot matter and are not counted. */
+const AMPLE_BYTES = 8192 * MIB;
+
+/** Milliseconds between measurements with ample space, and on an idle member that is not low. */
+const AMPLE_POLL_MS = 1_000;
+const IDLE_POLL_MS = 5_000;
+
+/** A burst of writes makes a disk low only until its flush. A longer shortage is real. */
+export const LOW_SETTLED_MS = 2 * FLUSH_MS;
+
+/** What DiskSpace needs from its member. */
+export type DiskSpaceOptions = {
+  readonly raft: Pick<Raft, 'log'>;
+  readonly store: Pick<
+    Store,
+    'size' | 'durableApplied' | 'keyCount' | 'revision' | 'compactRevision'
+  >;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: Log;
+  /** Measures the disk off the event loop; undefined for a disk of unlimited size. */
+  readonly measure: (() => Promise<SpaceSample | undefined>) | undefined;
+};
+
+/** The store when a measurement began. */
+type Demand = {
+  readonly sizeBytes: number;
+  readonly inUseBytes: number;
+  /** What it may add to its size: unflushed entries and a complete cleanup. */
+  readonly growthBytes: number;
+};
+
+/** The free space of one member. */
+export class DiskSpace {
+  readonly #options: DiskSpaceOptions;
+  #isLow = false;
+  /** When a measurement first found the disk low; undefined while it is not. */
+  #lowSinceMs: number | undefined;
+  #isLowLogged = false;
+  #isAmple = false;
+  #logBytesMax = Number.POSITIVE_INFINITY;
+  /** Spare bytes above the threshold, as last measured. */
+  #headroomBytes = Number.POSITIVE_INFINITY;
+  /** Bytes needed by writes that were accepted since that measurement began. */
+  #takenBytes = 0;
+  #isMeasuring = false;
+  #measuredMs = Number.NEGATIVE_INFINITY;
+  #measuredLastIndex: LogIndex = -1;
+  #measuredDurableIndex: LogIndex = -1;
+
+  constructor(options: DiskSpaceOptions) {
+    this.#options = options;
+  }
+
+  /** Whether only the reserve is left. */
+  get isLow(): boolean {
+    return this.#isLow;
+  }
+
+  /** Bytes of old entries, and of one segment, that the WAL may keep; usually unlimited. */
+  get logBytesMax(): number {
+    return this.#logBytesMax;
+  }
+
+  /** Counts a write that the leader accepts, so that a burst cannot outrun the measurements. */
+  take(sizeBytes: number): void {
+    this.#takenBytes += (1 + FLUSH_FACTOR) * sizeBytes;
+    if (this.#takenBytes > this.#headroomBytes) this.#isLow = true;
+  }
+
+  /** Starts a measurement if one is due. A hung disk holds at most one. */
+  tick(): void {
+    const { raft, store, clock, measure } = this.#options;
+    if (measure === undefined || this.#isMeasuring) return;
+    const nowMs = clock.nowMs();
+    const lastIndex = lastIndexOf(raft.log);
+    const durableIndex = store.durableApplied();
+    const isBusy =
+      lastIndex !== this.#measuredLastIndex || durableIndex !== this.#measuredDurableIndex;
+    const busyPollMs = this.#isAmple ? AMPLE_POLL_MS : DEADLINE_CHECK_MS;
+    const pollMs = this.#isLow ? DEADLINE_CHECK_MS : isBusy ? busyPollMs : IDLE_POLL_MS;
+    if (nowMs - this.#measuredMs < pollMs) return;
+    this.#measuredMs = nowMs;
+    this.#measuredLastIndex = lastIndex;
+    this.#measuredDurableIndex = durableIndex;
+    this.#isMeasuring = true;
+    const demand = this.#demand();
+    const countedBytes = this.#takenBytes;
+    void measure().then((sample) => {
+      this.#isMeasuring = false;
+      this.#takenBytes -= countedBytes;
+      this.#judge(sample, demand);
+    });
+  }
+
+  #demand(): Demand {
+    const { store } = this.#options;
+    const { dbSizeBytes: sizeBytes, dbSizeInUseBytes: inUseBytes } = store.size();
+    const recordCount = store.keyCount() + store.revision() - Math.max(0, store.compactRevision());
+    // Deleting copies the pages in use, and compacting copies them again. Their flushes also need
+    // space in advance, for records that can be as large as those that they remove.
+    const advanceBytes = Math.min(3 * inUseBytes, FLUSH_FACTOR * UNFLUSHED_BYTES_MAX);
+    const cleanupBytes = Math.min(
+      2 * inUseBytes + advanceBytes,
+      CLEANUP_BYTES_PER_RECORD * recordCount,
+      CLEANUP_BYTES_MAX,
+    );
+    const unflushedBytes = this.#isAmple ? 0 : this.#unflushedBytes();
+    return { sizeBytes, inUseBytes, growthBytes: cleanupBytes + FLUSH_FACTOR * unflushedBytes };
+  }
+
+  /** Bytes of the log's entries that are not in the store's file yet. */
+  #unflushedBytes(): number {
+    const { raft, store } = this.#options;
+    const { log } = raft;
+    const durableIndex = Math.max(store.durableApplied(), log.startIndex);
+    let sizeBytes = 0;
+    for (let index = lastIndexOf(log); index > durableIndex; index -= 1) {
+      sizeBytes += sizeOf(entryAt(log, index));
+    }
+    return sizeBytes;
+  }
+
+  #judge(sample: SpaceSample | undefined, { sizeBytes, inUseBytes, growthBytes }: Demand): void {
+    if (sample === undefined) {
+      // Without a measurement, only a write that fails shows that the disk is full.
+      this.#isLow = false;
+      this.#headroomBytes = Number.POSITIVE_INFINITY;
+      return;
+    }
+    const { freeBytes, totalBytes, storeFileBytes } = sample;
+    const marginBytes = Math.min(MARGIN_BYTES_MAX, totalBytes / 8);
+    // The file is longer than the store by what earlier flushes allocated in advance.
+    const allocatedBytes = Math.max(0, storeFileBytes - sizeBytes);
+    const spareBytes = freeBytes - Math.max(0, growthBytes - allocatedBytes);
+    const inUseShare = Math.min(1, inUseBytes / Math.max(1, sizeBytes));
+    const thresholdBytes = (marginBytes * (1 + 3 * inUseShare)) / 4;
+    const hysteresisBytes = this.#isLow ? marginBytes / 16 : 0;
+    this.#headroomBytes = spareBytes - thresholdBytes;
+    this.#isLow = this.#headroomBytes - this.#takenBytes < hysteresisBytes;
+    this.#isAmple = freeBytes >= AMPLE_BYTES;
+    const isTight = spareBytes < 4 * marginBytes;
+    this.#logBytesMax = isTight ? Math.ceil(marginBytes / 8) : Number.POSITIVE_INFINITY;
+    this.#logChange(freeBytes, Math.ceil(freeBytes - this.#headroomBytes + this.#takenBytes));
+  }
+
+  #logChange(freeBytes: number, reserveBytes: number): void {
+    const { log, clock } = this.#options;
+    const nowMs = clock.nowMs();
+    this.#lowSinceMs = this.#isLow ? (this.#lowSinceMs ?? nowMs) : undefined;
+    const isSettled = nowMs - (this.#lowSinceMs ?? nowMs) >= LOW_SETTLED_MS;
+    if (isSettled === this.#isLowLogged) return;
+    this.#isLowLogged = isSettled;
+    const remedy = 'free disk space, or delete keys and compact';
+    if (isSettled) log.warn('disk space low', { freeBytes, reserveBytes, remedy });
+    else log.info('disk space sufficient', { freeBytes });
+  }
+}
