@@ -316,6 +316,12 @@ export const DEADLINE_CHECK_MS = 100;
 /** Milliseconds after which a write that found the disk full is tried again. */
 export const DISK_ROOM_RETRY_MS = 250;
 
+/**
+ * A disk is stalled once a member has waited this many milliseconds for it, or 1.5 election
+ * timeouts if that is longer. This leaves time to move leadership within 3 seconds.
+ */
+export const DISK_STALL_MS_MIN = 1_500;
+
 /** Milliseconds between looks at what the log may drop. */
 export const TRIM_INTERVAL_MS = 1_000;
 

@@ -1,26 +1,25 @@
 /**
  * The alarms of one member: it measures its store against its quota, and raises what is wrong with
  * it, damage that was found in its file above all. The leader puts an alarm into the log; any other
- * member tells the leader, again and again until the alarm is there. A leader that is corrupt hands
- * leadership to one that is not. The alarms of a member that was removed go with it.
+ * member tells the leader, again and again until the alarm is there. The alarms of a member that
+ * was removed go with it. Disk alarms, and how corruption affects leadership, are in fitness.ts.
  */
 
-import { type Alarm, AlarmAction, AlarmKind, type StoreDamage } from '../../../include/kvstore.ts';
-import type { Log, LogFields } from '../../../include/log.ts';
 import {
-  DEADLINE_CHECK_MS,
-  type LogIndex,
-  NO_NODE,
-  type NodeId,
-  Role,
-} from '../../../include/node.ts';
+  ALARM_KIND_NAMES,
+  type Alarm,
+  AlarmAction,
+  AlarmKind,
+  type StoreDamage,
+} from '../../../include/kvstore.ts';
+import type { Log, LogFields } from '../../../include/log.ts';
+import { DEADLINE_CHECK_MS, type LogIndex, NO_NODE, Role } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import { isMember } from '../../configuration.ts';
 import type { Store } from '../../kvstore/store.ts';
-import { chooseSuccessor } from '../peers/successor.ts';
 import type { Transport } from '../peers/transport.ts';
-import * as core from '../raft/raft.ts';
+import type * as core from '../raft/raft.ts';
 import type { Proposer } from '../requests/proposer.ts';
 
 /** Milliseconds until an alarm that is not there yet is raised again. */
@@ -36,9 +35,7 @@ export type AlarmsOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
   readonly proposer: Pick<Proposer, 'propose'>;
-  readonly transport: Pick<Transport, 'report' | 'peers'>;
-  /** Asks for a pump. */
-  readonly schedulePump: () => void;
+  readonly transport: Pick<Transport, 'report'>;
   /** Bytes in use above which the store is full. */
   readonly quotaBytes: number;
 };
@@ -52,7 +49,6 @@ export class Alarms {
   /** What was applied when it was first found above its quota; -1 while it is not. */
   #overIndex: LogIndex = -1;
   #raisedMs = Number.NEGATIVE_INFINITY;
-  #handedOverMs = Number.NEGATIVE_INFINITY;
   #damageRaisedMs = Number.NEGATIVE_INFINITY;
   /** The damage that the log tells of. */
   #toldDamage: StoreDamage | undefined;
@@ -77,7 +73,7 @@ export class Alarms {
     return !this.#isWrong() || this.#isRaised(own) ? raised : [...raised, own];
   }
 
-  /** Now and then: measures the store; leads no more if that is known to be wrong. */
+  /** Now and then: measures the store, and raises and logs alarms. */
   tick(): void {
     const nowMs = this.#options.clock.nowMs();
     if (nowMs - this.#measuredMs < DEADLINE_CHECK_MS) return;
@@ -86,7 +82,6 @@ export class Alarms {
     this.#logChanges();
     this.#tellDamage(nowMs);
     this.#disarmRemoved();
-    if (this.isCorrupt) this.#handOver(nowMs);
   }
 
   #measure(nowMs: number): void {
@@ -162,18 +157,6 @@ export class Alarms {
     else if (raft.leader !== NO_NODE) transport.report(raft.leader, command);
   }
 
-  #handOver(nowMs: number): void {
-    const { raft, transport, schedulePump } = this.#options;
-    if (raft.role !== Role.Leader || nowMs - this.#handedOverMs < RAISE_AGAIN_MS) return;
-    this.#handedOverMs = nowMs;
-    const isSound = (nodeId: NodeId): boolean =>
-      !this.#isRaised({ nodeId, kind: AlarmKind.Corrupt });
-    const successor = chooseSuccessor(raft, transport, isSound);
-    if (successor === undefined) return;
-    core.transferLeader(raft, successor);
-    schedulePump();
-  }
-
   /** Whether this member knows by itself: of damage, or that its log differs. */
   #isWrong(): boolean {
     const { store, raft } = this.#options;
@@ -187,5 +170,5 @@ export class Alarms {
 }
 
 function fieldsOf({ nodeId, kind }: Alarm): LogFields {
-  return { member: nodeId, alarm: kind === AlarmKind.NoSpace ? 'NOSPACE' : 'CORRUPT' };
+  return { member: nodeId, alarm: ALARM_KIND_NAMES[kind] };
 }

@@ -1,7 +1,7 @@
 /**
  * What a member does on its own account now and then: it measures its store against the quota,
  * compares it with the others', heals those that are corrupt, looks at all that its disk holds, and
- * compacts.
+ * compacts. It also decides whether it is fit to lead.
  */
 
 import { type Alarm, AlarmAction } from '../../../include/kvstore.ts';
@@ -10,6 +10,7 @@ import { type LogIndex, type NodeId, Role, type Upkeep } from '../../../include/
 import { FrameType, type MemberReport } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
+import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
@@ -17,6 +18,7 @@ import type { LongReads } from '../requests/long-reads.ts';
 import type { Proposer } from '../requests/proposer.ts';
 import { Alarms } from './alarms.ts';
 import { AutoCompactor } from './auto-compaction.ts';
+import { Fitness } from './fitness.ts';
 import { HashCheck } from './hash-check.ts';
 import { Healing } from './healing.ts';
 import { Scrub, type ScrubState } from './scrub.ts';
@@ -32,12 +34,16 @@ export type MemberUpkeepOptions = {
   readonly transport: Transport;
   readonly longReads: LongReads;
   readonly upkeep: Upkeep;
+  readonly space: DiskSpace;
+  /** Whether a write has failed for lack of space and is being retried. */
+  readonly isDiskFull: () => boolean;
   /** Asks for a pump. */
   readonly schedulePump: () => void;
 };
 
 /** The upkeep of one member. */
 export class MemberUpkeep {
+  readonly fitness: Fitness;
   readonly #alarms: Alarms;
   readonly #check: HashCheck;
   readonly #healing: Healing;
@@ -48,6 +54,7 @@ export class MemberUpkeep {
     const { quotaBytes, corruptCheckMs, autoCompaction: policy, scrubMs } = options.upkeep;
     const { raft, store, clock, proposer } = options;
     this.#alarms = new Alarms({ ...options, quotaBytes });
+    this.fitness = new Fitness({ ...options, isCorrupt: () => this.#alarms.isCorrupt });
     this.#scrub = new Scrub({ ...options, scrubMs });
     this.#check = new HashCheck({
       ...options,
@@ -55,7 +62,11 @@ export class MemberUpkeep {
       corruptCheckMs,
       onReport: (...check) => this.#healing.judge(...check),
     });
-    this.#healing = new Healing({ ...options, check: this.#check, alarms: () => this.alarms });
+    this.#healing = new Healing({
+      ...options,
+      check: this.#check,
+      alarms: () => this.#alarms.known,
+    });
     if (policy === undefined) return;
     this.#compactor = new AutoCompactor({
       policy,
@@ -75,7 +86,12 @@ export class MemberUpkeep {
 
   /** The alarms that are raised, and what this member knows of itself. */
   get alarms(): readonly Alarm[] {
-    return this.#alarms.known;
+    return union(this.#alarms.known, this.fitness.alarms);
+  }
+
+  /** The same, and the disk alarms of peers that do not affect this member. */
+  get clusterAlarms(): readonly Alarm[] {
+    return union(this.#alarms.known, this.fitness.clusterAlarms);
   }
 
   /** How far the looks at the store have come. */
@@ -86,6 +102,7 @@ export class MemberUpkeep {
   /** One tick of the clock. */
   tick(): void {
     this.#alarms.tick();
+    this.fitness.tick();
     this.#check.tick();
     this.#healing.tick();
     this.#compactor?.tick();
@@ -106,7 +123,14 @@ export class MemberUpkeep {
   /** Takes what a peer says about itself. */
   hear(from: NodeId, { type, body }: MemberReport): void {
     if (type === FrameType.HashReport) this.#check.hear(from, body);
+    if (type === FrameType.Fitness) this.fitness.hear(from, body);
     if (type !== FrameType.AlarmSet || body.nodeId !== from) return;
     if (body.action === AlarmAction.Raise) this.#alarms.raise(body);
   }
+}
+
+function union(alarms: readonly Alarm[], more: readonly Alarm[]): readonly Alarm[] {
+  const isNew = ({ nodeId, kind }: Alarm): boolean =>
+    !alarms.some((alarm) => alarm.nodeId === nodeId && alarm.kind === kind);
+  return [...alarms, ...more.filter(isNew)];
 }

@@ -38,7 +38,6 @@ function start() {
       },
     } as never,
     transport: { report: () => {}, peers: [] } as never,
-    schedulePump: () => {},
     quotaBytes: QUOTA_BYTES,
   });
   const look = (): void => {
