@@ -22,7 +22,10 @@ export async function handOver(member: Member): Promise<void> {
   const { clock, log, transport } = member.options;
   // Not one that the change under way removes.
   const { voters } = member.raft.configuration;
-  const target = chooseSuccessor(member.raft, transport, (id) => voters.includes(id));
+  const { fitness } = member.serving;
+  const target =
+    chooseSuccessor(member.raft, transport, (id) => voters.includes(id) && fitness.isFit(id)) ??
+    chooseSuccessor(member.raft, transport, (id) => voters.includes(id));
   if (target === undefined) return;
   log.info('handing leadership over', { target });
   const isThere = (): boolean =>

@@ -30,7 +30,7 @@ import {
 } from '../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import type { Clock } from '../clock.ts';
-import { createLmdbHome } from '../kvstore/lmdb/home.ts';
+import { createLmdbHome, storeFileOf } from '../kvstore/lmdb/home.ts';
 import { openStore, type Store } from '../kvstore/store.ts';
 import { createRandom, drawSeed, type Random } from '../random.ts';
 import { type OpenStream, openTcp } from '../rpc/connections/dial.ts';
@@ -38,6 +38,7 @@ import type { ConnectionsMax } from '../rpc/connections/quota.ts';
 import { type MarkMemory, StateMark } from '../rpc/connections/state-mark.ts';
 import type { GateOptions } from './clients/gate.ts';
 import { createSystemDisk, type Disk } from './disk/disk.ts';
+import { DiskSpace, type DiskSpaceOptions } from './disk/disk-space.ts';
 import { DiskRoom, withRoom } from './disk/room.ts';
 import { handOver } from './handover.ts';
 import { type LevelledLog, levelled } from './member/levelled-log.ts';
@@ -197,6 +198,7 @@ export async function startNode(
     metrics,
     measureOthers: () => [...network.families(), ...runtime.families()],
     isDiskFull: () => room.isFull,
+    space: new DiskSpace({ raft, store, clock, log, measure: spaceMeterOf(disk, directory) }),
     onRemoved: () => {
       if (stopped !== undefined) return;
       log.error('removed from the cluster', { dataDir: directory.path });
@@ -230,6 +232,13 @@ export async function startNode(
     adopt: (stream, remote) => network.adopt(stream, remote),
     stop,
   };
+}
+
+function spaceMeterOf(
+  { measureSpace }: Disk,
+  { path }: DataDirectory,
+): DiskSpaceOptions['measure'] {
+  return measureSpace && (() => measureSpace(storeFileOf(path)));
 }
 
 /** What of a member is a matter of flags and nodes.conf. */

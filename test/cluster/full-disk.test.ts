@@ -1,8 +1,11 @@
 /** A node whose disk is full, on a small file system of its own, really full. */
 
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
+import { AlarmKind } from '../../include/kvstore.ts';
+import { DEADLINE_CHECK_MS } from '../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { Leavings } from '../chaos/leavings.ts';
 import { probeMachine } from '../chaos/machine.ts';
@@ -23,6 +26,19 @@ async function putUntilFull(client: Client, prefix: string): Promise<number> {
       if (!(error instanceof KvorumError)) throw error;
       // What was on its way to the disk when it was full may wait for too long instead.
       if (error.code === ErrorCode.NoSpace) return count;
+      if (error.code !== ErrorCode.DeadlineExceeded) throw error;
+    }
+  }
+}
+
+/** Deletes are admitted until a write really fails, so these use up what the WAL has allocated. */
+async function deleteUntilFull(client: Client): Promise<void> {
+  for (;;) {
+    try {
+      await client.delete(VALUE);
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      if (error.code === ErrorCode.NoSpace) return;
       if (error.code !== ErrorCode.DeadlineExceeded) throw error;
     }
   }
@@ -58,6 +74,7 @@ t.test(
     for (const prefix of ['a', 'b']) {
       disk.fill();
       const count = await putUntilFull(client, prefix);
+      await deleteUntilFull(client);
       t.equal((await client.get('first'))?.value.toString(), '1', 'a linearizable read');
       t.equal((await client.get('first', { serializable: true }))?.value.toString(), '1');
       await t.rejects(client.delete('first'), { code: ErrorCode.NoSpace });
@@ -88,3 +105,31 @@ t.test(
     t.equal(String((await cluster.client([0]).get('first'))?.value), '1', 'a start without room');
   },
 );
+
+t.test('a node that fills its own disk can restart, delete and compact', needsMounts, async (t) => {
+  const cluster = await createCluster(t, { size: 1 });
+  const leavings = new Leavings();
+  t.teardown(() => leavings.putAway());
+  new SmallDisk(join(cluster.directory, 'node-0'), 12, leavings);
+  const node = await cluster.start(0);
+  await cluster.leader();
+  const client = cluster.client([0], 10_000);
+  const hasLogged = (wanted: string): boolean => node.lines.some(({ event }) => event === wanted);
+  // A burst is rejected early, for the space that its flush needs. Go on until the shortage lasts.
+  const isShort = async (): Promise<boolean> =>
+    hasLogged('disk space low') && (await client.alarms()).alarms[0]?.kind === AlarmKind.NoSpace;
+  for (let round = 0; !(await isShort()) && !hasLogged('disk full'); round += 1) {
+    await putUntilFull(client, `fill/${round}/`);
+    await sleep(DEADLINE_CHECK_MS);
+  }
+  t.notOk(hasLogged('disk full'), 'no write has failed');
+
+  node.kill('SIGTERM');
+  await node.ended;
+  await cluster.start(0);
+  await cluster.leader();
+  const { revision } = await client.delete('fill/', { prefix: true });
+  await client.compact(revision, { physical: true });
+  await putUntilTaken(client, 'again');
+  t.strictSame((await client.alarms()).alarms, [], 'the alarm has ended by itself');
+});

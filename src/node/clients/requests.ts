@@ -67,7 +67,8 @@ export function requestWrite(
   // What he may do is looked at when it is applied. Who may do nothing fills no log.
   const denial = member.store.auth.checkUser(asker.who);
   if (denial !== 0) return asker.refuse(id, denial, undefined);
-  if (member.options.isDiskFull()) return asker.refuse(id, ErrorCode.NoSpace, undefined);
+  const shortage = member.serving.fitness.admit(command, data.length);
+  if (shortage !== 0) return asker.refuse(id, shortage, undefined);
   if (isFull(member)) return asker.refuse(id, ErrorCode.TooManyRequests, undefined);
   const write = completeWrite(member, { data, command });
   // It does not know yet what time it is: for the moment that its first entry takes.

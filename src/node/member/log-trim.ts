@@ -16,6 +16,7 @@ import {
 } from '../../../include/node.ts';
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
+import type { DiskSpace } from '../disk/disk-space.ts';
 import * as core from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
 
@@ -34,6 +35,7 @@ export type LogTrimOptions = {
   readonly wal: Wal;
   readonly store: Store;
   readonly logKept: LogKept;
+  readonly space: Pick<DiskSpace, 'logBytesMax'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   /** What this member speaks. */
   readonly protocolVersion: number;
@@ -56,11 +58,13 @@ export class LogTrim {
    * before the disk does.
    */
   run(): void {
-    const { raft, wal, store, logKept, clock } = this.#options;
+    const { raft, wal, store, logKept, space, clock } = this.#options;
     const nowMs = clock.nowMs();
     if (nowMs - this.#trimmedMs < TRIM_INTERVAL_MS) return;
     this.#trimmedMs = nowMs;
-    const limits = { ...logKept, catchUpBytesMax: LOG_CATCH_UP_BYTES_MAX };
+    wal.limitSegments(space.logBytesMax);
+    const bytesMax = Math.min(logKept.bytesMax, space.logBytesMax);
+    const limits = { ...logKept, bytesMax, catchUpBytesMax: LOG_CATCH_UP_BYTES_MAX };
     core.compactTo(raft, limits, store.durableApplied());
     this.#trimToWall();
     const index = core.startIndex(raft);

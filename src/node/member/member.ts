@@ -108,7 +108,7 @@ export class Member {
       onRemoved,
     });
     this.serving = new Serving({
-      ...{ raft, store, clock },
+      ...{ raft, store, clock, space: options.space, isDiskFull: options.isDiskFull },
       proposals: this.proposals,
       reads: this.reads,
       metrics: this.metrics,

@@ -7,6 +7,7 @@ import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Random } from '../../random.ts';
 import type { StateMark } from '../../rpc/connections/state-mark.ts';
+import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
@@ -41,6 +42,7 @@ export type MemberOptions = {
   readonly watchProgressMs?: number;
   /** Whether the disk has no room: no writes are taken from clients then. */
   readonly isDiskFull: () => boolean;
+  readonly space: DiskSpace;
   readonly upkeep: Upkeep;
   /** Raised when its state is another one. */
   readonly mark: StateMark;

@@ -25,6 +25,7 @@ import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import type { StateMark } from '../../rpc/connections/state-mark.ts';
+import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import { Versions } from '../peers/versions.ts';
@@ -35,6 +36,7 @@ import type { Proposals } from '../requests/proposals.ts';
 import type { Proposer } from '../requests/proposer.ts';
 import type { Read, Reads, Round } from '../requests/reads.ts';
 import { type RequestTimes, UNTIMED } from '../requests/request-times.ts';
+import type { Fitness } from '../upkeep/fitness.ts';
 import type { ScrubState } from '../upkeep/scrub.ts';
 import { MemberUpkeep } from '../upkeep/upkeep.ts';
 import { type AnswerOptions, answerHash, answerLeaseList, answerRead } from './answer-read.ts';
@@ -66,6 +68,9 @@ export type ServingOptions = {
   /** What this member speaks. */
   readonly protocolVersion: number;
   readonly upkeep: Upkeep;
+  readonly space: DiskSpace;
+  /** Whether a write has failed for lack of space and is being retried. */
+  readonly isDiskFull: () => boolean;
   /** Milliseconds from which on an entry counts as slow to apply. */
   readonly slowApplyMs: number;
   readonly log: Log;
@@ -118,7 +123,7 @@ export class Serving {
     this.#lessor = lessor;
     this.versions = new Versions({ ...options, propose: (command) => proposer.propose(command) });
     const { answerMembers } = options;
-    const alarms = (): readonly Alarm[] => this.alarms;
+    const alarms = (): readonly Alarm[] => this.#upkeep.clusterAlarms;
     const propose = (asker: Asker, id: number, command: InternalCommand): boolean =>
       proposer.proposeFor(asker, id, encodeCommand(command), command);
     const longReads = this.#longReads;
@@ -237,6 +242,11 @@ export class Serving {
   /** The alarms that are raised, and what this member knows of itself. */
   get alarms(): readonly Alarm[] {
     return this.#upkeep.alarms;
+  }
+
+  /** Whether this member and its peers are fit to lead and have space for writes. */
+  get fitness(): Fitness {
+    return this.#upkeep.fitness;
   }
 
   /** How far the looks at the store have come. */
