@@ -14,7 +14,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   mutations: ['sim/mutations'],
   packaging: ['packaging/*'],
   exhaustive: [
-    'sim/{scenarios,sim}',
+    'sim/{fitness,scenarios,sim}',
     'fuzz/fuzz',
     'kvstore/{crash,store-twin,lmdb/page-rot,map/byte-map,watch/watch-twin}',
     'node/{raft/chaos,wal/damage,wal/tail}',

@@ -2,6 +2,7 @@
 
 import { Role } from '../../include/node.ts';
 import type { Random } from '../../src/random.ts';
+import { DISK_FAULTS } from './disk-faults.ts';
 import { EventKind, type Host, type Process } from './host.ts';
 import type { Death, SimNode } from './sim-node.ts';
 import { intrude } from './stranger.ts';
@@ -157,6 +158,7 @@ export const FAULTS: readonly Fault[] = [
       return options.host.name;
     },
   },
+  ...DISK_FAULTS,
   {
     name: 'slow disk',
     weight: 3,
@@ -362,6 +364,8 @@ export function later({ world }: Victims, delayMs: number, run: () => void): voi
 export function mend(node: SimNode): void {
   const { mood } = node.options;
   mood.isFull = false;
+  mood.isHung = false;
+  mood.isLow = false;
   mood.jitterMs = mood.latencyMs;
   node.failsFlush = false;
   node.disk.failAfter(Number.POSITIVE_INFINITY);

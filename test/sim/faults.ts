@@ -5,6 +5,7 @@
 
 import type { Random } from '../../src/random.ts';
 import { FAULTS, type Fault, mend } from './fault-kinds.ts';
+import { TRIAL_FAULTS } from './fitness-trials.ts';
 import { EventKind } from './host.ts';
 import { LEADER_LEFT } from './read-leases.ts';
 import type { Victims } from './victims.ts';
@@ -27,7 +28,7 @@ export class Faults {
     this.#kinds =
       only === undefined
         ? FAULTS.filter(() => random.below(3) > 0)
-        : [...FAULTS, LEADER_LEFT].filter(({ name }) => only.includes(name));
+        : [...FAULTS, LEADER_LEFT, ...TRIAL_FAULTS].filter(({ name }) => only.includes(name));
     this.#pauseMs = pauseMs;
   }
 

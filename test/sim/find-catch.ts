@@ -1,5 +1,6 @@
 /** Looks for a seed that catches a deliberate fault. */
 
+import { FITNESS_MUTATIONS } from './fitness-trials.ts';
 import { MEMBERS_CHANGE, MEMBERSHIP_MUTATIONS } from './membership-mutations.ts';
 import { MUTATIONS } from './mutations.ts';
 import { LEASE_MUTATIONS } from './read-leases.ts';
@@ -19,14 +20,14 @@ export type Catch = { readonly seed: number; readonly failure: SimFailure };
  * @returns undefined when none does
  */
 export async function findCatch(name: string, seeds: Iterable<number>): Promise<Catch | undefined> {
-  const ofLeases = LEASE_MUTATIONS.get(name);
+  const staged = LEASE_MUTATIONS.get(name) ?? FITNESS_MUTATIONS.get(name);
   const sabotage =
     MUTATIONS.get(name) ??
     TREE_MUTATIONS.get(name) ??
     MEMBERSHIP_MUTATIONS.get(name) ??
-    ofLeases?.sabotage;
+    staged?.sabotage;
   if (sabotage === undefined) throw new Error(`no deliberate fault is called ${name}`);
-  const scenario = MEMBERSHIP_MUTATIONS.has(name) ? MEMBERS_CHANGE : ofLeases?.scenario;
+  const scenario = MEMBERSHIP_MUTATIONS.has(name) ? MEMBERS_CHANGE : staged?.scenario;
   const how = scenario === undefined ? {} : { scenario };
   for (const seed of seeds) {
     try {
@@ -45,6 +46,7 @@ export const MUTATION_NAMES: readonly string[] = [
   ...TREE_MUTATIONS.keys(),
   ...MEMBERSHIP_MUTATIONS.keys(),
   ...LEASE_MUTATIONS.keys(),
+  ...FITNESS_MUTATIONS.keys(),
 ];
 
 /** All seeds that may be tried, ascending. */

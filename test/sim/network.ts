@@ -90,6 +90,11 @@ export class SimNetwork {
     return this.#cuts.has(pathOf(from, to));
   }
 
+  /** Whether the path from one host to another is cut or slow. */
+  isImpaired(from: Host, to: Host): boolean {
+    return this.isCut(from, to) || this.#slow.has(pathOf(from, to));
+  }
+
   /** Everything between two hosts takes long, one way. */
   slow(from: Host, to: Host): void {
     this.#slow.add(pathOf(from, to));

@@ -11,6 +11,7 @@ import { History } from './history.ts';
 import { EventKind } from './host.ts';
 import { HostTime } from './host-clock.ts';
 import { Leases } from './leases.ts';
+import { checkMajorityProgress } from './majority-progress.ts';
 import { SimNetwork } from './network.ts';
 import { Operator } from './operator.ts';
 import { drawPlan, type Plan, READS_BY_LEASE, type Scenario } from './plan.ts';
@@ -134,6 +135,7 @@ export class Run {
   readonly #treeUsers: TreeUsers | undefined;
   readonly #operator: Operator | undefined;
   readonly #faults: Faults;
+  readonly #victims: Victims;
   readonly #isEndless: boolean;
 
   constructor(seed: number, { sabotage, scenario, linesMax = LINES_MAX }: RunOptions) {
@@ -178,6 +180,7 @@ export class Run {
     };
     const { faultPauseMs } = this.#plan;
     this.#faults = new Faults(victims, this.#fork(), faultPauseMs, scenario?.faults);
+    this.#victims = victims;
   }
 
   /** Runs it to its end. */
@@ -206,6 +209,7 @@ export class Run {
     this.#treeUsers?.start();
     this.#faults.start();
     if (!this.#isEndless) {
+      checkMajorityProgress(this.#victims, HARD_MS);
       this.world.after(undefined, HARD_MS, EventKind.Fault, () => this.#calmDown());
     }
   }

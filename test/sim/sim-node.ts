@@ -14,6 +14,7 @@ import {
 } from '../../include/node.ts';
 import { openStore, type Store } from '../../src/kvstore/store.ts';
 import type { Disk } from '../../src/node/disk/disk.ts';
+import type { DiskRoom } from '../../src/node/disk/room.ts';
 import type { LogKept } from '../../src/node/member/log-trim.ts';
 import { type Node, type NodeMachine, startNode } from '../../src/node/node.ts';
 import { createRandom, type Random } from '../../src/random.ts';
@@ -29,7 +30,7 @@ import { flipLastGroup } from './rotten-log.ts';
 import type { Safety, Watched } from './safety.ts';
 import { createSimDirectory } from './sim-directory.ts';
 import { LIMITS } from './store-limits.ts';
-import { createTimedDisk, type DiskMood, noSpace } from './timed-disk.ts';
+import { createTimedDisk, type DiskMood, HUNG_POLL_MS, noSpace } from './timed-disk.ts';
 import type { Truth } from './truth.ts';
 import { watchFromWithin } from './truth-watch.ts';
 import { must } from './violation.ts';
@@ -116,6 +117,7 @@ export class SimNode {
   readonly #home: MemoryHome;
   readonly #openDirectory: ReturnType<typeof createSimDirectory>;
   #watched: Watched | undefined;
+  #room: DiskRoom | undefined;
   #isRotten = false;
   #watchOn: () => void = () => {};
   /** A bit of its store has flipped. */
@@ -313,7 +315,8 @@ export class SimNode {
       openStream: network.wayOf(process),
       measureRuntime: () => ({ families: () => [], stop: () => {} }),
       openDirectory: async () => this.#openDirectory(),
-      openStore: async () => {
+      openStore: async (_path, room) => {
+        this.#room = room;
         const store = this.#observe(await openStore(sabotage.home?.(home) ?? home, LIMITS));
         return sabotage.store?.(store, own) ?? store;
       },
@@ -344,7 +347,8 @@ export class SimNode {
     const { world, mood, random } = this.options;
     const delayMs = mood.latencyMs + random.below(20);
     await world.pause(this.process, delayMs, EventKind.Store);
-    if (mood.isFull) throw noSpace();
+    while (mood.isHung) await world.pause(this.process, HUNG_POLL_MS, EventKind.Store);
+    await this.#room?.until(() => (mood.isFull ? Promise.reject(noSpace()) : Promise.resolve()));
     if (!this.failsFlush) return;
     this.failsFlush = false;
     throw new Error('injected fault');

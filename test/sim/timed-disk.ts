@@ -15,7 +15,16 @@ export type DiskMood = {
   jitterMs: number;
   /** No byte more fits. */
   isFull: boolean;
+  /** No operation completes. */
+  isHung?: boolean;
+  /** Writes succeed, but the free space is below the reserve. */
+  isLow?: boolean;
 };
+
+/** Milliseconds between two checks of whether a disk still hangs. */
+export const HUNG_POLL_MS = 50;
+
+const DISK_BYTES = 64 * 1024 ** 3;
 
 /** What of a world a disk needs. */
 export type DiskSurroundings = {
@@ -30,7 +39,11 @@ export function createTimedDisk(fault: FaultDisk, around: DiskSurroundings): Dis
   const { world, process, mood } = around;
   const later = (run: () => void): void => {
     const delayMs = mood.latencyMs + (around.below(1_000) / 1_000) * mood.jitterMs;
-    world.after(process, delayMs, EventKind.Disk, run);
+    const unlessHung = (): void => {
+      if (mood.isHung) world.after(process, HUNG_POLL_MS, EventKind.Disk, unlessHung);
+      else run();
+    };
+    world.after(process, delayMs, EventKind.Disk, unlessHung);
   };
   const finishLater = (): void => later(() => fault.finishOne());
   const { disk } = fault;
@@ -43,6 +56,10 @@ export function createTimedDisk(fault: FaultDisk, around: DiskSurroundings): Dis
   };
   return {
     ...disk,
+    measureSpace: async () => {
+      const freeBytes = mood.isLow || mood.isFull ? 0 : DISK_BYTES;
+      return { totalBytes: DISK_BYTES, freeBytes, storeFileBytes: 0 };
+    },
     // A process that its disk has just ended runs on to the end of the event: its files are gone.
     closeNow: (file) => {
       if (!process.isDead) disk.closeNow(file);

@@ -1,0 +1,14 @@
+/** Members with a hung, full or slow disk, or with corrupt data, on the simulated clock. */
+
+import t from 'tap';
+import { scenarioOf, TRIALS } from './fitness-trials.ts';
+import { runSeed } from './run.ts';
+
+t.setTimeout(240_000);
+
+for (const trial of TRIALS) {
+  t.test(trial.rule, async (t) => {
+    const { counts } = await runSeed(1, { scenario: scenarioOf(trial) });
+    t.equal(counts[trial.rule], 1, 'the fault struck');
+  });
+}

@@ -1,0 +1,120 @@
+/**
+ * Checks that a healthy majority makes progress while the other members are still faulty.
+ *
+ * A probe offers a write to every leader at intervals. Its clock runs for as long as one set of
+ * healthy, connected processes is a majority, and a successful write resets it.
+ */
+
+import { CLUSTER, OpKind } from '../../include/kvstore.ts';
+import { type Configuration, Role } from '../../include/node.ts';
+import { type Command, FrameType } from '../../include/rpc.ts';
+import { requestWrite } from '../../src/node/clients/requests.ts';
+import { PATIENT } from '../../src/node/requests/asker.ts';
+import { encodeCommand } from '../../src/rpc/codecs/command.ts';
+import { EventKind, type Process } from './host.ts';
+import type { SimNode } from './sim-node.ts';
+import type { Victims } from './victims.ts';
+import { must } from './violation.ts';
+
+const CHECK_EVERY_MS = 100;
+const PROBE_EVERY_MS = 500;
+
+/** The time allowed: for an unfit leader to be replaced, and for elections that fail. */
+const HANDOVER_MS = 3_000;
+const ELECTIONS_MAX = 6;
+
+/** It is admitted like a put, but changes nothing: the put is in the branch that is not taken. */
+const PROBE: Command = {
+  type: FrameType.Txn,
+  body: {
+    compares: [],
+    success: [],
+    failure: [
+      {
+        kind: OpKind.Put,
+        request: {
+          ...{ key: Buffer.from('probe'), value: Buffer.alloc(0), lease: 0n },
+          ...{ prevKv: false, ignoreValue: false, ignoreLease: false },
+        },
+      },
+    ],
+  },
+};
+
+/** Runs the check for `durationMs` from now. */
+export function checkMajorityProgress(victims: Victims, durationMs: number): void {
+  const { world, cluster } = victims;
+  const endMs = world.nowMs + durationMs;
+  let steady: ReadonlySet<Process | undefined> = new Set();
+  let sinceMs = world.nowMs;
+  let probedMs = world.nowMs;
+  const check = (): void => {
+    const healthy = findHealthy(victims);
+    let kept = healthy.filter(({ process }) => steady.has(process));
+    if (!isMajority(victims, kept)) {
+      kept = healthy;
+      sinceMs = world.nowMs;
+    }
+    steady = new Set(kept.map(({ process }) => process));
+    const limitMs = HANDOVER_MS + ELECTIONS_MAX * (kept[0]?.options.electionMs ?? 0);
+    must(world.nowMs - sinceMs <= limitMs, 'a healthy majority makes progress', () => {
+      return `members ${kept.map(({ id }) => id).join(', ')} took no write for ${limitMs} ms`;
+    });
+    if (world.nowMs - Math.max(sinceMs, probedMs) >= PROBE_EVERY_MS) {
+      probedMs = world.nowMs;
+      for (const node of cluster.nodes) {
+        probe(victims, node, () => {
+          sinceMs = world.nowMs;
+        });
+      }
+    }
+    if (world.nowMs < endMs) world.after(undefined, CHECK_EVERY_MS, EventKind.Fault, check);
+  };
+  check();
+}
+
+function probe({ world }: Victims, { node, process }: SimNode, onWritten: () => void): void {
+  if (node?.member.raft.role !== Role.Leader || process?.isFrozen !== false) return;
+  const ignore = (): void => {};
+  world.after(process, 0, EventKind.Work, () => {
+    const answers = { answer: onWritten, refuse: ignore, redirect: ignore };
+    const asker = { ...PATIENT, ...answers, who: CLUSTER } as const;
+    requestWrite(node.member, asker, 0, encodeCommand(PROBE), PROBE);
+  });
+}
+
+/** Members without a fault that all reach each other. */
+function findHealthy({ cluster, network }: Victims): readonly SimNode[] {
+  let nodes = cluster.nodes.filter(isHealthy);
+  const badPathsOf = ({ options: { host } }: SimNode): number =>
+    nodes.filter(
+      ({ options: { host: other } }) =>
+        other !== host && (network.isImpaired(host, other) || network.isImpaired(other, host)),
+    ).length;
+  for (;;) {
+    const counts = nodes.map(badPathsOf);
+    const most = Math.max(0, ...counts);
+    if (most === 0) return nodes;
+    nodes = nodes.toSpliced(counts.indexOf(most), 1);
+  }
+}
+
+function isHealthy({ node, process, disk, options, isOdd, isStoreRotten }: SimNode): boolean {
+  if (node === undefined || process?.isFrozen !== false) return false;
+  if (isOdd || isStoreRotten || node.member.serving.isCorrupt || disk.hasStopped()) return false;
+  const { isFull, isHung, isLow, jitterMs, latencyMs } = options.mood;
+  return !isFull && !isHung && !isLow && jitterMs <= latencyMs;
+}
+
+/** In the committed configuration, and in any newer one that a member already uses. */
+function isMajority({ cluster }: Victims, nodes: readonly SimNode[]): boolean {
+  const ids = new Set(nodes.map(({ id }) => id));
+  const holds = ({ voters, outgoing }: Configuration): boolean =>
+    [voters, outgoing].every(
+      (half) => half.length === 0 || 2 * half.filter((id) => ids.has(id)).length > half.length,
+    );
+  return (
+    holds(cluster.safety.configuration) &&
+    cluster.nodes.every(({ node }) => node === undefined || holds(node.member.raft.configuration))
+  );
+}
