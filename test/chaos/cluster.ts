@@ -8,6 +8,7 @@ import { KvorumError } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
 import type { Random } from '../../src/random.ts';
 import { freePorts } from '../free-ports.ts';
+import { FreezableDisk } from './freezable-disk.ts';
 import type { Leavings } from './leavings.ts';
 import type { Machine } from './machine.ts';
 import { NamespaceNetwork } from './namespaces.ts';
@@ -21,6 +22,8 @@ export type ClusterOptions = {
   readonly binary: string;
   readonly directory: string;
   readonly machine: Machine;
+  /** Whether a file system can be frozen. */
+  readonly hasFreezing: boolean;
   readonly leavings: Leavings;
   readonly random: Random;
   readonly onUnasked: (node: NodeProcess, how: string) => void;
@@ -28,6 +31,12 @@ export type ClusterOptions = {
 
 /** Room for a node's log and store, so that it fills by what is put there, not by itself. */
 const SMALL_DISK_MIB = 384;
+
+/** The image is sparse, so only what the node writes takes space. */
+const FREEZABLE_DISK_MIB = 2_048;
+
+/** Milliseconds that a transfer of leadership may take. */
+const TRANSFER_MS = 1_500;
 
 /** Milliseconds that a node has to say how it is. */
 const STATUS_MS = 500;
@@ -43,6 +52,8 @@ export class Cluster {
   readonly observers: readonly Client[];
   /** The node that lives on a small disk, if that is possible. */
   readonly smallDisk: { readonly node: number; readonly disk: SmallDisk } | undefined;
+  /** Another node, whose disk can hang, if that is possible. */
+  readonly freezableDisk: { readonly node: number; readonly disk: FreezableDisk } | undefined;
 
   private constructor(options: ClusterOptions, network: Network, ports: readonly number[]) {
     const { nodeCount, binary, directory, machine, leavings, random, onUnasked } = options;
@@ -58,9 +69,15 @@ export class Cluster {
           disk: new SmallDisk(join(directory, 'small-disk'), SMALL_DISK_MIB, leavings),
         }
       : undefined;
+    this.freezableDisk = options.hasFreezing
+      ? {
+          node: (small + 1) % nodeCount,
+          disk: new FreezableDisk(join(directory, 'freezable-disk'), FREEZABLE_DISK_MIB, leavings),
+        }
+      : undefined;
     writeFileSync(join(directory, 'nodes.conf'), `${lines.join('\n')}\n`);
     this.nodes = endpoints.map((endpoint, id) => {
-      const place = this.smallDisk?.node === id ? this.smallDisk.disk.path : undefined;
+      const place = [this.smallDisk, this.freezableDisk].find((own) => own?.node === id)?.disk.path;
       const dataDir = place ?? join(directory, `node-${id}`);
       const serve = ['serve', '--id', `${id}`, '--conf', 'nodes.conf', '--data-dir', dataDir];
       const flags = ['--log-entries-kept', `${logEntriesKept}`];
@@ -103,10 +120,24 @@ export class Cluster {
     return this.nodes[leaders[0]?.nodeId ?? -1];
   }
 
+  /** Tries to make a node the leader, which other faults may prevent. Returns whether it leads. */
+  async makeLeader(id: number): Promise<boolean> {
+    const leader = await this.findLeader();
+    if (leader === undefined || leader.id === id) return leader !== undefined;
+    try {
+      await this.observers[leader.id]!.moveLeader(id, { timeoutMs: TRANSFER_MS });
+      return true;
+    } catch (error) {
+      if (error instanceof KvorumError) return false;
+      throw error;
+    }
+  }
+
   /** Puts all right: every node runs and reaches every other, and has room. */
   mend(): void {
     this.network.heal();
     this.smallDisk?.disk.clear();
+    this.freezableDisk?.disk.thaw();
     for (const node of this.nodes) {
       node.thaw();
       node.start();

@@ -3,6 +3,7 @@
  * long. Who leads at that moment is up to the nodes, so a seed repeats the plan and not the run.
  */
 
+import { DISK_STALL_MS_MIN } from '../../include/node.ts';
 import type { Random } from '../../src/random.ts';
 import type { Cluster } from './cluster.ts';
 import { SEVERITIES } from './namespaces.ts';
@@ -171,7 +172,62 @@ export const FAULTS: readonly Fault[] = [
       return `of node ${cluster.smallDisk?.node} for ${lastsMs} ms`;
     },
   },
+  {
+    name: "leader's disk full",
+    weight: 2,
+    isPossible: ({ smallDisk }) => smallDisk !== undefined,
+    strike: (strike) => {
+      const { node, disk } = strike.cluster.smallDisk!;
+      return strikeAsLeader(
+        strike,
+        node,
+        () => disk.fill(),
+        () => disk.clear(),
+      );
+    },
+  },
+  {
+    name: 'hung disk',
+    weight: 2,
+    isPossible: ({ freezableDisk }) => freezableDisk !== undefined,
+    strike: ({ cluster, random, later }) => {
+      const { node, disk } = cluster.freezableDisk!;
+      disk.freeze();
+      const lastsMs = drawDuration(random);
+      later(lastsMs, `disk of node ${node} recovers`, () => disk.thaw());
+      return `of node ${node} for ${lastsMs} ms`;
+    },
+  },
+  {
+    name: "leader's disk hung",
+    weight: 2,
+    isPossible: ({ freezableDisk }) => freezableDisk !== undefined,
+    strike: (strike) => {
+      const { node, disk } = strike.cluster.freezableDisk!;
+      return strikeAsLeader(
+        strike,
+        node,
+        () => disk.freeze(),
+        () => disk.thaw(),
+      );
+    },
+  },
 ];
+
+/** Moves leadership to a node, then breaks its disk for long enough to be detected. */
+function strikeAsLeader(
+  { cluster, random, later }: Strike,
+  node: number,
+  begin: () => void,
+  end: () => void,
+): string {
+  const lastsMs = 2 * DISK_STALL_MS_MIN + drawDuration(random);
+  void cluster.makeLeader(node).then((isLeader) => {
+    later(0, `disk of node ${node} fails ${isLeader ? 'while it leads' : 'as a follower'}`, begin);
+    later(lastsMs, `disk of node ${node} recovers`, end);
+  });
+  return `node ${node} for ${lastsMs} ms`;
+}
 
 /** Draws one of the kinds that are possible. */
 export function drawFault(cluster: Cluster, random: Random): Fault {

@@ -1,8 +1,10 @@
 /** What this machine allows a run to break: found out by trying. */
 
-import { mkdtempSync, rmdirSync } from 'node:fs';
+import { mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FreezableDisk } from './freezable-disk.ts';
+import { Leavings } from './leavings.ts';
 import { run, succeeds } from './system.ts';
 
 /** How links can be made bad. */
@@ -72,6 +74,21 @@ function findImpairment(): Impairment {
     return succeeds('tc', [...add, ...narrow]) ? Impairment.Narrow : Impairment.None;
   } finally {
     run('ip', ['link', 'delete', link]);
+  }
+}
+
+/** Whether a file system can be made and frozen, so that a node's disk hangs. */
+export function canFreeze(): boolean {
+  const directory = mkdtempSync(join(tmpdir(), `kvorum-chaos-${process.pid}-`));
+  const leavings = new Leavings();
+  try {
+    new FreezableDisk(join(directory, 'probe'), 8, leavings).freeze();
+    return true;
+  } catch {
+    return false;
+  } finally {
+    leavings.putAway();
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

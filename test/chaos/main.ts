@@ -15,7 +15,7 @@ import { join, resolve } from 'node:path';
 import { drawSeed } from '../../src/random.ts';
 import { Violation } from '../sim/violation.ts';
 import { Leavings } from './leavings.ts';
-import { probeMachine } from './machine.ts';
+import { canFreeze, probeMachine } from './machine.ts';
 import { type Figures, Round } from './round.ts';
 import { showFigures } from './show-figures.ts';
 import { sweep } from './sweep.ts';
@@ -40,6 +40,8 @@ leavings.guard();
 const machine = probeMachine();
 sweep(machine);
 for (const line of machine.lacks) console.log(`not possible here: ${line}`);
+const hasFreezing = machine.hasMounts && canFreeze();
+if (!hasFreezing) console.log('not possible here: no loop mount can be frozen: no hung disks');
 console.log(`replay: make chaos MINUTES=${minutes} SEED=${seed}`);
 
 const startedMs = performance.now();
@@ -80,6 +82,7 @@ async function playRound(count: number, hardMs: number): Promise<Figures | undef
     binary,
     directory: join(home, 'cluster'),
     machine,
+    hasFreezing,
     leavings: here,
     say,
   });

@@ -29,6 +29,8 @@ export type RoundOptions = {
   /** Made for the round. */
   readonly directory: string;
   readonly machine: Machine;
+  /** Whether a file system can be frozen. */
+  readonly hasFreezing: boolean;
   readonly leavings: Leavings;
   /** Told what is done, when it is done. */
   readonly say: (line: string) => void;
@@ -94,7 +96,7 @@ export class Round {
 
   /** Runs it. @throws Violation, or whatever else went wrong */
   async run(): Promise<Figures> {
-    const { nodeCount, binary, directory, machine, leavings } = this.#options;
+    const { nodeCount, binary, directory, machine, hasFreezing, leavings } = this.#options;
     const failed = new Promise<never>((_, reject) => {
       this.#fail = reject;
     });
@@ -104,6 +106,7 @@ export class Round {
       binary,
       directory,
       machine,
+      hasFreezing,
       leavings,
       random: this.#fork(),
       onUnasked: (node, how) => this.#nodeEnded(node, how),
@@ -115,6 +118,7 @@ export class Round {
       this.#isHard = false;
       for (const timer of this.#timers) clearTimeout(timer);
       this.#recorder.stop();
+      cluster.freezableDisk?.disk.thaw();
       await load.close();
       await cluster.close();
       await Promise.all(cluster.nodes.map((node) => node.kill()));

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { unmount } from './freezable-disk.ts';
 import type { Machine } from './machine.ts';
 import { bridgeOf } from './namespaces.ts';
 import { isAlive, run, succeeds } from './system.ts';
@@ -16,7 +17,7 @@ export function sweep({ hasNamespaces }: Machine): void {
   for (const line of readFileSync('/proc/mounts', 'utf8').split('\n')) {
     const [, path = ''] = line.split(' ');
     const isFile = path.startsWith(tmpdir());
-    if (isFile && abandonedBy(path) !== undefined) run('umount', ['--lazy', path]);
+    if (isFile && abandonedBy(path) !== undefined) unmount(path);
   }
   for (const name of readdirSync(tmpdir())) {
     if (abandonedBy(name) === undefined) continue;
