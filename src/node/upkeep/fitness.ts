@@ -275,7 +275,9 @@ export class Fitness {
   }
 
   #isFitter(id: NodeId): boolean {
-    return id !== this.#options.raft.id && severityOf(this.#reportOf(id)) < severityOf(this.#own);
+    const { raft } = this.#options;
+    if (id === raft.id || !hasVote(raft, id)) return false;
+    return severityOf(this.#reportOf(id)) < severityOf(this.#own);
   }
 
   #isSuccessor(id: NodeId): boolean {
@@ -388,9 +390,15 @@ function voterIds({ configuration: { voters, outgoing } }: core.Raft): readonly 
   return [...voters, ...outgoing];
 }
 
+/** A voter has no vote while its data directory is not admitted. */
+function hasVote({ progress }: core.Raft, id: NodeId): boolean {
+  return progress.get(id)?.isLearner === false;
+}
+
 /** Whether the members that count are a majority; of both halves of a joint configuration. */
-function isMajority({ configuration }: core.Raft, counts: (id: NodeId) => boolean): boolean {
-  return [configuration.voters, configuration.outgoing].every(
-    (ids) => ids.length === 0 || 2 * ids.filter(counts).length > ids.length,
+function isMajority(raft: core.Raft, counts: (id: NodeId) => boolean): boolean {
+  const votes = (id: NodeId): boolean => hasVote(raft, id) && counts(id);
+  return [raft.configuration.voters, raft.configuration.outgoing].every(
+    (ids) => ids.length === 0 || 2 * ids.filter(votes).length > ids.length,
   );
 }
