@@ -9,6 +9,7 @@ import { CLUSTER, OpKind } from '../../include/kvstore.ts';
 import { type Configuration, Role } from '../../include/node.ts';
 import { type Command, FrameType } from '../../include/rpc.ts';
 import { requestWrite } from '../../src/node/clients/requests.ts';
+import { incarnationRecord } from '../../src/node/raft/raft.ts';
 import { PATIENT } from '../../src/node/requests/asker.ts';
 import { encodeCommand } from '../../src/rpc/codecs/command.ts';
 import { EventKind, type Process } from './host.ts';
@@ -85,7 +86,7 @@ function probe({ world }: Victims, { node, process }: SimNode, onWritten: () => 
 
 /** Members without a fault that all reach each other. */
 function findHealthy({ cluster, network }: Victims): readonly SimNode[] {
-  let nodes = cluster.nodes.filter(isHealthy);
+  let nodes = cluster.nodes.filter((node) => isHealthy(node) && isVoting(cluster, node));
   const badPathsOf = ({ options: { host } }: SimNode): number =>
     nodes.filter(
       ({ options: { host: other } }) =>
@@ -97,6 +98,12 @@ function findHealthy({ cluster, network }: Victims): readonly SimNode[] {
     if (most === 0) return nodes;
     nodes = nodes.toSpliced(counts.indexOf(most), 1);
   }
+}
+
+/** A directory that the cluster has not recorded yet votes too, unless it replaces another. */
+function isVoting(cluster: Victims['cluster'], node: SimNode): boolean {
+  if (incarnationRecord(cluster.safety.configuration, node.id)) return cluster.isAdmitted(node);
+  return node.directory.incarnation?.isRejoining !== true;
 }
 
 function isHealthy({ node, process, disk, options, isOdd, isStoreRotten }: SimNode): boolean {
