@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '../../include/client.ts';
-import { Role } from '../../include/node.ts';
+import { type NodeStatus, Role } from '../../include/node.ts';
 import { KvorumError } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
 import type { Random } from '../../src/random.ts';
@@ -54,9 +54,12 @@ export class Cluster {
   readonly smallDisk: { readonly node: number; readonly disk: SmallDisk } | undefined;
   /** Another node, whose disk can hang, if that is possible. */
   readonly freezableDisk: { readonly node: number; readonly disk: FreezableDisk } | undefined;
+  readonly #options: ClusterOptions;
+  #pathCount = 0;
 
   private constructor(options: ClusterOptions, network: Network, ports: readonly number[]) {
     const { nodeCount, binary, directory, machine, leavings, random, onUnasked } = options;
+    this.#options = options;
     this.network = network;
     const endpoints = network.addresses.map((address, slot) => `${address}:${ports[slot]}`);
     const lines = network.addresses.map((address, slot) => `${slot} ${address} ${ports[slot]}`);
@@ -77,8 +80,7 @@ export class Cluster {
       : undefined;
     writeFileSync(join(directory, 'nodes.conf'), `${lines.join('\n')}\n`);
     this.nodes = endpoints.map((endpoint, id) => {
-      const place = [this.smallDisk, this.freezableDisk].find((own) => own?.node === id)?.disk.path;
-      const dataDir = place ?? join(directory, `node-${id}`);
+      const dataDir = this.dataDirOf(id);
       const serve = ['serve', '--id', `${id}`, '--conf', 'nodes.conf', '--data-dir', dataDir];
       const flags = ['--log-entries-kept', `${logEntriesKept}`];
       const command = [...network.enter(id), binary, ...serve, ...flags];
@@ -107,14 +109,38 @@ export class Cluster {
     return this.nodes.map(({ endpoint }) => endpoint);
   }
 
+  /** Returns the path of a node's data directory. */
+  dataDirOf(id: number): string {
+    const own = [this.smallDisk, this.freezableDisk].find((each) => each?.node === id);
+    return own?.disk.path ?? join(this.#options.directory, `node-${id}`);
+  }
+
+  /** Returns a path in the run's directory that has not been used yet. */
+  freshPath(name: string): string {
+    this.#pathCount += 1;
+    return join(this.#options.directory, `${name}-${this.#pathCount}`);
+  }
+
+  /** Makes a second process of a member on a copy of its directory; it does not run yet. */
+  createTwin(id: number, dataDir: string): NodeProcess {
+    const { directory, leavings, onUnasked } = this.#options;
+    const program = [process.execPath, join(import.meta.dirname, 'twin.ts')];
+    const command = [...this.network.enter(id), ...program, `${id}`, 'nodes.conf', dataDir];
+    const logPath = `${dataDir}.log`;
+    return new NodeProcess({ id, endpoint: '', command, directory, logPath, leavings, onUnasked });
+  }
+
+  /** Returns a node's status, or undefined if it does not answer. */
+  statusOf(id: number): Promise<NodeStatus | undefined> {
+    return this.observers[id]!.status({ timeoutMs: STATUS_MS }).catch((error: unknown) => {
+      if (error instanceof KvorumError) return undefined;
+      throw error;
+    });
+  }
+
   /** Who says that it leads; of several the one of the newest term. */
   async findLeader(): Promise<NodeProcess | undefined> {
-    const asked = this.observers.map((observer) =>
-      observer.status({ timeoutMs: STATUS_MS }).catch((error: unknown) => {
-        if (error instanceof KvorumError) return undefined;
-        throw error;
-      }),
-    );
+    const asked = this.nodes.map(({ id }) => this.statusOf(id));
     const leaders = (await Promise.all(asked)).filter((status) => status?.role === Role.Leader);
     leaders.sort((one, other) => (other?.term ?? 0) - (one?.term ?? 0));
     return this.nodes[leaders[0]?.nodeId ?? -1];

@@ -39,6 +39,11 @@ export class NodeProcess {
     return this.#child !== undefined;
   }
 
+  /** Whether it runs and has not been told to end. */
+  get isStaying(): boolean {
+    return this.isRunning && !this.#isAsked;
+  }
+
   get isFrozen(): boolean {
     return this.#isFrozen;
   }

@@ -11,6 +11,7 @@ import { pairOf } from '../sim/requests.ts';
 import { isSamePair, Truth } from '../sim/truth.ts';
 import { must } from '../sim/violation.ts';
 import { Watches } from '../sim/watches.ts';
+import { ACCIDENTS, findNotVoting } from './accidents.ts';
 import { Cluster } from './cluster.ts';
 import { drawFault } from './faults.ts';
 import type { Leavings } from './leavings.ts';
@@ -55,6 +56,9 @@ export type Figures = {
 /** Longest pause between two faults, in milliseconds. */
 const FAULT_PAUSE_MS = 3_000;
 
+/** One in this many faults is an accident to a data directory. */
+const ACCIDENT_ONE_IN = 10;
+
 /** Within so many, after misfortune, everything must be as it should. */
 const CALM_MS_MAX = 60_000;
 
@@ -82,6 +86,9 @@ export class Round {
   readonly #faults: Record<string, number> = {};
   readonly #timers: Set<NodeJS.Timeout> = new Set();
   #isHard = true;
+  #isOver = false;
+  /** Counts the times that all faults were healed; steps of earlier faults are then dropped. */
+  #healCount = 0;
   #fail: (cause: unknown) => void = () => {};
 
   constructor(options: RoundOptions) {
@@ -116,6 +123,7 @@ export class Round {
       return await Promise.race([this.#live(cluster, load), failed]);
     } finally {
       this.#isHard = false;
+      this.#isOver = true;
       for (const timer of this.#timers) clearTimeout(timer);
       this.#recorder.stop();
       cluster.freezableDisk?.disk.thaw();
@@ -171,12 +179,17 @@ export class Round {
     const endMs = performance.now() + hardMs;
     while (this.#isHard && performance.now() < endMs) {
       await pause(random.below(FAULT_PAUSE_MS));
+      if (random.below(ACCIDENT_ONE_IN) === 0) {
+        await this.#haveAccident(cluster, createRandom(random.below(2 ** 32)));
+        continue;
+      }
       const fault = drawFault(cluster, random);
       const someone = cluster.nodes[random.below(cluster.nodes.length)]!;
       const isLeaderMeant = random.below(2) === 0;
       const victim = (isLeaderMeant ? await cluster.findLeader() : undefined) ?? someone;
+      const healCount = this.#healCount;
       const later = (delayMs: number, what: string, act: () => void): void => {
-        this.#later(delayMs, what, act);
+        if (healCount === this.#healCount) this.#later(delayMs, what, act);
       };
       // The round may have failed meanwhile: then nothing is left to be broken.
       if (!this.#isHard) return;
@@ -190,6 +203,45 @@ export class Round {
       this.#say(`${fault.name}: ${told}`);
     }
     this.#isHard = false;
+  }
+
+  /** Heals all faults, lets one accident happen, and waits until every member votes again. */
+  async #haveAccident(cluster: Cluster, random: Random): Promise<void> {
+    if (!this.#isHard) return;
+    const { name, happen } = ACCIDENTS[random.below(ACCIDENTS.length)]!;
+    this.#say(`all faults heal before: ${name}`);
+    this.#healCount += 1;
+    for (const timer of this.#timers) clearTimeout(timer);
+    this.#timers.clear();
+    cluster.mend();
+    const leader = await this.#untilAllVote(cluster);
+    const followers = cluster.nodes.filter((node) => node !== leader);
+    const follower = followers[random.below(followers.length)]!;
+    const victim = random.below(2) === 0 ? leader : follower;
+    const until = (lacking: () => Promise<string | undefined>): Promise<void> =>
+      this.#until(CALM_MS_MAX, lacking);
+    const node = await happen({ cluster, leader, follower, victim, until });
+    this.#faults[name] = (this.#faults[name] ?? 0) + 1;
+    this.#say(`${name}: node ${node.id}`);
+    await this.#untilAllVote(cluster);
+    const readmissions = cluster.nodes.reduce(
+      (sum, one) => sum + one.count('readmitting member'),
+      0,
+    );
+    this.#say(`node ${node.id} votes; ${readmissions} readmissions in this round`);
+  }
+
+  /** Waits until all members vote and have applied a new entry. Returns their leader. */
+  async #untilAllVote(cluster: Cluster): Promise<NodeProcess> {
+    let leader: NodeProcess | undefined;
+    let index: number | undefined;
+    await this.#until(CALM_MS_MAX, async () => {
+      leader = await cluster.findLeader();
+      index ??= leader && (await cluster.statusOf(leader.id))?.lastIndex;
+      if (leader === undefined || index === undefined) return 'no node leads';
+      return findNotVoting(cluster, index + 1);
+    });
+    return leader!;
   }
 
   #later(delayMs: number, what: string, act: () => void): void {
@@ -254,6 +306,8 @@ export class Round {
     const endMs = performance.now() + lastsMs;
     for (;;) {
       const lacking = await look();
+      // A round that has failed meanwhile must not go on to start processes.
+      if (this.#isOver) throw new Error('the round is over');
       if (lacking === undefined) return;
       must(performance.now() < endMs, 'a cluster in peace makes progress', () => lacking);
       await pause(LOOK_MS);
