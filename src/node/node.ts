@@ -30,7 +30,7 @@ import {
 } from '../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import type { Clock } from '../clock.ts';
-import { createLmdbHome } from '../kvstore/lmdb/home.ts';
+import { createLmdbHome, storeFileOf } from '../kvstore/lmdb/home.ts';
 import { STORE_LIMITS } from '../kvstore/state/store-state.ts';
 import { openStore, type Store } from '../kvstore/store.ts';
 import { memoryBudget } from '../memory.ts';
@@ -40,6 +40,7 @@ import type { ConnectionsMax } from '../rpc/connections/quota.ts';
 import { type MarkMemory, StateMark } from '../rpc/connections/state-mark.ts';
 import type { GateOptions } from './clients/gate.ts';
 import { createSystemDisk, type Disk } from './disk/disk.ts';
+import { DiskSpace, type DiskSpaceOptions } from './disk/disk-space.ts';
 import { DiskRoom, withRoom } from './disk/room.ts';
 import { handOver } from './handover.ts';
 import { drawReplacement } from './incarnation/own-incarnation.ts';
@@ -209,6 +210,7 @@ async function startRun(
     metrics,
     measureOthers: () => [...network.families(), ...runtime.families()],
     isDiskFull: () => room.isFull,
+    space: new DiskSpace({ raft, store, clock, log, measure: spaceMeterOf(disk, directory) }),
     onRemoved: () => {
       if (stopped !== undefined) return;
       log.error('removed from the cluster', { dataDir: directory.path });
@@ -246,6 +248,13 @@ async function startRun(
     adopt: (stream, remote) => network.adopt(stream, remote),
     stop,
   };
+}
+
+function spaceMeterOf(
+  { measureSpace }: Disk,
+  { path }: DataDirectory,
+): DiskSpaceOptions['measure'] {
+  return measureSpace && (() => measureSpace(storeFileOf(path)));
 }
 
 /** What of a member is a matter of flags and nodes.conf. */

@@ -3,11 +3,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '../../include/client.ts';
-import { Role } from '../../include/node.ts';
+import { type NodeStatus, Role } from '../../include/node.ts';
 import { KvorumError } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
 import type { Random } from '../../src/random.ts';
 import { freePorts } from '../free-ports.ts';
+import { FreezableDisk } from './freezable-disk.ts';
 import type { Leavings } from './leavings.ts';
 import type { Machine } from './machine.ts';
 import { NamespaceNetwork } from './namespaces.ts';
@@ -21,6 +22,8 @@ export type ClusterOptions = {
   readonly binary: string;
   readonly directory: string;
   readonly machine: Machine;
+  /** Whether a file system can be frozen. */
+  readonly hasFreezing: boolean;
   readonly leavings: Leavings;
   readonly random: Random;
   readonly onUnasked: (node: NodeProcess, how: string) => void;
@@ -28,6 +31,12 @@ export type ClusterOptions = {
 
 /** Room for a node's log and store, so that it fills by what is put there, not by itself. */
 const SMALL_DISK_MIB = 384;
+
+/** The image is sparse, so only what the node writes takes space. */
+const FREEZABLE_DISK_MIB = 2_048;
+
+/** Milliseconds that a transfer of leadership may take. */
+const TRANSFER_MS = 1_500;
 
 /** Milliseconds that a node has to say how it is. */
 const STATUS_MS = 500;
@@ -43,9 +52,14 @@ export class Cluster {
   readonly observers: readonly Client[];
   /** The node that lives on a small disk, if that is possible. */
   readonly smallDisk: { readonly node: number; readonly disk: SmallDisk } | undefined;
+  /** Another node, whose disk can hang, if that is possible. */
+  readonly freezableDisk: { readonly node: number; readonly disk: FreezableDisk } | undefined;
+  readonly #options: ClusterOptions;
+  #pathCount = 0;
 
   private constructor(options: ClusterOptions, network: Network, ports: readonly number[]) {
     const { nodeCount, binary, directory, machine, leavings, random, onUnasked } = options;
+    this.#options = options;
     this.network = network;
     const endpoints = network.addresses.map((address, slot) => `${address}:${ports[slot]}`);
     const lines = network.addresses.map((address, slot) => `${slot} ${address} ${ports[slot]}`);
@@ -58,10 +72,15 @@ export class Cluster {
           disk: new SmallDisk(join(directory, 'small-disk'), SMALL_DISK_MIB, leavings),
         }
       : undefined;
+    this.freezableDisk = options.hasFreezing
+      ? {
+          node: (small + 1) % nodeCount,
+          disk: new FreezableDisk(join(directory, 'freezable-disk'), FREEZABLE_DISK_MIB, leavings),
+        }
+      : undefined;
     writeFileSync(join(directory, 'nodes.conf'), `${lines.join('\n')}\n`);
     this.nodes = endpoints.map((endpoint, id) => {
-      const place = this.smallDisk?.node === id ? this.smallDisk.disk.path : undefined;
-      const dataDir = place ?? join(directory, `node-${id}`);
+      const dataDir = this.dataDirOf(id);
       const serve = ['serve', '--id', `${id}`, '--conf', 'nodes.conf', '--data-dir', dataDir];
       const flags = ['--log-entries-kept', `${logEntriesKept}`];
       const command = [...network.enter(id), binary, ...serve, ...flags];
@@ -90,23 +109,61 @@ export class Cluster {
     return this.nodes.map(({ endpoint }) => endpoint);
   }
 
+  /** Returns the path of a node's data directory. */
+  dataDirOf(id: number): string {
+    const own = [this.smallDisk, this.freezableDisk].find((each) => each?.node === id);
+    return own?.disk.path ?? join(this.#options.directory, `node-${id}`);
+  }
+
+  /** Returns a path in the run's directory that has not been used yet. */
+  freshPath(name: string): string {
+    this.#pathCount += 1;
+    return join(this.#options.directory, `${name}-${this.#pathCount}`);
+  }
+
+  /** Makes a second process of a member on a copy of its directory; it does not run yet. */
+  createTwin(id: number, dataDir: string): NodeProcess {
+    const { directory, leavings, onUnasked } = this.#options;
+    const program = [process.execPath, join(import.meta.dirname, 'twin.ts')];
+    const command = [...this.network.enter(id), ...program, `${id}`, 'nodes.conf', dataDir];
+    const logPath = `${dataDir}.log`;
+    return new NodeProcess({ id, endpoint: '', command, directory, logPath, leavings, onUnasked });
+  }
+
+  /** Returns a node's status, or undefined if it does not answer. */
+  statusOf(id: number): Promise<NodeStatus | undefined> {
+    return this.observers[id]!.status({ timeoutMs: STATUS_MS }).catch((error: unknown) => {
+      if (error instanceof KvorumError) return undefined;
+      throw error;
+    });
+  }
+
   /** Who says that it leads; of several the one of the newest term. */
   async findLeader(): Promise<NodeProcess | undefined> {
-    const asked = this.observers.map((observer) =>
-      observer.status({ timeoutMs: STATUS_MS }).catch((error: unknown) => {
-        if (error instanceof KvorumError) return undefined;
-        throw error;
-      }),
-    );
+    const asked = this.nodes.map(({ id }) => this.statusOf(id));
     const leaders = (await Promise.all(asked)).filter((status) => status?.role === Role.Leader);
     leaders.sort((one, other) => (other?.term ?? 0) - (one?.term ?? 0));
     return this.nodes[leaders[0]?.nodeId ?? -1];
+  }
+
+  /** Tries to make a node the leader, which other faults may prevent. Returns whether it leads. */
+  async makeLeader(id: number): Promise<boolean> {
+    const leader = await this.findLeader();
+    if (leader === undefined || leader.id === id) return leader !== undefined;
+    try {
+      await this.observers[leader.id]!.moveLeader(id, { timeoutMs: TRANSFER_MS });
+      return true;
+    } catch (error) {
+      if (error instanceof KvorumError) return false;
+      throw error;
+    }
   }
 
   /** Puts all right: every node runs and reaches every other, and has room. */
   mend(): void {
     this.network.heal();
     this.smallDisk?.disk.clear();
+    this.freezableDisk?.disk.thaw();
     for (const node of this.nodes) {
       node.thaw();
       node.start();

@@ -126,7 +126,7 @@ export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
       disk.current = disk.incoming ?? disk.current;
       disk.incoming = undefined;
     },
-    confirm: () => {},
+    confirm: async () => {},
     save: () => disk.current,
     load: (tables = NO_TABLES) => {
       disk.current = tables;

@@ -6,6 +6,7 @@
 import type { Random } from '../../src/random.ts';
 import { DIRECTORY_FAULTS } from './directory-faults.ts';
 import { FAULTS, type Fault, mend } from './fault-kinds.ts';
+import { TRIAL_FAULTS } from './fitness-trials.ts';
 import { EventKind } from './host.ts';
 import { LEADER_LEFT } from './read-leases.ts';
 import type { Victims } from './victims.ts';
@@ -31,7 +32,7 @@ export class Faults {
     this.#kinds =
       only === undefined
         ? ALL_FAULTS.filter(() => random.below(3) > 0)
-        : [...ALL_FAULTS, LEADER_LEFT].filter(({ name }) => only.includes(name));
+        : [...ALL_FAULTS, LEADER_LEFT, ...TRIAL_FAULTS].filter(({ name }) => only.includes(name));
     this.#pauseMs = pauseMs;
   }
 

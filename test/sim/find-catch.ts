@@ -1,6 +1,7 @@
 /** Looks for a seed that catches a deliberate fault. */
 
 import { DIRECTORY_MUTATIONS } from './directory-mutations.ts';
+import { FITNESS_MUTATIONS } from './fitness-trials.ts';
 import { MEMBERS_CHANGE, MEMBERSHIP_MUTATIONS } from './membership-mutations.ts';
 import { MUTATIONS } from './mutations.ts';
 import { LEASE_MUTATIONS } from './read-leases.ts';
@@ -20,7 +21,8 @@ export type Catch = { readonly seed: number; readonly failure: SimFailure };
  * @returns undefined when none does
  */
 export async function findCatch(name: string, seeds: Iterable<number>): Promise<Catch | undefined> {
-  const staged = LEASE_MUTATIONS.get(name) ?? DIRECTORY_MUTATIONS.get(name);
+  const staged =
+    LEASE_MUTATIONS.get(name) ?? DIRECTORY_MUTATIONS.get(name) ?? FITNESS_MUTATIONS.get(name);
   const sabotage =
     MUTATIONS.get(name) ??
     TREE_MUTATIONS.get(name) ??
@@ -47,6 +49,7 @@ export const MUTATION_NAMES: readonly string[] = [
   ...MEMBERSHIP_MUTATIONS.keys(),
   ...LEASE_MUTATIONS.keys(),
   ...DIRECTORY_MUTATIONS.keys(),
+  ...FITNESS_MUTATIONS.keys(),
 ];
 
 /** All seeds that may be tried, ascending. */

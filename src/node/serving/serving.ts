@@ -27,6 +27,7 @@ import type { Store } from '../../kvstore/store.ts';
 import { memoryBudget } from '../../memory.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import type { StateMark } from '../../rpc/connections/state-mark.ts';
+import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import { Versions } from '../peers/versions.ts';
@@ -37,6 +38,7 @@ import type { Proposals } from '../requests/proposals.ts';
 import type { Proposer } from '../requests/proposer.ts';
 import type { Read, Reads, Round } from '../requests/reads.ts';
 import { type RequestTimes, UNTIMED } from '../requests/request-times.ts';
+import type { Fitness } from '../upkeep/fitness.ts';
 import type { ScrubState } from '../upkeep/scrub.ts';
 import { MemberUpkeep } from '../upkeep/upkeep.ts';
 import {
@@ -77,6 +79,9 @@ export type ServingOptions = {
   readonly protocolVersion: number;
   readonly upkeep: Upkeep;
   readonly limits: Pick<Limits, 'slowApplyMs' | 'memoryBytes'>;
+  readonly space: DiskSpace;
+  /** Whether a write has failed for lack of space and is being retried. */
+  readonly isDiskFull: () => boolean;
   readonly log: Log;
   /** A configuration was applied. */
   readonly onConfiguration: (entry: Entry, configuration: Configuration) => void;
@@ -140,7 +145,7 @@ export class Serving {
     this.#lessor = lessor;
     this.versions = new Versions({ ...options, propose: (command) => proposer.propose(command) });
     const { answerMembers } = options;
-    const alarms = (): readonly Alarm[] => this.alarms;
+    const alarms = (): readonly Alarm[] => this.#upkeep.clusterAlarms;
     const propose = (asker: Asker, id: number, command: InternalCommand): boolean =>
       proposer.proposeFor(asker, id, encodeCommand(command), command);
     const memory = memoryBudget(options.limits);
@@ -264,6 +269,11 @@ export class Serving {
   /** The alarms that are raised, and what this member knows of itself. */
   get alarms(): readonly Alarm[] {
     return this.#upkeep.alarms;
+  }
+
+  /** Whether this member and its peers are fit to lead and have space for writes. */
+  get fitness(): Fitness {
+    return this.#upkeep.fitness;
   }
 
   /** How far the looks at the store have come. */
