@@ -51,7 +51,7 @@ export function checkMajorityProgress(victims: Victims, durationMs: number): voi
   let probedMs = world.nowMs;
   const check = (): void => {
     const healthy = findHealthy(victims);
-    let kept = healthy.filter(({ process }) => steady.has(process));
+    let kept: readonly SimNode[] = healthy.filter(({ process }) => steady.has(process));
     if (!isMajority(victims, kept)) {
       kept = healthy;
       sinceMs = world.nowMs;

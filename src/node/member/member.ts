@@ -99,7 +99,7 @@ export class Member {
     this.#writes = new DurableWrites(options.transport.send);
     this.logTrim = new LogTrim(options);
     this.#firstElection = new FirstElection(options.raft, options.transport);
-    const { raft, store, clock, transport, roster, onRemoved, onFatal } = options;
+    const { raft, store, clock, transport, roster, onRemoved } = options;
     this.membership = new Membership({
       ...{ raft, clock, transport },
       metrics: this.metrics,
@@ -111,27 +111,7 @@ export class Member {
       redirect: (asker, id) => this.redirect(asker, id),
       onRemoved,
     });
-    this.serving = new Serving({
-      ...{ raft, store, clock, space: options.space, isDiskFull: options.isDiskFull },
-      proposals: this.proposals,
-      reads: this.reads,
-      metrics: this.metrics,
-      times: this.times,
-      isOpen: () => !this.#isStopped && !this.isInstalling,
-      header: (revision) => this.header(revision),
-      redirect: (asker, id) => this.redirect(asker, id),
-      proposer: this.proposer,
-      transport,
-      protocolVersion: options.protocolVersion,
-      upkeep: options.upkeep,
-      mark: options.mark,
-      limits: options.limits,
-      log: options.log,
-      onConfiguration: (entry, now) => this.membership.applied(entry, now),
-      answerMembers: (asker, id) => this.membership.answer(asker, id),
-      schedulePump: () => this.schedulePump(),
-      onFatal,
-    });
+    this.serving = this.#createServing(options);
     this.ticker = new Ticker({
       raft,
       clock,
@@ -149,6 +129,22 @@ export class Member {
       ...options,
       versions: serving.versions,
       standing: this.standing,
+    });
+  }
+
+  #createServing(options: MemberOptions): Serving {
+    return new Serving({
+      ...options,
+      proposals: this.proposals,
+      reads: this.reads,
+      times: this.times,
+      isOpen: () => !this.#isStopped && !this.isInstalling,
+      header: (revision) => this.header(revision),
+      redirect: (asker, id) => this.redirect(asker, id),
+      proposer: this.proposer,
+      onConfiguration: (entry, now) => this.membership.applied(entry, now),
+      answerMembers: (asker, id) => this.membership.answer(asker, id),
+      schedulePump: () => this.schedulePump(),
     });
   }
 
