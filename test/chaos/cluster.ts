@@ -132,10 +132,13 @@ export class Cluster {
 
   /** Returns a node's status, or undefined if it does not answer. */
   statusOf(id: number): Promise<NodeStatus | undefined> {
-    return this.observers[id]!.status({ timeoutMs: STATUS_MS }).catch((error: unknown) => {
-      if (error instanceof KvorumError) return undefined;
-      throw error;
-    });
+    const { endpoint } = this.nodes[id]!;
+    return this.observers[id]!.status({ endpoint, timeoutMs: STATUS_MS }).catch(
+      (error: unknown) => {
+        if (error instanceof KvorumError) return undefined;
+        throw error;
+      },
+    );
   }
 
   /** Who says that it leads; of several the one of the newest term. */
