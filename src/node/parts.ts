@@ -7,7 +7,7 @@ import { hasIncarnations, type NodeMachine, type NodeOptions } from './options.t
 import { firstConfiguration } from './peers/roster.ts';
 import type { DataDirectory } from './start/data-directory.ts';
 import { startForced } from './start/forced-start.ts';
-import { isReplaceable, settleIncarnation } from './start/incarnation.ts';
+import { forgetEmptyUpgrade, isReplaceable, settleIncarnation } from './start/incarnation.ts';
 import { reconcile } from './start/reconcile.ts';
 import { refuseSpentTerm } from './start/usable-term.ts';
 import type { Recovered } from './wal/recover.ts';
@@ -55,6 +55,7 @@ export async function openParts(
       ...(segmentBytes === undefined ? {} : { segmentBytes }),
     });
     const agreed = reconcile(wal, recovered, store, directory);
+    forgetEmptyUpgrade(directory, wal);
     if (!isForced) {
       refuseSpentTerm(agreed, directory.walPath);
       return { directory, room, wal, recovered: agreed, store };

@@ -20,10 +20,9 @@ t.setTimeout(900_000);
 async function upgrade(t: Test, older: readonly number[]): Promise<void> {
   const cluster = await createCluster(t);
   const newer = [0, 1, 2].filter((id) => !older.includes(id));
-  await Promise.all([
-    ...newer.map((id) => cluster.start(id)),
-    ...older.map((id) => cluster.startOlder(id, OLDER)),
-  ]);
+  // A new cluster does not wait for an older member that has not started yet.
+  await Promise.all(older.map((id) => cluster.startOlder(id, OLDER)));
+  await Promise.all(newer.map((id) => cluster.start(id)));
   await cluster.leader();
   const client = cluster.client(undefined, REQUEST_MS);
   const statuses = () =>

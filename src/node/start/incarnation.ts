@@ -39,6 +39,13 @@ export function settleIncarnation(
   }
 }
 
+/** An older release that created a directory but stored no entry has tied it to no cluster. */
+export function forgetEmptyUpgrade(directory: DataDirectory, wal: Wal): void {
+  const own = directory.incarnation();
+  if (own?.isUpgraded && wal.lastIndex === 0)
+    directory.noteIncarnation({ ...own, isUpgraded: false });
+}
+
 /** Returns whether a start failed on a damaged log that the other members can replace. */
 export function isReplaceable(cause: unknown, store: Store, id: NodeId): cause is NodeFault {
   if (!(cause instanceof NodeFault) || !LOST_LOG.includes(cause.kind)) return false;

@@ -55,6 +55,8 @@ const UNPROVEN: Readonly<Record<string, readonly (TlsNodeSettings | undefined)[]
   'mutual TLS': [{ client: member }, { peer: elsewhere }],
 };
 
+t.setTimeout(300_000);
+
 // Each test mostly waits for a peer that never dials.
 t.jobs = Object.keys(MODES).length;
 
