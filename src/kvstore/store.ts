@@ -55,7 +55,7 @@ import {
   sweptRevision,
 } from './writes/compaction.ts';
 import { deleteRange, deleteStep, touches, touchesLease } from './writes/deletions.ts';
-import { downgrade, markDowngrading } from './writes/downgrade.ts';
+import { downgrade, inferDowngrade, markDowngrading } from './writes/downgrade.ts';
 import { checkpointLeases, expire, grantLease, revokeLease } from './writes/leases.ts';
 import { ReadAhead } from './writes/read-ahead.ts';
 import {
@@ -328,8 +328,9 @@ class OpenStore {
     await this.state.map.close();
     await this.#home.installIncoming();
     this.planner.clear();
-    const { limits } = this.state;
-    this.state = loadState(await this.#home.open(), this.#home.path, limits);
+    const replaced = this.state;
+    this.state = loadState(await this.#home.open(), this.#home.path, replaced.limits);
+    inferDowngrade(this.state, replaced);
     this.durableIndex = this.state.applied.index;
     this.#dirtySinceMs = undefined;
     this.#hasStepped = false;

@@ -62,6 +62,20 @@ export function markDowngrading(state: StoreState, isDowngrading: boolean): void
   saveDowngrade(state.map, isDowngrading);
 }
 
+/**
+ * Sets the downgrade marker after a snapshot is installed. Snapshots do not contain it, and a
+ * leader without it would raise the cluster version again. Only a downgrade lowers the version, and
+ * raising the version ends the downgrade.
+ *
+ * @param replaced the state before the snapshot
+ */
+export function inferDowngrade(state: StoreState, replaced: StoreState): void {
+  const isLater = state.applied.index > replaced.applied.index;
+  const hasBegun = isLater && state.clusterVersion < replaced.clusterVersion;
+  const continues = replaced.isDowngrading && state.clusterVersion === replaced.clusterVersion;
+  markDowngrading(state, hasBegun || continues);
+}
+
 /** What users have made that a version does not know; 0 for nothing. */
 function whatIsNewer(state: StoreState, version: number): ErrorCode | 0 {
   const { auth, map } = state;

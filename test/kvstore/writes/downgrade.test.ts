@@ -90,6 +90,40 @@ t.test('a downgrade to 0.2 keeps users and v2 keys', async (t) => {
   t.strictSame(await pairsOf(store), before);
 });
 
+async function installSnapshotOf(source: Store, target: Store): Promise<void> {
+  const reader = await source.exportSnapshot();
+  const writer = await target.importSnapshot();
+  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
+    await writer.write(chunk);
+  }
+  reader.close();
+  await writer.finish();
+  await target.installSnapshot();
+}
+
+t.test('a member that catches up from snapshots follows the state of a downgrade', async (t) => {
+  const leader = await openNewest();
+  const home = createMemoryHome();
+  let follower = await openStore(home);
+  await installSnapshotOf(leader, follower);
+  t.notOk(follower.isDowngrading(), 'before the downgrade');
+
+  ask(leader, DowngradeAction.Enable, protocolVersionOf('0.2'));
+  await installSnapshotOf(leader, follower);
+  t.ok(follower.isDowngrading(), 'the snapshot covers the entry that enabled it');
+
+  apply(leader, () => leader.put(putOf('a', '1')));
+  await installSnapshotOf(leader, follower);
+  t.ok(follower.isDowngrading(), 'after another snapshot');
+  await follower.close();
+  follower = await openStore(home);
+  t.ok(follower.isDowngrading(), 'after a restart');
+
+  apply(leader, () => leader.raiseClusterVersion(PROTOCOL_VERSION));
+  await installSnapshotOf(leader, follower);
+  t.notOk(follower.isDowngrading(), 'after the version was raised again');
+});
+
 t.test('keys and pairs that are too large are to be gone from the history too', async (t) => {
   const home = createMemoryHome();
   let store = await openStore(home);
