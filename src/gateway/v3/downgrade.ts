@@ -24,6 +24,7 @@ export async function answerDowngrade(
     throw new RpcError(GrpcCode.Unknown, 'etcdserver: unknown method');
   }
   const isCancel = known === DowngradeAction.Cancel;
+  if (isCancel) await requireDowngrade(node, release, call);
   const body = { action: known, version: isCancel ? 0 : await targetOf(node, release, target) };
   const reply = await node.request({ type: FrameType.Downgrade, body }, call);
   const minor = reply.clusterVersion < PROTOCOL_VERSION ? release.before : release.minor;
@@ -39,6 +40,18 @@ export function downgradeInfo(
 ): DowngradeInfo {
   const enabled = clusterVersion < protocolVersion;
   return { enabled, targetVersion: enabled ? `${before}.0` : '' };
+}
+
+/** etcd rejects a cancellation when there is no downgrade, whereas a node accepts it. */
+async function requireDowngrade(
+  node: NodeClient,
+  release: EtcdRelease,
+  call: Call<never>,
+): Promise<void> {
+  // After a linearizable read, the local status includes every acknowledged downgrade.
+  await node.request({ type: FrameType.MemberList, body: { serializable: false } }, call);
+  const { enabled } = downgradeInfo(await node.status(), release);
+  if (!enabled) throw new KvorumError(ErrorCode.DowngradeNone);
 }
 
 /** The version of kvorum's protocol that etcd's version stands for. */
