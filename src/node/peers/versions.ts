@@ -88,11 +88,15 @@ export class Versions {
     return !store.isDowngrading() && this.#reaches(wanted);
   }
 
-  /** Why a downgrade is refused before it is put into the log; 0 when it is not. */
+  /**
+   * Returns the error that rejects a downgrade request before it is proposed, or 0.
+   *
+   * Cancel is never rejected. Clients retry it, and the leader may lack the downgrade marker: a
+   * member loses it if it installs a snapshot while it runs 0.2, and a new member never had it.
+   */
   refusalOf({ action }: DowngradeRequest): ErrorCode | 0 {
-    const isUnderWay = this.#options.store.isDowngrading();
-    if (action === DowngradeAction.Cancel) return isUnderWay ? 0 : ErrorCode.DowngradeNone;
-    return isUnderWay ? ErrorCode.DowngradeUnderWay : 0;
+    if (action === DowngradeAction.Cancel) return 0;
+    return this.#options.store.isDowngrading() ? ErrorCode.DowngradeUnderWay : 0;
   }
 
   /** Whether all members speak a version; if so, the cluster's is raised. */

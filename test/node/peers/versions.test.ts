@@ -148,6 +148,41 @@ t.test('what is newer is not put behind a downgrade in the log, applied or not',
   t.equal(member.logTrim.versionMin, PROTOCOL_VERSION);
 });
 
+t.test('a member that missed the start of a downgrade does not end it as leader', async (t) => {
+  const cluster = await GrowingCluster.start(t);
+  const client = cluster.client();
+  await cluster.addVoter(client);
+  const late = await cluster.addVoter(client);
+  await untilVersion(cluster, PROTOCOL_VERSION);
+  await cluster.stopNode(late);
+  const version = protocolVersionOf('0.2');
+  const enable = { action: DowngradeAction.Enable, version };
+  await client.downgrade(enable);
+  // Once the others have trimmed their logs, the stopped member can only get a snapshot.
+  await untilVersion(cluster, version);
+  for (const { member } of cluster.nodes.values()) {
+    while (member.logTrim.versionMin !== version) await nextTick();
+  }
+  const { member } = await cluster.startNode(late);
+  await untilVersion(cluster, version);
+
+  await client.moveLeader(late);
+  await client.put('a', '1');
+  await t.rejects(client.downgrade(enable), { code: ErrorCode.DowngradeUnderWay });
+  t.equal(member.store.clusterVersion(), version);
+});
+
+t.test('cancelling a downgrade succeeds when it has ended already', async (t) => {
+  const cluster = await GrowingCluster.start(t);
+  const client = cluster.client();
+  await untilVersion(cluster, PROTOCOL_VERSION);
+  await client.downgrade({ action: DowngradeAction.Enable, version: protocolVersionOf('0.2') });
+  for (const attempt of ['first', 'repeated']) {
+    const reply = await client.downgrade({ action: DowngradeAction.Cancel, version: 0 });
+    t.equal(reply.clusterVersion, PROTOCOL_VERSION, attempt);
+  }
+});
+
 t.test('the version of a command is that of its type, within a session too', async (t) => {
   const body = { nodeId: 0, kind: AlarmKind.NoSpace, action: AlarmAction.Raise } as const;
   t.equal(versionOfCommand({ type: FrameType.AlarmSet, body }), 2);
