@@ -1,13 +1,13 @@
 /**
- * Bundles the program for the tests that start it as a process.
+ * Bundles the code that tests load again and again: the program, and tap.
  *
  * Started from src/, each thread of a server resolves and loads several hundred modules, which
  * takes twice the CPU time of a start from this bundle.
  */
 
-import { globSync, rmSync } from 'node:fs';
+import { globSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { build, type Plugin } from 'esbuild';
+import { type BuildOptions, build, type Plugin } from 'esbuild';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
@@ -23,34 +23,70 @@ const THREAD_STARTER = `
 const DEFINE_REQUIRE = `const require = process.getBuiltinModule('node:module')
   .createRequire(import.meta.url);`;
 
-const flatThreads: Plugin = {
-  name: 'flat-threads',
-  setup(esbuild) {
-    esbuild.onLoad({ filter: /\/src\/thread\.ts$/ }, () => ({ contents: THREAD_STARTER }));
-  },
+const COMMON: BuildOptions = {
+  bundle: true,
+  platform: 'node',
+  format: 'esm',
+  conditions: [],
+  banner: { js: DEFINE_REQUIRE },
+  logLevel: 'warning',
 };
 
+/** Replaces the module of release 0.1 that locates the body of the store's writer thread. */
+const WRITER_BODY = `export const WRITER_BODY = {
+  code: import.meta.dirname + '/lmdb-writer-thread.js',
+  eval: false,
+};`;
+
+/** Replaces a module of tap that loads React at once, to print elements that few tests have. */
+const LAZY_REACT = `
+  import { createRequire } from 'node:module';
+  export default (...args) =>
+    createRequire(import.meta.url)('react-element-to-jsx-string').default(...args);
+`;
+
 /**
- * Bundles the current source.
+ * Bundles the source of kvorum.
  *
- * @param directory replaced; must be inside the project, where lmdb and the web UI resolve
+ * @param directory must be inside `root`, where lmdb and the web UI resolve
+ * @param root the project, or an unpacked earlier release
  * @returns the path of the main file
  */
-export async function bundleProgram(directory: string): Promise<string> {
-  rmSync(directory, { recursive: true, force: true });
-  const entries = globSync(['src/main.ts', 'src/**/*-thread.ts'], { cwd: ROOT });
+export async function bundleProgram(directory: string, root = ROOT): Promise<string> {
+  const entries = globSync(['src/main.ts', 'src/**/*-thread.ts'], { cwd: root });
   await build({
-    absWorkingDir: ROOT,
+    ...COMMON,
+    absWorkingDir: root,
     entryPoints: entries.map((path) => ({ in: path, out: basename(path, '.ts') })),
     outdir: directory,
-    bundle: true,
-    platform: 'node',
-    format: 'esm',
-    conditions: [],
     external: ['lmdb', '#ui', '#lab'],
-    banner: { js: DEFINE_REQUIRE },
-    plugins: [flatThreads],
-    logLevel: 'warning',
+    plugins: [
+      replace(/\/src\/thread\.ts$/, THREAD_STARTER),
+      replace(/\/src\/kvstore\/lmdb-writer-body\.ts$/, WRITER_BODY),
+    ],
   });
   return join(directory, 'main.js');
+}
+
+/**
+ * Bundles tap.
+ *
+ * @param directory must be inside the project
+ * @returns the path of the bundle
+ */
+export async function bundleTap(directory: string): Promise<string> {
+  // tap recognizes its own stack frames by this path, and leaves them out of failure reports.
+  const outfile = join(directory, 'node_modules/@tapjs/bundle.mjs');
+  await build({
+    ...COMMON,
+    absWorkingDir: ROOT,
+    entryPoints: ['tap'],
+    outfile,
+    plugins: [replace(/\/tcompare\/.*\/react-element-to-jsx-string\.js$/, LAZY_REACT)],
+  });
+  return outfile;
+}
+
+function replace(filter: RegExp, contents: string): Plugin {
+  return { name: 'replace', setup: (esbuild) => esbuild.onLoad({ filter }, () => ({ contents })) };
 }

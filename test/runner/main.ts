@@ -10,7 +10,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { bundleProgram } from './bundle.ts';
+import { bundleProgram, bundleTap } from './bundle.ts';
 import { type FileResult, runFile } from './run-file.ts';
 import { QUICK, ROOT, SUITES, selectFiles, suiteOf } from './suites.ts';
 
@@ -32,7 +32,11 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
   const results: FileResult[] = [];
   const queue = SUITES.flatMap((suite) => files.filter((path) => suiteOf(path) === suite)).values();
   try {
-    const environment = { ...process.env, TEST_PROGRAM: await bundleProgram(directory) };
+    const environment = {
+      ...process.env,
+      TEST_PROGRAM: await bundleProgram(directory),
+      TEST_TAP: await bundleTap(directory),
+    };
     const work = async (): Promise<void> => {
       for (const path of queue) {
         const result = await runFile(path, ROOT, environment);

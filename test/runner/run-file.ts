@@ -2,6 +2,9 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
+
+const START_FILE = join(import.meta.dirname, 'start-file.ts');
 
 /** tap's timeout for a file that sets none, in seconds. */
 const TAP_TIMEOUT_SECONDS = 300;
@@ -33,7 +36,8 @@ export async function runFile(
 ): Promise<FileResult> {
   const startedMs = performance.now();
   const env = { TAP_TIMEOUT: String(TAP_TIMEOUT_SECONDS), ...environment };
-  const child = spawn(process.execPath, [path], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const args = environment.TEST_TAP === undefined ? [path] : [START_FILE, path];
+  const child = spawn(process.execPath, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
   let tap = '';
   let stderr = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {

@@ -19,6 +19,13 @@ const NAMED = [/ # SKIP missing: no-such-tool$/];
 const cases: readonly (readonly [name: string, code: string, ci: string, expected: object])[] = [
   ['a passing file passes', `t.pass(); t.pass();`, 'true', { passed: 2, failed: 0, report: /^$/ }],
   ['a failure is reported', `t.equal(1, 2, 'sum');`, '', { failed: 1, report: /not ok 1 - sum/ }],
+  [
+    'a failure names its line',
+    `t.same(1, 2);`,
+    '',
+    { report: /at:\n.*sample\.mjs\n.*lineNumber: 4/ },
+  ],
+  ['a rejection is a failure', `t.test('', () => Promise.reject(1));`, '', { report: /not ok/ }],
   ['a crash is a failure', `t.pass(); process.kill(process.pid, 9);`, '', { failed: 1 }],
   ['a file without tests fails', '', '', { failed: 1 }],
   ['a skip names the missing tool', MISSING, '', { failed: 0, skips: NAMED }],
