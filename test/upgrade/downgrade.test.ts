@@ -102,15 +102,15 @@ async function goBack(t: Test, program: string): Promise<void> {
   for (const id of members) t.strictSame(await findLost(cluster.client([id]), load), []);
 }
 
-t.test('nodes of 0.1 take over under load, and lose nothing', needsHistory(), (t) =>
-  goBack(t, unpackRelease('0.1').program),
+t.test('nodes of 0.1 take over under load, and lose nothing', needsHistory(), async (t) =>
+  goBack(t, (await unpackRelease('0.1')).program),
 );
 
 t.test(
   'members roll back to 0.2 in their own directories, with all data',
   needsHistory(),
   async (t) => {
-    const { program } = unpackRelease('0.2');
+    const { program } = await unpackRelease('0.2');
     const { protocolVersion } = RELEASES['0.2'];
     const ids = [0, 1, 2];
     const cluster = await createCluster(t);

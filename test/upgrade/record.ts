@@ -31,7 +31,7 @@ const LEASE_SECONDS = 1_000_000;
 const release = RELEASE_NAMES.find((name) => name === process.argv[2]);
 if (release === undefined) throw new Error(`give one of ${RELEASE_NAMES.join(', ')}`);
 const hasAuth = release !== '0.1';
-const { directory, program, library } = unpackRelease(release);
+const { directory, program, library } = await unpackRelease(release);
 const { connect }: typeof import('../../src/kvorum.ts') = await import(library);
 
 async function run(args: readonly string[], cwd: string): Promise<string> {

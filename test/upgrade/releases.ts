@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { RELEASES, type ReleaseName } from '../released/releases.ts';
 import { needsAll, type SkipOptions } from '../requirements.ts';
+import { bundleProgram } from '../runner/bundle.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
@@ -15,7 +16,7 @@ const UNUSED_PACKAGE = 'pino-pretty';
 /** An unpacked release. */
 export type Unpacked = {
   readonly directory: string;
-  /** Its src/main.ts. */
+  /** Its src/main.ts as a bundle, which starts several times as fast as the source. */
   readonly program: string;
   /** Its src/kvorum.ts. */
   readonly library: string;
@@ -30,13 +31,13 @@ export function needsHistory(): SkipOptions {
 }
 
 /** Unpacks a release into a directory that is removed when the process exits. */
-export function unpackRelease(name: ReleaseName): Unpacked {
+export async function unpackRelease(name: ReleaseName): Promise<Unpacked> {
   const home = mkdtempSync(join(tmpdir(), `kvorum-${name}-`));
   process.once('exit', () => rmSync(home, { recursive: true, force: true }));
   const directory = join(home, 'release');
   const stub = join(directory, 'node_modules', UNUSED_PACKAGE);
   mkdirSync(stub, { recursive: true });
-  writeFileSync(join(stub, 'index.js'), 'module.exports = () => {};\n');
+  writeFileSync(join(stub, 'index.js'), 'export default () => {};\n');
   // Every other package, and the built web UI, is today's.
   symlinkSync(join(ROOT, 'node_modules'), join(home, 'node_modules'));
   symlinkSync(join(ROOT, 'build'), join(directory, 'build'));
@@ -47,7 +48,7 @@ export function unpackRelease(name: ReleaseName): Unpacked {
   execFileSync('tar', ['-x', '-C', directory], { input });
   return {
     directory,
-    program: join(directory, 'src/main.ts'),
+    program: await bundleProgram(join(directory, 'bundle'), directory),
     library: join(directory, 'src/kvorum.ts'),
   };
 }

@@ -42,7 +42,7 @@ async function secure(cluster: ProcessCluster, program: string) {
 }
 
 async function upgradeFrom(t: Test, release: ReleaseName): Promise<void> {
-  const { program, library } = unpackRelease(release);
+  const { program, library } = await unpackRelease(release);
   const cluster = await createCluster(t);
   const isSecure = release !== '0.1';
   const { options, flagsOf } = isSecure
@@ -106,7 +106,7 @@ t.test(
   'while a member of 0.1 leads, newer requests get the documented error',
   needsHistory(),
   async (t) => {
-    const { program } = unpackRelease('0.1');
+    const { program } = await unpackRelease('0.1');
     const [port] = await freePorts(1);
     const cluster = await createCluster(t, { size: 2, attributes: { 0: `client=${port}` } });
     const [node] = await Promise.all([cluster.start(0), cluster.start(1, [], {}, program)]);
