@@ -13,6 +13,15 @@ export const COMMAND: readonly [string, ...string[]] = process.env.TEST_BINARY
   ? [process.env.TEST_BINARY]
   : [process.execPath, PROGRAM];
 
+/** Returns the file and the arguments that start today's kvorum, to spread into `spawn`. */
+export function commandLine(args: readonly string[]): [file: string, args: string[]] {
+  const [file, ...first] = COMMAND;
+  return [file, [...first, ...args]];
+}
+
+/** COMMAND, quoted for `sh`. */
+export const SHELL_COMMAND = COMMAND.map((word) => `'${word}'`).join(' ');
+
 /** Returns the command that starts a program, given the variables that a test adds. */
 export function commandFor(
   program: string,

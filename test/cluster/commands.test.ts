@@ -4,12 +4,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
-import { PROGRAM } from '../program.ts';
+import { commandLine } from '../program.ts';
 import { startCluster } from './processes.ts';
 
 /** A command as a process, and its output as it comes. */
 function startProcess(args: readonly string[], endpoint: string) {
-  const child = spawn(process.execPath, [PROGRAM, '--endpoints', endpoint, ...args]);
+  const child = spawn(...commandLine(['--endpoints', endpoint, ...args]));
   let output = '';
   let errorOutput = '';
   let look = (): void => {};

@@ -6,14 +6,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Test } from 'tap';
-import { PROGRAM } from '../program.ts';
+import { SHELL_COMMAND } from '../program.ts';
 import { skipFileWithout } from '../requirements.ts';
 
 skipFileWithout('script');
 
 /** A command line for `sh` that runs the program in its place. */
 export function kvorum(args: string): string {
-  return `exec '${process.execPath}' '${PROGRAM}' ${args}`;
+  return `exec ${SHELL_COMMAND} ${args}`;
 }
 
 /** Where and how a command runs. */

@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { serve, startFakeNode } from '../client/fake-node.ts';
-import { PROGRAM } from '../program.ts';
+import { commandLine } from '../program.ts';
 import type { Outcome } from './fake-terminal.ts';
 
 const node = await startFakeNode(0, serve(0));
@@ -15,7 +15,7 @@ t.teardown(() => node.close());
 /** Runs the program to its end. */
 async function kvorum(args: readonly string[], input = ''): Promise<Outcome> {
   const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
-  const child = spawn(process.execPath, [PROGRAM, ...args], { env });
+  const child = spawn(...commandLine(args), { env });
   let out = '';
   let err = '';
   child.stdout.setEncoding('utf8').on('data', (text) => {
@@ -115,7 +115,7 @@ t.test('a hundred lines of a shell share one connection', async (t) => {
 
 t.test('a command that is done does not wait for the end of its input', async (t) => {
   const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
-  const child = spawn(process.execPath, [PROGRAM, 'txn'], { env });
+  const child = spawn(...commandLine(['txn']), { env });
   t.teardown(() => child.kill('SIGKILL'));
   child.stdin.write('bogus\n');
   const [exitCode] = await once(child, 'close');
@@ -124,7 +124,7 @@ t.test('a command that is done does not wait for the end of its input', async (t
 
 t.test('a reader that goes away ends the process', async (t) => {
   const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
-  const child = spawn(process.execPath, [PROGRAM, 'shell'], { env });
+  const child = spawn(...commandLine(['shell']), { env });
   child.stdin.on('error', () => {});
   child.stdin.write('get a\n');
   await once(child.stdout, 'data');

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { registerService, watchService } from '../../src/client/recipes/services.ts';
-import { PROGRAM } from '../program.ts';
+import { commandLine } from '../program.ts';
 import { startOneNode } from './one-node.ts';
 
 t.test('service', async (t) => {
@@ -66,7 +66,7 @@ t.test('service', async (t) => {
     const script =
       'trap "echo reloaded" HUP; trap "exit 4" INT; echo up; while :; do sleep 0.05; done';
     const words = ['service', 'register', 'job', '--port', '80', '--', 'sh', '-c', script];
-    const child = spawn(process.execPath, [PROGRAM, ...words], {
+    const child = spawn(...commandLine(words), {
       env: { ...process.env, ...environment },
       stdio: ['ignore', 'pipe', 'ignore'],
     });

@@ -6,12 +6,12 @@ import { text as readText } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { freePorts } from '../free-ports.ts';
 import { temporaryDirectory } from '../kvstore/map/map-homes.ts';
-import { PROGRAM } from '../program.ts';
+import { COMMAND } from '../program.ts';
 import { needs } from '../requirements.ts';
 import { startGateways } from './servers.ts';
 
 /** What starts a member, by whose it is. */
-const PROGRAMS = { etcd: ['etcd'], kvorum: [process.execPath, PROGRAM, 'etcd'] } as const;
+const PROGRAMS = { etcd: ['etcd'], kvorum: [...COMMAND, 'etcd'] } as const;
 
 type Member = { readonly process: ChildProcess; readonly client: string };
 

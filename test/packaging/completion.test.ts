@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import t from 'tap';
 import { COMPLETION_SCRIPTS } from '../../src/commands/completion.ts';
 import { runCommand } from '../cluster/processes.ts';
-import { PROGRAM } from '../program.ts';
+import { SHELL_COMMAND } from '../program.ts';
 import { needs } from '../requirements.ts';
 
 const directory = await mkdtemp(join(tmpdir(), 'kvorum-completion-'));
 t.teardown(() => rm(directory, { recursive: true, force: true }));
 const program = join(directory, 'kvorum');
-await writeFile(program, `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`);
+await writeFile(program, `#!/bin/sh\nexec ${SHELL_COMMAND} "$@"\n`);
 await chmod(program, 0o755);
 
 /** What bash has to offer for the last of some words. */
