@@ -5,7 +5,8 @@
  * takes twice the CPU time of a start from this bundle.
  */
 
-import { globSync } from 'node:fs';
+import { globSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { basename, join, resolve } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 
@@ -48,9 +49,9 @@ const LAZY_REACT = `
 /**
  * Bundles the source of kvorum.
  *
- * @param directory must be inside `root`, where lmdb and the web UI resolve
+ * @param directory must be inside `root`, where the web UI resolves
  * @param root the project, or an unpacked earlier release
- * @returns the path of the main file
+ * @returns the path of the main file. `start-thread.js` beside it can stand in for src/thread.ts.
  */
 export async function bundleProgram(directory: string, root = ROOT): Promise<string> {
   const entries = globSync(['src/main.ts', 'src/**/*-thread.ts'], { cwd: root });
@@ -59,12 +60,16 @@ export async function bundleProgram(directory: string, root = ROOT): Promise<str
     absWorkingDir: root,
     entryPoints: entries.map((path) => ({ in: path, out: basename(path, '.ts') })),
     outdir: directory,
-    external: ['lmdb', '#ui', '#lab'],
+    external: ['#ui', '#lab'],
     plugins: [
+      replace(/\/node-gyp-build-optional-packages\/index\.js$/, addonLoader()),
+      // As in the binary, msgpackr runs without its optional addon.
+      replace(/\/msgpackr-extract\/index\.js$/, 'module.exports = undefined;'),
       replace(/\/src\/thread\.ts$/, THREAD_STARTER),
       replace(/\/src\/kvstore\/lmdb-writer-body\.ts$/, WRITER_BODY),
     ],
   });
+  writeFileSync(join(directory, 'start-thread.js'), THREAD_STARTER);
   return join(directory, 'main.js');
 }
 
@@ -85,6 +90,19 @@ export async function bundleTap(directory: string): Promise<string> {
     plugins: [replace(/\/tcompare\/.*\/react-element-to-jsx-string\.js$/, LAZY_REACT)],
   });
   return outfile;
+}
+
+/** Returns a replacement for the package that searches for lmdb's addon in every thread. */
+function addonLoader(): string {
+  const lmdb = join(ROOT, 'node_modules/lmdb');
+  const addon = createRequire(join(lmdb, 'index.js'))('node-gyp-build-optional-packages').path(
+    lmdb,
+  );
+  return `module.exports = () => {
+    const addon = { exports: {} };
+    process.dlopen(addon, ${JSON.stringify(addon)});
+    return addon.exports;
+  };`;
 }
 
 function replace(filter: RegExp, contents: string): Plugin {

@@ -1,10 +1,10 @@
 /**
  * Runs a test file as `node FILE` would, with faster module resolution:
- * `TEST_TAP=BUNDLE node start-file.ts FILE`.
+ * `node start-file.ts FILE`, with the runner's TEST_TAP and TEST_PROGRAM.
  *
- * tap is loaded from the runner's bundle instead of about 300 files. The project's own imports name
- * their files exactly, so they skip Node's search of the file system. Together this saves about
- * half a second of CPU time per test file.
+ * - tap is loaded from the runner's bundle instead of several hundred files.
+ * - Worker threads, such as the writer of each store, start from the bundle of the program.
+ * - The project's own imports name their files exactly, so they skip Node's file system search.
  */
 
 import { registerHooks } from 'node:module';
@@ -12,6 +12,8 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 const TAP = pathToFileURL(process.env.TEST_TAP!).href;
+const THREAD_SOURCE = new URL('../../src/thread.ts', import.meta.url).href;
+const THREAD_BUNDLE = new URL('start-thread.js', pathToFileURL(process.env.TEST_PROGRAM!)).href;
 
 registerHooks({
   resolve(specifier, context, nextResolve) {
@@ -20,6 +22,7 @@ registerHooks({
       return nextResolve(specifier, context);
     }
     const url = new URL(specifier, context.parentURL).href;
+    if (url === THREAD_SOURCE) return { url: THREAD_BUNDLE, format: 'module', shortCircuit: true };
     return { url, format: 'module-typescript', shortCircuit: true };
   },
 });
