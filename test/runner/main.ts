@@ -7,6 +7,7 @@
  * costs about 0.7 s of CPU time per process.
  */
 
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -16,6 +17,9 @@ import { QUICK, ROOT, SUITES, selectFiles, suiteOf } from './suites.ts';
 
 /** One more than there are cores, because many tests wait for timers or the disk. */
 const JOBS = Number(process.env.JOBS) || availableParallelism() + 1;
+
+/** With fewer files, filling the compile cache beforehand costs more than it saves. */
+const WARM_FILES_MIN = 50;
 
 const selectors = process.argv.length > 2 ? process.argv.slice(2) : [QUICK];
 try {
@@ -27,6 +31,10 @@ try {
 }
 
 async function runAll(files: readonly string[]): Promise<FileResult[]> {
+  if (files.length >= WARM_FILES_MIN) {
+    const script = join(import.meta.dirname, 'warm-cache.ts');
+    execFileSync(process.execPath, [script, ...files], { cwd: ROOT });
+  }
   mkdirSync(join(ROOT, 'build'), { recursive: true });
   const directory = mkdtempSync(join(ROOT, 'build', 'test-program-'));
   const results: FileResult[] = [];
