@@ -7,7 +7,7 @@
 #   make test-all            the quick suite, then all slow ones
 #   make test-slow           all slow suites; one by name with make test-NAME: integration, cluster,
 #                            exhaustive, mutations, system, etcd, kubernetes, browser, docs,
-#                            packaging, upgrade
+#                            packaging, upgrade, lifecycle
 #   make cover               the suite with coverage by file
 #   make sim                 simulated clusters; SEEDS=1000 runs so many, SEED=123 shows one,
 #                            MUTATIONS=1 says which seeds catch deliberate faults
