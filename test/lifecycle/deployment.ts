@@ -1,10 +1,11 @@
 /** The processes of one cluster in one security mode, and the data that it has acknowledged. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import type { Client } from '../../include/client.ts';
+import { Role } from '../../include/node.ts';
 import { connect } from '../../src/client/connect.ts';
 import { NodeProcess, nextTick } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
@@ -30,6 +31,8 @@ export class Deployment {
   /** What every member must have. */
   acknowledged: Data = {};
   readonly #servers: Server[] = [];
+  /** Servers whose protection has not been checked since they were started. */
+  readonly #unprobed: Set<Server> = new Set();
 
   private constructor(directory: string, security: Security) {
     this.directory = directory;
@@ -60,6 +63,7 @@ export class Deployment {
     const id = this.#servers.indexOf(server);
     const endpoint = endpointOf(server);
     server.process = new NodeProcess(id, endpoint, server.args, this.directory, {}, program);
+    this.#unprobed.add(server);
     await server.process.waitFor(({ event }) => event === 'gateway started');
   }
 
@@ -72,6 +76,25 @@ export class Deployment {
   /** Deletes the data directory of a stopped server. */
   erase(server: Server): void {
     rmSync(join(this.directory, server.name), { recursive: true });
+  }
+
+  /** Starts a member again on an empty directory, and waits until it can win an election. */
+  async wipe(server: Server): Promise<void> {
+    await this.stop(server);
+    this.erase(server);
+    mkdirSync(join(this.directory, server.name));
+    await this.write(`while ${server.name} is empty`);
+    await this.start(server);
+    const id = (await this.untilVoters())[this.members.indexOf(server)]!;
+    await this.withClient(async (client) => {
+      const endpoint = endpointOf(server);
+      // Both requests are rejected while the member catches up.
+      const roleOf = async () => (await client.status({ endpoint }).catch(() => undefined))?.role;
+      while ((await roleOf()) !== Role.Leader) {
+        if (!server.process?.isRunning) throw new Error(`ended: ${server.process?.errorOutput}`);
+        await client.moveLeader(id).catch(nextTick);
+      }
+    });
   }
 
   /** Runs requests with a native client of the members. */
@@ -108,13 +131,18 @@ export class Deployment {
     });
   }
 
-  /** Checks that the cluster takes writes, and that each member has all data and is protected. */
+  /**
+   * Checks that the cluster takes writes, that each member has all data, and that each member
+   * started since the last check rejects the intruders.
+   */
   async verify(t: Test): Promise<void> {
     await this.untilVoters();
     await this.write(`after ${t.name}`);
     const { operator, intruders } = this.security;
-    for (const { name, peerPort, clientPort } of this.members) {
+    for (const server of this.members) {
+      const { name, peerPort, clientPort } = server;
       t.strictSame(await readGateway(clientPort, operator), this.acknowledged, `${name} has all`);
+      if (!this.#unprobed.delete(server)) continue;
       for (const { name: intruder, credentials, nativeError, gatewayError } of intruders) {
         const title = `${name} rejects ${intruder}`;
         await t.rejects(readGateway(clientPort, credentials), gatewayError, `${title}: gateway`);

@@ -68,7 +68,8 @@ async function restart(cluster: Deployment): Promise<void> {
   await Promise.all(cluster.members.map((server) => cluster.start(server)));
 }
 
-async function restore(t: Test, cluster: Deployment): Promise<void> {
+/** Restores a backup to the servers of nodes.conf. */
+async function restore(t: Test, cluster: Deployment, founders: Server[]): Promise<void> {
   const run = async (args: readonly string[]): Promise<void> => {
     const { code, errorOutput } = await runCommand(args, { cwd: cluster.directory });
     t.equal(code, 0, `${args.slice(0, 2).join(' ')} ${errorOutput}`);
@@ -78,7 +79,8 @@ async function restore(t: Test, cluster: Deployment): Promise<void> {
   const saved = { ...cluster.acknowledged };
   for (const value of ['not', 'in the backup']) await cluster.write(value);
   await Promise.all(cluster.members.map((server) => cluster.stop(server, 'SIGKILL')));
-  for (const [id, server] of cluster.members.entries()) {
+  cluster.members = founders;
+  for (const [id, server] of founders.entries()) {
     cluster.erase(server);
     const place = [`--id=${id}`, '--conf=nodes.conf', `--data-dir=${server.name}`];
     await run(['snapshot', 'restore', 'backup', ...place]);
@@ -128,10 +130,15 @@ for (const mode of MODES) {
     previousRelease ??= unpackRelease('0.2');
     const cluster = await Deployment.create(t, mode);
     await found(cluster, (await previousRelease).program);
+    const founders = [...cluster.members];
     await cluster.step(t, 'a rolling upgrade from 0.2', () => upgrade(cluster));
     await cluster.step(t, 'a restart', () => restart(cluster));
-    await cluster.step(t, 'a restore', (t) => restore(t, cluster));
     await cluster.step(t, 'a join', (t) => joinMember(t, cluster));
     await cluster.step(t, 'a replacement', () => replace(cluster));
+    const [founder, , joiner] = cluster.members;
+    await cluster.step(t, 'a wipe of a founding member', () => cluster.wipe(founder!));
+    await cluster.step(t, 'a wipe of a member that joined', () => cluster.wipe(joiner!));
+    await cluster.step(t, 'a restore', (t) => restore(t, cluster, founders));
+    await cluster.step(t, 'a wipe of a restored member', () => cluster.wipe(founder!));
   });
 }
