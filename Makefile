@@ -53,27 +53,31 @@ pages := build/ui.js build/lab.js
 laboratory := $(sources) $(shell find src/ui test/sim test/lab test/interaction scripts -type f 2>/dev/null)
 
 .PHONY: all build prepare run test test-all cover sim chaos fuzz hostile bench lab screenshots
-.PHONY: lint typecheck-tests fmt install uninstall deb clean help
+.PHONY: unlink-global lint typecheck-tests fmt install uninstall deb clean help
 .DELETE_ON_ERROR:
 
 all: target/kvorum
 
 # Install scripts are off, because npm would run `make prepare` from within this recipe. The pinned
-# node is the only package that needs its script. `tap build` applies .taprc's choice of plugins.
+# node is the only package that needs its script. `tap build` applies .taprc's choice of plugins; npm
+# sets _PACOTE_NO_PREPARE_ in its temporary clone of a git URL, where no test will run.
 NPM_CI = npm ci --ignore-scripts --include=dev --global=false --prefix='$(CURDIR)'
 $(deps): package-lock.json .taprc
 	PATH='$(host_path)' $(NPM_CI)
 	test -e node_modules/.bin/node || (cd node_modules/node \
 	  && PATH='$(host_path)' node installArchSpecificPackage.js \
 	  && ln -sf ../node/bin/node ../.bin/node)
-	tap build
+	$(if $(_PACOTE_NO_PREPARE_),,tap build)
 	touch $@
 
 # npm runs this after it has installed the dependencies, before it packs the package, and when it
 # installs the package from a git URL.
 prepare: NPM_CI := npm ls --global=false --include=dev --prefix='$(CURDIR)' >/dev/null 2>&1 || PATH='$(host_path)' $(NPM_CI)
-prepare: build
-	@PATH='$(host_path)' scripts/repair-global-install.sh
+prepare: unlink-global build
+	@PATH='$(host_path)' scripts/repair-global-install.sh install
+
+unlink-global:
+	@scripts/repair-global-install.sh unlink
 
 build: build/.compiled $(pages)
 build/.compiled: $(deps) tsconfig.json tsconfig.build.json package.json $(sources)

@@ -3,12 +3,22 @@
 #
 # npm builds a git dependency by running `npm install` in a temporary clone. That command inherits
 # --global, so it replaces the package's global directory, dependencies included, with a link to the
-# clone, which npm then deletes. This script puts a directory with the dependencies back.
+# clone, which npm then deletes.
+#
+#   unlink    Before the build: replaces the link with a directory. npm may still be extracting the
+#             dependencies, and through the link it would write into the clone's node_modules.
+#   install   After the build: installs the dependencies into that directory.
 set -eu
+[ -n "${_PACOTE_NO_PREPARE_:-}" ] || exit 0
 target=${npm_config_global_prefix:-}/lib/node_modules/kvorum
-[ -n "${_PACOTE_NO_PREPARE_:-}" ] && [ -L "$target" ] && [ "$target" -ef . ] || exit 0
-rm "$target"
-mkdir "$target"
-cp package.json package-lock.json "$target"
-npm ci --omit=dev --ignore-scripts --global=false --prefix="$target"
-rm "$target/package-lock.json"
+unlinked=.global-unlinked
+
+if [ "$1" = unlink ] && [ -L "$target" ] && [ "$target" -ef . ]; then
+  rm "$target"
+  mkdir -p "$target"
+  touch "$unlinked"
+elif [ "$1" = install ] && [ -e "$unlinked" ]; then
+  cp package.json package-lock.json "$target"
+  npm ci --omit=dev --ignore-scripts --no-audit --global=false --prefix="$target"
+  rm "$target/package-lock.json" "$unlinked"
+fi
