@@ -119,8 +119,9 @@ test-%: $(deps) $(pages)
 cover: $(deps) $(pages)
 	tap --no-disable-coverage --coverage-report=text $(tests)
 
+# test/runner/suites.ts explains the flags.
 sim: $(deps)
-	node test/sim/main.ts
+	node --external-memory-accounted-in-global-limit --initial-old-space-size=256 test/sim/main.ts
 
 chaos: target/kvorum
 	node test/chaos/main.ts

@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { nodeFlagsOf } from './suites.ts';
 
 const START_FILE = join(import.meta.dirname, 'start-file.ts');
 
@@ -36,7 +37,8 @@ export async function runFile(
 ): Promise<FileResult> {
   const startedMs = performance.now();
   const env = { TAP_TIMEOUT: String(TAP_TIMEOUT_SECONDS), ...environment };
-  const args = environment.TEST_TAP === undefined ? [path] : [START_FILE, path];
+  const starter = environment.TEST_TAP === undefined ? [] : [START_FILE];
+  const args = [...nodeFlagsOf(path), ...starter, path];
   const child = spawn(process.execPath, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
   let tap = '';
   let stderr = '';

@@ -63,6 +63,15 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
 /** Files of the quick suite that a pattern above would claim: three nodes and a leader kill. */
 const ALWAYS_QUICK = ['test/cluster/leader-kill.test.ts'];
 
+/**
+ * V8 flags for the simulator, which discards many buffers per seed. By default these trigger about
+ * four full garbage collections per seed. `make sim` passes the same flags.
+ */
+const SIMULATOR_FLAGS = [
+  '--external-memory-accounted-in-global-limit',
+  '--initial-old-space-size=256',
+];
+
 /** The names of all suites. */
 export const SUITES: readonly string[] = [QUICK, ...Object.keys(SLOW)];
 
@@ -79,6 +88,11 @@ export function suiteOf(path: string): string {
   if (ALWAYS_QUICK.includes(path)) return QUICK;
   const matches = (pattern: string): boolean => matchesGlob(path, `test/${pattern}.test.ts`);
   return Object.keys(SLOW).find((name) => SLOW[name]!.some(matches)) ?? QUICK;
+}
+
+/** Returns the flags of Node for a test file. */
+export function nodeFlagsOf(path: string): readonly string[] {
+  return path.startsWith('test/sim/') && suiteOf(path) !== QUICK ? SIMULATOR_FLAGS : [];
 }
 
 /**
