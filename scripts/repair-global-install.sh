@@ -19,6 +19,8 @@ if [ "$1" = unlink ] && [ -L "$target" ] && [ "$target" -ef . ]; then
   touch "$unlinked"
 elif [ "$1" = install ] && [ -e "$unlinked" ]; then
   cp package.json package-lock.json "$target"
+  # npm passes on --include=dev for the clone, which would override --omit.
+  unset npm_config_include
   npm ci --omit=dev --ignore-scripts --no-audit --global=false --prefix="$target"
   rm "$target/package-lock.json" "$unlinked"
 fi

@@ -7,7 +7,7 @@
 
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -142,7 +142,10 @@ t.test('a global install from a git URL', needsNamespace('git'), async (t) => {
   for (const line of ['init', 'add .', 'commit --no-gpg-sign -m source']) {
     await run([...git, ...line.split(' ')], repository);
   }
-  await putAndGet(t, [await installGlobally(`git+file://${repository}`)]);
+  const command = await installGlobally(`git+file://${repository}`);
+  const packages = readdirSync(join(command, '../../lib/node_modules/kvorum/node_modules'));
+  t.notOk(packages.includes('typescript'), 'development dependencies are not installed');
+  await putAndGet(t, [command]);
 });
 
 t.test('the binary alone', needsNamespace('git'), async (t) => {
