@@ -52,6 +52,9 @@ export const V2_WAIT_EVENTS_MAX = 100;
 /** Most files and directories that one entry ends for their time: the next one follows at once. */
 export const V2_EXPIRE_NODES_MAX = 1_000;
 
+/** From this cluster version on, large directories are removed in steps whose progress is stored. */
+export const V2_STEPPED_REMOVAL_VERSION = 6;
+
 /** How a write came: the method of its request. */
 export const V2Method = { Put: 1, Post: 2, Delete: 3 } as const;
 /** One of the values of V2Method. */
@@ -217,6 +220,11 @@ export type V2Waiter = {
 
 /** The tree of one store. */
 export type V2Tree = {
+  /**
+   * Whether a delete or expiry is still removing nodes. `write`, `expire` and `read` must not be
+   * called until Deletions.step has finished it. It is included in Deletions.count.
+   */
+  readonly isRemoving: () => boolean;
   /** Applies a write: stamped, its path clean. */
   readonly write: (request: V2WriteRequest) => V2Result;
   /** Applies an expiry: one index for each file and directory, by their times, then paths. */

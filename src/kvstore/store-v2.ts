@@ -1,10 +1,12 @@
 /** The tree of etcd's v2 API as the owner of a store sees it (V2Tree in include/v2.ts). */
 
 import type { V2Tree } from '../../include/kvstore.ts';
+import { assert } from '../assert.ts';
 import { readAll } from './halt-on-damage.ts';
 import type { StoreState } from './state/store-state.ts';
 import { findNode, nextExpiring } from './state/v2-table.ts';
-import { expireTree, type TellChange, writeTree } from './v2/change-tree.ts';
+import { expireTree, writeTree } from './v2/change-tree.ts';
+import { type Ground, removalStep, type TellChange } from './v2/remove-nodes.ts';
 import { readTree } from './v2/tree.ts';
 import { V2Waits } from './v2/waits.ts';
 
@@ -12,6 +14,8 @@ import { V2Waits } from './v2/waits.ts';
 export type StoreV2 = V2Tree & {
   /** The state was replaced. */
   readonly storeReplaced: () => void;
+  /** Does one step of the removal in progress. Returns whether more is left. */
+  readonly removalStep: () => boolean;
 };
 
 /**
@@ -25,10 +29,17 @@ export function createV2(state: () => StoreState, change: <T>(run: () => T) => T
   const tellChange: TellChange = (event, removed) => waits.tell(event, removed);
   const isAwaited = (path: string): boolean => waits.has(path);
   const ground = () => ({ state: state(), tellChange, isAwaited });
+  const isRemoving = (): boolean => state().v2.removal !== undefined;
+  const settled = (): Ground => {
+    assert(!isRemoving(), 'v2 entries and reads wait for a removal in progress');
+    return ground();
+  };
   return {
-    write: (request) => change(() => writeTree(ground(), request)),
-    expire: (request) => change(() => expireTree(ground(), request)),
-    read: (request, clockMs) => readAll(() => readTree(state(), request, clockMs)),
+    isRemoving,
+    removalStep: () => change(() => removalStep(ground())),
+    write: (request) => change(() => writeTree(settled(), request)),
+    expire: (request) => change(() => expireTree(settled(), request)),
+    read: (request, clockMs) => readAll(() => readTree(settled().state, request, clockMs)),
     wait: (request, waiter) => readAll(() => waits.add(request, waiter)),
     endWait: (waiter) => waits.remove(waiter),
     waitsCount: () => waits.count,

@@ -109,7 +109,7 @@ export async function openStore(home: StoreHome, limits = STORE_LIMITS): Promise
     visitSessions: (visit) => visitSessions(store.state, visit),
     listSessions: (from) => listSessions(store.state, from),
     deletions: {
-      count: () => store.state.deletions.length,
+      count: () => store.state.deletions.length + Number(store.v2.isRemoving()),
       has: (revision) => store.state.deletions.some(({ main }) => main === revision),
       sharesRevision: () => store.state.deletions.some(({ sharesRevision }) => sharesRevision),
       touches: (keys) => touches(store.state, keys),
@@ -217,7 +217,9 @@ class OpenStore {
   }
 
   deleteStep(): boolean {
-    if (this.halt.isHalted || this.state.deletions.length === 0) return false;
+    if (this.halt.isHalted) return false;
+    if (this.v2.isRemoving()) return this.v2.removalStep() || this.state.deletions.length > 0;
+    if (this.state.deletions.length === 0) return false;
     this.#hasStepped = true;
     return this.halt.change(() => deleteStep(this.state));
   }
@@ -245,6 +247,7 @@ class OpenStore {
   }
 
   hash(): number {
+    while (this.v2.isRemoving()) this.v2.removalStep();
     this.#hasStepped ||= this.state.deletions.length > 0;
     return hashState(this.state);
   }

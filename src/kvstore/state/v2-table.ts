@@ -28,6 +28,7 @@ import type { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { areCounters, isCounter, readCounter, writeCounter } from '../records/key.ts';
 import { NO_VALUE } from '../records/revision.ts';
+import { loadV2Removal, type V2Removal } from '../records/v2-removal.ts';
 import {
   BLOCK_KIND,
   createHistory,
@@ -64,6 +65,8 @@ export type V2Table = V2History & {
   time: V2Time;
   /** When the next one runs out, infinite for never; undefined when nobody has looked. */
   nextExpirationMs: number | undefined;
+  /** The delete or expiry that is in progress, if any. */
+  removal: V2Removal | undefined;
 };
 
 const KIND = { expiration: 0x65, events: BLOCK_KIND, node: 0x6e, time: 0x74 } as const;
@@ -88,7 +91,9 @@ const ROOT_RECORD: V2Record = {
 
 /** Reads the table of a map that was just opened; undefined when it holds something else. */
 export function loadV2(map: ByteMap, limits: V2HistoryLimits): V2Table | undefined {
-  const v2 = createTable(loadTime(map));
+  const removal = loadV2Removal(map);
+  if (removal === false) return undefined;
+  const v2 = { ...createTable(loadTime(map)), removal };
   return loadHistory({ map, v2, limits }) ? v2 : undefined;
 }
 
@@ -225,7 +230,7 @@ export function nextExpiring(
 }
 
 function createTable(time: V2Time): V2Table {
-  return { ...createHistory(), time, nextExpirationMs: undefined };
+  return { ...createHistory(), time, nextExpirationMs: undefined, removal: undefined };
 }
 
 function encodeTime({ clockMs, wallMs }: V2Time): Buffer {

@@ -8,7 +8,6 @@
  */
 
 import {
-  V2_EXPIRE_NODES_MAX,
   type V2Action,
   type V2Answer,
   V2ErrorCode,
@@ -22,31 +21,12 @@ import {
 import { NO_VALUE } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { addEvent } from '../state/v2-history.ts';
-import {
-  findNode,
-  nextExpiring,
-  replaceNode,
-  scanLevel,
-  type V2Record,
-} from '../state/v2-table.ts';
+import { findNode, replaceNode, scanLevel, type V2Record } from '../state/v2-table.ts';
+import { deleteSubtree, expireNodes, type Ground } from './remove-nodes.ts';
 import { missingAbove, refuseMissing, tell } from './tree.ts';
-
-/** Nodes below a directory that are removed at a time. */
-const REMOVE_SLICE = 1_000;
 
 /** Digits of the names that a Post makes. */
 const NAME_DIGITS = 20;
-
-/** Told of each change: the event, and the awaited paths that were removed with a directory. */
-export type TellChange = (event: V2Event, removed: readonly string[]) => void;
-
-/** A change under way. */
-type Ground = {
-  readonly state: StoreState;
-  readonly tellChange: TellChange;
-  /** Whether a client waits for a change of exactly this path. */
-  readonly isAwaited: (path: string) => boolean;
-};
 
 /** Applies a write. */
 export function writeTree(ground: Ground, request: V2WriteRequest): V2Result {
@@ -69,14 +49,7 @@ export function expireTree(ground: Ground, { time }: V2ExpireRequest): void {
   const { state } = ground;
   state.hasOpenEffects = true;
   state.v2.time = time;
-  for (let count = 0; count < V2_EXPIRE_NODES_MAX; count += 1) {
-    const next = nextExpiring(state);
-    // Both are whole milliseconds: the one it runs out in is not over yet.
-    if (next === undefined || next.expirationMs >= time.clockMs) return;
-    const record = findNode(state, next.path);
-    if (record === undefined) throw state.map.noteDamage('what runs out in v2 is not there');
-    remove(ground, next.path, record, 'expire');
-  }
+  expireNodes(ground);
 }
 
 function carryOut(ground: Ground, request: V2WriteRequest): V2Event | V2Refusal {
@@ -193,7 +166,7 @@ function rewrite(
 function compareAndDelete(ground: Ground, request: V2WriteRequest): V2Event | V2Refusal {
   const found = findCompared(ground.state, request);
   if ('cause' in found) return found;
-  return remove(ground, request.path, found, 'compareAndDelete');
+  return deleteSubtree(ground, request.path, found, 'compareAndDelete');
 }
 
 function deleteNode(ground: Ground, request: V2WriteRequest): V2Event | V2Refusal {
@@ -206,7 +179,7 @@ function deleteNode(ground: Ground, request: V2WriteRequest): V2Event | V2Refusa
     if (!isDirectory) return refuse(V2ErrorCode.NotFile, path);
     if (!isEmpty(state, path)) return refuse(V2ErrorCode.DirectoryNotEmpty, path);
   }
-  return remove(ground, path, found, 'delete');
+  return deleteSubtree(ground, path, found, 'delete');
 }
 
 /** The file of a path, if it is the one that is meant. */
@@ -224,68 +197,6 @@ function findCompared(state: StoreState, request: V2WriteRequest): V2Record | V2
     causes.push(`[${prevIndex} != ${found.modifiedIndex}]`);
   }
   return causes.length === 0 ? found : refuse(V2ErrorCode.CompareFailed, causes.join(' '));
-}
-
-/** Removes a node with all that is in it, as one event. */
-function remove(
-  ground: Ground,
-  path: string,
-  record: V2Record,
-  action: 'delete' | 'compareAndDelete' | 'expire',
-): V2Event {
-  const { state, tellChange } = ground;
-  const removed = record.isDirectory ? removeBelow(ground, path) : [];
-  replaceNode(state, path, record, undefined);
-  const { isDirectory, createdIndex } = record;
-  const node = {
-    key: path,
-    isDirectory,
-    value: undefined,
-    nodes: undefined,
-    expirationMs: undefined,
-    modifiedIndex: state.v2.index + 1,
-    createdIndex,
-  };
-  const timeMs = state.v2.time.wallMs;
-  const event = { action, timeMs, node, prevNode: tell(state, path, record), isRefresh: false };
-  addEvent(state, event);
-  tellChange(event, removed);
-  return event;
-}
-
-/** Removes all that is in a directory, level by level. Returns the awaited paths among them. */
-function removeBelow({ state, isAwaited }: Ground, directory: string): readonly string[] {
-  const awaited: string[] = [];
-  for (let level = 1; ; level += 1) {
-    let last = '';
-    for (;;) {
-      const slice = findSlice(state, directory, level, last);
-      for (const [path, record] of slice) {
-        replaceNode(state, path, record, undefined);
-        if (isAwaited(path)) awaited.push(path);
-        last = path;
-      }
-      if (slice.length < REMOVE_SLICE) break;
-    }
-    if (last === '') return awaited;
-  }
-}
-
-/** Some of a level, behind a path: a scan may not change what it visits, nor pass what is gone. */
-function findSlice(
-  state: StoreState,
-  directory: string,
-  level: number,
-  behind: string,
-): readonly (readonly [string, V2Record])[] {
-  const slice: (readonly [string, V2Record])[] = [];
-  const visit = (path: string, record: V2Record): boolean => {
-    // Removing a node does not need its value, and a slice of values could take gigabytes.
-    slice.push([path, { ...record, value: NO_VALUE }]);
-    return slice.length < REMOVE_SLICE;
-  };
-  scanLevel(state, directory, level, visit, behind);
-  return slice;
 }
 
 function isEmpty(state: StoreState, directory: string): boolean {

@@ -113,7 +113,7 @@ export class V2Waits {
   #answer(waiter: V2Waiter, events: readonly V2Event[]): void {
     this.remove(waiter);
     const { v2, applied } = this.#state();
-    const logIndex = applied.index + 1;
+    const logIndex = v2.removal?.logIndex ?? applied.index + 1;
     waiter.onAnswer({ index: v2.index, logIndex, refusal: undefined, events });
   }
 }

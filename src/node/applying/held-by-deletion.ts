@@ -1,6 +1,7 @@
 /**
  * What must wait for a deletion under way (include/deletion.ts): whatever would write its keys.
- * Reads need not, nor do compares: the keys are gone for them already.
+ * Reads need not, nor do compares: the keys are gone for them already. While a v2 directory is being
+ * removed, all v2 entries wait.
  */
 
 import {
@@ -31,14 +32,15 @@ export function isHeldUp(store: Store, logged: LoggedCommand): boolean {
     case FrameType.LeaseCheckpoint:
     case FrameType.ClusterVersion:
     case FrameType.HashCheck:
-    case FrameType.V2Expire:
       return false;
+    case FrameType.V2Expire:
+      return store.v2.isRemoving();
     default:
       return isWriteHeldUp(store, logged);
   }
 }
 
-function isWriteHeldUp({ deletions }: Store, command: Command): boolean {
+function isWriteHeldUp({ deletions, v2 }: Store, command: Command): boolean {
   const isFull = deletions.count() >= DELETIONS_MAX;
   switch (command.type) {
     case FrameType.Put:
@@ -59,8 +61,9 @@ function isWriteHeldUp({ deletions }: Store, command: Command): boolean {
     case FrameType.SessionEnd:
     case FrameType.AlarmSet:
     case FrameType.Auth:
-    case FrameType.V2Write:
       return false;
+    case FrameType.V2Write:
+      return v2.isRemoving();
   }
 }
 

@@ -27,7 +27,7 @@ import { answeredParts, checkAccess, checkV2Path } from '../../kvstore/auth/chec
 import { hasKeyRange, isSingleKey } from '../../kvstore/reads/key-range.ts';
 import { PAIR_BYTES } from '../../kvstore/reads/pair-list.ts';
 import type { Store } from '../../kvstore/store.ts';
-import type { Asker } from '../requests/asker.ts';
+import type { Asker, Reader } from '../requests/asker.ts';
 import type { LongReads } from '../requests/long-reads.ts';
 import type { Read, ReadRequest, Round } from '../requests/reads.ts';
 import type { Lessor } from './lessor.ts';
@@ -83,6 +83,7 @@ export function answerRead(member: AnswerOptions, read: Read, round: Round | und
       answerAlarms(member, asker, id);
       return member.onAnswered(read, round, false);
     case FrameType.V2Read:
+      if (member.store.v2.isRemoving()) return answerAfterRemoval(member, read, round);
       orLoss(asker, id, () => answerV2(member, asker, id, request.body));
       return member.onAnswered(read, round, false);
     case FrameType.LeaseKeepAlive:
@@ -264,6 +265,22 @@ export function answerHash(
 function answerAlarms({ store, header, alarms }: AnswerOptions, asker: Asker, id: number): void {
   const body = { ...header(store.revision()), alarms: alarms() };
   asker.answer(id, { type: FrameType.AlarmList, body });
+}
+
+/** Queues a v2 read until the directory that is being removed is gone. */
+function answerAfterRemoval(member: AnswerOptions, read: Read, round: Round | undefined): void {
+  const { store, longReads } = member;
+  const { asker, id } = read;
+  if (store.isHalted()) return asker.refuse(id, ErrorCode.DataLoss, undefined);
+  const reader: Reader = {
+    isGone: (readId) => asker.isGone(readId),
+    isFull: () => store.v2.isRemoving() && !store.isHalted(),
+  };
+  const onEnd = (result: Read | ErrorCode): void => {
+    if (typeof result === 'number') asker.refuse(id, result, undefined);
+    else answerRead(member, result, round);
+  };
+  longReads.add(reader, id, () => read, onEnd);
 }
 
 function answerV2(

@@ -122,12 +122,14 @@ export class SnapshotExports {
 
   /**
    * Returns a promise to wait for while the state cannot be exported. The watches of an older
-   * member would miss events if it received the deletions of a transaction half done.
+   * member would miss events if it received the deletions of a transaction half done. A half-removed
+   * v2 directory is never exported.
    */
   #awaitDeletions(): Promise<void> | undefined {
     const { store, clock, isOpen } = this.#options;
-    if (store.clusterVersion() >= SHARED_DELETIONS_VERSION || store.isHalted()) return undefined;
-    if (!store.deletions.sharesRevision()) return undefined;
+    const hasOlderMembers = store.clusterVersion() < SHARED_DELETIONS_VERSION;
+    const isTxnHalfDone = hasOlderMembers && store.deletions.sharesRevision();
+    if (store.isHalted() || !(isTxnHalfDone || store.v2.isRemoving())) return undefined;
     return new Promise<void>((resolve, reject) => {
       clock.after(DELETION_PAUSE_MS, () => (isOpen() ? resolve() : reject(storeClosed())));
     });

@@ -55,6 +55,8 @@ export class V2Expiry {
   /** Milliseconds until there is something to say; 0 and less: now. */
   #dueMs(): number {
     const { store, time } = this.#options;
+    // Nodes that are being removed may look due, and another expiry would hold up the log.
+    if (store.v2.isRemoving()) return TICK_MS;
     const nextMs = store.v2.nextExpirationMs();
     if (nextMs === NEVER_MS) return NEVER_MS;
     const saidMs = store.v2.time().clockMs + LEASE_CHECKPOINT_SECONDS * 1_000;

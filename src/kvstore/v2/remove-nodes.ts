@@ -1,0 +1,170 @@
+/**
+ * Deletes and expires nodes of the v2 tree in bounded steps.
+ *
+ * The entry removes a directory's own node and records its event, which does not depend on the
+ * descendants. Those follow level by level, and an expiry then continues with the next node that is
+ * due. Whatever exceeds the entry's budget is left to later steps, and is stored with the nodes
+ * (records/v2-removal.ts), so a restart continues from the last flush.
+ *
+ * Invariant: the final state, the events and their order do not depend on the size of the steps.
+ * Until the removal has ended the tree has nodes without a parent, so v2 entries, v2 reads,
+ * downgrades and snapshots must wait.
+ */
+
+import {
+  V2_EXPIRE_NODES_MAX,
+  V2_STEPPED_REMOVAL_VERSION,
+  type V2Event,
+} from '../../../include/kvstore.ts';
+import { NO_VALUE } from '../records/revision.ts';
+import { saveV2Removal, type V2Removal } from '../records/v2-removal.ts';
+import type { StoreState } from '../state/store-state.ts';
+import { addEvent, eventAt } from '../state/v2-history.ts';
+import {
+  findNode,
+  nextExpiring,
+  replaceNode,
+  scanLevel,
+  type V2Record,
+} from '../state/v2-table.ts';
+import { tell } from './tree.ts';
+
+/** A node counts once more against a step's budget per this many bytes of path and value. */
+const BYTES_PER_COST = 4_096;
+
+/** Most nodes that are held in memory at a time, however large the budget is. */
+const SLICE_COST_MAX = 1_000;
+
+/** Receives each event, with awaited paths that were removed along with its directory. */
+export type TellChange = (event: V2Event, removed: readonly string[]) => void;
+
+/** What a change of the tree works on. */
+export type Ground = {
+  readonly state: StoreState;
+  readonly tellChange: TellChange;
+  /** Whether a client waits for a change of exactly this path. */
+  readonly isAwaited: (path: string) => boolean;
+};
+
+/** Deletes a node and starts removing its descendants. Returns the one event for all of them. */
+export function deleteSubtree(
+  ground: Ground,
+  path: string,
+  record: V2Record,
+  action: 'delete' | 'compareAndDelete',
+): V2Event {
+  const event = removeNode(ground, path, record, action);
+  if (record.isDirectory) begin(ground, path, 0);
+  return event;
+}
+
+/** Starts expiring the nodes that are due at the tree's time, ordered by time and then by path. */
+export function expireNodes(ground: Ground): void {
+  begin(ground, '', V2_EXPIRE_NODES_MAX);
+}
+
+/** Does one step of the removal in progress. Returns whether more is left. */
+export function removalStep(ground: Ground): boolean {
+  const { map, v2, limits } = ground.state;
+  if (v2.removal === undefined) return false;
+  if (advance(ground, v2.removal, limits.deleteStepKeysMax)) v2.removal = undefined;
+  saveV2Removal(map, v2.removal);
+  return v2.removal !== undefined;
+}
+
+function begin(ground: Ground, directory: string, expiriesLeft: number): void {
+  const { map, v2, limits, applied, clusterVersion } = ground.state;
+  const removal = { logIndex: applied.index + 1, expiriesLeft, directory, level: 1, lastPath: '' };
+  // An older release may still open this store, and would not finish the removal.
+  const isStepped = clusterVersion >= V2_STEPPED_REMOVAL_VERSION;
+  const budget = isStepped ? limits.deleteAtOnceKeysMax : Number.POSITIVE_INFINITY;
+  if (advance(ground, removal, budget)) return;
+  v2.removal = removal;
+  saveV2Removal(map, removal);
+}
+
+/** Removes nodes until the budget is spent. Returns whether the removal has ended. */
+function advance(ground: Ground, removal: V2Removal, budget: number): boolean {
+  for (let left = budget; removal.directory !== '' || removal.expiriesLeft > 0; ) {
+    if (left <= 0) return false;
+    left -=
+      removal.directory === ''
+        ? expireNext(ground, removal)
+        : removeSlice(ground, removal, Math.min(left, SLICE_COST_MAX));
+  }
+  return true;
+}
+
+/** Expires the next node if it is due. Returns the cost. */
+function expireNext(ground: Ground, removal: V2Removal): number {
+  const { state } = ground;
+  const next = nextExpiring(state);
+  // Both are whole milliseconds, and a node lives until the end of its last one.
+  if (next === undefined || next.expirationMs >= state.v2.time.clockMs) {
+    removal.expiriesLeft = 0;
+    return 0;
+  }
+  const record = findNode(state, next.path);
+  if (record === undefined) throw state.map.noteDamage('what runs out in v2 is not there');
+  removeNode(ground, next.path, record, 'expire');
+  removal.expiriesLeft -= 1;
+  if (record.isDirectory) removal.directory = next.path;
+  return costOf(next.path, record);
+}
+
+/** Removes the next descendants on the current level, and moves on at its end. Returns the cost. */
+function removeSlice(ground: Ground, removal: V2Removal, costMax: number): number {
+  const { state, isAwaited, tellChange } = ground;
+  // A scan may not change what it visits.
+  const slice: (readonly [string, V2Record])[] = [];
+  let cost = 0;
+  const visit = (path: string, record: V2Record): boolean => {
+    slice.push([path, { ...record, value: NO_VALUE }]);
+    cost += costOf(path, record);
+    return cost < costMax;
+  };
+  scanLevel(state, removal.directory, removal.level, visit, removal.lastPath);
+  for (const [path, record] of slice) {
+    replaceNode(state, path, record, undefined);
+    removal.lastPath = path;
+  }
+  const awaited = slice.map(([path]) => path).filter(isAwaited);
+  // The directory's event is the newest, which the history always keeps.
+  if (awaited.length > 0) tellChange(eventAt(state, state.v2.index), awaited);
+  if (cost >= costMax) return cost;
+
+  const wasLevelEmpty = removal.lastPath === '';
+  if (wasLevelEmpty) removal.directory = '';
+  removal.level = wasLevelEmpty ? 1 : removal.level + 1;
+  removal.lastPath = '';
+  return cost;
+}
+
+function costOf(path: string, { value }: V2Record): number {
+  return 1 + Math.floor((path.length + value.length) / BYTES_PER_COST);
+}
+
+/** Removes one node, and records and delivers its event. */
+function removeNode(
+  { state, tellChange }: Ground,
+  path: string,
+  record: V2Record,
+  action: 'delete' | 'compareAndDelete' | 'expire',
+): V2Event {
+  replaceNode(state, path, record, undefined);
+  const { isDirectory, createdIndex } = record;
+  const node = {
+    key: path,
+    isDirectory,
+    value: undefined,
+    nodes: undefined,
+    expirationMs: undefined,
+    modifiedIndex: state.v2.index + 1,
+    createdIndex,
+  };
+  const timeMs = state.v2.time.wallMs;
+  const event = { action, timeMs, node, prevNode: tell(state, path, record), isRefresh: false };
+  addEvent(state, event);
+  tellChange(event, []);
+  return event;
+}
