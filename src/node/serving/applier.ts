@@ -138,8 +138,8 @@ export class Applier {
       const entry = this.#waiting.peek();
       if (entry === undefined || store.unflushedBytes() >= UNFLUSHED_BYTES_MAX) return;
       const command = this.#commandOf(entry);
-      this.#isHeldUp = command !== undefined && isHeldUp(store, command);
-      if (command !== undefined && (this.#isHeldUp || !prepareCommand(store, command))) {
+      this.#isHeldUp = false;
+      if (command !== undefined && !this.#prepare(entry, command)) {
         this.#nextCommand = command;
         return;
       }
@@ -152,6 +152,25 @@ export class Applier {
       if (nowMs - beganMs >= slowApplyMs) metrics.slowApplies += 1;
       if (nowMs >= untilMs) return;
       beganMs = nowMs;
+    }
+  }
+
+  /**
+   * Does one step of preparing the next entry. Returns whether it can be applied now.
+   *
+   * @throws StoreDamage after failing the entry's proposal with DataLoss
+   */
+  #prepare({ index, term }: Entry, command: LoggedCommand): boolean {
+    const { store, proposals, onLost } = this.#options;
+    try {
+      this.#isHeldUp = isHeldUp(store, command);
+      return !this.#isHeldUp && prepareCommand(store, command);
+    } catch (cause) {
+      if (cause instanceof StoreDamage) {
+        const proposal = proposals.take(index, term, onLost);
+        proposal?.asker.refuse(proposal.id, ErrorCode.DataLoss, undefined);
+      }
+      throw cause;
     }
   }
 

@@ -3,6 +3,7 @@ import {
   DELETE_AT_ONCE_KEYS_MAX,
   DELETIONS_MAX,
   DowngradeAction,
+  StoreDamage,
   type TxnOp,
 } from '../../../include/kvstore.ts';
 import {
@@ -349,3 +350,16 @@ t.test(
     t.equal(store.keyCount(), 2);
   },
 );
+
+t.test('corruption found while a transaction is planned fails it with DataLoss', async (t) => {
+  const { store, applier, commit, told } = await createStage(t);
+  t.intercept(store, 'prepareTxn', {
+    value: () => {
+      throw new StoreDamage('a checksum does not match', 'in memory');
+    },
+  });
+  commit(put('a'), 1);
+  commit(txn([delOp('k', 'l')]), 2);
+  t.throws(() => applier.run(), StoreDamage);
+  t.strictSame(told, ['1 answered', `2 refused ${ErrorCode.DataLoss}`]);
+});
