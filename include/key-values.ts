@@ -227,5 +227,14 @@ export const TXN_PARTS_MAX = 8_192;
  */
 export const TXN_ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 
+/**
+ * Most bytes of stored values that the puts of one transaction may copy through `ignoreValue`. A
+ * transaction with more is rejected with RequestTooLarge, since the copies are written in one step.
+ */
+export const TXN_COPIED_BYTES_MAX = 32 * 1024 * 1024;
+
+/** The cluster version from which TXN_COPIED_BYTES_MAX applies. */
+export const COPIED_BYTES_VERSION = 6;
+
 /** Most transactions within each other, the outermost included: bounded by TXN_OPS_MAX as well. */
 export const TXN_DEPTH_MAX = 16;

@@ -14,6 +14,7 @@ import {
   NEVER_COMPACTED,
   StoreError,
   Table,
+  TXN_COPIED_BYTES_MAX,
   V2_HISTORY_BYTES_MAX,
   V2_HISTORY_EVENTS_MAX,
   WATCHES_BYTES_MAX,
@@ -89,6 +90,8 @@ export type StoreLimits = {
   /** The same on all members: what sessions remember depends on it. */
   readonly deleteAtOnceKeysMax: number;
   readonly deleteStepKeysMax: number;
+  /** Bytes of values that one transaction may copy: the same on all members. */
+  readonly txnCopiedBytesMax: number;
   /** What all sessions remember: the same on all members. */
   readonly answersBytesMax: number;
   readonly answersMax: number;
@@ -113,6 +116,7 @@ export type StoreLimits = {
 export const STORE_LIMITS: StoreLimits = {
   deleteAtOnceKeysMax: DELETE_AT_ONCE_KEYS_MAX,
   deleteStepKeysMax: DELETE_STEP_KEYS_MAX,
+  txnCopiedBytesMax: TXN_COPIED_BYTES_MAX,
   answersBytesMax: ALL_ANSWERS_BYTES_MAX,
   answersMax: ALL_ANSWERS_MAX,
   v2HistoryEventsMax: V2_HISTORY_EVENTS_MAX,

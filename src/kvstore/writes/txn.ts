@@ -9,6 +9,7 @@
  */
 
 import {
+  COPIED_BYTES_VERSION,
   type DeleteRangeRequest,
   type DeleteRangeResult,
   FROM_KEY,
@@ -40,6 +41,7 @@ import {
   findKeys,
   finishWrite,
   put,
+  readHead,
   type WriteTransaction,
 } from './write-transaction.ts';
 
@@ -90,7 +92,20 @@ export function spendOnPairs(run: Run, kvs: readonly KeyValue[]): void {
 
 /** Returns the error that the operations of a course are rejected with, or 0. */
 export function checkCourse(state: StoreState, course: Course): ErrorCode | 0 {
-  return checkPuts(state, course) || checkRanges(state, course);
+  return checkPuts(state, course) || checkRanges(state, course) || checkCopies(state, course);
+}
+
+/** Rejects a course whose puts would copy too many bytes of stored values. Their keys exist. */
+function checkCopies(state: StoreState, course: Course): ErrorCode | 0 {
+  if (state.clusterVersion < COPIED_BYTES_VERSION) return 0;
+  let bytesLeft = state.limits.txnCopiedBytesMax;
+  return checkOps(course, (op) => {
+    if (op.kind !== OpKind.Put || !op.request.ignoreValue) return 0;
+    const record = state.map.get(Table.Keys, op.request.key);
+    assert(record !== undefined, 'checkPuts found the key whose value is copied');
+    bytesLeft -= readHead(state, record).value.length;
+    return bytesLeft < 0 ? ErrorCode.RequestTooLarge : 0;
+  });
 }
 
 /** Tries the compares on the state as it is: the course of a transaction. */
@@ -223,7 +238,9 @@ function runDeletion(run: Run, request: DeleteRangeRequest): DeleteRangeResult {
 
 /** Runs a put of a course that passed checkCourse. */
 export function runPut(run: Run, request: PutRequest): PutResult {
-  const done = put(run.write, request);
+  // Once the response is too large, previous values are not even read.
+  const isPrevDropped = request.prevKv && answerBytesLeft(run) < 0;
+  const done = put(run.write, isPrevDropped ? { ...request, prevKv: false } : request);
   assert(typeof done !== 'number', 'a put of a course was checked', done);
   const { prevKv } = done;
   if (prevKv !== undefined) run.bytesLeft -= prevKv.key.length + prevKv.value.length + PAIR_BYTES;
