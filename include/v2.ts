@@ -232,7 +232,8 @@ export type V2Tree = {
   /**
    * Reads, at once.
    * @param clockMs what time it is (V2Time)
-   * @returns ReplyTooLarge beyond V2_ANSWER_NODES_MAX or V2_ANSWER_BYTES_MAX, DataLoss
+   * @returns ReplyTooLarge beyond V2_ANSWER_NODES_MAX or V2_ANSWER_BYTES_MAX, or beyond the
+   *   member's response limits (MemoryBudget); DataLoss
    */
   readonly read: (request: V2ReadRequest, clockMs: number) => V2Answer | ErrorCode;
   /**

@@ -90,8 +90,8 @@ function gather(
 ): V2Node | undefined {
   const top: OpenNode = { ...tell(state, path, record), nodes: [] };
   let above = new Map([[path, top]]);
-  let leftBytes = V2_ANSWER_BYTES_MAX;
-  let leftNodes = V2_ANSWER_NODES_MAX;
+  let leftBytes = Math.min(V2_ANSWER_BYTES_MAX, state.limits.responseBytesMax);
+  let leftNodes = Math.min(V2_ANSWER_NODES_MAX, state.limits.responsePairsMax);
   const isWithin = (): boolean => leftBytes >= 0 && leftNodes >= 0;
   for (let level = 1; above.size > 0 && isWithin(); level += 1) {
     const directories = new Map<string, OpenNode>();

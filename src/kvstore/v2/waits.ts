@@ -129,7 +129,7 @@ function findEvents(state: StoreState, request: V2WaitRequest): V2Answer {
     return { ...head, refusal: { errorCode: V2ErrorCode.EventIndexCleared, cause }, events: [] };
   }
   const events: V2Event[] = [];
-  let leftBytes = V2_ANSWER_BYTES_MAX;
+  let leftBytes = Math.min(V2_ANSWER_BYTES_MAX, state.limits.responseBytesMax);
   for (let index = fromIndex; index <= v2.index && events.length < eventsMax; index += 1) {
     const recent = v2.recent.get(index);
     if (recent === undefined || !concerns(request, recent)) continue;

@@ -7,8 +7,8 @@
  * be removed from the tables first. Until then they are kept out.
  */
 
+import type { Limits } from '../../../include/limits.ts';
 import {
-  LOG_CATCH_UP_BYTES_MAX,
   LOG_KEPT_BYTES_MAX,
   LOG_KEPT_ENTRIES_MAX,
   type LogIndex,
@@ -16,6 +16,7 @@ import {
 } from '../../../include/node.ts';
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { memoryBudget } from '../../memory.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import * as core from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
@@ -36,6 +37,8 @@ export type LogTrimOptions = {
   readonly store: Store;
   readonly logKept: LogKept;
   readonly space: Pick<DiskSpace, 'logBytesMax'>;
+  /** With little memory, fewer bytes are kept than `logKept` allows. */
+  readonly limits: Pick<Limits, 'memoryBytes'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   /** What this member speaks. */
   readonly protocolVersion: number;
@@ -44,12 +47,20 @@ export type LogTrimOptions = {
 /** Trims the log of a member now and then. */
 export class LogTrim {
   readonly #options: LogTrimOptions;
+  readonly #limits: core.CompactionLimits;
   #trimmedMs = 0;
   /** Up to where all has to go, since a downgrade; 0 without one. */
   #wallIndex: LogIndex = 0;
 
   constructor(options: LogTrimOptions) {
     this.#options = options;
+    const { entriesMax, bytesMax } = options.logKept;
+    const memory = memoryBudget(options.limits);
+    this.#limits = {
+      entriesMax,
+      bytesMax: Math.min(bytesMax, memory.logKeptBytesMax),
+      catchUpBytesMax: memory.logCatchUpBytesMax,
+    };
   }
 
   /**
@@ -58,14 +69,13 @@ export class LogTrim {
    * before the disk does.
    */
   run(): void {
-    const { raft, wal, store, logKept, space, clock } = this.#options;
+    const { raft, wal, store, space, clock } = this.#options;
     const nowMs = clock.nowMs();
     if (nowMs - this.#trimmedMs < TRIM_INTERVAL_MS) return;
     this.#trimmedMs = nowMs;
     wal.limitSegments(space.logBytesMax);
-    const bytesMax = Math.min(logKept.bytesMax, space.logBytesMax);
-    const limits = { ...logKept, bytesMax, catchUpBytesMax: LOG_CATCH_UP_BYTES_MAX };
-    core.compactTo(raft, limits, store.durableApplied());
+    const bytesMax = Math.min(this.#limits.bytesMax, space.logBytesMax);
+    core.compactTo(raft, { ...this.#limits, bytesMax }, store.durableApplied());
     this.#trimToWall();
     const index = core.startIndex(raft);
     if (index > wal.baseIndex) {

@@ -126,3 +126,19 @@ t.test('nothing runs out within the millisecond that was promised', async (t) =>
   store.v2.expire({ time: timeAt(1_001) });
   t.equal(store.v2.index(), 2);
 });
+
+t.test("responses stay within the member's memory limits", async (t) => {
+  for (const limits of [{ responseBytesMax: 2_500 }, { responsePairsMax: 2 }]) {
+    const { store, write } = await open(limits);
+    for (const path of ['/a', '/b']) write(treePut(path, 'x'.repeat(1_000)));
+    t.type(store.v2.read(treeGet(), 0), 'object');
+    write(treePut('/c', 'x'.repeat(1_000)));
+    t.equal(store.v2.read(treeGet(), 0), ErrorCode.ReplyTooLarge);
+    const request = { path: '/', isRecursive: true, fromIndex: 1, eventsMax: 9 };
+    const answer = store.v2.wait(request, undefined);
+    t.equal(
+      typeof answer === 'object' && answer.events.length,
+      'responseBytesMax' in limits ? 2 : 3,
+    );
+  }
+});

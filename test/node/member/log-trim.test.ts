@@ -2,10 +2,12 @@
 
 import t from 'tap';
 import { DowngradeAction } from '../../../include/kvstore.ts';
+import { MEMORY_SHARE_BYTES_MIN } from '../../../include/memory.ts';
 import { TRIM_INTERVAL_MS } from '../../../include/node.ts';
 import { releaseBefore } from '../../../include/release.ts';
 import { FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { LogTrim } from '../../../src/node/member/log-trim.ts';
+import { putOf } from '../../kvstore/store-requests.ts';
 import { LoneMember } from '../lone-member.ts';
 
 t.test('older members stay out while the tables have what was compacted', async (t) => {
@@ -33,4 +35,22 @@ t.test('older members stay out while the tables have what was compacted', async 
   isSwept = true;
   await run();
   t.equal(trim.versionMin, version);
+});
+
+t.test('a member with little memory keeps less of its log', async (t) => {
+  const lone = await LoneMember.start(t);
+  const mib = 1024 * 1024;
+  const body = putOf('k', 'v'.repeat(mib));
+  for (let n = 0; n < MEMORY_SHARE_BYTES_MIN / mib + 2; n += 1) {
+    await lone.write({ type: FrameType.Put, body });
+  }
+  const { options, store, raft } = lone.member;
+  await store.flush();
+  const keptBytes = (memoryBytes: number): number => {
+    const limits = { ...options.limits, memoryBytes };
+    new LogTrim({ ...options, limits, clock: { nowMs: () => TRIM_INTERVAL_MS } }).run();
+    return raft.log.sizeBytes;
+  };
+  t.ok(keptBytes(4_096 * mib) > MEMORY_SHARE_BYTES_MIN);
+  t.ok(keptBytes(100 * mib) <= MEMORY_SHARE_BYTES_MIN);
 });
