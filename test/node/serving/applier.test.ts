@@ -355,11 +355,11 @@ t.test('corruption found while a transaction is planned fails it with DataLoss',
   const { store, applier, commit, told } = await createStage(t);
   t.intercept(store, 'prepareTxn', {
     value: () => {
-      throw new StoreDamage('a checksum does not match', 'in memory');
+      throw new StoreDamage('in memory', 'a checksum does not match');
     },
   });
   commit(put('a'), 1);
   commit(txn([delOp('k', 'l')]), 2);
-  t.throws(() => applier.run(), StoreDamage);
+  t.throws(() => applier.run(), { code: ErrorCode.DataLoss });
   t.strictSame(told, ['1 answered', `2 refused ${ErrorCode.DataLoss}`]);
 });
