@@ -16,6 +16,7 @@ import { Throttle } from '../../../src/node/serving/throttle.ts';
 import { nextTick } from '../../cluster/processes.ts';
 import { createMemoryHome } from '../../kvstore/memory-base.ts';
 import { delOp, putOf, putOp, txnOf } from '../../kvstore/store-requests.ts';
+import { treeDelete, treePut } from '../../kvstore/v2/tree-requests.ts';
 import { account } from '../../kvstore/watch/watched-store.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { clientOf } from '../clients/guarded.ts';
@@ -306,4 +307,23 @@ t.test('with members of 0.2, a snapshot waits for the deletions of a transaction
     (await opening).close();
     await store.close();
   }
+});
+
+t.test('a snapshot waits for the removal of a v2 directory', async (t) => {
+  const clock = new ManualClock();
+  const store = await openStore(createMemoryHome(), { ...STORE_LIMITS, deleteAtOnceKeysMax: 0 });
+  t.teardown(() => store.close());
+  store.raiseClusterVersion(6);
+  store.v2.write(treePut('/d/a'));
+  store.v2.write(treeDelete('/d', { isRecursive: true }));
+  account(store);
+  const exports = new SnapshotExports({
+    ...{ store, clock, throttle: new Throttle(clock, () => 0), metrics: new NodeMetrics() },
+    ...{ quotaBytes: QUOTA_BYTES, isOpen: () => true, onFatal: () => t.fail('fatal') },
+  });
+  const opening = exports.open(PEER_SNAPSHOT_LIMITS);
+  t.notOk(await Promise.race([opening.then(() => true), nextTick().then(() => false)]));
+  while (store.deletions.step());
+  clock.advance(1_000);
+  (await opening).close();
 });
