@@ -52,7 +52,7 @@ export const V2_WAIT_EVENTS_MAX = 100;
 /** Most files and directories that one entry ends for their time: the next one follows at once. */
 export const V2_EXPIRE_NODES_MAX = 1_000;
 
-/** From this cluster version on, large directories are removed in steps whose progress is stored. */
+/** From this cluster version on, large directories are removed in steps, with stored progress. */
 export const V2_STEPPED_REMOVAL_VERSION = 6;
 
 /** How a write came: the method of its request. */

@@ -1,7 +1,7 @@
 /**
  * What must wait for a deletion under way (include/deletion.ts): whatever would write its keys.
- * Reads need not, nor do compares: the keys are gone for them already. While a v2 directory is being
- * removed, all v2 entries wait.
+ * Reads need not, nor do compares: the keys are gone for them already. While a v2 directory is
+ * being removed, all v2 entries wait.
  */
 
 import {

@@ -122,8 +122,8 @@ export class SnapshotExports {
 
   /**
    * Returns a promise to wait for while the state cannot be exported. The watches of an older
-   * member would miss events if it received the deletions of a transaction half done. A half-removed
-   * v2 directory is never exported.
+   * member would miss events if it received the deletions of a transaction half done. A
+   * half-removed v2 directory is never exported.
    */
   #awaitDeletions(): Promise<void> | undefined {
     const { store, clock, isOpen } = this.#options;

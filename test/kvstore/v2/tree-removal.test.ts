@@ -17,7 +17,7 @@ const REMOVALS: Record<string, (store: Store) => unknown> = {
   expiry: ({ v2 }) => v2.expire({ time: timeAt(60_000) }),
 };
 
-/** Opens a store whose /d has three levels, with nodes that expire before it, after it and never. */
+/** Opens a store with three levels below /d, whose nodes expire before it, after it or never. */
 async function openFilled(
   home: MemoryHome,
   limits = STEPPED,
