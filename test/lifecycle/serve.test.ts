@@ -103,7 +103,11 @@ async function addJoiner(cluster: Deployment): Promise<Server> {
 async function joinMember(t: Test, cluster: Deployment): Promise<void> {
   const server = await addJoiner(cluster);
   if (cluster.security.hasAuth) {
-    await t.rejects(cluster.start(server), /run member add/, 'a server cannot add itself');
+    await t.rejects(
+      cluster.start(server),
+      /authentication is enabled.* member add/,
+      'a server cannot add itself',
+    );
     const member = { address: '127.0.0.1', port: server.peerPort };
     await cluster.withClient((client) => client.addMember(member));
   }
