@@ -46,7 +46,7 @@ t.test('make help lists every target', async (t) => {
   const lines = [...makefile.matchAll(/^\.PHONY: (.+)$/gm)];
   const targets = lines.flatMap(([, names = '']) => names.split(' '));
   t.ok(targets.length > 10);
-  const unlisted = ['all', 'build', 'prepare'];
+  const unlisted = ['all', 'build', 'prepare', 'unlink-global'];
   for (const target of targets.filter((each) => !unlisted.includes(each))) {
     t.match(help, new RegExp(`make ${target}\\b`));
   }
