@@ -123,7 +123,7 @@ t.test(
     const load = startLoad([client], 4);
 
     await cluster.stop(0);
-    await t.rejects(cluster.start(0, [], {}, program), /cluster speaks protocol version/);
+    await t.rejects(cluster.start(0, [], {}, program), /format 3, this kvorum knows 2/);
     await cluster.start(0);
     await client.downgrade({ action: DowngradeAction.Enable, version: protocolVersion });
     await cluster.untilVersion(ids, protocolVersion);
