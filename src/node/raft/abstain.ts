@@ -1,6 +1,7 @@
 /**
- * Keeping a member that cannot do a leader's work out of office: its disk is full or hung, or its
- * store is corrupt. These functions affect only liveness. The member still votes and replicates.
+ * Keeps a member from becoming leader while it cannot do a leader's work: its disk is full or hung,
+ * or its store is corrupt. These functions affect only liveness. The member still votes and
+ * replicates.
  */
 
 import { NO_NODE, Role } from '../../../include/node.ts';

@@ -1,20 +1,20 @@
 /**
- * Whose messages count, and which later terms are believed. What the wire cannot prove, this holds
- * within bounds: whoever reaches the port may claim to be anybody.
+ * Decides which senders the core listens to and which higher terms it adopts. The wire protocol
+ * alone does not prove a sender's identity, so these rules limit what a forged message can do.
  *
- * A member is who belongs to the configuration in force, or to one that may be in force again, or
- * who is followed. Whoever else asks or claims something may be one by entries that this member
- * lacks: a newcomer. To throw its word away for good would cost the cluster its progress: where one
- * of three was replaced and another died, the one that lags must vote for the newcomer, and then
- * follow it (thesis 4.2.1; etcd hears anybody). So a newcomer is heard, but only by whoever has
- * heard no leader for NEWCOMER_PATIENCE election timeouts. As long as the members that this one
- * knows get on with each other, a stranger changes nothing; when they do not, it could as well
- * claim to be one of those that are silent.
+ * A sender is a member if it is the current leader, or is in the active configuration or in one
+ * that a log truncation could make active again. Any other sender may be a newcomer, added by
+ * entries that this member lacks. Ignoring newcomers forever would break liveness: if one of three
+ * members was replaced and another died, the lagging member must vote for the newcomer and then
+ * follow it (thesis 4.2.1; etcd accepts any sender). A member therefore accepts a newcomer's
+ * messages, but only after NEWCOMER_PATIENCE election timeouts without a leader. While the known
+ * members can communicate, a non-member has no effect. When they cannot, it could just as well
+ * impersonate a silent member.
  *
- * A member that joins knows nobody, and believes the first leader that finds it.
+ * A joining member has no configuration and trusts the first leader that contacts it.
  *
- * Later terms are adopted from those messages only that may bring one, and not beyond what
- * elections could have reached: TERM_JUMP_MAX within an election timeout.
+ * A higher term is adopted only from message types that can legitimately carry one, and only if
+ * elections could have reached it: at most TERM_JUMP_MAX per election timeout.
  */
 
 import type { Configuration, Message, NodeId } from '../../../include/node.ts';
@@ -26,11 +26,11 @@ import {
 } from '../../../include/node.ts';
 import type { Raft } from './state.ts';
 
-/** Whether a message counts, by who sent it. */
+/** Returns whether a message should be processed, given its sender. */
 export function isHeard(raft: Raft, message: Message): boolean {
   if (isMember(raft, message.from) || raft.progress.size === 0) return true;
   const { roster } = raft.configuration;
-  if (roster !== undefined && message.from < roster.nextId) return false; // It was removed.
+  if (roster !== undefined && message.from < roster.nextId) return false; // A removed member.
   // A rejoining member starts from nodes.conf, which may list none of today's members.
   const isPatient = raft.claim?.isRejoining !== true;
   if (isPatient && raft.silentTicks < NEWCOMER_PATIENCE * raft.settings.electionTicks) return false;
@@ -42,13 +42,14 @@ export function isHeard(raft: Raft, message: Message): boolean {
     case MessageType.Snapshot:
       return true;
     default:
-      return false; // Answers to what it was never asked.
+      return false; // A reply to a request that this member never sent.
   }
 }
 
 /**
- * Whether a message of a later term may bring it. Votes are asked for in the candidate's term, and
- * leaders speak in theirs; of answers only a refusal can be of a later term than what it answers.
+ * Returns whether this type of message may carry a higher term. Vote requests and leaders' messages
+ * carry the sender's term. A reply can have a higher term than its request only if it is a
+ * rejection.
  */
 export function mayBringTerm({ type, reject }: Message): boolean {
   switch (type) {
@@ -67,7 +68,7 @@ export function mayBringTerm({ type, reject }: Message): boolean {
   }
 }
 
-/** Whether elections could have led to the later term of a message; if not, that is reported. */
+/** Returns whether elections could have reached the message's term; emits an event if not. */
 export function isTermNear(raft: Raft, { from, term }: Message): boolean {
   const isJoining = raft.progress.size === 0;
   const termMax = isJoining ? TERM_USABLE_MAX : raft.windowTerm + TERM_JUMP_MAX;
@@ -77,7 +78,7 @@ export function isTermNear(raft: Raft, { from, term }: Message): boolean {
   return false;
 }
 
-/** Counts a tick of the time within which terms may grow by TERM_JUMP_MAX. */
+/** Advances by one tick the window within which the term may grow by TERM_JUMP_MAX. */
 export function tickTerms(raft: Raft): void {
   raft.windowTicks += 1;
   if (raft.windowTicks < raft.settings.electionTicks) return;

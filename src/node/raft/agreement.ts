@@ -1,18 +1,18 @@
 /**
- * Whether two logs that agree on index and term agree on what stands there. Raft takes that for
- * granted (thesis 3.5, Log Matching); a disk, a memory or a stranger may break it, and each member
- * would go on applying what it has.
+ * Verifies that entries with the same index and term have the same content on leader and follower.
+ * Raft assumes this (thesis 3.5, Log Matching), but disk or memory corruption or a forged message
+ * can violate it, and each member would then keep applying its own version.
  *
- * Each place of the log in memory has a running sum of its entries' hashes, so that the sum between
- * any two places costs a subtraction. An Append carries that of the entries between a place that
- * both sides hold and the one before its own entries; the follower's acknowledgement says from
- * where on it holds its log. So every Append compares all that both have in memory, and nothing
- * has to be kept on disk: a start, a cut or a snapshot begins anew.
+ * The in-memory log keeps a running sum of entry hashes, so the sum over any range costs one
+ * subtraction. An Append carries the sum from an index that both sides hold up to the index before
+ * its own entries. The follower's acknowledgement reports where its in-memory log starts. Every
+ * Append thus compares everything that both sides have in memory, and nothing is stored on disk:
+ * the range starts again after a restart, a compaction or a snapshot.
  *
- * A follower that finds a difference acknowledges nothing more: what it holds is not what its
- * leader counts it for. Which of the two is wrong, the others say. While most voters agree with the
- * leader, it goes on, and the follower is the one that must not serve; when most differ from it, it
- * is the leader that must not, and it stands down.
+ * A follower that finds a mismatch stops acknowledging, because the leader would count it for
+ * entries that it does not hold. The majority decides which side is wrong. While most voters agree
+ * with the leader, the leader continues and the follower must not serve. When most voters differ
+ * from the leader, the leader must not serve, and steps down.
  */
 
 import type { Entry, LogIndex, Message } from '../../../include/node.ts';
@@ -30,13 +30,13 @@ import { draft, post } from './message.ts';
 import type { Progress } from './progress.ts';
 import type { Raft } from './state.ts';
 
-/** The context of a refused Append whose sender holds other entries than this member. */
+/** The context of an AppendReply that rejects an Append because the two logs differ in content. */
 export const CONTEXT_DIFFERS = 1;
 
-/** No sum: the sender does not compare. Sums on the wire count from 1. */
+/** Means that the sender does not compare logs. Real sums are sent with 1 added. */
 const NO_SUM = 0;
 
-/** The place from which an Append to `progress` compares, and the sum from there to `index`. */
+/** Returns the index at which an Append's comparison starts, and the sum from there to `index`. */
 export function comparison(
   log: Log,
   progress: Progress,
@@ -48,9 +48,9 @@ export function comparison(
 }
 
 /**
- * On a follower: compares its log with what an Append says of its leader's.
+ * On a follower: compares the local log with the hash sum and the entries in an Append.
  *
- * @returns false when they differ: the Append is answered
+ * @returns false if they differ; the Append has then been rejected
  */
 export function agrees(raft: Raft, message: Message): boolean {
   const { log } = raft;
@@ -60,7 +60,7 @@ export function agrees(raft: Raft, message: Message): boolean {
   if (isComparable && index <= lastIndexOf(log) && termAt(log, index) === message.logTerm) {
     const own = sumBetween(log, hint, index);
     const isSame = own === context - 1;
-    // What is committed here and lies behind is still to be compared.
+    // After a mismatch, keep rejecting until a comparison covers all locally committed entries.
     if (!isSame || (raft.isContradicted && index < log.commitIndex)) {
       return contradict(raft, message, index, own, context - 1);
     }
@@ -74,20 +74,20 @@ export function agrees(raft: Raft, message: Message): boolean {
     if (entry.index <= log.commitIndex) {
       return contradict(raft, message, entry.index, own, hashOf(log, entry));
     }
-    report(raft, message, entry.index, own, hashOf(log, entry)); // The leader's takes its place.
+    report(raft, message, entry.index, own, hashOf(log, entry)); // The leader's entry wins.
     break;
   }
   return true;
 }
 
-/** Whether the log has an entry of the same index and term with other content. */
+/** Returns whether the log has an entry with the same index and term but different content. */
 export function holdsOther(log: Log, entry: Entry): boolean {
   if (entry.index <= log.startIndex || entry.index > lastIndexOf(log)) return false;
   const own = entryAt(log, entry.index);
   return own.term === entry.term && !isSameContent(own, entry);
 }
 
-/** Refuses an Append for good; an operator is told once. */
+/** Rejects an Append because of a content mismatch, and emits an event the first time. */
 function contradict(
   raft: Raft,
   message: Message,

@@ -1,6 +1,6 @@
 /**
- * The invariants of one core, for tests and the simulator to assert after every step. It walks the
- * whole log; production asserts where state changes instead.
+ * Asserts the core's invariants; tests and the simulator call it after every step. It walks the
+ * whole log, so production code instead asserts at the points where state changes.
  */
 
 import { EntryType, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
@@ -12,7 +12,7 @@ import type { Raft } from './state.ts';
 import { mayCampaign } from './state.ts';
 import { checkWrites } from './writes.ts';
 
-/** Asserts what must hold of a core between any two calls. */
+/** Asserts the invariants that must hold between any two calls into the core. */
 export function checkRaft(raft: Raft): void {
   const { log, writes } = raft;
   checkLog(log);
@@ -38,7 +38,7 @@ function checkRole(raft: Raft): void {
     assert(raft.votes.size === 0, 'a follower counts no votes', raft.votes.size);
     return;
   }
-  // A leader may be leaving.
+  // A leader may be in the process of being removed.
   assert(isLeading || mayCampaign(raft), 'only a voter campaigns', raft.id, raft.role);
   if (raft.role === Role.PreCandidate) {
     assert(raft.leader === NO_NODE, 'a campaign knows no leader', raft.leader);

@@ -1,8 +1,8 @@
 /**
- * When an entry is committed: a majority has it on disk, and it is of the leader's own term; what
- * earlier terms left is then committed with it (thesis 3.6.2, figure 3.7).
+ * The commit rule: an entry is committed when it is from the leader's current term and a majority
+ * has it on disk. Earlier entries are committed with it (thesis 3.6.2, figure 3.7).
  *
- * The leader is one of the majority, and like everyone by what its own disk has confirmed.
+ * The leader counts towards the majority like any member, only for entries that it has synced.
  */
 
 import type { LogIndex } from '../../../include/node.ts';
@@ -14,7 +14,7 @@ import { advanceMatch } from './progress.ts';
 import { agreedValue } from './quorum.ts';
 import type { Raft } from './state.ts';
 
-/** On a leader: commits what a majority has; to be called whenever a match has moved. */
+/** On a leader: commits the entries that a majority has. Call it when a match index advances. */
 export function advanceCommit(raft: Raft): void {
   assert(raft.role === Role.Leader, 'a leader counts', raft.role);
   const { log } = raft;
@@ -22,16 +22,16 @@ export function advanceCommit(raft: Raft): void {
   if (index <= log.commitIndex) return;
   if (termAt(log, index) !== raft.term) return;
 
-  // Whoever counts has compared: a majority holds what this leader does.
+  // Members compare logs before they acknowledge, so a majority holds this leader's entries.
   raft.isContradicted = false;
   settleUncommitted(raft, index);
   commitTo(log, index);
 }
 
-/** On a leader: counts its own copy of what its disk has confirmed. */
+/** On a leader: advances its own match index to the last entry that it has synced. */
 export function countOwnCopy(raft: Raft): void {
   const own = raft.progress.get(raft.id);
-  if (own === undefined) return; // It leads a cluster that it is leaving (thesis 4.2.2).
+  if (own === undefined) return; // The leader is being removed from the cluster (thesis 4.2.2).
   if (advanceMatch(own, raft.writes.persistedIndex)) advanceCommit(raft);
 }
 
@@ -39,7 +39,7 @@ function matchOf(progress: Progress): LogIndex {
   return progress.match;
 }
 
-/** What is committed no longer weighs against uncommittedBytesMax. */
+/** Stops counting the newly committed entries against uncommittedBytesMax. */
 function settleUncommitted(raft: Raft, index: LogIndex): void {
   for (let i = raft.log.commitIndex + 1; i <= index; i += 1) {
     raft.uncommittedBytes -= sizeOf(entryAt(raft.log, i));

@@ -1,6 +1,6 @@
 /**
- * Dropping entries from memory (thesis 5.1). Only what is applied, committed and on disk goes;
- * a member that needs what is gone gets a snapshot. The file on disk is the loop's to cut.
+ * Compacts the in-memory log (thesis 5.1). Only entries that are applied, committed and on disk are
+ * dropped. A member that needs a dropped entry receives a snapshot. The caller compacts the WAL.
  */
 
 import type { LogIndex } from '../../../include/node.ts';
@@ -10,24 +10,24 @@ import { dropUpTo, entryAt, sizeOf } from './log.ts';
 import { NOT_KEPT } from './progress.ts';
 import type { Raft } from './state.ts';
 
-/** Drops entries up to `index`, as far as they may go. */
+/** Drops the entries up to `index`, or as many of them as can safely be dropped. */
 export function compact(raft: Raft, index: LogIndex): void {
   const reachable = Math.min(index, droppableIndex(raft));
   if (reachable > raft.log.startIndex) drop(raft, reachable);
 }
 
-/** How much of the log stays in memory. */
+/** Limits on how much of the log stays in memory. */
 export type CompactionLimits = {
   readonly entriesMax: number;
   readonly bytesMax: number;
-  /** While members catch up from a snapshot, what they need stays up to this. */
+  /** Entries needed by members that catch up from a snapshot are retained up to this log size. */
   readonly catchUpBytesMax: number;
 };
 
 /**
- * Drops the oldest entries, as far as they may go, until the limits hold.
+ * Drops the oldest entries until the log is within the limits or no more can safely be dropped.
  *
- * @param indexMax nothing behind it is dropped: what the store has made durable
+ * @param indexMax the last index that the store has made durable; later entries are kept
  */
 export function compactTo(raft: Raft, limits: CompactionLimits, indexMax: LogIndex): void {
   const { entriesMax, bytesMax, catchUpBytesMax } = limits;
@@ -52,7 +52,7 @@ function drop(raft: Raft, index: LogIndex): void {
   forgetBefore(raft.configurations, index);
 }
 
-/** The first of the places behind which the log is kept for members that catch up. */
+/** Returns the lowest index after which entries are retained for a member that is catching up. */
 function keptFrom(raft: Raft): LogIndex {
   let index = NOT_KEPT;
   for (const progress of raft.others) index = Math.min(index, progress.keptFrom);

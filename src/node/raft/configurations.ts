@@ -1,14 +1,14 @@
 /**
- * The configurations that the log holds. The last one is in force, from where it is appended and
- * whether it is committed or not (thesis 4.1); when its entry is overwritten the one before it is
- * in force again. Those before are kept as long as the log's start needs them: whoever cuts the
- * log, takes a snapshot or notes how far the store is must say who belonged to the cluster there.
+ * The cluster configurations in the log. The latest one is active as soon as it is appended,
+ * committed or not (thesis 4.1). If its entry is overwritten, the previous one becomes active
+ * again. Older ones are kept back to the start of the log, because compaction, snapshots and the
+ * record of the store's progress each need the membership at their index.
  *
  *   log:             start | 1 2 3 C 5 6 C 8
- *   configurations:      0         4     7     7 is in force; as of entry 6 it is 4's
+ *   configurations:      0         4     7     7 is active; as of entry 6, 4 was
  *
- * Invariants: indexes ascend; the first is not behind the log's start, all others are entries of
- * the log; there is always one.
+ * Invariants: indexes ascend; the first is at or before the start of the log, and all others are
+ * log entries; the list is never empty.
  */
 
 import type { Configuration, Entry, LogIndex } from '../../../include/node.ts';
@@ -16,16 +16,16 @@ import { EntryType } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import { decodeConfiguration } from '../../configuration.ts';
 
-/** A configuration and the place in the log that it came from. */
+/** A configuration and the log index that it came from. */
 export type PlacedConfiguration = {
   readonly index: LogIndex;
   readonly configuration: Configuration;
 };
 
-/** The configurations of a log, ascending. */
+/** The configurations of a log, in ascending index order. */
 export type Configurations = PlacedConfiguration[];
 
-/** Those of a log that begins with `configuration` behind `index` and holds `entries`. */
+/** Creates the list for a log that has `configuration` at `index`, followed by `entries`. */
 export function createConfigurations(
   index: LogIndex,
   configuration: Configuration,
@@ -36,14 +36,14 @@ export function createConfigurations(
   return configurations;
 }
 
-/** The one in force. */
+/** Returns the latest configuration, which is the active one. */
 export function newestOf(configurations: Configurations): PlacedConfiguration {
   const newest = configurations[configurations.length - 1];
   assert(newest !== undefined, 'a configuration is in force');
   return newest;
 }
 
-/** The one as of an entry: who belonged to the cluster when it was the last. */
+/** Returns the configuration that was active when the entry at `index` was the last one. */
 export function configurationAsOf(configurations: Configurations, index: LogIndex): Configuration {
   let slot = configurations.length - 1;
   while (slot > 0 && configurations[slot]!.index > index) slot -= 1;
@@ -52,7 +52,7 @@ export function configurationAsOf(configurations: Configurations, index: LogInde
   return configuration;
 }
 
-/** An entry is appended: if it is a configuration, that one is in force. */
+/** Records an appended entry. A configuration entry becomes the active configuration. */
 export function noteEntry(configurations: Configurations, entry: Entry): void {
   if (entry.type !== EntryType.Configuration) return;
   const configuration = decodeConfiguration(entry.data);
@@ -61,12 +61,12 @@ export function noteEntry(configurations: Configurations, entry: Entry): void {
   configurations.push({ index: entry.index, configuration });
 }
 
-/** The entries from `index` on are overwritten: what was in force before is in force again. */
+/** Drops the configurations from `index` on after a truncation, reactivating the previous one. */
 export function forgetFrom(configurations: Configurations, index: LogIndex): void {
   while (configurations.length > 1 && newestOf(configurations).index >= index) configurations.pop();
 }
 
-/** The log now starts behind `startIndex`: earlier places need not be known any more. */
+/** Drops the configurations that are no longer needed once the log starts after `startIndex`. */
 export function forgetBefore(configurations: Configurations, startIndex: LogIndex): void {
   let count = 0;
   while (count + 1 < configurations.length && configurations[count + 1]!.index <= startIndex) {
@@ -75,7 +75,7 @@ export function forgetBefore(configurations: Configurations, startIndex: LogInde
   if (count > 0) configurations.splice(0, count);
 }
 
-/** Starts anew behind a snapshot. */
+/** Replaces all configurations with that of a snapshot. */
 export function restoreConfigurations(
   configurations: Configurations,
   index: LogIndex,

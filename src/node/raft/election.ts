@@ -1,8 +1,9 @@
 /**
- * Elections (thesis 3.4, 3.6.1), asked beforehand as pre-votes (9.6) so that a member that cannot
- * win does not disturb, and refused while a leader is heard of (4.2.3, check-quorum).
+ * Leader election (thesis 3.4, 3.6.1). A pre-vote (9.6) comes first, so that a member that cannot
+ * win does not disrupt the cluster. A member does not vote while it hears from a leader (4.2.3,
+ * check-quorum).
  *
- * A vote is given to one candidate a term, whose log is at least as up to date as the voter's.
+ * A member votes for one candidate per term, whose log must be at least as up to date as its own.
  */
 
 import type { Message, NodeId } from '../../../include/node.ts';
@@ -16,10 +17,10 @@ import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } fro
 import type { Raft } from './state.ts';
 import { drawElectionTimeout, mayCampaign } from './state.ts';
 
-/** The context of a Vote whose candidate was told to campaign by the leader (thesis 3.10). */
+/** The context of a Vote that is part of a leadership transfer (thesis 3.10). */
 export const CONTEXT_TRANSFER = 1;
 
-/** Asks the voters whether they would vote for this one. */
+/** Starts a pre-vote: asks the voters whether they would vote for this member. */
 export function startPreVote(raft: Raft, reason: string): void {
   assert(mayCampaign(raft), 'only voters campaign', raft.id);
   assert(!isBound(raft), 'a promise is kept', raft.lease.boundUntilMs);
@@ -31,9 +32,9 @@ export function startPreVote(raft: Raft, reason: string): void {
 }
 
 /**
- * Campaigns in the next term.
+ * Starts an election in the next term.
  *
- * @param context CONTEXT_TRANSFER on the leader's order, else 0
+ * @param context CONTEXT_TRANSFER during a leadership transfer, otherwise 0
  */
 export function startElection(raft: Raft, reason: string, context: number): void {
   assert(mayCampaign(raft), 'only voters campaign', raft.id);
@@ -41,7 +42,7 @@ export function startElection(raft: Raft, reason: string, context: number): void
   requestVotes(raft, MessageType.Vote, context);
 }
 
-/** A candidate's own vote is on disk: from now on it counts. */
+/** Counts a candidate's vote for itself, once that vote is on disk. */
 export function countOwnVote(raft: Raft): void {
   if (raft.role !== Role.Candidate) return;
   const { persistedTerm, persistedVote } = raft.writes;
@@ -50,14 +51,14 @@ export function countOwnVote(raft: Raft): void {
   countVotes(raft);
 }
 
-/** Answers a PreVote or a Vote of at least this term, whoever asks. */
+/** Replies to a PreVote or Vote for the current or a higher term, from any candidate. */
 export function handleVoteRequest(raft: Raft, message: Message): void {
   const isPreVote = message.type === MessageType.PreVote;
-  // Whether its vote counts is the candidate's to know: a learner may have been promoted by an
-  // entry that it has not received, and without its vote nobody might ever win (thesis 4.2.1).
+  // A learner votes too, and the candidate decides whether that counts. An entry that the learner
+  // lacks may have promoted it, and every election might need its vote (thesis 4.2.1).
   const isFree = raft.vote === NO_NODE && raft.leader === NO_NODE;
   const mayVote = raft.vote === message.from || isFree || (isPreVote && message.term > raft.term);
-  // Only what its leader has ordered frees a member that is bound to it.
+  // Only a leadership transfer releases a member from its read-lease promise.
   const isOrdered = !isPreVote && message.context === CONTEXT_TRANSFER;
   const isFaithful = isOrdered || !isBound(raft);
   const isGranted =
@@ -78,7 +79,7 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
   });
 }
 
-/** Counts an answer to the campaign under way; the first one of each voter holds. */
+/** Counts a reply to the current pre-vote or election. Only each voter's first reply counts. */
 export function handleVoteReply(raft: Raft, message: Message): void {
   const isPreVote = message.type === MessageType.PreVoteReply;
   if (raft.role !== (isPreVote ? Role.PreCandidate : Role.Candidate)) return;
@@ -94,7 +95,7 @@ function countVotes(raft: Raft): void {
   const { voters, outgoing } = raft.configuration;
   const verdict = verdictOf(voters, outgoing, raft.votes);
   if (verdict === Verdict.Lost) {
-    // Tried again when the timeout drawn now has passed: a short one in a hinted election.
+    // Retries after the newly randomized timeout, which is short during a hinted election.
     becomeFollower(raft, raft.term, NO_NODE, 'a majority refused');
     return;
   }
@@ -102,7 +103,7 @@ function countVotes(raft: Raft): void {
   if (raft.role === Role.PreCandidate) {
     startElection(raft, 'a majority would vote for it', 0);
   } else if (raft.votes.get(raft.id) === true) {
-    // Not before its own vote is on disk, though others suffice: it might forget that it led.
+    // Even with enough other votes, its own must be on disk, or it could forget that it led.
     becomeLeader(raft);
   }
 }
@@ -119,13 +120,13 @@ function requestVotes(raft: Raft, type: MessageType, context: number): void {
   }
 }
 
-/** A candidate without incarnations would count the vote of a directory that is not admitted. */
+/** Returns whether a candidate without incarnations would count this unadmitted member's vote. */
 function wouldMiscount(raft: Raft, candidate: NodeId): boolean {
   if (raft.claim?.isRejoining !== true) return false;
   return (raft.progress.get(candidate)?.claim?.incarnation ?? NO_INCARNATION) === NO_INCARNATION;
 }
 
-/** Thesis 3.6.1: the later last term wins, then the longer log. */
+/** Returns whether the candidate's log is up to date: by last term, then length (thesis 3.6.1). */
 function isUpToDate(raft: Raft, message: Message): boolean {
   const lastTerm = lastTermOf(raft.log);
   if (message.logTerm !== lastTerm) return message.logTerm > lastTerm;
@@ -139,6 +140,6 @@ function castVote(raft: Raft, candidate: NodeId): void {
   assert(raft.role === Role.Follower, 'only a follower votes for another', raft.role);
   raft.vote = candidate;
   raft.electionElapsedTicks = 0;
-  raft.hastyCampaignsLeft = 0; // Give the candidate the time of an ordinary election.
+  raft.hastyCampaignsLeft = 0; // Give the candidate a full election timeout.
   drawElectionTimeout(raft);
 }

@@ -1,26 +1,26 @@
 /**
- * What the loop may tell the core about connections. All hints are harmless when false: they change
- * when something is asked, never what is answered.
+ * Hints about connections, passed to the core by its caller. A wrong hint is harmless: hints change
+ * when requests are sent, never how they are answered.
  *
- * A lost leader. When its process dies its connections break at once. A follower told so forgets
- * that it heard a leader, so that it votes for others, and asks for pre-votes after a delay by
- * rank: its place, by id, among the voters not known to be lost. The first asks at once; the others
- * come in lostLeaderStaggerTicks after each other, so that they rarely compete, and only if those
- * before them failed.
+ * Lost leader. When the leader's process dies, its connections break immediately. A follower that
+ * gets this hint forgets the leader, so that it can vote for others, and starts a pre-vote after a
+ * delay that depends on its rank: its position, by id, among the voters not known to be lost. The
+ * first starts at once. The others follow lostLeaderStaggerTicks apart, and only if the earlier
+ * ones failed, so they rarely compete.
  *
- * A campaign that the hint began may fail because others have not noticed yet, because the
- * candidate's log is behind, or because votes split. It is then repeated after a random delay of
- * one to 1 + voters staggers instead of an election timeout; an election that is only slow is not
- * (campaignTicks). This cannot go on for ever: after HASTY_CAMPAIGNS_MAX campaigns, after a vote
- * for another, and when a leader is heard of, ordinary timeouts are back, and with them the
- * liveness of ordinary Raft. It cannot unseat a leader that works either: those who hear from it
- * refuse (election.ts), and a pre-vote changes no term.
+ * A hinted campaign can fail because other members have not noticed the loss yet, the candidate's
+ * log is behind, or the vote splits. It is then retried after a random delay of 1 to 1 + voters
+ * stagger intervals instead of an election timeout. An election that is merely slow is not retried
+ * early (campaignTicks). These fast retries ("hasty campaigns") are bounded: normal timeouts, and
+ * with them Raft's normal liveness, return after HASTY_CAMPAIGNS_MAX campaigns, after a vote for
+ * another member, or on contact with a leader. They cannot depose a healthy leader either: members
+ * that hear from it do not vote (election.ts), and a pre-vote changes no term.
  *
- * A leader that was promised not to be replaced yet (read-lease.ts) is waited for until then.
+ * A member that made a read-lease promise (read-lease.ts) first waits for the promise to expire.
  *
- * A cluster that starts. Members that can reach a majority need not wait for a leader that cannot
- * be: electSoon, by the same ranks and with the same bounds. A leader that there is says so to
- * whoever it reaches again, at once.
+ * Cluster start. Members that can reach a majority need not wait out a timeout for a leader that
+ * does not exist: electSoon uses the same ranks and bounds. If a leader does exist, it sends a
+ * heartbeat as soon as it reconnects to a member.
  */
 
 import type { NodeId } from '../../../include/node.ts';
@@ -37,7 +37,7 @@ import type { Raft } from './state.ts';
 import { mayCampaign } from './state.ts';
 import { abortTransfer } from './transfer.ts';
 
-/** The connection to `id` broke, or cannot be made. */
+/** Reports that the connection to `id` broke or cannot be established. */
 export function peerLost(raft: Raft, id: NodeId): void {
   const progress = raft.progress.get(id);
   if (progress === undefined || id === raft.id) return;
@@ -49,26 +49,26 @@ export function peerLost(raft: Raft, id: NodeId): void {
   }
 }
 
-/** Messages to `id` may have been dropped, though the connection stands or is new. */
+/** Reports that messages to `id` may have been dropped, although it is connected or reconnected. */
 export function peerUnreachable(raft: Raft, id: NodeId): void {
-  // It has its rank again. No message would say so: followers do not talk to each other.
+  // Restore the peer's rank here: followers exchange no messages that would restore it.
   raft.lostPeers.delete(id);
   if (raft.role !== Role.Leader) {
-    // The question for a read index may be among them.
+    // The dropped messages may include a ReadIndex request.
     if (raft.leader === id && raft.reads.running.length > 0) refuseRunning(raft);
     return;
   }
   const progress = raft.progress.get(id);
   if (progress === undefined || id === raft.id) return;
   if (progress.state === ProgressState.Replicate) becomeProbe(progress, progress.match + 1);
-  // One that was started again looks for a leader, and its answer tells what it lacks.
+  // A restarted member is waiting for a leader, and its reply leads to finding what it lacks.
   sendHeartbeat(raft, progress);
 }
 
 /**
- * The snapshot that snapshotsWanted asked for is through, or has failed.
+ * Reports that sending a snapshot requested in Ready.snapshotsWanted has finished or failed.
  *
- * @param ok whether `to` has it whole; if not, it is asked for again when `to` is heard of
+ * @param ok whether `to` received all of it; if not, it is requested again once `to` responds
  * @param index the snapshot's index
  */
 export function snapshotSent(raft: Raft, to: NodeId, ok: boolean, index: number): void {
@@ -78,15 +78,15 @@ export function snapshotSent(raft: Raft, to: NodeId, ok: boolean, index: number)
   const sentIndex = ok ? Math.min(index, lastIndexOf(raft.log)) : 0;
   if (!ok) progress.keptFrom = NOT_KEPT;
   becomeProbe(progress, sentIndex + 1);
-  // Its acknowledgement or the next heartbeat's reply goes on from here.
+  // Replication resumes on the snapshot's acknowledgement or the next heartbeat reply.
   progress.isProbeSent = true;
 }
 
 /**
- * A majority can be reached and, since this member started, no leader was heard of: an election
- * need not wait. A leader that there is gets a tick to say so first. Voters that cannot be reached
- * are to be told as lost before: nobody waits for them. To be called once a start: each call allows
- * another series of hasty campaigns.
+ * Schedules an early election. Call it when a majority is reachable and this member has heard from
+ * no leader since it started. An existing leader gets one tick to announce itself first. Report
+ * unreachable voters with peerLost beforehand, so that they do not add to the delay. Call it once
+ * per start: each call allows another series of fast retries.
  */
 export function electSoon(raft: Raft): void {
   if (raft.role !== Role.Follower || raft.leader !== NO_NODE || !mayCampaign(raft)) return;
@@ -119,8 +119,8 @@ function loseLeader(raft: Raft): void {
 }
 
 /**
- * Until it is this member's turn to campaign: by its rank, once it is free of what it has promised
- * its leader, and so are those who did a little later.
+ * Returns the ticks until this member's turn to campaign: the delay for its rank, plus the time
+ * until its read-lease promise expires, plus a tick for members that promised slightly later.
  */
 function ticksToTurn(raft: Raft): number {
   const promisedTicks = boundTicks(raft);
@@ -128,7 +128,7 @@ function ticksToTurn(raft: Raft): number {
   return rankOf(raft) * raft.settings.lostLeaderStaggerTicks + freeTicks;
 }
 
-/** This member's place by id among the voters not known to be lost. */
+/** Returns this member's position, by id, among the voters not known to be lost. */
 function rankOf(raft: Raft): number {
   let rank = 0;
   for (const voter of raft.voters) {

@@ -1,4 +1,4 @@
-/** Decides which data directories count, by the rules in include/incarnation.ts. */
+/** Decides which data directories may vote and acknowledge entries (include/incarnation.ts). */
 
 import type {
   Configuration,

@@ -1,31 +1,32 @@
 /**
- * The Appends on the way to one follower: a ring bounded by count and by bytes. When it is full
- * the follower gets no more until it answers, so that a slow one cannot fill the leader's memory.
+ * The window of in-flight Appends to one follower: a ring buffer limited by count and by bytes.
+ * While it is full, the leader sends no more entries, so a slow follower cannot exhaust the
+ * leader's memory.
  *
  *   slots:  [ . . c d e f . . ]      head points at c, count is 4
  *
- * Invariants: indexes ascend from head; sizeBytes is the sum of the sizes between.
- * Limits: inflightMessagesMax, inflightBytesMax. One Append may exceed the bytes: fullness is
- * judged before an Append is added.
+ * Invariants: indexes ascend from head; sizeBytes is the sum of the occupied slots' sizes.
+ * Limits: inflightMessagesMax, inflightBytesMax. The last Append may exceed the byte limit, because
+ * the limit is checked before an Append is added.
  */
 
 import type { LogIndex } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 
-/** The Appends on the way to one follower. */
+/** The in-flight Appends to one follower. */
 export type Inflights = {
   readonly countMax: number;
   readonly bytesMax: number;
   /** The last index of each Append. */
   readonly indexes: Float64Array;
-  /** The bytes of each Append's entries. */
+  /** The size of each Append's entries, in bytes. */
   readonly sizes: Float64Array;
   head: number;
   count: number;
   sizeBytes: number;
 };
 
-/** Makes an empty window. */
+/** Creates an empty window. */
 export function createInflights(countMax: number, bytesMax: number): Inflights {
   assert(countMax > 0, 'a window holds at least one Append', countMax);
   assert(bytesMax > 0, 'a window holds at least one byte', bytesMax);
@@ -40,12 +41,12 @@ export function createInflights(countMax: number, bytesMax: number): Inflights {
   };
 }
 
-/** Whether nothing more may be sent. */
+/** Returns whether the window is full, so that no more entries may be sent. */
 export function isFull(inflights: Inflights): boolean {
   return inflights.count === inflights.countMax || inflights.sizeBytes >= inflights.bytesMax;
 }
 
-/** Notes an Append whose last entry is at `index`. */
+/** Records an Append whose last entry is at `index`. */
 export function addInflight(inflights: Inflights, index: LogIndex, sizeBytes: number): void {
   assert(!isFull(inflights), 'an Append is sent into a full window', inflights.count);
   const { countMax, indexes, sizes, head, count } = inflights;
@@ -58,7 +59,7 @@ export function addInflight(inflights: Inflights, index: LogIndex, sizeBytes: nu
   inflights.sizeBytes += sizeBytes;
 }
 
-/** Frees the Appends that an acknowledgement of everything up to `index` covers. */
+/** Frees the Appends covered by an acknowledgement of all entries up to `index`. */
 export function freeInflights(inflights: Inflights, index: LogIndex): void {
   const { countMax, indexes, sizes } = inflights;
   while (inflights.count > 0 && indexes[inflights.head]! <= index) {
@@ -68,14 +69,14 @@ export function freeInflights(inflights: Inflights, index: LogIndex): void {
   }
 }
 
-/** Forgets all: they are taken for lost. */
+/** Empties the window; the Appends in it are presumed lost. */
 export function clearInflights(inflights: Inflights): void {
   inflights.head = 0;
   inflights.count = 0;
   inflights.sizeBytes = 0;
 }
 
-/** Asserts the invariants above. */
+/** Asserts the window's invariants. */
 export function checkInflights(inflights: Inflights): void {
   const { countMax, indexes, sizes, head, count } = inflights;
   assert(count >= 0, 'a window counts from 0', count);

@@ -1,27 +1,27 @@
 /**
- * The part of the replicated log that is in memory: everything after the last snapshot or
- * compaction (thesis 3.5, 5.1).
+ * The in-memory part of the replicated log: all entries after the last snapshot or compaction
+ * (thesis 3.5, 5.1).
  *
  *   index:  startIndex | first ........ commitIndex ........ lastIndex
  *   slot:              | head ................................ entries.length - 1
  *
- * Invariants: indexes have no gap, terms never fall; startIndex <= commitIndex <= lastIndex; what
- * is committed is never truncated. handedOutIndex, the last entry given to the store, is not above
- * commitIndex but for a restart (RaftOptions.applied).
+ * Invariants: indexes are contiguous and terms never decrease; startIndex <= commitIndex <=
+ * lastIndex; committed entries are never truncated. handedOutIndex, the last entry passed to the
+ * store, exceeds commitIndex only after a restart (RaftOptions.applied).
  *
- * Slots before head belong to compacted entries; they are cleared at once, so that the data can be
- * collected, and cut off when they outnumber the rest, so that a compaction costs constant time an
- * entry.
+ * Slots before head belong to compacted entries. They are cleared immediately, so that their data
+ * can be garbage-collected, and removed once they make up half of the array, so that compaction
+ * takes amortized constant time per entry.
  *
- * Each place has a running sum of the hashes of the entries up to it; sums mean nothing but by
- * their difference (agreement.ts).
+ * Each index has a running sum of the entry hashes up to it. Only the difference between two sums
+ * is meaningful (agreement.ts).
  */
 
 import type { Entry, LogIndex, RaftOptions, SnapshotMeta, Term } from '../../../include/node.ts';
 import { ENTRY_OVERHEAD_BYTES, EntryType } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 
-/** The term of a place that this log does not know: before its start or after its end. */
+/** The term of an index before the start or after the end of the in-memory log. */
 export const TERM_UNKNOWN = -1;
 
 /** Fills the slots of compacted entries. */
@@ -29,11 +29,11 @@ const GONE: Entry = { index: 0, term: 0, type: EntryType.Empty, data: Buffer.all
 
 /** The log in memory. */
 export type Log = {
-  /** The place before the first entry in memory, and its term. */
+  /** The index before the first entry in memory, and its term. */
   startIndex: LogIndex;
   startTerm: Term;
   entries: Entry[];
-  /** By slot: startSum and the hashes of all entries behind it up to this one, modulo 2^32. */
+  /** Per slot: startSum plus the hashes of all entries up to that slot, modulo 2^32. */
   sums: number[];
   startSum: number;
   /** See RaftOptions. */
@@ -42,18 +42,18 @@ export type Log = {
   head: number;
   commitIndex: LogIndex;
   handedOutIndex: LogIndex;
-  /** Of the entries in memory, with ENTRY_OVERHEAD_BYTES each. */
+  /** The total size of the entries in memory, including ENTRY_OVERHEAD_BYTES for each. */
   sizeBytes: number;
 };
 
 /**
- * Makes the log of a member that starts.
+ * Creates the log of a starting member.
  *
- * @param entries what the disk holds after the snapshot; copied
- * @param commitIndex the last commit index known. It only shortens a restart: one that the log
- *   does not reach is not believed at all, since the entries there may not be those it meant
- * @param applied entries up to here are never handed out
- * @param checksum without it the log is not compared with others
+ * @param entries the entries on disk after the snapshot; the array is copied
+ * @param commitIndex the last known commit index, which only speeds up a restart. It is ignored if
+ *   it is past the end of the log, since the entries present may not be the committed ones
+ * @param applied entries up to this index are never passed to the store
+ * @param checksum hashes entries; without it, the log is not compared with other members' logs
  */
 export function createLog(
   snapshot: SnapshotMeta,
@@ -85,50 +85,50 @@ export function createLog(
   return log;
 }
 
-/** What an entry weighs against every limit of bytes. */
+/** Returns the size that an entry counts for in every byte limit. */
 export function sizeOf(entry: Entry): number {
   return entry.data.length + ENTRY_OVERHEAD_BYTES;
 }
 
-/** The index of the last entry, or startIndex without entries. */
+/** Returns the index of the last entry, or startIndex if there are no entries. */
 export function lastIndexOf(log: Log): LogIndex {
   return log.startIndex + log.entries.length - log.head;
 }
 
-/** The term of the last entry. */
+/** Returns the term of the last entry. */
 export function lastTermOf(log: Log): Term {
   return log.entries.length === log.head
     ? log.startTerm
     : log.entries[log.entries.length - 1]!.term;
 }
 
-/** The term of the entry at `index`, or TERM_UNKNOWN. */
+/** Returns the term of the entry at `index`, or TERM_UNKNOWN. */
 export function termAt(log: Log, index: LogIndex): Term {
   if (index === log.startIndex) return log.startTerm;
   if (index < log.startIndex || index > lastIndexOf(log)) return TERM_UNKNOWN;
   return log.entries[log.head + index - log.startIndex - 1]!.term;
 }
 
-/** The entry at `index`, which must be in memory. */
+/** Returns the entry at `index`, which must be in memory. */
 export function entryAt(log: Log, index: LogIndex): Entry {
   assert(index > log.startIndex, 'an entry is still in memory', index, log.startIndex);
   assert(index <= lastIndexOf(log), 'an entry is in the log', index, lastIndexOf(log));
   return log.entries[log.head + index - log.startIndex - 1]!;
 }
 
-/** A hash of an entry: its place, its type and its data. 0 where there is no checksum. */
+/** Returns a hash of an entry's index, term, type and data, or 0 if the log has no checksum. */
 export function hashOf({ checksum }: Log, { index, term, type, data }: Entry): number {
   if (checksum === undefined) return 0;
   const seed = Math.imul(index, 0x9e37_79b1) ^ Math.imul(term, 0x85eb_ca6b) ^ type;
   return checksum(data, seed >>> 0);
 }
 
-/** The sum of the hashes of the entries behind `from` up to `to`, modulo 2^32; both in memory. */
+/** Returns the sum of the entry hashes in (from, to], modulo 2^32. The range must be in memory. */
 export function sumBetween(log: Log, from: LogIndex, to: LogIndex): number {
   return (sumAt(log, to) - sumAt(log, from)) >>> 0;
 }
 
-/** Whether two entries of one index and term say the same. */
+/** Returns whether two entries have the same type and data. */
 export function isSameContent(one: Entry, other: Entry): boolean {
   return one.type === other.type && one.data.equals(other.data);
 }
@@ -145,7 +145,7 @@ function addSum(log: Log, entry: Entry): void {
   sums.push((before + hashOf(log, entry)) >>> 0);
 }
 
-/** Adds one entry behind the last. */
+/** Appends one entry to the log. */
 export function appendEntry(log: Log, entry: Entry): void {
   assert(entry.index === lastIndexOf(log) + 1, 'the log has no gap', entry.index);
   assert(entry.term >= lastTermOf(log), 'terms never fall', entry.term, lastTermOf(log));
@@ -154,7 +154,7 @@ export function appendEntry(log: Log, entry: Entry): void {
   log.sizeBytes += sizeOf(entry);
 }
 
-/** Drops the entry at `index` and all behind it; they must not be committed. */
+/** Drops the entry at `index` and all later ones. They must not be committed. */
 export function truncateLog(log: Log, index: LogIndex): void {
   assert(index > log.commitIndex, 'a committed entry is never dropped', index, log.commitIndex);
   const end = log.head + index - log.startIndex - 1;
@@ -165,7 +165,7 @@ export function truncateLog(log: Log, index: LogIndex): void {
   log.sums.length = log.entries.length;
 }
 
-/** The entries from `from` to `to`, both included; a new array of the same entries. */
+/** Returns the entries from `from` to `to` inclusive, in a new array. Entries are not copied. */
 export function sliceLog(log: Log, from: LogIndex, to: LogIndex): Entry[] {
   assert(from > log.startIndex, 'a slice is in memory', from, log.startIndex);
   assert(to <= lastIndexOf(log), 'a slice is in the log', to, lastIndexOf(log));
@@ -173,7 +173,10 @@ export function sliceLog(log: Log, from: LogIndex, to: LogIndex): Entry[] {
   return log.entries.slice(from + offset, to + offset + 1);
 }
 
-/** How far a slice from `from` may go within `bytesMax`: at least one entry, not beyond `to`. */
+/**
+ * Returns the last index, at most `to`, of a slice from `from` that fits in `bytesMax`. The slice
+ * always includes at least one entry.
+ */
 export function boundSlice(log: Log, from: LogIndex, to: LogIndex, bytesMax: number): LogIndex {
   assert(from <= to, 'a slice has an entry', from, to);
   const offset = log.head - log.startIndex - 1;
@@ -188,8 +191,9 @@ export function boundSlice(log: Log, from: LogIndex, to: LogIndex, bytesMax: num
 }
 
 /**
- * The highest place from `floor` to `index` whose term is at most `term`, or `floor`. Terms never
- * fall, so halving finds it. Both sides of a conflict use it to skip whole terms (Raft paper 5.3).
+ * Returns the highest index from `floor` to `index` whose term is at most `term`, or `floor` if
+ * there is none. Terms never decrease, so a binary search finds it. Leader and follower both use it
+ * to skip whole terms after a conflict (Raft paper 5.3).
  */
 export function lastIndexWithin(log: Log, floor: LogIndex, index: LogIndex, term: Term): LogIndex {
   assert(floor >= log.startIndex, 'the floor of a search is known', floor, log.startIndex);
@@ -226,7 +230,7 @@ export function dropUpTo(log: Log, index: LogIndex): void {
   log.head = 0;
 }
 
-/** Starts anew behind a snapshot that is ahead of what is committed. */
+/** Resets the log to start after a snapshot, which must be ahead of the commit index. */
 export function restoreLog(log: Log, snapshot: SnapshotMeta): void {
   assert(snapshot.index > log.commitIndex, 'a snapshot moves on', snapshot.index, log.commitIndex);
   log.startIndex = snapshot.index;
@@ -236,12 +240,12 @@ export function restoreLog(log: Log, snapshot: SnapshotMeta): void {
   log.startSum = 0;
   log.head = 0;
   log.commitIndex = snapshot.index;
-  // Even if the store was ahead after a restart: it is swapped for the snapshot's state.
+  // This holds even if the store was ahead after a restart, because the snapshot replaces it.
   log.handedOutIndex = snapshot.index;
   log.sizeBytes = 0;
 }
 
-/** Asserts the invariants above; walks the whole log, for tests and the start. */
+/** Asserts the log's invariants. Walks the whole log, so it is only for tests and start-up. */
 export function checkLog(log: Log): void {
   let index = log.startIndex;
   let term = log.startTerm;

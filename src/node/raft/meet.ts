@@ -1,4 +1,4 @@
-/** Tells the core which data directory a member runs on (include/incarnation.ts). */
+/** Records which data directory each member runs on (include/incarnation.ts). */
 
 import { type DirectoryClaim, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
 import { lastIndexOf } from './log.ts';
@@ -29,7 +29,7 @@ export function meet(raft: Raft, id: NodeId, claim: DirectoryClaim): void {
   }
 }
 
-/** The new directory has none of the entries, votes and promises of the previous one. */
+/** Forgets the entries, votes and promises of a peer's previous data directory. */
 function forgetDirectory(raft: Raft, progress: Progress): void {
   resetProgress(progress, lastIndexOf(raft.log));
   raft.votes.delete(progress.id);

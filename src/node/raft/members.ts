@@ -1,15 +1,14 @@
 /**
- * Changing who belongs to the cluster (thesis 4), one change at a time.
+ * Membership changes (thesis 4), one at a time.
  *
- * A change of the voters goes through a joint configuration, in which both the old and the new
- * voters must agree (4.3); once that is committed the leader appends the new one alone. A change of
- * anything else (learners, what is known of members) cannot split a majority: one entry does.
+ * A change of voters goes through a joint configuration, which needs a majority of both the old and
+ * the new voters (4.3). Once that is committed, the leader appends the new configuration. Other
+ * changes (learners, member metadata) cannot split a majority and take a single entry.
  *
- *   propose --> joint in force --committed--> new in force --committed--> a leader that is out
- *                                                                         resigns
+ *   propose --> joint active --committed--> new active --committed--> a removed leader resigns
  *
- * A leader may lead a cluster that it does not belong to any more until the change is committed; it
- * does not count itself (4.2.2). Then it tells the voter that is furthest to take over at once.
+ * A leader that is being removed keeps leading until the change is committed, without counting
+ * itself (4.2.2). It then sends TimeoutNow to a voter that is fully caught up.
  */
 
 import type {
@@ -36,11 +35,11 @@ import { enforceConfiguration, isVoter } from './state.ts';
 import { abortTransfer } from './transfer.ts';
 
 /**
- * Starts a change to `target`. If accepted, it has taken place when an entry of this term from here
- * on is committed and no joint configuration is in force any more.
+ * Starts a change to `target`. An accepted change is complete when an entry of this term, at or
+ * after the new one, is committed and the active configuration is no longer joint.
  *
- * @param target not joint, with a voter; its lists have no member in common. Members keep their
- *   incarnations, whatever it says.
+ * @param target must not be joint, must have a voter, and its lists must be disjoint. Its
+ *   incarnations are ignored: members keep their current ones.
  */
 export function changeConfiguration(raft: Raft, target: Configuration): ChangeResult {
   assert(target.voters.length > 0, 'somebody votes', target.voters.length);
@@ -57,7 +56,7 @@ export function changeConfiguration(raft: Raft, target: Configuration): ChangeRe
 }
 
 /**
- * Changes which data directories count, in one entry. The caller must follow the steps in
+ * Changes which data directories are admitted, in one entry. The caller must follow the steps in
  * include/incarnation.ts.
  *
  * @param incarnations undefined to stop using incarnations
@@ -73,31 +72,31 @@ export function changeIncarnations(
   return result;
 }
 
-/** Returns what would become of a configuration change that was requested now. */
+/** Returns the result that a configuration change would have if it were requested now. */
 export function mayChange(raft: Raft): ChangeResult {
   if (raft.role !== Role.Leader) return ChangeResult.NotLeader;
   if (raft.transferTarget !== NO_NODE) return ChangeResult.Transferring;
   const { configuration, log } = raft;
   const isSettled = newestOf(raft.configurations).index <= log.commitIndex;
-  // Before its term's first entry is committed a leader does not know what is (thesis 6.4).
+  // A leader does not know the commit index until it commits an entry of its term (thesis 6.4).
   const isReady = log.commitIndex >= raft.termStartIndex;
   if (!isSettled || !isReady || configuration.outgoing.length > 0) return ChangeResult.Pending;
   return ChangeResult.Accepted;
 }
 
-/** Who belonged to the cluster when the entry at `index` was the last; from startIndex on. */
+/** Returns the configuration as of the entry at `index`, which must be at least startIndex. */
 export function configurationAt(raft: Raft, index: LogIndex): Configuration {
   return configurationAsOf(raft.configurations, index);
 }
 
-/** Whether a leader has a change to carry on: what is in force is committed, and not the end. */
+/** Returns whether the leader must now leave a committed joint configuration, or resign. */
 export function isChangeDue(raft: Raft): boolean {
   if (raft.role !== Role.Leader) return false;
   if (raft.configuration.outgoing.length === 0 && isVoter(raft)) return false;
   return newestOf(raft.configurations).index <= raft.log.commitIndex;
 }
 
-/** Carries the change on; isChangeDue must hold. */
+/** Takes the next step of a membership change. isChangeDue must be true. */
 export function continueChange(raft: Raft): void {
   assert(isChangeDue(raft), 'a change goes on when it is committed', raft.role);
   const { configuration } = raft;
@@ -118,7 +117,7 @@ function appendConfiguration(
   if (raft.transferTarget !== NO_NODE && isTargetGone) {
     abortTransfer(raft, 'the target is no voter any more');
   }
-  // A smaller majority may be there already.
+  // The new configuration may need a smaller majority, which may already have been reached.
   advanceCommit(raft);
   confirmRound(raft);
 }
@@ -130,7 +129,7 @@ function withRecords(target: Configuration, incarnations: Incarnations | undefin
   return { ...target, incarnations: { ...incarnations, members } };
 }
 
-/** What lies between: both lists of voters count, everybody is known. */
+/** Returns the joint configuration for a change: both voter lists and the members of both. */
 function jointOf(from: Configuration, to: Configuration): Configuration {
   const roster = joinRosters(from.roster, to.roster);
   const { voters, learners } = to;
@@ -138,7 +137,7 @@ function jointOf(from: Configuration, to: Configuration): Configuration {
   return roster === undefined ? joint : { ...joint, roster };
 }
 
-/** What a joint configuration leads to. */
+/** Returns the configuration that follows a joint configuration. */
 function finalOf({ voters, learners, roster }: Configuration): Configuration {
   const final = { voters, outgoing: [], learners };
   if (roster === undefined) return final;
@@ -147,7 +146,7 @@ function finalOf({ voters, learners, roster }: Configuration): Configuration {
   return { ...final, roster: { nextId: roster.nextId, members } };
 }
 
-/** The members of both, as the later one knows them. */
+/** Returns the union of two rosters. For a member in both, the record in `to` wins. */
 function joinRosters(from: Roster | undefined, to: Roster | undefined): Roster | undefined {
   if (from === undefined || to === undefined) return to;
   const ids = new Set(to.members.map(({ id }) => id));
@@ -156,7 +155,7 @@ function joinRosters(from: Roster | undefined, to: Roster | undefined): Roster |
   return { nextId: to.nextId, members };
 }
 
-/** Stops to lead a cluster that it is out of: all learn of the commit, the best takes over. */
+/** Steps down as a removed leader, after sending the commit index and choosing a successor. */
 function resign(raft: Raft): void {
   for (const peer of raft.others) peer.isAppendOwed = true;
   flushAppends(raft);
@@ -165,7 +164,7 @@ function resign(raft: Raft): void {
   becomeFollower(raft, raft.term, NO_NODE, 'it is no voter any more');
 }
 
-/** The voter with the longest log, if it has all of this one's: others could not win. */
+/** Returns an active voter that has this leader's whole log, if any. Others could not win. */
 function bestSuccessor(raft: Raft): NodeId | undefined {
   const isWhole = (voter: Progress): boolean => voter.match === lastIndexOf(raft.log);
   return raft.voters.find((voter) => voter.isActive && isWhole(voter))?.id;

@@ -39,7 +39,7 @@ export function checkAcknowledged(raft: Raft, index: LogIndex, term: Term): bool
   return false;
 }
 
-/** Takes this member out of the cluster's work until its data is replaced. */
+/** Marks this member as diverged, which excludes it from Raft until its data is replaced. */
 export function diverge(raft: Raft, index: LogIndex): void {
   raft.isDiverged = true;
   raft.isContradicted = true;

@@ -1,11 +1,12 @@
 /**
- * How messages leave the core: in one of two queues (thesis 3.8).
+ * Outgoing messages leave the core through one of two queues (thesis 3.8).
  *
- * - messages: rest on nothing but what is in memory; sent at once, in parallel with the disk.
- * - messagesAfterSync: promises. A vote, an acknowledged entry and a candidate's request (it might
- *   otherwise forget the term and lead it twice) must outlive a crash before anyone hears of them.
+ * - messages depend only on in-memory state. They are sent at once, in parallel with disk writes.
+ * - messagesAfterSync depend on state that must be durable before a peer learns of it: a granted
+ *   vote, an acknowledged entry, and a vote request (the candidate could otherwise forget the term
+ *   and lead it twice).
  *
- * Which queue a message takes is fixed here, by its kind, and nowhere else.
+ * Only this file decides which queue a message takes.
  */
 
 import type { Message, MessageType, NodeId } from '../../../include/node.ts';
@@ -13,10 +14,10 @@ import { NO_ENTRIES, MessageType as Type } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import type { Raft } from './state.ts';
 
-/** A message in the making. */
+/** A mutable message under construction. */
 export type Draft = { -readonly [Field in keyof Message]: Message[Field] };
 
-/** Starts a message of the current term, with all other fields empty. */
+/** Creates a message in the current term, with all other fields empty. */
 export function draft(raft: Raft, type: MessageType, to: NodeId): Draft {
   return {
     type,
@@ -33,7 +34,7 @@ export function draft(raft: Raft, type: MessageType, to: NodeId): Draft {
   };
 }
 
-/** Queues a message; the draft is given away. */
+/** Queues a message for sending and takes ownership of the draft. */
 export function post(raft: Raft, message: Draft): void {
   assert(message.to !== raft.id, 'nobody writes to himself', raft.id, message.type);
   if (raft.isDiverged) return;
@@ -42,8 +43,8 @@ export function post(raft: Raft, message: Draft): void {
     return;
   }
   const { messagesAfterSync } = raft.outbox;
-  // One acknowledgement covers those before it: a follower that took many Appends in a turn of
-  // its loop answers once.
+  // An acknowledgement covers all earlier ones, so a follower that received many Appends in one
+  // event-loop iteration replies once.
   const last = messagesAfterSync.at(-1);
   if (last !== undefined && isSameAcknowledgement(last, message)) {
     if (message.index > last.index) messagesAfterSync[messagesAfterSync.length - 1] = message;

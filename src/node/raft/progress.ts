@@ -1,21 +1,22 @@
 /**
- * What a leader knows of one member, and how fast it may send to it.
+ * The leader's replication state and flow control for one member.
  *
  *             success                        entries wanted are compacted
  *   Probe ----------------> Replicate          (from Probe or Replicate)
  *     ^  <----------------                     ----------------------> Snapshot
- *     |    refusal, loss                                                  |
+ *     |   rejection, loss                                                 |
  *     +-------------------------------------------------------------------+
  *             snapshot sent, failed, or overtaken by an acknowledgement
  *
- * Probe: the place where the logs agree is unknown, one Append at a time finds it. Replicate: it is
- * known, Appends are pipelined up to the window (thesis 10.2.1). Snapshot: nothing is sent.
+ * Probe: the index where the logs match is unknown, and the leader sends one Append at a time to
+ * find it. Replicate: it is known, and Appends are pipelined up to the in-flight window (thesis
+ * 10.2.1). Snapshot: no Appends are sent.
  *
- * Invariants: match < next; the window is empty unless Replicate.
+ * Invariants: match < next; the window is empty except in Replicate.
  *
- * From its snapshot on, until it has caught up or is lost, the log that a member still needs is
- * kept for it: writes go on while a large snapshot travels, and without what they added it would
- * only need another.
+ * From the start of a snapshot until the member catches up or is lost, the leader retains the
+ * entries that the member still needs. Writes continue during a large transfer, and without those
+ * entries the member would immediately need another snapshot.
  */
 
 import type { DirectoryClaim, LogIndex, NodeId } from '../../../include/node.ts';
@@ -24,10 +25,10 @@ import { assert } from '../../assert.ts';
 import type { Inflights } from './inflights.ts';
 import { checkInflights, clearInflights, createInflights } from './inflights.ts';
 
-/** One member as its leader sees it. A leader keeps one of itself too. */
+/** The leader's view of one member. The leader also keeps one for itself. */
 export type Progress = {
   readonly id: NodeId;
-  /** Its votes and acknowledgements do not count: it is no voter, or it is not admitted. */
+  /** True if its votes and acknowledgements do not count: it is not a voter, or not admitted. */
   isLearner: boolean;
   /** The data directory that it last connected from; undefined if it has not connected. */
   claim: DirectoryClaim | undefined;
@@ -36,33 +37,33 @@ export type Progress = {
   match: LogIndex;
   /** The next index to be sent. */
   next: LogIndex;
-  /** In Probe: one Append is out, the next waits for a reply to it or to a heartbeat. */
+  /** In Probe: an Append is in flight. The next waits for its reply or for a heartbeat reply. */
   isProbeSent: boolean;
-  /** One Append is owed even if it carries nothing new: it finds out what was lost. */
+  /** An Append must be sent even if there are no new entries, to detect lost messages. */
   isAppendOwed: boolean;
   /** The commit index last sent. */
   commitSent: LogIndex;
-  /** An AppendReply came since the last heartbeat tick: nothing is stuck. */
+  /** An AppendReply has arrived since the last heartbeat tick, so replication is not stalled. */
   hasReplied: boolean;
-  /** Heard from since the last check of the quorum. */
+  /** The member has sent a message since the last quorum check. */
   isActive: boolean;
-  /** The newest read sequence echoed (thesis 6.4). */
+  /** The highest read sequence number that the member has echoed (thesis 6.4). */
   readEcho: number;
-  /** By the leader's clock: until then the member elects nobody else (read-lease.ts). */
+  /** The member will elect no other leader before this time on the leader's clock (read lease). */
   promisedUntilMs: number;
-  /** The log behind it is kept for the member, which catches up from a snapshot; or NOT_KEPT. */
+  /** Entries after this index are retained while it catches up from a snapshot; or NOT_KEPT. */
   keptFrom: LogIndex;
-  /** From where on the member holds its log, as it said last: agreement.ts. */
+  /** The start index of the member's in-memory log, as it last reported (agreement.ts). */
   heldFrom: LogIndex;
-  /** It holds other entries than this leader. */
+  /** The member reported that its entries differ in content from the leader's. */
   differs: boolean;
   readonly inflights: Inflights;
 };
 
-/** No log is kept for a member. */
+/** The value of Progress.keptFrom when no entries are retained for the member. */
 export const NOT_KEPT = Number.POSITIVE_INFINITY;
 
-/** Makes the progress of a member of which nothing is known. */
+/** Creates the progress of a member about which nothing is known yet. */
 export function createProgress(
   id: NodeId,
   inflightMessagesMax: number,
@@ -89,7 +90,7 @@ export function createProgress(
   };
 }
 
-/** Forgets everything: a new leader begins, optimistic that logs agree up to its last entry. */
+/** Resets a member's progress, optimistically assuming that its log matches up to `lastIndex`. */
 export function resetProgress(progress: Progress, lastIndex: LogIndex): void {
   progress.state = ProgressState.Probe;
   progress.match = 0;
@@ -107,7 +108,7 @@ export function resetProgress(progress: Progress, lastIndex: LogIndex): void {
   clearInflights(progress.inflights);
 }
 
-/** Falls back to finding where the logs agree, from behind what is certain. */
+/** Enters Probe to find where the logs match, starting at `next` but never before match + 1. */
 export function becomeProbe(progress: Progress, next: LogIndex): void {
   progress.state = ProgressState.Probe;
   progress.next = Math.max(next, progress.match + 1);
@@ -116,7 +117,7 @@ export function becomeProbe(progress: Progress, next: LogIndex): void {
   clearInflights(progress.inflights);
 }
 
-/** Starts to pipeline: the logs agree up to match. */
+/** Enters Replicate and starts pipelining: the logs are known to agree up to match. */
 export function becomeReplicate(progress: Progress): void {
   progress.state = ProgressState.Replicate;
   progress.next = progress.match + 1;
@@ -124,7 +125,7 @@ export function becomeReplicate(progress: Progress): void {
   clearInflights(progress.inflights);
 }
 
-/** Stops sending until a snapshot is through. @param startIndex where the log begins */
+/** Enters Snapshot, which pauses Appends, and retains the entries after the log's `startIndex`. */
 export function becomeSnapshot(progress: Progress, startIndex: LogIndex): void {
   progress.state = ProgressState.Snapshot;
   progress.keptFrom = startIndex;
@@ -133,7 +134,7 @@ export function becomeSnapshot(progress: Progress, startIndex: LogIndex): void {
   clearInflights(progress.inflights);
 }
 
-/** Takes in that everything up to `index` is on the member's disk; whether that is news. */
+/** Records that the member has synced all entries up to `index`. Returns true if match advanced. */
 export function advanceMatch(progress: Progress, index: LogIndex): boolean {
   if (index >= progress.next) progress.next = index + 1;
   if (index <= progress.match) return false;
@@ -143,10 +144,10 @@ export function advanceMatch(progress: Progress, index: LogIndex): boolean {
 }
 
 /**
- * Takes in a refusal: the member does not have what comes before the entry after `refused`.
+ * Handles a rejected Append: the member's log does not match at index `refused`.
  *
- * @param hint the highest index that may match, as far as both sides know
- * @returns false for an old refusal, overtaken by what is known since
+ * @param hint the highest index that may still match, given both logs
+ * @returns false if the rejection is stale
  */
 export function retreat(progress: Progress, refused: LogIndex, hint: LogIndex): boolean {
   if (progress.state === ProgressState.Snapshot) return false;
@@ -161,7 +162,7 @@ export function retreat(progress: Progress, refused: LogIndex, hint: LogIndex): 
   return true;
 }
 
-/** Asserts the invariants above. */
+/** Asserts the invariants of a member's progress. */
 export function checkProgress(progress: Progress, lastIndex: LogIndex): void {
   const { match, next, state, inflights } = progress;
   assert(match < next, 'what is known is not sent again', match, next);

@@ -1,9 +1,9 @@
 /**
- * How entries enter the log of a leader (thesis 3.5). Proposing only appends: what is proposed in
- * one turn of the loop goes out together, when the next Ready is taken.
+ * Appends proposals to the leader's log (thesis 3.5). Proposing sends nothing: all proposals of one
+ * event-loop iteration are sent together in the next Ready.
  *
- * Limit: uncommittedBytesMax of entries not yet committed; beyond, ProposeResult.Full. One entry is
- * always taken, however large.
+ * Limit: uncommittedBytesMax of uncommitted entries, beyond which the result is ProposeResult.Full.
+ * If nothing is uncommitted, an entry of any size is accepted.
  */
 
 import type { Entry } from '../../../include/node.ts';
@@ -22,11 +22,11 @@ import type { Raft } from './state.ts';
 const NO_DATA = Buffer.alloc(0);
 
 /**
- * Appends an entry to the leader's log. If accepted, its index is lastIndex(raft) and its term
- * raft's: it is committed when an entry of that index and term is handed out.
+ * Appends an entry to the leader's log. An accepted entry has index lastIndex(raft) and the current
+ * term. It is committed when Ready.committed contains an entry with that index and term.
  *
- * @param type no configuration: see changeConfiguration
- * @param data kept; must never be written to again
+ * @param type must not be Configuration; use changeConfiguration for that
+ * @param data retained; must not be modified afterwards
  */
 export function propose(raft: Raft, type: EntryType, data: Buffer): ProposeResult {
   assert(type !== EntryType.Configuration, 'a configuration is changed, not proposed');
@@ -41,7 +41,7 @@ export function propose(raft: Raft, type: EntryType, data: Buffer): ProposeResul
   return ProposeResult.Accepted;
 }
 
-/** A new leader's first steps in its log: what it inherits is weighed, its Empty entry appended. */
+/** Starts a leader's term: counts the uncommitted bytes it inherits and appends an Empty entry. */
 export function openTerm(raft: Raft): void {
   const { log } = raft;
   raft.uncommittedBytes = 0;
@@ -52,7 +52,7 @@ export function openTerm(raft: Raft): void {
   raft.termStartIndex = lastIndexOf(log);
 }
 
-/** Appends an entry of the leader's own; a configuration is not yet enforced by that. */
+/** Appends an entry in the leader's term. The caller must activate a configuration entry. */
 export function appendOwn(raft: Raft, type: EntryType, data: Buffer): void {
   assert(raft.role === Role.Leader, 'a leader appends', raft.role);
   const entry: Entry = { index: lastIndexOf(raft.log) + 1, term: raft.term, type, data };

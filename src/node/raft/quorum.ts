@@ -1,26 +1,26 @@
 /**
- * Majorities. Commits, elections, check-quorum and reads all ask one question: which value have
- * enough members reached?
+ * Quorum arithmetic. Commits, elections, check-quorum and reads all need the highest value that a
+ * majority of the members has reached.
  *
- * A joint configuration needs a majority of both its lists (thesis 4.3). An empty list agrees to
- * everything, so that a configuration that is not joint is no special case.
+ * A joint configuration needs a majority of both voter lists (thesis 4.3). An empty list agrees to
+ * everything, so a non-joint configuration needs no special case.
  */
 
-/** What the votes counted so far mean. */
+/** The outcome of an election, given the votes counted so far. */
 export const Verdict = { Pending: 0, Won: 1, Lost: 2 } as const;
 /** One of the values of Verdict. */
 export type Verdict = (typeof Verdict)[keyof typeof Verdict];
 
-/** How many of `count` members are a majority. */
+/** Returns the size of a majority of `count` members. */
 export function majorityOf(count: number): number {
   return Math.floor(count / 2) + 1;
 }
 
 /**
- * The greatest value that a majority has reached.
+ * Returns the greatest value that a majority has reached.
  *
- * @param values one a member, given away: sorted in place; a few, so insertion beats a general sort
- * @returns Infinity for no members
+ * @param values one per member; sorted in place by insertion sort, which is faster for so few
+ * @returns Infinity if there are no members
  */
 export function majorityValue(values: number[]): number {
   const count = values.length;
@@ -38,11 +38,11 @@ export function majorityValue(values: number[]): number {
 }
 
 /**
- * The greatest value that a majority of each list has reached.
+ * Returns the greatest value that a majority of each list has reached.
  *
- * @param voters the members that count
+ * @param voters the voters of the current or incoming configuration
  * @param outgoing the voters of the configuration being left; empty outside a change
- * @param measure the value that a member has reached
+ * @param measure returns the value that a member has reached
  */
 export function agreedValue<T>(
   voters: readonly T[],
@@ -55,10 +55,10 @@ export function agreedValue<T>(
 }
 
 /**
- * What the votes say.
+ * Returns whether an election is won, lost or still pending.
  *
- * @param voters the ids that count; outgoing likewise
- * @param votes answers so far, by id; those of others do not count
+ * @param voters the voters' ids; `outgoing` has those of the configuration being left
+ * @param votes the replies so far, by id; replies from non-voters are ignored
  */
 export function verdictOf(
   voters: readonly number[],

@@ -1,33 +1,33 @@
 /**
  * The Raft core: a pure, deterministic state machine for one member of a cluster. This file is its
- * whole surface; include/node.ts has the types.
+ * entire public API; the types are in include/node.ts.
  *
  *   step, tick, propose, readIndex, persisted, hints  ->  [ core ]  ->  ready
  *
- * It knows no clock, disk, socket or promise. The loop around it drives it so:
+ * The core uses no clock, disk, socket or promise. Its caller drives it as follows:
  *
  *   on a message      step(raft, message), stepSnapshot(raft, from, term, meta)
- *   on a timer        tick(raft)                       every TICK_MS; several at once, up to the
- *                                                      one that ticksToDue names
+ *   on a timer        tick(raft)                       every TICK_MS; may be batched, up to the
+ *                                                      count that ticksToDue returns
  *   on a request      propose(raft, type, data), readIndex(raft, id), transferLeader(raft, id)
- *   on an operator    changeConfiguration(raft, target)
- *   before any        tellTime(raft, nowMs)            where reads may go by the clock
+ *   to reconfigure    changeConfiguration(raft, target)
+ *   before any input  tellTime(raft, nowMs)            if read leases are enabled
  *   on a connection   peerLost(raft, id), peerUnreachable(raft, id), once electSoon(raft)
  *   on a handshake    meet(raft, id, claim)
- *   on a stream       snapshotSent(raft, to, ok, index)
- *   then, once a turn:
- *     while (hasReady(raft)) carry out ready(raft)     what and in which order: see Ready
+ *   after a snapshot  snapshotSent(raft, to, ok, index)
+ *   then, once per event-loop iteration:
+ *     while (hasReady(raft)) process ready(raft)       see Ready for the steps and their order
  *   after a sync      persisted(raft, writeNumber)
  *   on a new store    handOutAgain(raft, meta)
- *   now and then      compactTo(raft, limits, durable)
+ *   periodically      compactTo(raft, limits, durable)
  *
- * Many inputs, one Ready: what a turn of the loop proposes, reads and acknowledges goes out in as
- * few messages as possible.
+ * One Ready batches many inputs: the proposals, reads and acknowledgements of one event-loop
+ * iteration are sent in as few messages as possible.
  *
- * Where to read on: step.ts (how messages enter), role.ts (the roles), election.ts, step-leader.ts
- * and step-follower.ts with replicate.ts and commit.ts (the log), members.ts (who belongs to the
- * cluster), read-index.ts, read-lease.ts, transfer.ts, hints.ts, ready.ts. The state is in
- * state.ts, log.ts, configurations.ts, progress.ts and writes.ts.
+ * Further reading: step.ts (incoming messages), role.ts (role transitions), election.ts,
+ * step-leader.ts and step-follower.ts with replicate.ts and commit.ts (replication), members.ts
+ * (membership changes), read-index.ts, read-lease.ts, transfer.ts, hints.ts, ready.ts. The state is
+ * in state.ts, log.ts, configurations.ts, progress.ts and writes.ts.
  *
  * Sources: Ongaro, "Consensus: Bridging Theory and Practice", 2014 ("thesis"); Ongaro and
  * Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("Raft paper").

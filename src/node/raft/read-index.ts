@@ -1,25 +1,26 @@
 /**
- * Linearizable reads without a log entry (thesis 6.4). A read may be answered from the state at a
- * commit index that was current after the read was asked; the leader knows such an index once a
- * majority has confirmed, after the read came in, that it still leads.
+ * ReadIndex: linearizable reads without a log entry (thesis 6.4). A read may be served from the
+ * state at a commit index that was current after the read arrived. The leader has such an index
+ * once a majority has confirmed its leadership after the read arrived.
  *
- * Reads move in rounds, one at a time:
+ * Reads are batched into rounds, and one round runs at a time:
  *
  *   readIndex -> open --(a Ready is taken, no round runs)--> running --(confirmed)--> granted
  *
- * A round has a sequence number. On the leader it travels in heartbeats, whose replies echo it: a
- * majority of echoes confirms the round, and at the next Ready whatever came in meanwhile begins
- * the next, without waiting for the tick. On a follower the round is one question to the leader,
- * which treats it as one read of its own. So a thousand reads of a turn cost one message a peer.
+ * Each round has a sequence number. The leader sends it in heartbeats, and the replies echo it. A
+ * majority of echoes confirms the round. Reads that arrived meanwhile start the next round at the
+ * next Ready, without waiting for a tick. On a follower, a round is one ReadIndex request, which
+ * the leader treats as a single read. A thousand reads in one event-loop iteration thus cost one
+ * message per peer.
  *
- * A leader that has a lease (read-lease.ts) grants a round as it begins: its clock was read after
- * all reads of the round had come in, and showed that nobody else led by then.
+ * A leader with a read lease (read-lease.ts) grants a round immediately: it read its clock after
+ * all of the round's reads had arrived, and no other leader could exist at that time.
  *
- * A leader holds reads until its first entry is committed: before, it does not know what is.
+ * A leader delays reads until it has committed an entry of its term, because it does not know the
+ * commit index before then.
  *
- * Limits: READS_WAITING_MAX open reads; beyond, refused. A follower's round that the leader does
- * not answer within an election timeout is refused; a leader's ends with its leadership at the
- * latest.
+ * Limits: reads beyond READS_WAITING_MAX open ones are rejected. A follower's round fails if the
+ * leader does not reply within an election timeout. A leader's round fails when it steps down.
  */
 
 import type { LogIndex, Message } from '../../../include/node.ts';
@@ -33,9 +34,9 @@ import { oweCommit, sendHeartbeat } from './replicate.ts';
 import type { PendingRead, Raft } from './state.ts';
 
 /**
- * Asks for a read index. The answer comes in a Ready, in `reads` or in `readsRefused`.
+ * Requests a read index. The result appears in a later Ready, in `reads` or `readsRefused`.
  *
- * @param id the caller's number of the read, given back as it is
+ * @param id the caller's id for the read, returned unchanged
  */
 export function readIndex(raft: Raft, id: number): void {
   const isLost = raft.role !== Role.Leader && raft.leader === NO_NODE;
@@ -46,14 +47,14 @@ export function readIndex(raft: Raft, id: number): void {
   raft.reads.open.push({ from: raft.id, id });
 }
 
-/** Whether the next Ready begins a round. */
+/** Returns whether the next Ready starts a round of reads. */
 export function isRoundDue(raft: Raft): boolean {
   const { open, running } = raft.reads;
   if (open.length === 0 || running.length > 0) return false;
   return raft.role !== Role.Leader || raft.log.commitIndex >= raft.termStartIndex;
 }
 
-/** Begins a round with all open reads; isRoundDue must hold. */
+/** Starts a round with all open reads. isRoundDue must be true. */
 export function startRound(raft: Raft): void {
   const { reads } = raft;
   assert(isRoundDue(raft), 'rounds do not overlap', reads.open.length, reads.running.length);
@@ -73,7 +74,7 @@ export function confirmRound(raft: Raft): void {
   grantRunning(raft, reads.runningIndex);
 }
 
-/** On a leader: another member asks for a read index. */
+/** On a leader: queues another member's ReadIndex request. */
 export function takeRemoteRead(raft: Raft, message: Message): void {
   assert(raft.role === Role.Leader, 'a leader answers reads', raft.role);
   if (raft.reads.open.length >= READS_WAITING_MAX) {
@@ -83,12 +84,12 @@ export function takeRemoteRead(raft: Raft, message: Message): void {
   raft.reads.open.push({ from: message.from, id: message.context });
 }
 
-/** Tells another member that its read will not be answered here. */
+/** Rejects another member's ReadIndex request. */
 export function refuseRemote(raft: Raft, asked: Message): void {
   replyTo(raft, { from: asked.from, id: asked.context }, undefined);
 }
 
-/** On a follower: the leader has answered a round. Answers to older rounds are ignored. */
+/** On a follower: handles the leader's reply to a round. Replies to older rounds are ignored. */
 export function handleReadIndexReply(raft: Raft, message: Message): void {
   const { reads } = raft;
   if (message.from !== raft.leader || message.context !== reads.sequence) return;
@@ -97,7 +98,7 @@ export function handleReadIndexReply(raft: Raft, message: Message): void {
   else grantRunning(raft, message.index);
 }
 
-/** On a follower: counts a tick of the running round. */
+/** On a follower: advances the running round's timeout by one tick. */
 export function tickReads(raft: Raft): void {
   const { reads, settings } = raft;
   if (reads.running.length === 0) return;
@@ -105,14 +106,14 @@ export function tickReads(raft: Raft): void {
   if (reads.runningTicks >= settings.electionTicks) refuseRunning(raft);
 }
 
-/** The running round has failed: its reads are to be asked again. */
+/** Rejects the reads of the running round. Their callers must retry. */
 export function refuseRunning(raft: Raft): void {
   const refused = raft.reads.running;
   raft.reads.running = [];
   for (const read of refused) refuse(raft, read);
 }
 
-/** Role, term or leader changes: no read that waits will be answered. */
+/** Rejects all waiting reads, because the role, term or leader is changing. */
 export function refuseReads(raft: Raft): void {
   if (raft.reads.running.length > 0) refuseRunning(raft);
   if (raft.reads.open.length === 0) return;
@@ -121,7 +122,7 @@ export function refuseReads(raft: Raft): void {
   for (const read of refused) refuse(raft, read);
 }
 
-/** A leader alone in its configuration is a majority: the round is confirmed as it begins. */
+/** Asks the voters to confirm leadership. A sole voter confirms the round immediately. */
 function askMajority(raft: Raft): void {
   const { reads, lease } = raft;
   reads.runningIndex = raft.log.commitIndex;
@@ -155,7 +156,7 @@ function grantRunning(raft: Raft, index: LogIndex): void {
       continue;
     }
     replyTo(raft, read, index);
-    // It answers only once it knows that the index is committed.
+    // The follower can serve the read only once it knows that the index is committed.
     const asker = raft.progress.get(read.from);
     if (asker !== undefined) oweCommit(raft, asker);
   }
@@ -166,7 +167,7 @@ function refuse(raft: Raft, read: PendingRead): void {
   else replyTo(raft, read, undefined);
 }
 
-/** @param index undefined refuses */
+/** Sends a ReadIndexReply. An undefined `index` rejects the read. */
 function replyTo(raft: Raft, read: PendingRead, index: LogIndex | undefined): void {
   const message = draft(raft, MessageType.ReadIndexReply, read.from);
   message.context = read.id;

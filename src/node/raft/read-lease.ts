@@ -1,18 +1,19 @@
 /**
- * Read leases (thesis 6.4.1): a leader answers reads by its clock alone while a majority has
- * promised to elect nobody else. docs/CORRECTNESS.md says why that is safe.
+ * Read leases (thesis 6.4.1): the leader serves reads without a round trip, relying on its clock,
+ * while a majority has promised not to elect another leader. docs/CORRECTNESS.md explains why that
+ * is safe.
  *
- *   leader --- Heartbeat: what its clock shows, how long it asks for ---> member: bound so long
- *          <-- HeartbeatReply: the same clock, how long is promised ----
+ *   leader --- Heartbeat: leader's clock, requested duration ---> member: bound for that long
+ *          <-- HeartbeatReply: same clock value, promised duration ---
  *
- * A member that is bound neither votes nor campaigns, whatever it hears meanwhile: a connection
- * that breaks does not free it, nor does a later term, nor a restart (ReadLeaseOptions.boundMs).
- * Only its leader's own order to campaign does, so a leader that gave one has no lease in that term
- * any more.
+ * A member that is bound by a promise neither votes nor campaigns. A broken connection, a higher
+ * term and a restart (ReadLeaseOptions.boundMs) do not release it. Only a leadership transfer does,
+ * so a leader that has sent TimeoutNow has no lease for the rest of its term.
  *
- * The promise counts from when it is given, the lease from when it was asked for, and is shorter by
- * CLOCK_RATIO_MAX: on whatever clocks within that bound, it ends first. Each member says itself for
- * how long it promises; one that was started without leases promises nothing, and does not count.
+ * The promise runs from when it is given. The lease runs from when it was requested and is shorter
+ * by the factor CLOCK_RATIO_MAX, so it expires first if clock rates differ by no more than that.
+ * Each member chooses how long it promises. One that runs without leases promises nothing and does
+ * not count towards the lease.
  */
 
 import type { Message } from '../../../include/node.ts';
@@ -22,22 +23,22 @@ import type { Progress } from './progress.ts';
 import { agreedValue } from './quorum.ts';
 import type { Raft } from './state.ts';
 
-/** The clock of the loop shows so much: to be told before anything else happens. */
+/** Sets the core's clock. Call it before passing any other input to the core. */
 export function tellTime(raft: Raft, nowMs: number): void {
   raft.lease.nowMs = nowMs;
 }
 
-/** Whether this member has promised to elect nobody yet. */
+/** Returns whether this member is still bound by a promise not to elect another leader. */
 export function isBound({ lease }: Raft): boolean {
   return lease.nowMs < lease.boundUntilMs;
 }
 
-/** The ticks until it is free; 0 when it is. */
+/** Returns the ticks until this member's promise expires, or 0 if it is not bound. */
 export function boundTicks({ lease }: Raft): number {
   return Math.max(0, Math.ceil((lease.boundUntilMs - lease.nowMs) / TICK_MS));
 }
 
-/** On a leader: asks for a promise with a heartbeat; false when none is wanted. */
+/** On a leader: adds a request for a promise to a heartbeat. Returns false if none is needed. */
 export function askPromise({ lease }: Raft, { isLearner }: Progress, heartbeat: Draft): boolean {
   if (lease.promiseMs === 0 || isLearner || lease.nowMs - lease.readMs > LEASE_KEPT_MS) {
     return false;
@@ -47,7 +48,7 @@ export function askPromise({ lease }: Raft, { isLearner }: Progress, heartbeat: 
   return true;
 }
 
-/** On a follower: promises with the reply what the heartbeat asks for, or as much as it may. */
+/** On a follower: promises the requested duration, up to its own limit, in a heartbeat reply. */
 export function givePromise({ lease }: Raft, heartbeat: Message, reply: Draft): void {
   const promisedMs = Math.min(heartbeat.hint, lease.promiseMs);
   if (promisedMs === 0) return;
@@ -56,7 +57,7 @@ export function givePromise({ lease }: Raft, heartbeat: Message, reply: Draft): 
   reply.hint = promisedMs;
 }
 
-/** On a leader: a member has promised something. */
+/** On a leader: records the promise in a heartbeat reply, if there is one. */
 export function takePromise({ lease }: Raft, progress: Progress, reply: Message): void {
   const promisedMs = Math.min(reply.hint, lease.promiseMs);
   if (promisedMs === 0 || reply.index > lease.nowMs) return;
@@ -64,7 +65,7 @@ export function takePromise({ lease }: Raft, progress: Progress, reply: Message)
   progress.promisedUntilMs = Math.max(progress.promisedUntilMs, untilMs);
 }
 
-/** On a leader: whether nobody else can lead by now. */
+/** On a leader: returns whether it holds a read lease, so that no other leader can exist now. */
 export function hasReadLease({ lease, voters, outgoing }: Raft): boolean {
   if (lease.promiseMs === 0 || lease.isGivenUp) return false;
   return agreedValue(voters, outgoing, promiseOf) > lease.nowMs;

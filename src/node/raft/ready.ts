@@ -1,10 +1,10 @@
 /**
- * What comes out: one Ready, everything the loop has to do. Taking it counts as doing it: entries
- * are handed to the disk and to the store once each, and there is no second call to acknowledge
- * them but persisted, for the disk.
+ * The core's output: a Ready holds all the work that the caller must do. The core treats that work
+ * as done once the Ready is taken. Each entry is handed to the disk once and to the store once, and
+ * the only acknowledgement is `persisted`, for disk writes.
  *
- * Limit: COMMITTED_BYTES_MAX of committed entries a Ready, but at least one; hasReady then tells
- * that there is more.
+ * Limit: a Ready holds at most COMMITTED_BYTES_MAX of committed entries, but at least one entry.
+ * hasReady stays true while more remain.
  */
 
 import type { Entry, HardState, LogIndex, Ready, SnapshotMeta } from '../../../include/node.ts';
@@ -20,7 +20,7 @@ import { finishWrites, startWrite } from './writes.ts';
 
 const NONE: readonly never[] = Object.freeze([]);
 
-/** Nothing to do. */
+/** The empty Ready. */
 const IDLE: Ready = Object.freeze({
   messages: NONE,
   hardState: undefined,
@@ -36,12 +36,12 @@ const IDLE: Ready = Object.freeze({
   events: NONE,
 });
 
-/** Whether a Ready would hold anything. True may turn out empty; false never hides anything. */
+/** Returns whether there may be work to do. False positives are possible, false negatives not. */
 export function hasReady(raft: Raft): boolean {
   return raft.areAppendsDue || isChangeDue(raft) || isRoundDue(raft) || hasOutput(raft);
 }
 
-/** Hands out all there is to do; Ready tells in which order. */
+/** Returns all pending work. The Ready type documents the order in which to do it. */
 export function ready(raft: Raft): Ready {
   if (isChangeDue(raft)) continueChange(raft);
   if (isRoundDue(raft)) startRound(raft);
@@ -77,8 +77,8 @@ export function ready(raft: Raft): Ready {
 }
 
 /**
- * The disk has synced the write of this number and all before it. What was waiting for that
- * counts from now on: a leader's own copies, a candidate's vote for itself.
+ * Reports that the write with this number and all earlier ones are synced. From then on, a leader
+ * counts its own copies of those entries, and a candidate counts its own vote.
  */
 export function persisted(raft: Raft, writeNumber: number): void {
   finishWrites(raft.writes, writeNumber);
@@ -87,15 +87,15 @@ export function persisted(raft: Raft, writeNumber: number): void {
 }
 
 /**
- * The store was replaced by a sound one that stands behind an entry of this log: what is committed
- * behind that is handed out again, from there on.
+ * Reports that the store was replaced by an intact one whose last applied entry is in this log. The
+ * committed entries after that one are handed out again.
  *
- * @returns false, and nothing is done: the log does not go on behind that entry, or gives way
- *   itself
+ * @returns false, changing nothing, if the log does not continue from that entry or is itself about
+ *   to be replaced
  */
 export function handOutAgain(raft: Raft, { index, term }: SnapshotMeta): boolean {
   const { log, outbox, isContradicted } = raft;
-  if (isContradicted) return false; // What it would apply again is not what the leader has.
+  if (isContradicted) return false; // The local entries differ from the leader's.
   const isInLog = index >= log.startIndex && index <= log.commitIndex;
   if (!isInLog || termAt(log, index) !== term || outbox.snapshot !== undefined) return false;
   log.handedOutIndex = index;
@@ -132,8 +132,8 @@ function takeHardState(raft: Raft): HardState | undefined {
 }
 
 /**
- * The commit index that may be written now: it covers nothing that the same write brings. A crash
- * that keeps half of a write then never leaves a commit index over entries that it did not mean.
+ * Returns the commit index that is safe to write now, which covers no entry of the same write. A
+ * torn write then cannot leave a commit index that covers the wrong entries.
  */
 function commitToRecord(raft: Raft): LogIndex {
   const { outbox, log, writes } = raft;
@@ -151,7 +151,7 @@ function takeCommitted(raft: Raft): readonly Entry[] {
   return sliceLog(log, from, to);
 }
 
-/** Gives a queue away and puts a new one in its place. */
+/** Returns an outbox queue and replaces it with an empty one. */
 function take<Key extends Exclude<keyof Outbox, 'snapshot'>>(
   outbox: Outbox,
   key: Key,

@@ -1,11 +1,11 @@
 /**
- * The leader's side of replication: which Append each member gets when a Ready is taken
- * (thesis 3.5, 10.2.1), and heartbeats.
+ * The leader's side of replication: heartbeats, and the Appends that each member is sent when a
+ * Ready is taken (thesis 3.5, 10.2.1).
  *
- * All sending of entries happens in flushAppends, once a Ready: whatever was proposed and
- * acknowledged since the last one is told each peer in as few Appends as the limits allow.
+ * Only flushAppends sends entries, once per Ready. It batches everything since the previous Ready
+ * into as few Appends per peer as the limits allow.
  *
- * Limits: appendBytesMax an Append, the window of inflights.ts a peer.
+ * Limits: appendBytesMax per Append, and the window of inflights.ts per peer.
  */
 
 import type { Entry, LogIndex } from '../../../include/node.ts';
@@ -20,10 +20,10 @@ import { becomeSnapshot } from './progress.ts';
 import { askPromise } from './read-lease.ts';
 import type { Raft } from './state.ts';
 
-/** Entries cut for one Append. Peers in step are sent the same array: cut once, not once a peer. */
+/** The entries of one Append. Peers at the same index share the array, so it is sliced once. */
 type Chunk = { from: LogIndex; entries: readonly Entry[]; sizeBytes: number };
 
-/** Sends every peer what it lacks and may have. */
+/** Sends each peer the entries that it lacks, as far as flow control allows. */
 export function flushAppends(raft: Raft): void {
   assert(raft.role === Role.Leader, 'a leader replicates', raft.role);
   raft.areAppendsDue = false;
@@ -43,9 +43,9 @@ export function flushAppends(raft: Raft): void {
 }
 
 /**
- * A peer in step is owed an Append if it does not know the newest commit index. That index goes
- * along with the next entries; only when none come within a tick, or when a read of the peer waits
- * for it, does it travel alone: a lone put costs each follower one exchange instead of two.
+ * Schedules an Append for a peer in Replicate that has not been sent the latest commit index. That
+ * index normally goes out with the next entries. It is sent alone only if none follow within a tick
+ * or a read on the peer waits for it, so a single put costs each follower one exchange, not two.
  */
 export function oweCommit(raft: Raft, progress: Progress): void {
   if (progress.state !== ProgressState.Replicate) return;
@@ -54,11 +54,11 @@ export function oweCommit(raft: Raft, progress: Progress): void {
   raft.areAppendsDue = true;
 }
 
-/** Tells one peer that the leader lives, what is committed, and the newest read sequence. */
+/** Sends a peer a heartbeat with the commit index and the latest read sequence number. */
 export function sendHeartbeat(raft: Raft, progress: Progress): void {
   const message = draft(raft, MessageType.Heartbeat, progress.id);
   message.reject = !askPromise(raft, progress, message) && !isAnswerNeeded(raft, progress);
-  // Not beyond match: the peer's log is only known to agree up to there.
+  // Cap it at match: the peer's log is only known to agree up to there.
   message.commit = Math.min(progress.match, raft.log.commitIndex);
   message.logTerm = Math.max(0, termAt(raft.log, message.commit));
   message.context = raft.reads.sequence;
@@ -66,7 +66,7 @@ export function sendHeartbeat(raft: Raft, progress: Progress): void {
   post(raft, message);
 }
 
-/** Whether the answer to a heartbeat can tell anything; if not, both sides are left to sleep. */
+/** Returns whether the leader needs a heartbeat reply. Skipping it lets both sides stay idle. */
 function isAnswerNeeded(raft: Raft, { isActive, state, match }: Progress): boolean {
   if (!isActive || raft.reads.running.length > 0 || raft.transferTarget !== NO_NODE) return true;
   return state !== ProgressState.Replicate || match < lastIndexOf(raft.log);
@@ -102,7 +102,7 @@ function isBehindLog(raft: Raft, progress: Progress): boolean {
   return progress.next <= raft.log.startIndex;
 }
 
-/** A dead peer would only waste a stream: it is asked for once the peer has been heard of. */
+/** Requests a snapshot for a peer, but only if it is active: a dead peer would waste a transfer. */
 function wantSnapshot(raft: Raft, progress: Progress): void {
   if (!progress.isActive) return;
   becomeSnapshot(progress, raft.log.startIndex);
@@ -127,7 +127,7 @@ function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): 
   post(raft, message);
 }
 
-/** Cuts the entries from `from` that fit one Append, unless `chunk` holds them already. */
+/** Fills `chunk` with the entries from `from` that fit in one Append, unless it has them. */
 function cutChunk(raft: Raft, from: LogIndex, chunk: Chunk): void {
   if (chunk.from === from) return;
   const { log, settings } = raft;

@@ -1,5 +1,5 @@
 /**
- * The four roles and every way from one to another (thesis figure 3.3, with 9.6's pre-candidate).
+ * The four roles and all transitions between them (thesis figure 3.3, plus 9.6's pre-candidate).
  *
  *              timeout, hint              majority would vote
  *   Follower ----------------> PreCandidate ----------------> Candidate
@@ -7,7 +7,7 @@
  *      |  +---- leader, loss -------+----- leader, loss -------+    v
  *      +------------ later term, no quorum heard ---------------- Leader
  *
- * A transition leaves nothing of the old role behind: votes, transfer and waiting reads end here.
+ * A transition clears the old role's state: votes, any leadership transfer and waiting reads.
  */
 
 import type { NodeId, Term } from '../../../include/node.ts';
@@ -21,7 +21,7 @@ import { refuseReads } from './read-index.ts';
 import type { Raft } from './state.ts';
 import { drawElectionTimeout } from './state.ts';
 
-/** Follows `leader`, or nobody yet, in `term`. */
+/** Becomes a follower of `leader` in `term`. `leader` is NO_NODE if it is not known yet. */
 export function becomeFollower(raft: Raft, term: Term, leader: NodeId, reason: string): void {
   assert(term >= raft.term, 'terms never fall', term, raft.term);
   assert(leader !== raft.id, 'nobody follows himself', raft.id);
@@ -33,12 +33,12 @@ export function becomeFollower(raft: Raft, term: Term, leader: NodeId, reason: s
   }
   if (isNewRole) enterRole(raft, Role.Follower, reason);
   if (isNewTerm || isNewRole) refuseReads(raft);
-  // Whoever led before leads anew in a new term, if at all: that is worth an event.
+  // If the same member leads the new term, clear it first so that a leader event is emitted.
   if (isNewTerm && raft.leader === leader) raft.leader = NO_NODE;
   followLeader(raft, leader);
 }
 
-/** Notes who leads. A leader heard of ends any haste. */
+/** Records the current leader. A new leader ends fast election retries (hints.ts). */
 export function followLeader(raft: Raft, leader: NodeId): void {
   if (leader !== NO_NODE) {
     raft.electionElapsedTicks = 0;
@@ -52,7 +52,7 @@ export function followLeader(raft: Raft, leader: NodeId): void {
   drawElectionTimeout(raft);
 }
 
-/** Asks whether an election could be won; term and vote stay (thesis 9.6). */
+/** Becomes a pre-candidate, leaving the term and vote unchanged (thesis 9.6). */
 export function becomePreCandidate(raft: Raft, reason: string): void {
   assert(raft.role !== Role.Leader, 'a leader does not campaign', raft.term);
   enterRole(raft, Role.PreCandidate, reason);
@@ -60,7 +60,7 @@ export function becomePreCandidate(raft: Raft, reason: string): void {
   setLeader(raft, NO_NODE);
 }
 
-/** Campaigns in a new term, with a vote for itself that counts once it is on disk. */
+/** Becomes a candidate in the next term and votes for itself. The vote counts once it is synced. */
 export function becomeCandidate(raft: Raft, reason: string): void {
   assert(raft.role !== Role.Leader, 'a leader does not campaign', raft.term);
   raft.term += 1;
@@ -70,7 +70,7 @@ export function becomeCandidate(raft: Raft, reason: string): void {
   setLeader(raft, NO_NODE);
 }
 
-/** Leads, from a won election. */
+/** Becomes the leader after winning an election. */
 export function becomeLeader(raft: Raft): void {
   assert(raft.role === Role.Candidate, 'only a candidate becomes leader', raft.role);
   assert(raft.vote === raft.id, 'a leader voted for itself', raft.vote);
@@ -84,7 +84,7 @@ export function becomeLeader(raft: Raft): void {
   const own = raft.progress.get(raft.id);
   if (own !== undefined) {
     own.isActive = true;
-    own.promisedUntilMs = Number.POSITIVE_INFINITY; // As long as it leads.
+    own.promisedUntilMs = Number.POSITIVE_INFINITY; // For as long as it leads.
   }
   raft.lease.isGivenUp = false;
   openTerm(raft);

@@ -1,9 +1,9 @@
 /**
- * The state of one core: a plain object, made by createRaft, changed only by the functions of this
- * folder. Others read it through status.ts.
+ * The state of the Raft core: a plain object that createRaft creates and only the functions in this
+ * folder modify. Other code reads it through status.ts.
  *
- * Server state as in figure 3.1 of the thesis (term, vote, log, commit index; next and match index
- * by peer), and what kvorum adds: reads, transfer, hints, and the queues that a Ready empties.
+ * It holds the server state of thesis figure 3.1 (term, vote, log, commit index, and next and match
+ * index per peer), plus reads, leadership transfer, hints, and the queues that a Ready drains.
  */
 
 import type {
@@ -34,7 +34,7 @@ import { createWrites } from './writes.ts';
 
 const NO_LEASE: ReadLeaseOptions = { promiseMs: 0, nowMs: 0, boundMs: 0 };
 
-/** The options that stay in force. */
+/** The options that the core keeps using after start-up. */
 export type RaftSettings = Omit<
   RaftOptions,
   'id' | 'snapshot' | 'hardState' | 'entries' | 'applied' | 'readLease' | 'claim'
@@ -42,39 +42,39 @@ export type RaftSettings = Omit<
 
 /** A read that waits for a read index. */
 export type PendingRead = {
-  /** The member that asks; the own id for a read of this member. */
+  /** The requesting member; this member's id for a local read. */
   readonly from: NodeId;
-  /** Of this member: the number given to readIndex. Of another: its read sequence. */
+  /** For a local read, the id passed to readIndex. Otherwise the requester's read sequence. */
   readonly id: number;
 };
 
-/** The reads of one member; read-index.ts tells how they move. */
+/** A member's pending reads; see read-index.ts. */
 export type Reads = {
-  /** Of the newest round; never used twice, not even across restarts but for chance. */
+  /** The latest round's number. It starts at random, so reuse after a restart is improbable. */
   sequence: number;
-  /** Asked since the running round began. */
+  /** Reads requested since the running round began. */
   open: PendingRead[];
-  /** Of the round under way; empty when none is. */
+  /** The reads of the running round; empty if no round is running. */
   running: PendingRead[];
   /** On a leader: the commit index when the round began. */
   runningIndex: LogIndex;
-  /** On a follower: how long the leader has owed an answer. */
+  /** On a follower: how long it has waited for the leader's reply. */
   runningTicks: number;
 };
 
-/** Time and promises; read-lease.ts tells what they are for. All in milliseconds of its clock. */
+/** Read-lease state; see read-lease.ts. Times are in milliseconds on this member's clock. */
 export type ReadLease = {
-  /** As told last. */
+  /** The time last passed to tellTime. */
   nowMs: number;
-  /** For how long it promises its leader to elect nobody else, and asks others to; 0: not. */
+  /** The duration of the promises that this member gives and requests; 0 disables leases. */
   readonly promiseMs: number;
-  /** Until then it has promised. */
+  /** When this member's promise not to elect another leader expires. */
   boundUntilMs: number;
-  /** On a leader: when it was asked for a read index last. */
+  /** On a leader: when the last round of reads started. */
   readMs: number;
-  /** On a leader: it has told another to campaign, and cannot rely on promises in this term. */
+  /** On a leader: it has sent TimeoutNow and cannot rely on promises for the rest of the term. */
   isGivenUp: boolean;
-  /** Rounds of reads that a lease has granted, since the start. */
+  /** The number of read rounds granted under a lease since start-up. */
   leasedRounds: number;
 };
 
@@ -89,7 +89,7 @@ export type Outbox = {
   events: RaftEvent[];
 };
 
-/** One core. */
+/** The state of one member's Raft core. */
 export type Raft = {
   readonly id: NodeId;
   readonly settings: RaftSettings;
@@ -103,52 +103,52 @@ export type Raft = {
   readonly log: Log;
   readonly writes: Writes;
 
-  /** Those that the log holds; `configuration` is the last one, in force. */
+  /** The configurations in the log. `configuration` is the latest, which is the active one. */
   readonly configurations: Configurations;
   configuration: Configuration;
   /** All members by id, this one included. */
   readonly progress: Map<NodeId, Progress>;
-  /** All but this one, ascending; and the seats of the voters: see assignSeats. */
+  /** The peers in ascending id order, then the progress that counts per voter (assignSeats). */
   others: Progress[];
   voters: Progress[];
   outgoing: Progress[];
 
-  /** Answers to the campaign under way, the own one included. */
+  /** The votes of the current pre-vote or election, including this member's own. */
   readonly votes: Map<NodeId, boolean>;
   /**
-   * Since a leader was heard of, a vote was granted or a campaign began; on a leader, since it last
-   * checked its quorum.
+   * Ticks since this member heard from a leader, granted a vote or started a campaign. On a leader:
+   * ticks since the last quorum check.
    */
   electionElapsedTicks: number;
   /** When electionElapsedTicks reaches it, this member campaigns. */
   electionTimeoutTicks: number;
   heartbeatElapsedTicks: number;
-  /** Since a leader was heard of. */
+  /** Ticks since this member last heard from a leader. */
   silentTicks: number;
-  /** The term when the time began within which terms may grow by TERM_JUMP_MAX: admission.ts. */
+  /** The term at the start of the window in which it may grow by TERM_JUMP_MAX (admission.ts). */
   windowTerm: Term;
   windowTicks: number;
-  /** Whether a term was refused, and reported, within that time. */
+  /** Whether a rejected term has already been reported in that window. */
   hasReportedTerm: boolean;
-  /** Campaigns that may still follow each other quickly; 0 outside a hinted election. */
+  /** The fast election retries that remain; 0 outside a hinted election (hints.ts). */
   hastyCampaignsLeft: number;
-  /** Members whose connection broke and that were neither reached nor heard of since. */
+  /** Members whose connection broke and that have neither reconnected nor sent a message since. */
   readonly lostPeers: Set<NodeId>;
 
-  /** It holds other entries than its leader, or as a leader than most voters: agreement.ts. */
+  /** Its entries differ from its leader's or, on a leader, from most voters' (agreement.ts). */
   isContradicted: boolean;
-  /** It does not campaign: see abstain.ts. */
+  /** This member does not campaign; see abstain.ts. */
   isAbstaining: boolean;
   /** It does not campaign yet, because a peer may know that its directory is a replacement. */
   isAwaitingPeers: boolean;
-  /** A leader has contradicted entries that are committed here: see memory-loss.ts. Final. */
+  /** A leader has contradicted entries committed here (memory-loss.ts). Never reset. */
   isDiverged: boolean;
 
   /** On a leader: the index of its first entry; reads wait until that is committed (thesis 6.4). */
   termStartIndex: LogIndex;
-  /** On a leader: the bytes of the entries behind the commit index. */
+  /** On a leader: the total size of the entries after the commit index. */
   uncommittedBytes: number;
-  /** On a leader: some peer may have something to be sent. */
+  /** On a leader: an Append may be due for some peer. */
   areAppendsDue: boolean;
   transferTarget: NodeId;
   transferElapsedTicks: number;
@@ -159,10 +159,10 @@ export type Raft = {
 };
 
 /**
- * Makes a core from what the disk holds. It starts as a follower.
+ * Creates a core from the state on disk. It starts as a follower.
  *
- * A log whose last entry is of a later term than the hard state is what a crash between two records
- * of one write leaves: that write was never confirmed, so no vote of that term was sent either.
+ * A crash between two records of one write can leave a last entry whose term is higher than the
+ * hard state's. That write was never confirmed, so no vote was sent in that term either.
  */
 export function createRaft(options: RaftOptions): Raft {
   checkOptions(options);
@@ -227,9 +227,9 @@ export function isVoter(raft: Raft): boolean {
 }
 
 /**
- * Whether this member may campaign: its vote counts, or it did until an entry that may not be
- * committed. Then its log may be the only one that can win, though its own vote does not count in
- * it (thesis 4.2.2).
+ * Returns whether this member may campaign. It must be a voter, or have been one until an entry
+ * that may be uncommitted. In that case its log may be the only one that can win, although its own
+ * vote does not count (thesis 4.2.2).
  */
 export function mayCampaign(raft: Raft): boolean {
   if (raft.isAbstaining || raft.isAwaitingPeers || raft.isDiverged) return false;
@@ -242,9 +242,9 @@ export function mayCampaign(raft: Raft): boolean {
 }
 
 /**
- * Draws the next election timeout: from [n, 2n) ticks, so that members rarely campaign together
- * (thesis 3.4). After a hint that the leader is gone, from a range as wide as the voters are many,
- * in units of the stagger, for a bounded number of campaigns: see hints.ts.
+ * Picks the next election timeout at random from [n, 2n) ticks, so that members rarely campaign at
+ * the same time (thesis 3.4). After a hint that the leader is lost, a limited number of campaigns
+ * use a shorter range of one stagger interval per voter; see hints.ts.
  */
 export function drawElectionTimeout(raft: Raft): void {
   const { electionTicks, lostLeaderStaggerTicks, randomBelow } = raft.settings;
@@ -257,8 +257,8 @@ export function drawElectionTimeout(raft: Raft): void {
 }
 
 /**
- * The ticks after which this member, which does not lead, campaigns. Never in haste while its
- * election is only slow: another would wait for the same disks, and end the votes that others gave.
+ * Returns the ticks after which this non-leader campaigns. An election that is merely slow is not
+ * retried early: a new one would wait for the same disks and void the votes already granted.
  */
 export function campaignTicks(raft: Raft): number {
   const { electionTimeoutTicks, settings } = raft;
@@ -266,13 +266,13 @@ export function campaignTicks(raft: Raft): number {
   return Math.max(electionTimeoutTicks, settings.electionTicks);
 }
 
-/** Whether a candidate's own vote is on its way to the disk, or nobody has refused it yet. */
+/** Returns whether this is a candidate that has not synced its own vote or has no rejection yet. */
 function awaitsVotes({ role, votes, id }: Raft): boolean {
   if (role !== Role.Candidate) return false;
   return !votes.has(id) || ![...votes.values()].includes(false);
 }
 
-/** Makes the last configuration of the log the one in force, if it is not yet. */
+/** Activates the latest configuration in the log, unless it is already active. */
 export function enforceConfiguration(raft: Raft): void {
   const { index, configuration } = newestOf(raft.configurations);
   if (configuration === raft.configuration) return;
@@ -280,7 +280,7 @@ export function enforceConfiguration(raft: Raft): void {
   raft.outbox.events.push({ kind: 'configuration', index, of: configuration });
 }
 
-/** Progress is kept of members that stay. */
+/** Switches to a configuration, keeping the progress of the members that remain. */
 function installConfiguration(raft: Raft, configuration: Configuration): void {
   const { voters, outgoing, learners } = configuration;
   const { inflightMessagesMax, inflightBytesMax } = raft.settings;
@@ -296,7 +296,7 @@ function installConfiguration(raft: Raft, configuration: Configuration): void {
     const progress = createProgress(id, inflightMessagesMax, inflightBytesMax);
     resetProgress(progress, lastIndexOf(raft.log));
     if (id === raft.id) progress.claim = raft.claim;
-    // It had no time yet to be heard of: the next check of the quorum must not count that.
+    // A new member has had no time to respond, so the next quorum check counts it as active.
     progress.isActive = raft.role === Role.Leader;
     raft.progress.set(id, progress);
   }
@@ -323,7 +323,7 @@ export function assignSeats(raft: Raft): void {
 }
 
 function createReads(settings: RaftSettings): Reads {
-  // A late answer to a read of an earlier life must not answer one of this life: start elsewhere.
+  // Start at random, so that a late reply from before a restart cannot match a new read.
   const sequence = settings.randomBelow(2 ** 31) * 2 ** 20;
   return { sequence, open: [], running: [], runningIndex: 0, runningTicks: 0 };
 }

@@ -1,4 +1,4 @@
-/** How others read a core. The single getters are for hot paths, raftStatus for people. */
+/** Read-only accessors for the core. Use the single getters on hot paths, raftStatus to report. */
 
 import type {
   Entry,
@@ -14,27 +14,27 @@ import { entryAt, lastIndexOf, lastTermOf, sliceLog, termAt } from './log.ts';
 import type { Raft } from './state.ts';
 import { campaignTicks, isSelfAdmitted, isVoter, mayCampaign } from './state.ts';
 
-/** Whether this member leads, as far as it knows. */
+/** Returns whether this member is the leader, as far as it knows. */
 export function isLeader(raft: Raft): boolean {
   return raft.role === Role.Leader;
 }
 
-/** The member that leads, as far as this one knows; NO_NODE if it knows none. */
+/** Returns the leader that this member knows of, or NO_NODE. */
 export function leaderOf(raft: Raft): NodeId {
   return raft.leader;
 }
 
-/** The current term. */
+/** Returns the current term. */
 export function termOf(raft: Raft): Term {
   return raft.term;
 }
 
-/** The index of the last entry: after an accepted proposal, the proposal's. */
+/** Returns the index of the last entry. After an accepted proposal, that is the proposal's. */
 export function lastIndex(raft: Raft): LogIndex {
   return lastIndexOf(raft.log);
 }
 
-/** The last index known to be committed. */
+/** Returns the last index known to be committed. */
 export function commitIndex(raft: Raft): LogIndex {
   return raft.log.commitIndex;
 }
@@ -44,35 +44,35 @@ export function isCommitOfTerm({ log, term }: Raft): boolean {
   return termAt(log, log.commitIndex) === term;
 }
 
-/** The place before the first entry in memory. */
+/** Returns the index before the first entry in memory. */
 export function startIndex(raft: Raft): LogIndex {
   return raft.log.startIndex;
 }
 
-/** The term of the entry at that place. */
+/** Returns the term at startIndex, the index before the first entry in memory. */
 export function startTerm(raft: Raft): Term {
   return raft.log.startTerm;
 }
 
-/** An entry that is in memory, as is every one that was not handed out and applied. */
+/** Returns the entry at `index`, which must be in memory. Unapplied entries always are. */
 export function entryOf({ log }: Raft, index: LogIndex): Entry {
   return entryAt(log, index);
 }
 
-/** The last entries that are in memory, ascending. */
+/** Returns up to `countMax` of the last entries in memory, in ascending order. */
 export function newestEntries({ log }: Raft, countMax: number): readonly Entry[] {
   const last = lastIndexOf(log);
   return sliceLog(log, Math.max(log.startIndex, last - countMax) + 1, last);
 }
 
-/** The ticks until this member campaigns, and of how many; 0 of 0 where it never does. */
+/** Returns the remaining and total ticks of the election timer; both 0 if it cannot campaign. */
 export function campaignTimer(raft: Raft): { readonly leftTicks: number; readonly ticks: number } {
   if (isLeader(raft) || !mayCampaign(raft)) return { leftTicks: 0, ticks: 0 };
   const ticks = campaignTicks(raft);
   return { leftTicks: Math.max(0, ticks - raft.electionElapsedTicks), ticks };
 }
 
-/** Everything worth telling, copied. */
+/** Returns a copy of the core's state for status reports. */
 export function raftStatus(raft: Raft): RaftStatus {
   const { log, writes } = raft;
   return {

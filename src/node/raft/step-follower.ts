@@ -1,6 +1,6 @@
 /**
- * What a follower does with what its leader sends: the receiver's half of AppendEntries (thesis
- * figure 3.1, 3.5), heartbeats, snapshots (5.1) and the order to campaign (3.10).
+ * Handles the leader's messages on a follower: the receiver side of AppendEntries (thesis figure
+ * 3.1, 3.5), heartbeats, snapshots (5.1) and TimeoutNow (3.10).
  *
  * A message that contradicts committed entries changes no entry: see memory-loss.ts.
  */
@@ -29,7 +29,7 @@ import type { Raft } from './state.ts';
 import { enforceConfiguration, mayCampaign } from './state.ts';
 import { forgetWritesFrom } from './writes.ts';
 
-/** Handles a message of the leader in the current term. */
+/** Handles a message from the leader of the current term. */
 export function stepFollower(
   raft: Raft,
   message: Message,
@@ -49,7 +49,7 @@ export function stepFollower(
       if (snapshot !== undefined) handleSnapshot(raft, message, snapshot);
       return;
     case MessageType.ReadIndexReply:
-      // A read index is the leader's commit index, and that entry is of the leader's term.
+      // A read index is the leader's commit index, and that entry is from the leader's term.
       if (message.reject || checkCommitted(raft, message.index, message.term)) {
         handleReadIndexReply(raft, message);
       }
@@ -87,7 +87,7 @@ function handleAppend(raft: Raft, message: Message): void {
   acknowledge(raft, Math.max(lastNewIndex, log.commitIndex));
 }
 
-/** The slot of the first entry that the log lacks or has otherwise; the count if none. */
+/** Returns the slot of the first entry that is missing or conflicts, or entries.length if none. */
 function findConflict(raft: Raft, entries: readonly Entry[]): number {
   const { log } = raft;
   for (let slot = 0; slot < entries.length; slot += 1) {
@@ -99,7 +99,7 @@ function findConflict(raft: Raft, entries: readonly Entry[]): number {
   return entries.length;
 }
 
-/** Takes the entries from `slot`; whatever the log has from `index` on gives way (figure 3.1). */
+/** Truncates the log from `index` and appends `entries` from `slot` on (thesis figure 3.1). */
 function takeEntries(raft: Raft, entries: readonly Entry[], slot: number, index: LogIndex): void {
   if (index <= lastIndexOf(raft.log)) {
     forgetWritesFrom(raft.writes, index);
@@ -115,8 +115,8 @@ function takeEntries(raft: Raft, entries: readonly Entry[], slot: number, index:
 }
 
 /**
- * Tells the leader where the logs may still agree: the last entry at or before its own that is not
- * of a later term, so that a whole term is skipped a round trip (Raft paper 5.3).
+ * Rejects an Append with a hint: the last local entry at or before the Append's index whose term is
+ * not higher than the Append's logTerm. Each round trip thus skips a whole term (Raft paper 5.3).
  */
 function refuseAppend(raft: Raft, message: Message): void {
   const { log } = raft;
@@ -155,7 +155,7 @@ function handleSnapshot(raft: Raft, message: Message, snapshot: SnapshotMeta): v
     return;
   }
   if (termAt(log, snapshot.index) === snapshot.term && !raft.isContradicted) {
-    // The log has it all: it is enough to know that it is committed.
+    // The log already has every entry that the snapshot covers, so just commit them.
     commitTo(log, snapshot.index);
     acknowledge(raft, snapshot.index);
     return;
@@ -171,8 +171,8 @@ function handleSnapshot(raft: Raft, message: Message, snapshot: SnapshotMeta): v
 }
 
 /**
- * Entries follow on each other and on `index`, in terms that do not fall and are not to come;
- * configurations can be understood.
+ * Returns whether an Append is valid: its entries are consecutive after `index`, their terms
+ * neither decrease nor exceed the message's term, and its configurations can be decoded.
  */
 function isWellFormed(message: Message): boolean {
   let { index, logTerm: term } = message;

@@ -1,6 +1,7 @@
 /**
- * What a leader does with what members answer: acknowledgements move match and commit indexes,
- * refusals find where logs agree, echoes confirm reads (thesis 3.5, 3.6.2, 6.4).
+ * Handles members' replies on the leader: acknowledgements advance the match and commit indexes,
+ * rejections locate where the logs match, and heartbeat replies confirm reads (thesis 3.5, 3.6.2,
+ * 6.4).
  */
 
 import type { Message } from '../../../include/node.ts';
@@ -20,14 +21,14 @@ import { becomeFollower } from './role.ts';
 import type { Raft } from './state.ts';
 import { continueTransfer } from './transfer.ts';
 
-/** Handles a message of a member in the current term. */
+/** Handles a message from a member in the current term. */
 export function stepLeader(raft: Raft, message: Message): void {
   assert(raft.role === Role.Leader, 'a leader leads', raft.role);
   const progress = raft.progress.get(message.from);
   if (progress === undefined) return;
   if (!progress.isActive) {
     progress.isActive = true;
-    raft.areAppendsDue = true; // A snapshot may have waited for this.
+    raft.areAppendsDue = true; // A snapshot may be waiting for the member to become active.
   }
   switch (message.type) {
     case MessageType.AppendReply:
@@ -70,8 +71,9 @@ function handleAcknowledgement(raft: Raft, progress: Progress, message: Message)
 }
 
 /**
- * The member holds other entries: from now on it is sent nothing but what compares. If most voters
- * do, it is this leader that is wrong: one of them takes over.
+ * Handles a member's report that its entries differ in content. The leader then sends it only empty
+ * Appends, which repeat the comparison. If a majority of voters differs, the leader is the one that
+ * is wrong, and it hands leadership to one of them.
  */
 function takeDifference(raft: Raft, progress: Progress): void {
   progress.differs = true;
@@ -89,8 +91,8 @@ function differenceOf(progress: Progress): number {
 }
 
 /**
- * The member's hint skips terms of its log that ours lacks; looking the hint's term up here skips
- * terms of ours that its log lacks.
+ * Handles a rejected Append. The member's hint skips terms that only its log has. Looking up the
+ * hint's term in the leader's log skips terms that only the leader has.
  */
 function handleRefusal(raft: Raft, progress: Progress, message: Message): void {
   const { log } = raft;
@@ -102,8 +104,8 @@ function handleRefusal(raft: Raft, progress: Progress, message: Message): void {
 }
 
 function handleHeartbeatReply(raft: Raft, progress: Progress, message: Message): void {
-  // Silence since the last tick: Appends or their replies were lost, and with a full window or a
-  // probe out nothing would ever move again. One Append finds out.
+  // No AppendReply since the last heartbeat suggests lost messages. With a full window or a probe
+  // in flight, replication would stall forever, so send one Append to find out.
   const isBehind = progress.match < lastIndexOf(raft.log);
   const isProbing = progress.state === ProgressState.Probe;
   if (!progress.hasReplied && (isBehind || isProbing)) {

@@ -1,10 +1,10 @@
 /**
- * Where messages enter. Terms are compared here and nowhere else (thesis 3.3): a later one is
- * adopted, an earlier one is answered so that its sender learns of the later, and only messages of
- * the current term reach the roles.
+ * The entry point for incoming messages, and the only place that compares their terms (thesis 3.3).
+ * A higher term is adopted. A message from a lower term is rejected so that its sender learns the
+ * current one. Only messages of the current term reach the role handlers.
  *
- * A message may be old, doubled, reordered or senseless: it is then ignored. So is that of a
- * stranger (admission.ts).
+ * Stale, duplicated, reordered or nonsensical messages are ignored, as are messages from
+ * non-members (admission.ts).
  */
 
 import type { Message, NodeId, SnapshotMeta, Term } from '../../../include/node.ts';
@@ -20,17 +20,17 @@ import { stepFollower } from './step-follower.ts';
 import { stepLeader } from './step-leader.ts';
 
 /**
- * Takes in one message of another member.
+ * Processes one message from another member.
  *
- * @param message borrowed; its entries are kept, never copied
+ * @param message borrowed; its entries are retained without being copied
  */
 export function step(raft: Raft, message: Message): void {
   enter(raft, message, undefined);
 }
 
 /**
- * Takes in a snapshot that has arrived whole. Whether it is taken shows in the next Ready: its
- * `snapshot` is set, or the log had it all and what arrived can be thrown away.
+ * Processes a fully received snapshot. If the core accepts it, the next Ready has `snapshot` set.
+ * Otherwise the snapshot is not needed and the caller can discard it.
  *
  * @param from the leader that sent it
  * @param term the term it was sent in
@@ -44,7 +44,7 @@ export function stepSnapshot(raft: Raft, from: NodeId, term: Term, snapshot: Sna
   enter(raft, message, snapshot);
 }
 
-/** @param snapshot what a message of type Snapshot brings; without it such a message is empty */
+/** Dispatches a message. A Snapshot message installs nothing unless `snapshot` is given. */
 function enter(raft: Raft, message: Message, snapshot: SnapshotMeta | undefined): void {
   if (message.to !== raft.id || message.from === raft.id) return;
   if (!isHeard(raft, message)) return;
@@ -86,10 +86,10 @@ function enter(raft: Raft, message: Message, snapshot: SnapshotMeta | undefined)
   }
 }
 
-/** Adopts the later term of a message, unless it is none yet; false to ignore the message. */
+/** Adopts a message's higher term, except for pre-votes. Returns false to ignore the message. */
 function admitLaterTerm(raft: Raft, message: Message): boolean {
   const { type, reject } = message;
-  // Both are of a term that nobody is in: the one asks about it, the other answers.
+  // A PreVote and a granted reply carry a proposed term that no member has entered yet.
   const isPreVote = type === MessageType.PreVote || (type === MessageType.PreVoteReply && !reject);
   if (!isPreVote && !mayBringTerm(message)) return false;
   if (!isTermNear(raft, message)) return false;
@@ -116,9 +116,10 @@ function admitLaterTerm(raft: Raft, message: Message): boolean {
 }
 
 /**
- * Whether a leader was heard of within an election timeout: then nobody else is voted for, since
- * whoever asks is cut off or hasty (thesis 4.2.3). A leader hears of itself as long as check-quorum
- * lets it lead. What was promised holds though its leader is lost.
+ * Returns whether this member must ignore vote requests. That is so if it heard from a leader
+ * within an election timeout, since the candidate is then partitioned or too early (thesis 4.2.3).
+ * A leader counts as hearing from itself while it passes check-quorum. A read-lease promise holds
+ * even after the leader is lost.
  */
 function hasLease(raft: Raft): boolean {
   if (isBound(raft)) return true;
@@ -126,9 +127,9 @@ function hasLease(raft: Raft): boolean {
 }
 
 /**
- * Tells the sender about the current term where that moves the cluster on. A leader of an earlier
- * term that still reaches us would otherwise go on for ever, while we, in a later term, ignore it
- * and are ignored by those who follow it.
+ * Rejects a request from a lower term, so that its sender learns the current term. Otherwise a
+ * leader of the lower term could continue forever, while this member ignores it and is ignored by
+ * its followers.
  */
 function answerEarlierTerm(raft: Raft, message: Message): void {
   switch (message.type) {
@@ -156,7 +157,7 @@ function sendRefusal(raft: Raft, type: MessageType, message: Message): void {
   post(raft, reply);
 }
 
-/** Takes a leader's message of this term as its sign of life; false for a leader that cannot be. */
+/** Records contact with this term's leader. Returns false if the term has a different leader. */
 function hearLeader(raft: Raft, message: Message): boolean {
   if (raft.leader !== message.from && raft.leader !== NO_NODE) return false;
   if (raft.role === Role.Follower) followLeader(raft, message.from);

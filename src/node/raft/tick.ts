@@ -1,9 +1,9 @@
 /**
- * Time, as the core knows it: the loop calls tick at a steady pace.
+ * Logical time: the caller calls tick at a fixed interval.
  *
- * A leader sends heartbeats and checks that a majority answers (check-quorum: thesis 6.2, a leader
- * cut off steps down so that its clients look elsewhere). Everyone else waits for a leader to fall
- * silent (3.4).
+ * A leader sends heartbeats and checks that a majority responds (check-quorum, thesis 6.2: a
+ * partitioned leader steps down so that its clients try another member). The other members run the
+ * election timer (3.4).
  */
 
 import { NO_NODE, ProgressState, Role } from '../../../include/node.ts';
@@ -20,7 +20,7 @@ import type { Raft } from './state.ts';
 import { campaignTicks, drawElectionTimeout, mayCampaign } from './state.ts';
 import { tickTransfer } from './transfer.ts';
 
-/** Counts one tick. */
+/** Advances logical time by one tick. */
 export function tick(raft: Raft): void {
   tickTerms(raft);
   if (raft.role === Role.Leader) {
@@ -41,7 +41,7 @@ function tickElection(raft: Raft): void {
     return;
   }
 
-  // A learner cannot win and must not disturb; it only stops asking a leader that is gone.
+  // A learner cannot win and must not disrupt the cluster, so it only forgets the silent leader.
   raft.electionElapsedTicks = 0;
   drawElectionTimeout(raft);
   followLeader(raft, NO_NODE);
@@ -67,11 +67,11 @@ function tickLeader(raft: Raft): void {
   }
 }
 
-/** Whether a majority was heard of since the last check; begins to listen anew. */
+/** Returns whether a majority has responded since the last check, and resets the activity flags. */
 function checkQuorum(raft: Raft): boolean {
   const isHeard = agreedValue(raft.voters, raft.outgoing, activityOf) >= 1;
   for (const progress of raft.others) {
-    // Of a snapshot on its way the sender says what becomes of it.
+    // The outcome of a snapshot in progress is reported by its sender (snapshotSent).
     const isSilent = !progress.isActive && progress.state !== ProgressState.Snapshot;
     if (isSilent) progress.keptFrom = NOT_KEPT;
     progress.isActive = false;

@@ -1,12 +1,12 @@
-/** How long the core can be left alone: until which tick its ticks only count. */
+/** Computes how many ticks can be deferred because they would only advance counters. */
 
 import { NO_NODE, ProgressState, Role } from '../../../include/node.ts';
 import { boundTicks } from './read-lease.ts';
 import { campaignTicks, type Raft } from './state.ts';
 
 /**
- * The ticks until one has something to do, that one included; at least 1. Those before it change
- * nothing but counters: so they may be counted later, as long as nothing else happens meanwhile.
+ * Returns the number of ticks up to and including the next one that has work to do; at least 1. The
+ * earlier ticks only advance counters, so they can be deferred until the core's next input.
  */
 export function ticksToDue(raft: Raft): number {
   return Math.max(1, raft.role === Role.Leader ? ticksOfLeader(raft) : ticksOfOthers(raft));

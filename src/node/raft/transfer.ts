@@ -1,10 +1,10 @@
 /**
- * Handing leadership over (thesis 3.10): the leader takes no more proposals, waits until the target
- * has its whole log, and tells it to campaign at once. The target's votes are asked with
- * CONTEXT_TRANSFER, so that those who still hear the old leader answer too.
+ * Leadership transfer (thesis 3.10). The leader stops accepting proposals, waits until the target
+ * has its whole log, and sends it TimeoutNow. The target requests votes with CONTEXT_TRANSFER, so
+ * that members that still hear from the old leader vote too.
  *
- * It ends with a later term, or after an election timeout with the event transfer-aborted. Should
- * the target win after that, it is an election like any other.
+ * A transfer ends with a higher term, or with a transfer-aborted event after an election timeout.
+ * If the target wins after that, it is an ordinary election.
  */
 
 import type { NodeId } from '../../../include/node.ts';
@@ -15,7 +15,7 @@ import { draft, post } from './message.ts';
 import type { Progress } from './progress.ts';
 import type { Raft } from './state.ts';
 
-/** Starts to hand leadership to `target`; a transfer to another member under way is aborted. */
+/** Starts transferring leadership to `target`, aborting any transfer to another member. */
 export function transferLeader(raft: Raft, target: NodeId): TransferResult {
   if (raft.role !== Role.Leader) return TransferResult.NotLeader;
   if (target === raft.id) return TransferResult.AlreadyLeader;
@@ -27,13 +27,13 @@ export function transferLeader(raft: Raft, target: NodeId): TransferResult {
   if (raft.transferTarget !== NO_NODE) abortTransfer(raft, 'another target was chosen');
   raft.transferTarget = target;
   raft.transferElapsedTicks = 0;
-  progress.isAppendOwed = true; // Finds out at once whether anything was lost on the way.
+  progress.isAppendOwed = true; // Detects lost Appends immediately.
   raft.areAppendsDue = true;
   continueTransfer(raft, progress);
   return TransferResult.Accepted;
 }
 
-/** Sends the order if `progress` is the target's and it has caught up; harmless if it had it. */
+/** Sends TimeoutNow if `progress` is the transfer target and has caught up. Safe to repeat. */
 export function continueTransfer(raft: Raft, progress: Progress): void {
   if (progress.id !== raft.transferTarget) return;
   if (progress.match !== lastIndexOf(raft.log)) return;
@@ -41,7 +41,7 @@ export function continueTransfer(raft: Raft, progress: Progress): void {
   post(raft, draft(raft, MessageType.TimeoutNow, progress.id));
 }
 
-/** Counts a tick of a transfer under way. */
+/** Advances the timeout of a leadership transfer in progress by one tick. */
 export function tickTransfer(raft: Raft): void {
   if (raft.transferTarget === NO_NODE) return;
   raft.transferElapsedTicks += 1;
@@ -50,7 +50,7 @@ export function tickTransfer(raft: Raft): void {
   }
 }
 
-/** Goes on leading. */
+/** Aborts the leadership transfer; this member remains the leader. */
 export function abortTransfer(raft: Raft, reason: string): void {
   assert(raft.transferTarget !== NO_NODE, 'a transfer is under way', raft.id);
   raft.outbox.events.push({ kind: 'transfer-aborted', target: raft.transferTarget, reason });

@@ -1,11 +1,12 @@
 /**
- * What was handed to the disk, and what the disk has confirmed.
+ * Tracks which writes were handed to the disk and which have been synced.
  *
- * A leader counts its own copy of an entry, and a candidate its vote for itself, only once they are
- * synced here, though it sends to others at once (thesis 10.2.1). Each Ready that must be synced
- * gets a number; the core remembers what each covers. When entries are overwritten while their
- * write is under way, the writes that carried them are cut back at once: a late report can then
- * confirm nothing but what is still in the log, even if the same index and term came back since.
+ * A leader counts its own copy of an entry, and a candidate its own vote, only after the local
+ * sync, although the leader sends entries to peers at once (thesis 10.2.1). Each Ready that needs a
+ * sync gets a write number, and the core records what that write covers. When entries are
+ * overwritten while their write is in flight, the write's range is reduced immediately. A late
+ * confirmation then covers only entries that are still in the log, even if the same index and term
+ * have reappeared since.
  *
  * Invariants: persistedIndex <= handedIndex; pending numbers ascend, and no pending write covers
  * more than handedIndex.
@@ -15,16 +16,16 @@ import type { HardState, LogIndex, NodeId, Term } from '../../../include/node.ts
 import { assert } from '../../assert.ts';
 import { Ring } from '../../ring.ts';
 
-/** One write under way. */
+/** One write in flight. */
 type Write = {
   readonly number: number;
-  /** The last entry it and those before it leave on disk; lowered when entries are overwritten. */
+  /** The last index on disk after this write; lowered when entries are overwritten. */
   lastIndex: LogIndex;
   readonly term: Term;
   readonly vote: NodeId;
 };
 
-/** The disk as the core knows it. */
+/** The core's view of the disk. */
 export type Writes = {
   /** The last entry handed out to be written. */
   handedIndex: LogIndex;
@@ -35,14 +36,14 @@ export type Writes = {
   /** Term and vote on disk. */
   persistedTerm: Term;
   persistedVote: NodeId;
-  /** The newest number given to a write. */
+  /** The number of the latest write started. */
   newestNumber: number;
-  /** The newest number confirmed. */
+  /** The number of the latest write confirmed. */
   confirmedNumber: number;
   readonly pending: Ring<Write>;
 };
 
-/** Makes the record for a member whose disk holds `hardState` and entries up to `lastIndex`. */
+/** Creates the write state for a disk that holds `hardState` and the entries up to `lastIndex`. */
 export function createWrites(hardState: HardState, lastIndex: LogIndex): Writes {
   return {
     handedIndex: lastIndex,
@@ -56,7 +57,7 @@ export function createWrites(hardState: HardState, lastIndex: LogIndex): Writes 
   };
 }
 
-/** Notes a write that leaves `lastIndex` and `hardState` on disk; returns its number. */
+/** Records a write that will put `lastIndex` and `hardState` on disk, and returns its number. */
 export function startWrite(writes: Writes, lastIndex: LogIndex, hardState: HardState): number {
   writes.newestNumber += 1;
   writes.handedIndex = lastIndex;
@@ -65,7 +66,7 @@ export function startWrite(writes: Writes, lastIndex: LogIndex, hardState: HardS
   return writes.newestNumber;
 }
 
-/** Takes the disk's word for all writes up to `number`. */
+/** Marks all writes up to `number` as synced. */
 export function finishWrites(writes: Writes, number: number): void {
   assert(number <= writes.newestNumber, 'a confirmed write was begun', number, writes.newestNumber);
   let write = writes.pending.peek();
@@ -79,7 +80,7 @@ export function finishWrites(writes: Writes, number: number): void {
   }
 }
 
-/** The entry at `index` and all behind it are about to be overwritten. */
+/** Stops counting the entries from `index` on as written, because they will be overwritten. */
 export function forgetWritesFrom(writes: Writes, index: LogIndex): void {
   const keptIndex = index - 1;
   if (writes.handedIndex > keptIndex) writes.handedIndex = keptIndex;
@@ -90,7 +91,7 @@ export function forgetWritesFrom(writes: Writes, index: LogIndex): void {
   }
 }
 
-/** Asserts the invariants above. */
+/** Asserts the invariants of the write state. */
 export function checkWrites(writes: Writes): void {
   const { handedIndex, persistedIndex, newestNumber, confirmedNumber, pending } = writes;
   assert(persistedIndex <= handedIndex, 'what is on disk was handed out', persistedIndex);
