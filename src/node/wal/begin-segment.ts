@@ -1,6 +1,7 @@
 /**
- * The first bytes of a segment: its head, the opening group that repeats what older segments say,
- * and zeros. With them a segment stands on its own, and older ones can go.
+ * Creates a WAL segment with its initial content: the segment header, an opening group that repeats
+ * the state from older segments, and zero fill. This makes each segment self-contained, so that
+ * older ones can be deleted.
  */
 
 import { join } from 'node:path';
@@ -21,22 +22,22 @@ import {
   segmentName,
 } from './segment-head.ts';
 
-/** What the log says where a segment begins. */
+/** The state of the log at the start of a segment. */
 export type LogState = {
   readonly hardState: HardState;
   readonly base: SnapshotMeta;
   readonly lastIndex: LogIndex;
 };
 
-/** The first bytes of a segment, and how far they reach. */
+/** The initial bytes of a segment and their extent. */
 export type SegmentBeginning = {
   readonly pieces: readonly Buffer[];
-  /** Where the next group goes. */
+  /** The file offset of the next group. */
   readonly end: number;
   readonly allocatedBytes: number;
 };
 
-/** A segment that is whole and has its name. */
+/** A segment whose initial content is synced and that has its final name. */
 export type MadeSegment = {
   readonly head: SegmentHead;
   readonly path: string;
@@ -44,7 +45,7 @@ export type MadeSegment = {
   readonly beginning: SegmentBeginning;
 };
 
-/** Makes a segment beside a running log: written as a draft, named when it is whole. */
+/** Creates a segment asynchronously: writes a temporary file, then renames it. */
 export function makeSegment(
   disk: Disk,
   directory: string,
@@ -65,7 +66,7 @@ export function makeSegment(
   });
 }
 
-/** Makes the first segment of a log, as makeSegment does, while a node starts. */
+/** Creates the first segment of a log at start-up. The synchronous version of makeSegment. */
 export function makeSegmentNow(
   disk: Disk,
   directory: string,

@@ -1,4 +1,4 @@
-/** Counters of 64 bits as two halves: six times faster than through a bigint. */
+/** Reads and writes 64-bit counters as two 32-bit halves, six times faster than via bigint. */
 
 const HALF = 0x1_0000_0000;
 
@@ -8,7 +8,7 @@ export function writeCounter(view: DataView, offset: number, value: number): voi
   view.setUint32(offset + 4, value >>> 0);
 }
 
-/** Reads a u64, big-endian. Beyond 2^53 the result is not a safe integer: the caller checks. */
+/** Reads a big-endian u64. The caller must check the result: it is inexact beyond 2^53. */
 export function readCounter(bytes: Buffer, offset: number): number {
   return bytes.readUInt32BE(offset) * HALF + bytes.readUInt32BE(offset + 4);
 }

@@ -1,34 +1,35 @@
 /**
- * The header of a group: all that one write and one sync put on disk together. A group is valid as
- * a whole or not at all, since a crash may keep later sectors of a write and lose earlier ones.
+ * The header of a group, the unit of group commit: the records that one write and one sync put on
+ * disk. A group is valid only as a whole, because a crash may keep later sectors of a write and
+ * lose earlier ones.
  *
  * Layout, big-endian: magic u32 | header crc u32 | group u64 | payload bytes u32 | payload crc u32
  * | block u32 | flags u32 | term u64 | commit u64 | vote u32 | blank sectors u32 | zeros up to 64
- * bytes | payload | zeros up to the next multiple of WAL_BLOCK_BYTES. The header crc covers what
- * follows it up to 64 bytes and is seeded with the segment's salt; block is the group's own place
- * in the file. Every group carries the whole hard state, so that no older group is needed for it.
+ * bytes | payload | zeros up to the next multiple of WAL_BLOCK_BYTES. The header crc covers the
+ * rest of the 64 bytes and is seeded with the segment's salt; block is the group's own position in
+ * the file. Every group carries the full hard state, so that recovering it needs no older group.
  *
- * Blank sectors are those of header and payload that are nothing but zeros: more of them on the
- * disk tell a write that a crash has torn from damage. Older releases wrote 0.
+ * "Blank sectors" counts the all-zero sectors in the header and payload. Finding more of them on
+ * disk distinguishes a torn write from corruption. Older releases wrote 0 here.
  */
 
 import { crc32 } from 'node:zlib';
 import { type HardState, NO_NODE, NODE_ID_MAX, WAL_BLOCK_BYTES } from '../../../include/node.ts';
 import { readCounter, writeCounter } from './counter.ts';
 
-/** Bytes before the payload. */
+/** The size of the header, which precedes the payload. */
 export const GROUP_HEADER_BYTES = 64;
 
-/** What a group is besides a batch of records; bits of `flags`. */
+/** The bits of `flags`, which mark groups with a special purpose. */
 export const GroupFlag = {
   None: 0,
-  /** The first group of a segment: it repeats the newest marker. */
+  /** The first group of a segment; it repeats the latest marker. */
   Opening: 1,
-  /** The last words of a segment; bears the number of its successor's first group. */
+  /** The end-of-segment record; it has the same number as the next segment's first group. */
   Sealing: 2,
-  /** Written by an orderly stop: what stands before it was acknowledged. */
+  /** Written on a clean shutdown: everything before it was acknowledged. */
   Closing: 4,
-  /** A cluster begins anew with this member alone: its term may be below the one before. */
+  /** This member was forced into a new single-member cluster, so the term may decrease. */
   Forced: 8,
 } as const;
 
@@ -47,17 +48,17 @@ const MAGIC_BYTES = 4;
 const COVERED_OFFSET = 8;
 const VOTE_NONE = 0xffff_ffff;
 
-/** Bytes a group takes in its file. */
+/** Returns the size of a group on disk, including its header and padding. */
 export function groupBytes(payloadBytes: number): number {
   const blocks = Math.ceil((GROUP_HEADER_BYTES + payloadBytes) / WAL_BLOCK_BYTES);
   return blocks * WAL_BLOCK_BYTES;
 }
 
 /**
- * Fills in the header at the start of `bytes`.
+ * Writes a group header at the start of `bytes`.
  *
- * @param view over the same bytes
- * @param offset where in the segment the group will stand
+ * @param view a view of the same bytes
+ * @param offset the group's offset in the segment
  */
 export function encodeGroupHeader(
   bytes: Buffer,
@@ -81,8 +82,8 @@ export function encodeGroupHeader(
 }
 
 /**
- * Reads the header at `offset` of a segment's bytes, or returns undefined when none is there: too
- * few bytes, another magic, a wrong checksum, or the header of another place.
+ * Decodes the group header at `offset` in a segment. Returns undefined if there is none: too few
+ * bytes, a wrong magic number or checksum, or a header that belongs at another offset.
  */
 export function decodeGroupHeader(
   segment: Buffer,

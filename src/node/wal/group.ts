@@ -1,10 +1,10 @@
 /**
- * A group while it gathers: records are encoded into chunks of memory that one write takes as they
- * are.
+ * Builds a group (one batch of WAL records) in memory. Records are encoded into chunks that are
+ * passed to a single write without further copying.
  *
- * Invariants: once sealed, a group is the disk's until its write has called back, and only then
- * reset. Data is copied once, into a chunk; large data is not copied at all but given to the write
- * by reference, which is sound because an entry's data is never written to again.
+ * Invariants: after sealGroup, the disk owns the group until the write completes, and only then is
+ * it reset. Data is copied once, into a chunk. Large data is passed to the write by reference
+ * instead, which is safe because entry data is immutable.
  */
 
 import { crc32 } from 'node:zlib';
@@ -24,11 +24,11 @@ import { encodeGroupHeader, GROUP_HEADER_BYTES, GroupFlag, groupBytes } from './
 import { encodeMarker, MarkerKind } from './records.ts';
 import { countBlankSectors } from './sectors.ts';
 
-/** A group that gathers, is being written, or lies ready for use. */
+/** A batch of WAL records that is being filled, being written, or waiting for reuse. */
 export type Group = {
-  /** Whole pieces of the group, in their order; slices of chunks, or large data as it came. */
+  /** The finished parts of the group, in order: slices of chunks, or large data by reference. */
   readonly pieces: Buffer[];
-  /** The chunk kept through resets; it starts with the header. */
+  /** The first chunk, which starts with the header and is reused after a reset. */
   readonly home: Buffer;
   readonly homeView: DataView;
   /** The chunk being filled, from `sliceStart` (not yet in `pieces`) to `used`. */
@@ -37,41 +37,41 @@ export type Group = {
   sliceStart: number;
   used: number;
   payloadBytes: number;
-  /** GroupFlag of its own. */
+  /** The GroupFlag bits to write with this group. */
   flags: number;
-  /** The newest ticket whose records are all in this group or before it. */
+  /** The latest ticket whose records are all in this group or earlier ones. */
   ticket: number;
-  /** Whether someone waits for it. */
+  /** Whether a caller is waiting for this group to be synced. */
   mustSync: boolean;
-  /** Entries from this index on that earlier groups wrote are void; Infinity when none is. */
+  /** This group supersedes earlier groups' entries from this index on; Infinity if none. */
   voidFrom: LogIndex;
-  /** The log's last index behind this group, or -1 when the group does not change it. */
+  /** The log's last index after this group, or -1 if the group does not change it. */
   lastIndex: LogIndex;
-  /** The newest marker in this group. */
+  /** The latest marker in this group. */
   base: SnapshotMeta | undefined;
 };
 
-/** Where and as what a group is written. */
+/** The position and header fields with which a group is written. */
 export type GroupPlace = {
   readonly group: number;
   readonly flags: number;
   readonly hardState: HardState;
   readonly offset: number;
   readonly salt: number;
-  /** Bytes of the segment that are written already, as groups or as zeros. */
+  /** How many bytes of the segment have been written, as groups or as zero fill. */
   readonly allocatedBytes: number;
 };
 
-/** Memory is taken in pieces of this; a group of ordinary size fits into one. */
+/** The unit of memory allocation. A typical group fits in one chunk. */
 const CHUNK_BYTES = 1024 * 1024;
 
-/** Data of at least this many bytes is written from where it lies. */
+/** Data of at least this size is written by reference instead of being copied. */
 const BY_REFERENCE_BYTES = 32 * 1024;
 
 /** Zeros for padding and for extending a segment. */
 const ZEROS = Buffer.alloc(WAL_EXTEND_BYTES);
 
-/** Makes an empty group. */
+/** Creates an empty group. */
 export function createGroup(): Group {
   const home = Buffer.allocUnsafeSlow(CHUNK_BYTES);
   const view = new DataView(home.buffer, home.byteOffset, home.length);
@@ -95,7 +95,7 @@ export function createGroup(): Group {
   return group;
 }
 
-/** Makes a group that was written ready for use. */
+/** Empties a group for reuse after it has been written. */
 export function resetGroup(group: Group): void {
   group.pieces.length = 0;
   group.chunk = group.home;
@@ -111,7 +111,7 @@ export function resetGroup(group: Group): void {
   group.base = undefined;
 }
 
-/** Adds an entry. `data` is kept by reference until the group is written if it is large. */
+/** Adds an entry. Large data is held by reference until the group is written. */
 export function addEntry(group: Group, entry: Entry): void {
   const { data, index } = entry;
   const sizeBytes = data.length;
@@ -136,7 +136,7 @@ export function addEntry(group: Group, entry: Entry): void {
   group.lastIndex = index;
 }
 
-/** Adds a marker. */
+/** Adds a snapshot or compaction marker. */
 export function addMarker(group: Group, kind: MarkerKind, meta: SnapshotMeta): void {
   const bytes = encodeMarker(kind, meta);
   if (group.chunk.length - group.used < bytes.length) takeChunk(group);
@@ -151,10 +151,10 @@ export function addMarker(group: Group, kind: MarkerKind, meta: SnapshotMeta): v
 }
 
 /**
- * Finishes a group for its place: header, checksums, padding, and zeros that extend the segment
- * when the group reaches beyond what is allocated.
+ * Finalizes a group for writing at `place`: adds the header, checksums and padding, plus zero fill
+ * that extends the segment if the group ends past the allocated size.
  *
- * @returns the pieces to write; the group's until it is reset
+ * @returns the buffers to write; they belong to the group and are valid until it is reset
  */
 export function sealGroup(group: Group, place: GroupPlace): readonly Buffer[] {
   endSlice(group);
@@ -184,13 +184,13 @@ export function sealGroup(group: Group, place: GroupPlace): readonly Buffer[] {
   return pieces;
 }
 
-/** How far a segment is allocated once something that ends at `end` is written. */
+/** Returns a segment's allocated size after a write that ends at `end`. */
 export function allocatedAfter(end: number, allocatedBytes: number): number {
   if (end <= allocatedBytes) return allocatedBytes;
   return Math.ceil(end / WAL_EXTEND_BYTES) * WAL_EXTEND_BYTES;
 }
 
-/** Zeros to write: shared, never to be changed. */
+/** Returns `sizeBytes` of zeros. The buffers are shared and must not be modified. */
 export function zeroPieces(sizeBytes: number): Buffer[] {
   const pieces: Buffer[] = [];
   for (let left = sizeBytes; left > 0; left -= ZEROS.length) {
@@ -200,7 +200,7 @@ export function zeroPieces(sizeBytes: number): Buffer[] {
 }
 
 function addZeros(group: Group, zeroBytes: number): void {
-  // A short padding fits behind the last slice: one buffer, and so the cheaper kind of write.
+  // Short padding fits after the only slice. Writing one buffer is cheaper than writev.
   if (
     group.pieces.length === 1 &&
     zeroBytes <= Math.min(WAL_BLOCK_BYTES, CHUNK_BYTES - group.used)

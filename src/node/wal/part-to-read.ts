@@ -1,6 +1,6 @@
 /**
- * How much of a log a start reads. What the store has applied, and has on disk, is needed by
- * followers that lag only: a tail of that is enough, from the midst of a segment on.
+ * Chooses how much of the WAL to read at start-up. Entries that the store has durably applied are
+ * needed only by lagging followers, so a tail of them is enough. It may start mid-segment.
  */
 
 import { join } from 'node:path';
@@ -8,31 +8,32 @@ import { type SnapshotMeta, WAL_BLOCK_BYTES } from '../../../include/node.ts';
 import type { Disk } from '../disk/disk.ts';
 import { segmentFirstIndex } from './segment-head.ts';
 
-/** A log from a place on. */
+/** A suffix of the log. */
 export type Part = {
-  /** The slot of its first segment. */
+  /** The position of its first segment in the list of segments. */
   readonly from: number;
-  /** Where in that it begins. */
+  /** The byte offset in that segment at which it starts. */
   readonly offset: number;
 };
 
-/** All of a log. */
+/** The whole log. */
 export const WHOLE: Part = { from: 0, offset: 0 };
 
-/** What decides. */
+/** The inputs to partsToTry. */
 export type PartOptions = {
   readonly disk: Disk;
   readonly directory: string;
-  /** What the store has applied and has on disk; left out, all is read. */
+  /** The last entry that the store has durably applied. If omitted, the whole log is read. */
   readonly applied?: SnapshotMeta;
-  /** How many bytes are read at least, besides what the store lacks. */
+  /** The minimum number of bytes to read. Entries that the store lacks are always read. */
   readonly readBytesMin?: number;
 };
 
 /**
- * What may be enough, the least first; all else may turn out to be too little.
+ * Returns the suffixes of the log that may be enough to read, shortest first. If none is, the
+ * caller must read the whole log.
  *
- * @param names of the segments, in order
+ * @param names the segments' file names, in order
  */
 export function partsToTry(options: PartOptions, names: readonly string[]): readonly Part[] {
   const { applied, readBytesMin = 0 } = options;

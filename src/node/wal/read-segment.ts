@@ -1,13 +1,12 @@
 /**
- * Reads a segment's bytes: the groups from its start, and what to think of what follows the last
- * good one.
+ * Reads the groups of a segment and classifies the bytes after the last valid one.
  *
- * At most one group of a log is unsynced at any time, and it is the last one written. So behind the
- * last good group of the newest segment there may be nothing (zeros), or pieces of exactly one
- * group that nobody was told about. It was written over zeros, and sectors are written whole: where
- * a crash tore it a sector is zeros that should not be. A bad group with all its sectors was
- * written to its end and may have been acknowledged: damage. So is a good group behind a bad one,
- * and whatever else is not zeros where nothing was written.
+ * At most one group is unsynced at any time, and it is the last one written. The last valid group
+ * of the newest segment is therefore followed by zeros, or by parts of exactly one unacknowledged
+ * group. That group was written over zeros and sector writes are atomic, so a torn write leaves a
+ * zero sector where data should be. An invalid group with all its sectors present was written
+ * completely and may have been acknowledged: that is corruption. So is a valid group after an
+ * invalid one, and any non-zero byte where nothing was written.
  */
 
 import { crc32 } from 'node:zlib';
@@ -29,40 +28,40 @@ import {
 import { countBlankSectors, endOfUsed, isZeros } from './sectors.ts';
 import { damaged, type SegmentHead } from './segment-head.ts';
 
-/** Takes one group. `payload` is given away; `offset` is where the group starts. */
+/** Receives one group and takes ownership of `payload`. `offset` is where the group starts. */
 export type GroupVisitor = (header: GroupHeader, payload: Buffer, offset: number) => void;
 
-/** Where a group stands, and its number. */
+/** A group's offset and number. */
 export type GroupStart = { readonly offset: number; readonly group: number };
 
-/** How far a segment is good. */
+/** The extent of a segment's valid groups. */
 export type SegmentExtent = {
-  /** Where the last good group starts. */
+  /** The offset of the last valid group. */
   readonly lastOffset: number;
-  /** Just behind it. */
+  /** The offset just past the last valid group. */
   readonly end: number;
   /** The number a group at `end` would have. */
   readonly nextGroup: number;
-  /** Whether the segment says that it has a successor. */
+  /** Whether the segment has an end-of-segment record, which means that it has a successor. */
   readonly isSealed: boolean;
 };
 
-/** What lies behind the last good group of the newest segment. */
+/** Describes what follows the last valid group of the newest segment. */
 export type SegmentTail = {
-  /** Bytes of an unfinished group; 0 when all is zero. */
+  /** The size of a torn group; 0 if only zeros follow. */
   readonly droppedBytes: number;
-  /** The segment's length is none that a finished write leaves. */
+  /** True if no completed write could have left the file with this length. */
   readonly isRagged: boolean;
 };
 
-/** No group takes more: the last record that it took began below its limit. */
+/** The maximum size of a group: its last record starts below WAL_GROUP_BYTES_MAX. */
 const GROUP_BYTES_MAX = groupBytes(
   WAL_GROUP_BYTES_MAX + ENTRY_OVERHEAD_BYTES + ENTRY_DATA_BYTES_MAX,
 );
 
 /**
- * Finds the first group from a place on; undefined when there is none. Nothing else passes for one:
- * a header knows its place, and its checksum is salted.
+ * Returns the first group at or after `from`, or undefined. Other data cannot be mistaken for a
+ * group, because a header contains its own position and its checksum is salted.
  */
 export function findGroup(bytes: Buffer, from: number, salt: number): GroupStart | undefined {
   for (let offset = from; offset < bytes.length; offset += WAL_BLOCK_BYTES) {
@@ -73,12 +72,12 @@ export function findGroup(bytes: Buffer, from: number, salt: number): GroupStart
 }
 
 /**
- * Visits the groups of a segment up to the first that is not good.
+ * Visits the groups of a segment, stopping at the first invalid one.
  *
- * @param bytes the segment, of which nothing before `start` is looked at; borrowed
- * @param start the group to begin with; the segment's first when left out
- * @throws NodeFault LogCorrupt when not even the first group is good: it was synced before the
- *   segment had its name; when the padding of a good group is not zeros
+ * @param bytes the segment; borrowed. Bytes before `start` are not read
+ * @param start the group to start with; defaults to the segment's first
+ * @throws NodeFault LogCorrupt if the segment's first group is invalid (it was synced before the
+ *   segment was renamed), or if a valid group's padding is not zero
  */
 export function readGroups(
   bytes: Buffer,
@@ -103,7 +102,7 @@ export function readGroups(
     const end = offset + groupBytes(header.payloadBytes);
     refuseUsed(bytes, payloadOffset + header.payloadBytes, end, path, `group ${group}`);
 
-    // A copy: entries keep views of it, and a view would keep the whole segment in memory.
+    // Copy the payload: entries keep views of it, which would otherwise pin the whole segment.
     visit(header, Buffer.from(payload), offset);
     lastOffset = offset;
     offset = end;
@@ -113,7 +112,7 @@ export function readGroups(
   return { lastOffset, end: offset, nextGroup: group, isSealed };
 }
 
-/** Where something is behind a segment's last group, or behind its seal; -1 when nothing is. */
+/** Returns the offset of the last non-zero byte after the last group or end record, or -1. */
 export function findStray(bytes: Buffer, { end, isSealed }: SegmentExtent): number {
   const from = isSealed ? end + GROUP_HEADER_BYTES : end;
   const used = endOfUsed(bytes, from);
@@ -121,9 +120,9 @@ export function findStray(bytes: Buffer, { end, isSealed }: SegmentExtent): numb
 }
 
 /**
- * Judges what follows the last good group of the newest segment.
+ * Checks that the bytes after the newest segment's last valid group are zeros or a torn write.
  *
- * @throws NodeFault LogCorrupt when no crash can have left it: what is missing was acknowledged
+ * @throws NodeFault LogCorrupt if a crash cannot explain them, so acknowledged data may be missing
  */
 export function judgeTail(
   bytes: Buffer,
@@ -133,7 +132,7 @@ export function judgeTail(
 ): SegmentTail {
   const { lastOffset, end, nextGroup } = extent;
   const { length } = bytes;
-  // The last group may have been the one that made the file longer; the one before was synced.
+  // The last group may have extended the file, but the length before that was synced.
   const syncedBytes = Math.ceil(lastOffset / WAL_EXTEND_BYTES) * WAL_EXTEND_BYTES;
   if (length < syncedBytes) {
     throw damaged(path, length, `the file ends, though ${syncedBytes} bytes of it were synced`);
@@ -155,7 +154,7 @@ export function judgeTail(
   };
 }
 
-/** How far a group may reach that a crash has torn; what is there is the start of it, or parts. */
+/** Returns the furthest offset that a torn group can reach. Throws if it is corrupt, not torn. */
 function endOfTorn(bytes: Buffer, head: SegmentHead, path: string, extent: SegmentExtent): number {
   const { end, nextGroup } = extent;
   if (isZeros(bytes, end, end + WAL_SECTOR_BYTES)) return end + GROUP_BYTES_MAX;

@@ -1,9 +1,9 @@
 /**
- * What stands in a group's payload: entries and markers, one after the other.
+ * The records in a group's payload: a sequence of entries and markers.
  *
  * Entry, big-endian: kind u8 (its EntryType) | data bytes u32 | term u64 | index u64 | data.
  * Marker: kind u8 | body bytes u32 | index u64 | term u64 | configuration (src/configuration.ts).
- * An entry whose index is not above the last one replaces everything from there on.
+ * An entry whose index is not above the last index replaces all entries from that index on.
  */
 
 import {
@@ -23,23 +23,23 @@ import {
 } from '../../configuration.ts';
 import { readCounter, writeCounter } from './counter.ts';
 
-/** The kinds of marker; entries take the numbers below. */
+/** The kinds of marker. Entries use lower numbers. */
 export const MarkerKind = {
-  /** The log starts anew behind a snapshot: all that stands before the marker is void. */
+  /** The log restarts after a snapshot: all earlier records are obsolete. */
   Anew: 0x40,
-  /** Entries up to the marker's index are no longer needed; those after it stay. */
+  /** Compaction: entries up to the marker's index are no longer needed; later ones remain. */
   Cut: 0x41,
 } as const;
 /** One of the values of MarkerKind. */
 export type MarkerKind = (typeof MarkerKind)[keyof typeof MarkerKind];
 
-/** Takes a payload's records in order; returns why one cannot stand there, or undefined. */
+/** Receives a payload's records in order. Returns why a record is invalid, or undefined. */
 export type RecordVisitor = {
   readonly entry: (entry: Entry) => string | undefined;
   readonly marker: (kind: MarkerKind, meta: SnapshotMeta) => string | undefined;
 };
 
-/** A record that cannot be read or cannot stand where it stands. */
+/** A record that cannot be decoded or is invalid at its position in the log. */
 export type RecordFault = { readonly offset: number; readonly why: string };
 
 const MARKER_OVERHEAD_BYTES = 1 + 4;
@@ -63,10 +63,10 @@ export function encodeMarker(kind: MarkerKind, meta: SnapshotMeta): Buffer {
 }
 
 /**
- * Reads a payload whose checksum was right.
+ * Decodes a payload whose checksum has been verified, passing each record to the visitor.
  *
- * @param payload given away: the data of the entries are views of it
- * @returns undefined when every record was read and taken
+ * @param payload retained: the entries' data are views of it
+ * @returns the first fault, or undefined if every record was decoded and accepted
  */
 export function decodeRecords(payload: Buffer, visitor: RecordVisitor): RecordFault | undefined {
   let at = 0;
@@ -123,7 +123,7 @@ function decodeMeta(payload: Buffer, start: number, sizeBytes: number): Snapshot
   };
 }
 
-/** Ids of all lists; a roster has no more members than they name. */
+/** Counts the ids in all lists, which is also an upper bound on the size of the roster. */
 function countIds({ voters, outgoing, learners }: Configuration): number {
   return voters.length + outgoing.length + learners.length;
 }

@@ -1,15 +1,16 @@
 /**
- * Brings a log back at start: reads every segment, decides what a crash may have left and what is
- * damage, cuts an unfinished group off, and makes stable what it found.
+ * WAL recovery at start-up: reads the segments, distinguishes a torn write from corruption,
+ * discards a torn last group, and makes the recovered state durable.
  *
  * Rules (docs/STORAGE.md gives the reasons):
- * - Segments are numbered without gaps, groups are numbered through all of them.
- * - All but the newest segment were synced whole: there a bad group is damage.
- * - In the newest, an unfinished group at the end is cut; a good group behind a bad one is damage.
- * - What is read may be in the page cache only: the last group is written again before it is relied
- *   on.
- * - What the store has applied, and has on disk, is needed by followers that lag only. Of that a
- *   start reads a tail; what stands before it goes as the log is cut there.
+ * - Segment numbers are consecutive, and group numbers are consecutive across segments.
+ * - All segments but the newest were fully synced, so an invalid group in them is corruption.
+ * - In the newest, a torn last group is discarded; a valid group after an invalid one is
+ *   corruption.
+ * - Data that was read may exist only in the page cache, so the last group is rewritten before the
+ *   node relies on it.
+ * - Entries that the store has durably applied are needed only by lagging followers. Recovery reads
+ *   only a tail of them, and the log is then compacted up to that tail.
  */
 
 import { join } from 'node:path';
@@ -51,43 +52,43 @@ import {
 } from './segment-head.ts';
 import { noteGroup, type Segment } from './segments.ts';
 
-/** What a log is recovered from. */
+/** The options of recoverLog. */
 export type RecoverOptions = LogOwner &
   PartOptions & {
-    /** The log's own directory; it exists. */
+    /** The WAL directory, which must exist. */
     readonly directory: string;
     /** Whether an empty directory is a new log rather than a lost one. */
     readonly mayCreate: boolean;
-    /** The marker a new log starts from: index 0 and the first configuration. */
+    /** The marker that a new log starts from: index 0 and the initial configuration. */
     readonly initial: SnapshotMeta;
-    /** Draws a segment's salt: an integer in [0, bound). */
+    /** Returns a random integer in [0, bound); used for segment salts. */
     readonly randomBelow: (bound: number) => number;
   };
 
-/** An unfinished group that was cut off: worth a line in the node's own log. */
+/** A torn group that recovery discarded, for the node to log. */
 export type TornTail = {
   readonly path: string;
   readonly offset: number;
-  /** May be 0: only the file's length betrayed the crash. */
+  /** 0 if only the file's length revealed the crash. */
   readonly droppedBytes: number;
 };
 
-/** What the log held. */
+/** The recovered contents of the log. */
 export type Recovered = {
   readonly isNew: boolean;
   readonly hardState: HardState;
-  /** What the log starts behind: the newest marker, or where the segments that were read begin. */
+  /** What the log starts after: the latest marker, or the first entry of the tail that was read. */
   readonly snapshot: SnapshotMeta;
-  /** The entries after the marker, without a gap. Given away. */
+  /** The consecutive entries after `snapshot`. The caller owns the array. */
   readonly entries: Entry[];
   readonly torn: TornTail | undefined;
   readonly segmentCount: number;
 };
 
-/** Where the log goes on. */
+/** The state needed to continue appending to the log. */
 export type LogEnd = {
   readonly segments: Segment[];
-  /** The newest marker on disk. */
+  /** The latest marker on disk. */
   readonly marker: SnapshotMeta;
   readonly file: FileId;
   readonly salt: number;
@@ -96,23 +97,25 @@ export type LogEnd = {
   readonly nextGroup: number;
 };
 
-/** The segment read last; its bytes are overwritten by the next. */
+/** The segment read last. Reading the next segment overwrites its bytes. */
 type Last = {
   head: SegmentHead;
   path: string;
   bytes: Buffer;
   extent: SegmentExtent;
-  /** Where something is that no segment with a successor has behind its end; -1 for nowhere. */
+  /**
+   * The offset of non-zero data after its end, or -1. Corruption if the segment has a successor.
+   */
   strayOffset: number;
 };
 
-/** Salts are drawn below this. */
+/** The exclusive upper bound of a salt. */
 export const SALT_BOUND = 0x1_0000_0000;
 
 const EMPTY_HARD_STATE: HardState = { term: 0, vote: NO_NODE, commit: 0 };
 
 /**
- * Recovers the log in a directory, or makes a new one.
+ * Recovers the log in a directory, or creates a new one.
  *
  * @throws NodeFault LogMissing, LogCorrupt, LogForeign, LogNewer, DiskFailed
  */
@@ -180,7 +183,7 @@ function createLog(options: RecoverOptions): { recovered: Recovered; end: LogEnd
   };
 }
 
-/** Reads a part of a log; undefined when that does not tell what it starts behind. */
+/** Reads a suffix of the log. Returns undefined if it is too short to establish the log's start. */
 function readLog(
   options: RecoverOptions,
   names: readonly string[],
@@ -224,10 +227,10 @@ function readLog(
 }
 
 /**
- * Lets the log start behind its first entry, whose term is known so. The configuration as of it is
- * that of the store, unless an entry between the two changed it.
+ * Makes the log start after its first entry, which supplies the starting term. The configuration at
+ * that entry is the store's, unless an entry between the two changed it.
  *
- * @returns false when it cannot be told
+ * @returns false if the configuration cannot be determined
  */
 function startAtFirst(replay: Replay, applied: SnapshotMeta): boolean {
   const { entries, firstIndex } = replay;
@@ -242,7 +245,7 @@ function startAtFirst(replay: Replay, applied: SnapshotMeta): boolean {
   return true;
 }
 
-/** The segments before the last of those named, which are not read: a later start may be. */
+/** Describes all named segments but the last without reading them. A later start may read them. */
 function unreadSegments({ directory }: RecoverOptions, names: readonly string[]): Segment[] {
   return names.slice(0, -1).map((name, slot) => ({
     sequence: segmentSequence(name),
@@ -252,10 +255,10 @@ function unreadSegments({ directory }: RecoverOptions, names: readonly string[])
 }
 
 /**
- * Reads segments one by one.
+ * Reads and replays segments in order.
  *
- * @param offset where in the first to begin
- * @returns the newest; undefined when nothing can be begun with
+ * @param offset where to start in the first segment
+ * @returns the newest segment, or undefined if no valid group starts at or after `offset`
  */
 function readSegments(
   options: RecoverOptions,
@@ -280,7 +283,7 @@ function readSegments(
     if (last !== undefined) refuseUnended(last, head);
     const start = from === 0 ? undefined : findGroup(bytes, from, head.salt);
     if (from > 0 && start === undefined) return undefined;
-    // What was not read of it may reach up to its successor.
+    // The unread part of the segment may hold entries up to the next segment's first index.
     const isUnread = from > 0 && names[1] !== undefined;
     segments.push({ sequence, path, lastIndex: isUnread ? segmentFirstIndex(names[1]!) - 1 : 0 });
     const extent = replaySegment(replay, segments, { head, path, bytes, start });
@@ -316,7 +319,7 @@ function replaySegment(
   return readGroups(bytes, head, path, visit, start);
 }
 
-/** A commit index may be written before the entries it counts: it means those that are here. */
+/** Clamps the commit index to the log, because it may be written before the entries it covers. */
 function withinLog(replay: Replay): HardState {
   const { term, vote, commit } = replay.hardState;
   const known = Math.max(replay.base.index, Math.min(commit, replay.lastIndex));
@@ -324,10 +327,10 @@ function withinLog(replay: Replay): HardState {
 }
 
 /**
- * Makes the newest segment fit to go on with: its name, its last group and its length stable, zeros
- * behind it. They are written again as they are: after a failed sync the kernel may hold pages it
- * believes clean, so a sync alone would promise nothing. Zeros that the last group was to bring may
- * be in the page cache only, and the length that a disk has is that of what was synced.
+ * Prepares the newest segment for appending: makes its name, last group and length durable, and
+ * zeroes the rest. The data is rewritten because, after a failed sync, the kernel may have marked
+ * unwritten pages clean, so a sync alone guarantees nothing. The zero fill written with the last
+ * group may also exist only in the page cache, and the length on disk covers only synced data.
  */
 function mendEnd(
   disk: Disk,
@@ -357,8 +360,8 @@ function mendEnd(
 }
 
 /**
- * Reads a segment, into `scratch` if it fits: fresh memory costs more than the read. Between its
- * head and `from` the bytes are any.
+ * Reads a segment, reusing `scratch` if it is large enough, since allocating costs more than
+ * reading. The bytes between the segment header and `from` are unspecified.
  */
 function readFile(disk: Disk, path: string, scratch: Buffer, from: number): Buffer {
   const file = disk.openNow(path);

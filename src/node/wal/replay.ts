@@ -1,33 +1,33 @@
 /**
- * What a log says, rebuilt group by group.
+ * Rebuilds the contents of the log by replaying its groups.
  *
- * Invariant: `entries` are those from `firstIndex` to `lastIndex`, without a gap. Until the end of
- * the replay `firstIndex` may lie beyond the marker: the oldest segments are gone, and a later
- * marker must then say that they were not needed.
+ * Invariant: `entries` holds the consecutive entries from `firstIndex` to `lastIndex`. During the
+ * replay, `firstIndex` may be past the marker because the oldest segments were deleted. A later
+ * marker must then show that they were not needed.
  *
- * A replay may begin in the midst of a segment: then the first entry that comes is its first, and
- * what markers said before is not known.
+ * A replay may start mid-segment. It then starts at the first entry that it meets, and earlier
+ * markers are unknown.
  */
 
 import type { Entry, HardState, LogIndex, SnapshotMeta } from '../../../include/node.ts';
 import { GroupFlag, type GroupHeader } from './group-header.ts';
 import { decodeRecords, MarkerKind, type RecordFault, type RecordVisitor } from './records.ts';
 
-/** A log as far as it was read. */
+/** The state of the log as replayed so far. */
 export type Replay = {
-  /** It begins in the midst of a segment. */
+  /** True if the replay started mid-segment. */
   readonly isTail: boolean;
   hardState: HardState;
   base: SnapshotMeta;
   firstIndex: LogIndex;
   lastIndex: LogIndex;
   entries: Entry[];
-  /** What the last group did, as in Group: for the segments' accounts. */
+  /** The last group's effect, as in Group; used to track each segment's last index. */
   voidFrom: LogIndex;
   groupLastIndex: LogIndex;
 };
 
-/** Makes the state before the first group; the oldest segment's opening group fills it in. */
+/** Creates the initial replay state. The oldest segment's opening group fills it in. */
 export function createReplay(hardState: HardState, base: SnapshotMeta, isTail = false): Replay {
   return {
     isTail,
@@ -44,8 +44,8 @@ export function createReplay(hardState: HardState, base: SnapshotMeta, isTail = 
 /**
  * Replays one group.
  *
- * @param firstIndex the first index that the segment's head names
- * @returns what cannot be, with its offset in the payload; undefined when all is well
+ * @param firstIndex the first index in the segment's header
+ * @returns the first invalid record's fault and payload offset, or undefined if all are valid
  */
 export function replayGroup(
   replay: Replay,
@@ -65,7 +65,7 @@ export function replayGroup(
   return decodeRecords(payload, isOpening ? opening(replay, firstIndex) : following(replay));
 }
 
-/** The opening group of a segment repeats the newest marker; between segments both must agree. */
+/** Replays an opening group, whose marker and first index must match the previous segment. */
 function opening(replay: Replay, firstIndex: LogIndex): RecordVisitor {
   return {
     entry: () => 'an entry in an opening group',

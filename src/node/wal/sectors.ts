@@ -1,18 +1,18 @@
 /**
- * What a disk writes whole or not at all, and which of it was not written: the room before a log's
- * end is zeros, so a sector that holds anything else was written.
+ * Finds unwritten sectors. A disk writes each sector atomically, and the space after the end of the
+ * log is zero-filled, so any sector with a non-zero byte has been written.
  */
 
 import { WAL_SECTOR_BYTES } from '../../../include/node.ts';
 
-/** Compared with at once. */
+/** A block of zeros for comparing many bytes at once. */
 const ZEROS = Buffer.alloc(64 * 1024);
 
 /**
- * Counts the sectors of a group that are zeros.
+ * Counts the all-zero sectors of a group.
  *
- * @param pieces header and payload, from the start of a sector on; borrowed. What the header's own
- *   sector holds does not matter: it is never blank.
+ * @param pieces the header and payload, starting at a sector boundary; borrowed. The header's
+ *   sector never counts as blank, whatever it contains.
  */
 export function countBlankSectors(pieces: readonly Buffer[]): number {
   let count = 0;
@@ -33,13 +33,13 @@ export function countBlankSectors(pieces: readonly Buffer[]): number {
   return left < WAL_SECTOR_BYTES && isBlank ? count + 1 : count;
 }
 
-/** Whether bytes from `from` up to `to`, or to the end, are all zero. */
+/** Returns whether all bytes in [from, to) are zero. `to` may be past the end of `bytes`. */
 export function isZeros(bytes: Buffer, from: number, to: number): boolean {
   if (from < bytes.length && bytes[from] !== 0) return false;
   return endOfUsed(bytes, from, to) === from;
 }
 
-/** The end of the last byte from `from` on and below `to` that is not zero, or `from`. */
+/** Returns the offset just past the last non-zero byte in [from, to), or `from` if none. */
 export function endOfUsed(bytes: Buffer, from: number, to = bytes.length): number {
   let end = Math.min(to, bytes.length);
   while (end > from) {

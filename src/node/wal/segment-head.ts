@@ -1,14 +1,13 @@
 /**
- * A segment's name and its first block.
+ * A WAL segment's file name and header (its first block).
  *
  * Layout, big-endian: magic 8 | version u32 | crc u32 | cluster id u64 | node id u32 | salt u32 |
  * sequence u64 | first index u64 | first group u64 | zeros up to WAL_BLOCK_BYTES.
- * The crc covers the fields behind it. The salt is drawn for each segment and seeds the CRC of
- * every group in it, so that bytes of another file, or a client's value, never pass for a group
- * here.
+ * The crc covers the fields after it. Each segment has a random salt that seeds the CRC of its
+ * groups, so that bytes from another file or from a client's value are never mistaken for a group.
  *
- * Invariant: a head is whole before its file gets its name (written and synced as a temporary file,
- * then renamed), so a named segment with a damaged head is damage and no crash.
+ * Invariant: the header is written and synced in a temporary file before the file is renamed, so a
+ * bad header in a named segment is corruption and never the result of a crash.
  */
 
 import { crc32 } from 'node:zlib';
@@ -23,23 +22,23 @@ import {
 import { assert } from '../../assert.ts';
 import { isZeros } from './sectors.ts';
 
-/** What the first block says. */
+/** A decoded segment header. */
 export type SegmentHead = {
   readonly clusterId: bigint;
   readonly nodeId: NodeId;
   readonly salt: number;
-  /** The segment's number, from 1, without gaps. */
+  /** The segment's number. Numbers start at 1 and are consecutive. */
   readonly sequence: number;
-  /** One above the log's last index when the segment was begun. */
+  /** The log's last index when the segment was created, plus one. */
   readonly firstIndex: LogIndex;
-  /** Number of its first group: one above the last group of the segment before. */
+  /** The number of its first group: the previous segment's last group number plus one. */
   readonly firstGroup: number;
 };
 
-/** Whose log it is. */
+/** The cluster and member that a log belongs to. */
 export type LogOwner = { readonly clusterId: bigint; readonly nodeId: NodeId };
 
-/** The name of a segment that is being made; removed at start. */
+/** The temporary name of a segment that is being created. Recovery deletes this file. */
 export const SEGMENT_DRAFT_NAME = 'draft.tmp';
 
 const MAGIC = Buffer.from('kvorumWL', 'latin1');
@@ -50,26 +49,26 @@ const HEAD_BYTES = 56;
 const NAME_PATTERN = /^(\d{16})-(\d{16})\.wal$/;
 const NAME_DIGITS = 16;
 
-/** A segment's file name: its number and first index, so that a listing reads as the log. */
+/** Returns a segment's file name: its number and first index, so names sort in log order. */
 export function segmentName(sequence: number, firstIndex: LogIndex): string {
   const digits = (value: number) => String(value).padStart(NAME_DIGITS, '0');
   return `${digits(sequence)}-${digits(firstIndex)}.wal`;
 }
 
-/** The sequence number that a file name announces, or 0 when it is not a segment's name. */
+/** Returns the sequence number in a file name, or 0 if it is not a segment's name. */
 export function segmentSequence(name: string): number {
   const match = NAME_PATTERN.exec(name);
   return match === null ? 0 : Number(match[1]);
 }
 
-/** The first index that a segment's file name announces. */
+/** Returns the first index in a segment's file name. */
 export function segmentFirstIndex(name: string): LogIndex {
   const match = NAME_PATTERN.exec(name);
   assert(match !== null, 'a segment is asked by its name');
   return Number(match[2]);
 }
 
-/** Encodes a head as a whole block. */
+/** Encodes a segment header, padded to a full block. */
 export function encodeSegmentHead(head: SegmentHead): Buffer {
   assert(Number.isSafeInteger(head.firstGroup), 'group numbers are safe', head.firstGroup);
   const block = Buffer.alloc(WAL_BLOCK_BYTES);
@@ -86,7 +85,7 @@ export function encodeSegmentHead(head: SegmentHead): Buffer {
 }
 
 /**
- * Decodes the head of a segment and holds it against its owner and its name.
+ * Decodes a segment header and validates it against the expected owner and the file name.
  *
  * @param bytes the file from its start; borrowed
  * @throws NodeFault LogCorrupt, LogNewer, LogForeign
@@ -131,7 +130,7 @@ export function decodeSegmentHead(
   return head;
 }
 
-/** The fault of a log that no crash can have left so. */
+/** Creates the LogCorrupt fault, for a log state that no crash can explain. */
 export function damaged(path: string, offset: number | undefined, what: string): NodeFault {
   return new NodeFault(FaultKind.LogCorrupt, `the log is damaged: ${what}`, {
     path,

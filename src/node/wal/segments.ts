@@ -1,9 +1,9 @@
 /**
- * The segments of a log, oldest first, and which of them are still needed.
+ * Tracks the segments of the log, oldest first, and which of them are still needed.
  *
- * Invariant: `lastIndex` of a segment is not below the highest index of an entry in it that no
- * later entry or marker has made void. A segment may go when that is not above the newest marker
- * and when all older ones are gone: what is left is always a run without gaps.
+ * Invariant: a segment's `lastIndex` is at least the highest index among its entries that no later
+ * entry or marker has superseded. A segment can be deleted when that is not above the latest marker
+ * and all older segments are gone, so the remaining segments are always consecutive.
  */
 
 import type { LogIndex, SnapshotMeta } from '../../../include/node.ts';
@@ -15,7 +15,7 @@ export type Segment = {
   lastIndex: LogIndex;
 };
 
-/** Notes what a group in the newest segment did to the log. Fields as in Group. */
+/** Updates the segments' last indexes after a group is written. The arguments are as in Group. */
 export function noteGroup(
   segments: readonly Segment[],
   voidFrom: LogIndex,
@@ -28,7 +28,7 @@ export function noteGroup(
   if (newest !== undefined && lastIndex > newest.lastIndex) newest.lastIndex = lastIndex;
 }
 
-/** The oldest segment, when nothing in it is needed. */
+/** Returns the oldest segment if it is no longer needed and is not the only one. */
 export function removableSegment(
   segments: readonly Segment[],
   base: SnapshotMeta,

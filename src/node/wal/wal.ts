@@ -1,14 +1,13 @@
 /**
- * The write-ahead log while a node runs.
+ * The write-ahead log (WAL) of a running node.
  *
- * Group commit: one write is under way at most; what is appended meanwhile gathers and goes in the
- * next one. There is no promise, closure or object for an entry or an append.
+ * Group commit: at most one write is in flight, and records appended meanwhile are batched into the
+ * next one. No promise, closure or object is allocated per entry or append.
  *
- * Invariants: the group under way is the disk's alone; `#written` is what the disk is known to
- * hold, `#appended` what was asked for; groups are written in the order they gathered. After a
- * failed write nothing is written any more: the owner hears of it once and ends the node.
- * Limits: entries ENTRY_DATA_BYTES_MAX; what gathers is bounded by the caller, who sees
- * pendingBytes.
+ * Invariants: the disk has exclusive use of the group in flight; `#written` is what the disk is
+ * known to hold and `#appended` is what callers have appended; groups are written in order. After a
+ * failed write, nothing more is written: the owner is notified once and stops the node.
+ * Limits: ENTRY_DATA_BYTES_MAX per entry. The caller limits the backlog, using pendingBytes.
  */
 
 import { dirname } from 'node:path';
@@ -47,24 +46,24 @@ import {
 import type { SegmentHead } from './segment-head.ts';
 import { noteGroup, removableSegment, type Segment } from './segments.ts';
 
-/** What a log is opened with. */
+/** The options of openWal. */
 export type WalOptions = RecoverOptions & {
-  /** Everything appended up to this ticket is on disk. Never called from within append. */
+  /** Called when all appends up to this ticket are on disk. Never called from within append. */
   readonly onSynced: (ticket: number) => void;
-  /** The disk failed: nothing more will be synced. Called once; the node must end. */
+  /** Called once if the disk fails. Nothing more will be synced, and the node must stop. */
   readonly onFatal: (fault: NodeFault) => void;
   /** Default WAL_SEGMENT_BYTES; smaller in tests. */
   readonly segmentBytes?: number;
 };
 
-/** What the log holds, or is asked to hold. */
+/** The state of the log, either as written or as appended. */
 type Contents = { hardState: HardState; base: SnapshotMeta; lastIndex: LogIndex };
 
-/** Written groups kept for reuse: one gathers while one is under way. */
+/** Written groups kept for reuse: one is filled while the other is in flight. */
 const SPARE_GROUPS_MAX = 2;
 
 /**
- * Opens the log in a directory: recovers it, or makes a new one. Synchronous, for a node's start.
+ * Recovers or creates the log in a directory. Synchronous, for use at start-up.
  *
  * @throws NodeFault LogMissing, LogCorrupt, LogForeign, LogNewer, DiskFailed
  */
@@ -75,7 +74,7 @@ export function openWal(options: WalOptions): { wal: Wal; recovered: Recovered }
   return { wal, recovered };
 }
 
-/** The log on disk. Made by openWal. */
+/** The write-ahead log. Use openWal to create one. */
 export class Wal {
   readonly #options: WalOptions;
   readonly #disk: Disk;
@@ -129,7 +128,7 @@ export class Wal {
     return this.#appended.lastIndex;
   }
 
-  /** The index the log starts behind. */
+  /** The index after which the log starts. */
   get baseIndex(): LogIndex {
     return this.#appended.base.index;
   }
@@ -149,12 +148,12 @@ export class Wal {
   }
 
   /**
-   * Takes what a Ready asks to persist. Entries may overwrite a suffix of the log.
+   * Appends the hard state and entries of a Ready. The entries may overwrite a suffix of the log.
    *
-   * @param entries kept until they are synced; contiguous
-   * @param mustSync false when only the commit index changed: it goes along with the next group,
-   *   and the ticket is answered then
-   * @returns the ticket that onSynced answers, with this or a higher number
+   * @param entries consecutive; retained until they are synced
+   * @param mustSync false if only the commit index changed; it is then written, and its ticket
+   *   confirmed, with the next group
+   * @returns a ticket; the data is durable once onSynced reports this or a higher number
    */
   append(hardState: HardState | undefined, entries: readonly Entry[], mustSync: boolean): number {
     assert(!this.#isClosing, 'a closed log takes nothing');
@@ -172,7 +171,7 @@ export class Wal {
     return this.#issueTicket(mustSync);
   }
 
-  /** Takes what a member goes on with alone, as append does, in a term that may be a lower one. */
+  /** Like append, but the term may decrease. Used to force a new single-member cluster. */
   startOver(hardState: HardState, entries: readonly Entry[]): number {
     this.#gathering.flags = GroupFlag.Forced;
     this.#appended.hardState = hardState;
@@ -180,8 +179,8 @@ export class Wal {
   }
 
   /**
-   * Starts the log anew behind a snapshot that came from the leader: all entries are void. The
-   * store must hold the snapshot already. Segments that are no longer needed are removed.
+   * Restarts the log after a snapshot from the leader, discarding all entries. The store must
+   * already hold the snapshot. Segments that are no longer needed are deleted.
    *
    * @returns a ticket, as append does
    */
@@ -194,8 +193,8 @@ export class Wal {
   }
 
   /**
-   * Says that entries up to `meta.index` are no longer needed, once the store has flushed them;
-   * those after it stay. Whole segments are removed when that is synced, never the one in use.
+   * Compacts the log up to `meta.index`, which the store must have flushed. Later entries remain.
+   * Once the marker is synced, obsolete segments are deleted, but never the current one.
    *
    * @param meta the term of the entry at `index`, and the configuration as of it
    * @returns a ticket, as append does
@@ -208,7 +207,7 @@ export class Wal {
     return this.#issueTicket(true);
   }
 
-  /** Syncs what is pending, says that the stop was orderly, closes the file, then calls back. */
+  /** Syncs pending records, writes a clean-shutdown group, closes the file, then calls back. */
   close(onClosed: () => void): void {
     assert(!this.#isClosing, 'a log is closed once');
     this.#isClosing = true;
@@ -260,7 +259,7 @@ export class Wal {
     return this.#gathering;
   }
 
-  /** Starts the next write, if there is something to write and nothing is under way. */
+  /** Starts the next write, if there is something to write and no write is in flight. */
   #pump(): void {
     if (this.#underWay !== undefined || this.#hasFailed) return;
     if (this.#full.length === 0 && this.#gathering.mustSync) this.#nextGathering();
@@ -318,14 +317,15 @@ export class Wal {
     this.#underWay = undefined;
 
     this.#removeSegments();
-    // First the disk, then the owner: the next write runs while the owner answers for this one.
+    // Start the next write first, so that it runs while the owner handles this completion.
     this.#pump();
     if (ticket > 0) this.#options.onSynced(ticket);
   }
 
   /**
-   * Begins the next segment, then writes `group` into it. Its name appears when it is whole; the
-   * old one is sealed after that, so that a sealed segment without a successor is damage.
+   * Creates the next segment and writes `group` to it. The old segment gets its end-of-segment
+   * record only after the new one has its final name, so that record without a successor means
+   * corruption.
    */
   #rollOver(group: Group, flags: number): void {
     const { clusterId, nodeId, directory, randomBelow } = this.#options;
@@ -348,7 +348,7 @@ export class Wal {
     });
   }
 
-  /** Writes the last words of the segment in use. */
+  /** Writes the end-of-segment record to the current segment. */
   #seal(then: () => void): void {
     const seal = createGroup();
     const pieces = sealGroup(seal, {
@@ -375,7 +375,7 @@ export class Wal {
     this.#nextGroup = head.firstGroup + 1;
   }
 
-  /** Removes segments that are not needed, oldest first, one by one: no crash leaves a gap. */
+  /** Deletes obsolete segments one at a time, oldest first, so that a crash leaves no gap. */
   #removeSegments(): void {
     if (this.#isRemoving || this.#hasFailed) return;
     const segment = removableSegment(this.#segments, this.#written.base);
