@@ -1,16 +1,16 @@
 /**
- * Holds a directory for one process or thread, without a native addon: Node has no flock.
+ * Locks a directory for one process or thread without a native addon, since Node has no flock.
  *
- * The lock is a listening socket, which the kernel closes with its process, however that ends: no
- * stale lock can block a restart. Two of them, since neither covers everything:
- * - an abstract socket named after the directory's device and inode. Its bind is atomic, across
- *   processes and threads, but one network namespace (one container) does not see another's;
- * - a socket file `lock` in the directory, seen by every container that shares it. One that refuses
- *   connections is stale and replaced. Between two namespaces that replace it in the same instant
- *   nothing decides; file systems without sockets do without it.
+ * The lock is a listening socket. The kernel closes it when the process exits for any reason, so a
+ * stale lock cannot block a restart. Two sockets are used, because neither covers every case:
+ * - An abstract socket named after the directory's device and inode. Binding it is atomic across
+ *   processes and threads, but it is not visible from another network namespace (container).
+ * - A socket file `lock` in the directory, visible to every container that shares it. If it refuses
+ *   connections, it is stale and is replaced. Two namespaces that replace it at the same instant
+ *   can both succeed. It is skipped on file systems that do not support sockets.
  *
- * The socket file is bound through /proc/self/fd, since a socket's path may have 107 bytes only.
- * Systems other than Linux have the socket file alone.
+ * The socket file is bound through /proc/self/fd, because a socket path is limited to 107 bytes.
+ * Systems other than Linux use only the socket file.
  */
 
 import { chmodSync, closeSync, constants, fstatSync, openSync, unlinkSync } from 'node:fs';
@@ -20,7 +20,7 @@ import { FaultKind, NodeFault } from '../../../include/node.ts';
 
 /** A lock that is held. */
 export type DirectoryLock = {
-  /** Gives the directory free, then calls back. */
+  /** Releases the lock; resolves once the directory is free. */
   readonly release: () => Promise<void>;
 };
 
@@ -30,7 +30,7 @@ const FILE_MODE = 0o600;
 /**
  * Locks a directory.
  *
- * @param directory exists
+ * @param directory must exist
  * @throws NodeFault DirectoryLocked; a system error when the directory cannot be opened
  */
 export async function lockDirectory(directory: string): Promise<DirectoryLock> {
@@ -59,13 +59,13 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   return { release };
 }
 
-/** The socket file, or undefined where the file system has none. */
+/** Listens on the socket file. Returns undefined if the file system does not support that. */
 async function listenShared(path: string): Promise<Server | undefined> {
   if (await isAnswered(path)) throw Object.assign(new Error('in use'), { code: 'EADDRINUSE' });
   try {
     unlinkSync(path);
   } catch {
-    // Not there, or not ours to remove: the bind below tells.
+    // The file is missing or cannot be removed; the bind below reports any conflict.
   }
   try {
     const server = await listen(path);
@@ -81,7 +81,7 @@ function closeToOthers(path: string): void {
   try {
     chmodSync(path, FILE_MODE);
   } catch {
-    // It locks all the same.
+    // The lock works even if its mode cannot be changed.
   }
 }
 
@@ -90,7 +90,7 @@ function listen(path: string): Promise<Server> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
     server.listen({ path }, () => {
-      // The lock does not keep the process alive; it ends with it.
+      // The lock must not keep the process alive.
       server.unref();
       resolve(server);
     });
@@ -104,7 +104,7 @@ function isAnswered(path: string): Promise<boolean> {
       socket.destroy();
       resolve(true);
     });
-    // A full queue of connections (EAGAIN) has a listener behind it.
+    // EAGAIN means a full accept queue, so there is a listener.
     socket.once('error', (error) => resolve(codeOf(error) === 'EAGAIN'));
   });
 }

@@ -58,15 +58,15 @@ export type DiskSpaceOptions = {
   readonly measure: (() => Promise<SpaceSample | undefined>) | undefined;
 };
 
-/** The store when a measurement began. */
+/** The store's size and space needs when a measurement began. */
 type Demand = {
   readonly sizeBytes: number;
   readonly inUseBytes: number;
-  /** What it may add to its size: unflushed entries and a complete cleanup. */
+  /** How much the store may still grow, for unflushed entries and a complete cleanup. */
   readonly growthBytes: number;
 };
 
-/** The free space of one member. */
+/** Tracks the free disk space of one member. */
 export class DiskSpace {
   readonly #options: DiskSpaceOptions;
   #isLow = false;
@@ -104,7 +104,7 @@ export class DiskSpace {
     if (this.#takenBytes > this.#headroomBytes) this.#isLow = true;
   }
 
-  /** Starts a measurement if one is due. A hung disk holds at most one. */
+  /** Starts a measurement if one is due. Only one runs at a time, even if the disk hangs. */
   tick(): void {
     const { raft, store, clock, measure } = this.#options;
     if (measure === undefined || this.#isMeasuring) return;
@@ -145,7 +145,7 @@ export class DiskSpace {
     return { sizeBytes, inUseBytes, growthBytes: cleanupBytes + FLUSH_FACTOR * unflushedBytes };
   }
 
-  /** Bytes of the log's entries that are not in the store's file yet. */
+  /** Returns the size of the log entries that are not yet in the store's file. */
   #unflushedBytes(): number {
     const { raft, store } = this.#options;
     const { log } = raft;

@@ -1,13 +1,13 @@
 /**
- * The few things the log asks of a disk, behind one table so that a simulator can replace it.
+ * The file operations that the WAL needs, behind one interface so that a simulator can replace it.
  *
- * Two halves. The `Now` operations run while a node starts, when nothing else can: they return or
- * throw. The others run beside everything else and call back. Both halves promise the same: once a
- * write, rename or removal has returned or called back without an error, it survives a power
- * failure. The caller never retries one that failed, but for lack of room (disk/room.ts).
+ * The `Now` operations are synchronous and are meant for start-up, when nothing else runs. The
+ * others are asynchronous and take a callback. Both give the same guarantee: a write, rename or
+ * removal that completes without an error survives a power failure. Callers never retry a failed
+ * operation, except when the disk is full (disk/room.ts).
  *
- * On Linux a file is opened O_DSYNC: one write is one trip to the thread pool and returns when the
- * bytes are stable, where write and fdatasync would be two trips (docs/DECISIONS.md).
+ * On Linux, files are opened with O_DSYNC. A durable write then takes one trip to the thread pool,
+ * whereas write plus fdatasync would take two (docs/DECISIONS.md).
  */
 
 import * as fs from 'node:fs';
@@ -15,10 +15,10 @@ import { open, stat, statfs, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { callbackify, promisify } from 'node:util';
 
-/** An open file; what the number means is the disk's affair. */
+/** An opaque handle to an open file. */
 export type FileId = number;
 
-/** Called once, with null or with why it failed. */
+/** Called once, with null on success or with the error. */
 export type DiskDone = (error: Error | null) => void;
 
 /** The space on a disk at one moment. */
@@ -30,22 +30,22 @@ export type SpaceSample = {
   readonly storeFileBytes: number;
 };
 
-/** The operations. Paths are whole; `chunks` are borrowed until the write has called back. */
+/** The disk operations. They take full paths, and borrow `chunks` until the write completes. */
 export type Disk = {
-  /** Names in a directory, in any order. */
+  /** Returns the names in a directory, in any order. */
   readonly listNow: (directory: string) => readonly string[];
-  /** Opens an existing file to read and write it. */
+  /** Opens an existing file for reading and writing. */
   readonly openNow: (path: string) => FileId;
   readonly sizeNow: (file: FileId) => number;
-  /** Fills `target` from `offset` on; returns fewer bytes than asked only at the file's end. */
+  /** Fills `target` from file `offset`. Returns the bytes read; fewer only at end of file. */
   readonly readNow: (file: FileId, target: Buffer, offset: number) => number;
   readonly closeNow: (file: FileId) => void;
-  /** Makes an empty file, or empties one. Its name is not stable before a rename or sync. */
+  /** Creates or truncates a file. Its name is not durable until a rename or directory sync. */
   readonly createNow: (path: string) => FileId;
   readonly writeNow: (file: FileId, chunks: readonly Buffer[], offset: number) => void;
   readonly renameNow: (from: string, to: string) => void;
   readonly removeNow: (path: string) => void;
-  /** Makes the names in a directory stable. */
+  /** Makes a directory's entries durable. */
   readonly syncDirectoryNow: (directory: string) => void;
 
   readonly create: (path: string, done: (error: Error | null, file: FileId) => void) => void;
@@ -61,16 +61,16 @@ export type Disk = {
 
 const { O_CREAT, O_DIRECTORY, O_DSYNC, O_RDONLY, O_RDWR, O_TRUNC } = fs.constants;
 
-/** Only what the owner of the data directory needs: the log holds every value ever written. */
+/** Owner-only access, because the log contains the values that clients wrote. */
 const FILE_MODE = 0o600;
 
-/** Bytes of a removed file that are given back at a time. */
+/** How many bytes of a removed file are freed per truncation. */
 const FREED_BYTES_MAX = 2 * 1024 * 1024;
 
 /**
- * Makes the disk of the machine.
+ * Creates a Disk backed by the real file system.
  *
- * @param syncs false breaks the promise above: what is written survives the process, no more
+ * @param syncs if false, writes survive a process crash but not a power failure
  */
 export function createSystemDisk(syncs = true): Disk {
   const sync = syncs ? O_DSYNC : 0;
@@ -155,7 +155,7 @@ function write(file: FileId, chunks: readonly Buffer[], offset: number, done: Di
   });
 }
 
-/** What a short write left: the kernel may take less than it was given, which is no failure. */
+/** Returns the data left over after a short write, which is not an error. */
 function without(chunks: readonly Buffer[], written: number): readonly Buffer[] {
   const rest: Buffer[] = [];
   for (const chunk of chunks) {
@@ -166,19 +166,19 @@ function without(chunks: readonly Buffer[], written: number): readonly Buffer[] 
 }
 
 /**
- * Removes a file's name at once and its bytes piece by piece, as RocksDB does: while a file system
- * frees a whole segment, the log's writes wait, on all members at the same place of the log.
+ * Unlinks a file at once, then frees its blocks gradually, as RocksDB does. Freeing a whole segment
+ * at once stalls WAL writes, and would do so on all members at the same log position.
  */
 async function removeByPieces(path: string): Promise<void> {
   const file = await open(path, O_RDWR);
   try {
     await unlink(path);
-    // Before it is cut: no crash may leave a part of it under its name.
+    // Sync before truncating, so that a crash cannot leave a partial file under this name.
     await promisify(syncDirectory)(dirname(path));
     const { size, nlink } = await file.stat();
-    if (nlink > 0) return; // It is somebody's under another name.
+    if (nlink > 0) return; // Another hard link still refers to the data.
     for (let left = size - FREED_BYTES_MAX; left > 0; left -= FREED_BYTES_MAX) {
-      // A full disk may refuse even that. What is left goes when the file is closed.
+      // Even truncation can fail on a full disk. Closing the file frees whatever remains.
       await file.truncate(left).catch(() => {});
     }
   } finally {

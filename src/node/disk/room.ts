@@ -1,15 +1,14 @@
 /**
- * Room on the disk that the log and the store share. What fails for lack of it is done again, until
- * there is some: a write that found no room has changed nothing that anybody relies on, and the
- * same bytes go to the same place.
+ * Retries operations that fail because the disk shared by the WAL and the store is full, until
+ * space is available. This is safe: such a write changed nothing that the node relies on, and the
+ * retry writes the same bytes at the same offset.
  *
- * A write that fails in any other way is never done again: what the kernel made of the page is
- * unknown. One that found no room is written whole the next time, so every page of it is dirty
- * again and synced with it.
+ * A write that fails for any other reason is never retried, because the state of its pages in the
+ * kernel is unknown. A write that ran out of space is repeated in full, so all its pages become
+ * dirty again and are synced with it.
  *
- * While something waits, the node takes no writes from clients (ErrorCode.NoSpace); it reads,
- * answers peers and counts time as ever. Once it is closed nothing waits any more: what finds no
- * room fails.
+ * While an operation waits for space, the node rejects client writes (ErrorCode.NoSpace), but still
+ * serves reads, replies to peers and ticks. After close, a full disk fails the operation.
  */
 
 import type { Log } from '../../../include/log.ts';
@@ -17,23 +16,23 @@ import { DISK_ROOM_RETRY_MS } from '../../../include/node.ts';
 import type { Clock, Timer } from '../../clock.ts';
 import type { Disk, DiskDone } from './disk.ts';
 
-/** Does something that may find no room; calls back once. */
+/** An operation that may fail on a full disk. It calls back once. */
 type Attempt = (settled: DiskDone) => void;
 
 const NO_ROOM_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT'];
 
-/** Whether something failed because the disk, or what this user may take of it, is full. */
+/** Returns whether an error means that the disk is full or the user's disk quota is exceeded. */
 export function isNoRoom(error: unknown): boolean {
   return error instanceof Error && 'code' in error && NO_ROOM_CODES.includes(error.code);
 }
 
-/** The room of a node. */
+/** Retries a node's disk operations while the disk is full. */
 export class DiskRoom {
   readonly #clock: Clock;
   readonly #log: Log;
-  /** What is tried again later: as it is, or now that nothing waits any more. */
+  /** The scheduled retries and their timers. close runs them immediately. */
   readonly #waiting: Map<() => void, Timer> = new Map();
-  /** Attempts that found no room and have not come through since. */
+  /** The number of operations that ran out of space and have not completed since. */
   #hungryCount = 0;
   #isClosed = false;
 
@@ -42,12 +41,12 @@ export class DiskRoom {
     this.#log = log;
   }
 
-  /** Whether something waits for room. */
+  /** Whether an operation is waiting for free space. */
   get isFull(): boolean {
     return this.#hungryCount > 0;
   }
 
-  /** Attempts something until it does not fail for lack of room. */
+  /** Runs an operation, retrying for as long as it fails because the disk is full. */
   run(attempt: Attempt, done: DiskDone): void {
     let isHungry = false;
     const settled: DiskDone = (error) => {
@@ -63,7 +62,7 @@ export class DiskRoom {
     attempt(settled);
   }
 
-  /** The same for what gives a promise. */
+  /** Like run, for an operation that returns a promise. */
   until(attempt: () => Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       this.run(
@@ -73,7 +72,7 @@ export class DiskRoom {
     });
   }
 
-  /** Nothing waits any more. */
+  /** Stops waiting for space: each pending operation gets one immediate, final attempt. */
   close(): void {
     this.#isClosed = true;
     for (const [again, timer] of [...this.#waiting]) {
@@ -102,7 +101,7 @@ export class DiskRoom {
   }
 }
 
-/** A disk whose running half waits for room. What a node does while it starts fails without. */
+/** Wraps a disk so that create, write and rename wait for space. The `Now` operations do not. */
 export function withRoom(disk: Disk, room: DiskRoom): Disk {
   return {
     ...disk,
