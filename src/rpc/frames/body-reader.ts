@@ -1,6 +1,6 @@
 /**
- * A cursor over a frame's body. Every read checks that its bytes are there and that the value is
- * one the field may have, so that what a decoder returns cannot be wrong; a bad field is named.
+ * A cursor over a frame's body. Every read checks bounds and validates the value, so decoders
+ * return only valid data. Errors name the bad field.
  */
 
 import { NO_NODE, type NodeId } from '../../../include/node.ts';
@@ -9,10 +9,10 @@ import { readText } from '../../text.ts';
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** High halves of counters beyond 2^53 - 1. */
+/** The largest high 32 bits of a counter that does not exceed 2^53 - 1. */
 const HIGH_MAX = 0x1f_ffff;
 
-/** Makes the error that names a bad field. */
+/** Creates a FrameMalformed error that names the bad field. */
 export function malformed(field: string, why: string): KvorumError {
   return new KvorumError(ErrorCode.FrameMalformed, `malformed frame: ${field}: ${why}`);
 }
@@ -24,14 +24,14 @@ export class BodyReader {
   #end = 0;
 
   /**
-   * The last id64 read: a connection's replies all carry the same, and a bigint costs 100 ns to
-   * make.
+   * Caches the last id64 read. All replies on a connection carry the same one, and creating a
+   * bigint costs 100 ns.
    */
   #idHigh = 0;
   #idLow = 0;
   #id = 0n;
 
-  /** Starts at a body: buffer[start, end), borrowed until the next `open`. */
+  /** Starts reading the body buffer[start, end), which is borrowed until the next `open`. */
   open(buffer: Buffer, start: number, end: number): void {
     this.#buffer = buffer;
     this.#position = start;
@@ -44,9 +44,9 @@ export class BodyReader {
   }
 
   /**
-   * Goes into a part behind its length as u32: what is read next ends with the part, `rest` too.
+   * Enters a nested part prefixed by its u32 length. Reads, including `rest`, stop at its end.
    *
-   * @returns what `leave` wants
+   * @returns the value to pass to `leave`
    */
   enter(field: string): number {
     const length = this.u32(field);
@@ -56,13 +56,13 @@ export class BodyReader {
     return outerEnd;
   }
 
-  /** Ends a part: nothing of it may be left. */
+  /** Leaves a nested part. Throws if any of its bytes are unread. */
   leave(outerEnd: number): void {
     if (this.leftBytes !== 0) throw malformed('end', `${this.leftBytes} bytes too many`);
     this.#end = outerEnd;
   }
 
-  /** Ends a body: nothing may be left. Drops the buffer. */
+  /** Finishes the body and releases the buffer. Throws if any bytes are unread. */
   close(): void {
     const left = this.leftBytes;
     this.#buffer = NO_BYTES;
@@ -82,7 +82,7 @@ export class BodyReader {
     return this.#buffer.readUInt32BE(this.#advance(4, field));
   }
 
-  /** A counter from 0 to 2^53 - 1. */
+  /** Reads a counter from 0 to 2^53 - 1. */
   u64(field: string): number {
     const at = this.#advance(8, field);
     const high = this.#buffer.readUInt32BE(at);
@@ -90,7 +90,7 @@ export class BodyReader {
     return high * 0x1_0000_0000 + this.#buffer.readUInt32BE(at + 4);
   }
 
-  /** A counter of either sign, from -(2^53 - 1) to 2^53 - 1. */
+  /** Reads a signed counter from -(2^53 - 1) to 2^53 - 1. */
   i64(field: string): number {
     const at = this.#advance(8, field);
     const high = this.#buffer.readInt32BE(at);
@@ -99,14 +99,14 @@ export class BodyReader {
     return value;
   }
 
-  /** A finite number with a fraction (IEEE 754). */
+  /** Reads a finite IEEE 754 double. */
   f64(field: string): number {
     const value = this.#buffer.readDoubleBE(this.#advance(8, field));
     if (!Number.isFinite(value)) throw malformed(field, 'not a finite number');
     return value;
   }
 
-  /** An opaque unsigned id of 64 bits. */
+  /** Reads an opaque unsigned 64-bit id. */
   id64(field: string): bigint {
     const at = this.#advance(8, field);
     const high = this.#buffer.readUInt32BE(at);
@@ -119,72 +119,72 @@ export class BodyReader {
     return this.#id;
   }
 
-  /** A lease id: 64 bits, signed as in etcd. */
+  /** Reads a lease id: 64 bits, signed as in etcd. */
   lease(field: string): bigint {
     const at = this.#advance(8, field);
     if (this.#buffer.readUInt32BE(at + 4) === 0 && this.#buffer.readUInt32BE(at) === 0) return 0n;
     return this.#buffer.readBigInt64BE(at);
   }
 
-  /** A boolean: one byte of 0 or 1. */
+  /** Reads a boolean: one byte, 0 or 1. */
   flag(field: string): boolean {
     const value = this.u8(field);
     if (value > 1) throw malformed(field, `${value} is neither 0 nor 1`);
     return value === 1;
   }
 
-  /** A set of bits; those outside `known` must be 0. */
+  /** Reads one byte of flags. Bits outside `known` must be 0. */
   bits(field: string, known: number): number {
     const value = this.u8(field);
     if ((value & ~known) !== 0) throw malformed(field, `${value} has unknown bits`);
     return value;
   }
 
-  /** One of the numbers 0 to `max`. */
+  /** Reads a one-byte enum value from 0 to `max`. */
   choice(field: string, max: number): number {
     const value = this.u8(field);
     if (value > max) throw malformed(field, `${value} is above ${max}`);
     return value;
   }
 
-  /** A node id, or NO_NODE where none is meant. */
+  /** Reads a node id that may be NO_NODE. */
   nodeOrNone(field: string): NodeId {
     const value = this.u32(field);
     return value === 0xffff_ffff ? NO_NODE : value;
   }
 
-  /** A node id. */
+  /** Reads a node id that must not be NO_NODE. */
   node(field: string): NodeId {
     const value = this.u32(field);
     if (value === 0xffff_ffff) throw malformed(field, 'a node is needed');
     return value;
   }
 
-  /** So many bytes, as a view of the body. */
+  /** Reads `count` bytes, as a view of the body. */
   bytes(field: string, count: number): Buffer {
     const at = this.#advance(count, field);
     return this.#buffer.subarray(at, at + count);
   }
 
-  /** Bytes behind their length as u32, as a view of the body. */
+  /** Reads bytes prefixed by their u32 length, as a view of the body. */
   sized(field: string): Buffer {
     return this.bytes(field, this.u32(field));
   }
 
-  /** All that is left, as a view of the body. */
+  /** Reads all remaining bytes, as a view of the body. */
   rest(): Buffer {
     const at = this.#position;
     this.#position = this.#end;
     return this.#buffer.subarray(at, this.#end);
   }
 
-  /** Text as UTF-8 behind its length in bytes as u16. */
+  /** Reads UTF-8 text prefixed by its u16 length in bytes. */
   text(field: string): string {
     const length = this.u16(field);
     return this.textOf(field, length);
   }
 
-  /** Text as UTF-8 of so many bytes. */
+  /** Reads `count` bytes of UTF-8 text. */
   textOf(field: string, count: number): string {
     const at = this.#advance(count, field);
     const text = readText(this.#buffer, at, at + count);
@@ -193,8 +193,8 @@ export class BodyReader {
   }
 
   /**
-   * How many elements of at least `elementBytes` follow: a count (u32) that the rest cannot hold is
-   * refused.
+   * Reads a u32 element count. Throws if the remaining bytes cannot hold that many elements of at
+   * least `elementBytes` each.
    */
   count(field: string, elementBytes: number): number {
     const count = this.u32(field);

@@ -1,6 +1,6 @@
 /**
- * Bytes of their own, made by the same functions that fill frames: for what is kept, such as the
- * data of a log entry, or written to many connections.
+ * Encodes into standalone buffers with the same functions that write frames. Used for bytes that
+ * are retained, such as a log entry's data, or sent on many connections.
  */
 
 import { ErrorCode, FRAME_HEADER_BYTES, REPLY_FRAME_LENGTH_MAX } from '../../../include/rpc.ts';
@@ -13,9 +13,9 @@ const pool = new SegmentPool();
 const writer = new FrameWriter(pool, REPLY_FRAME_LENGTH_MAX, ErrorCode.ReplyTooLarge, () => {});
 
 /**
- * What `fill` puts into a frame, without the frame's header. The caller's own.
+ * Returns the bytes that `fill` writes, without a frame header. The caller owns the buffer.
  *
- * @param take gives the memory
+ * @param take allocates the buffer
  * @throws KvorumError ReplyTooLarge beyond REPLY_FRAME_LENGTH_MAX
  */
 export function encodeBody(
@@ -28,13 +28,13 @@ export function encodeBody(
   return takeBytes(FRAME_HEADER_BYTES, take);
 }
 
-/** The frames that `fill` writes. The caller's own. */
+/** Returns the frames that `fill` writes, in a buffer that the caller owns. */
 export function encodeFrames(fill: (writer: FrameWriter) => void): Buffer {
   fill(writer);
   return takeBytes(0, Buffer.allocUnsafe);
 }
 
-/** All that is pending but for its first bytes. */
+/** Drains the writer into one buffer, skipping the first `skippedBytes`. */
 function takeBytes(skippedBytes: number, take: TakeMemory): Buffer {
   const bytes = take(writer.pendingBytes - skippedBytes);
   let offset = -skippedBytes;

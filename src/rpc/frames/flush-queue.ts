@@ -1,17 +1,15 @@
 /**
- * Gathers what one turn of the event loop has to say: connections with unsent frames wait here and
- * are written once each, when the turn ends or when the owner of the loop says so.
+ * Batches socket writes. Connections with unsent frames queue here and are flushed once each, at
+ * the end of the event-loop iteration or earlier if the owner calls flush.
  */
 
 import type { Clock, Timer } from '../../clock.ts';
 import { SegmentPool } from './segment-pool.ts';
 
-/** Something with frames to send. */
+/** An object with frames to send. */
 export type Flushable = { readonly flush: () => void };
 
-/**
- * Connections to be flushed at the end of this turn. One a thread, shared by all its connections.
- */
+/** The connections to flush at the end of this event-loop iteration. There is one per thread. */
 export class FlushQueue {
   /** The buffers that the connections of this thread write into. */
   readonly pool: SegmentPool = new SegmentPool();
@@ -25,17 +23,17 @@ export class FlushQueue {
     this.#clock = clock;
   }
 
-  /** Adds a connection that began to have unsent frames; it is flushed in this turn. */
+  /** Queues a connection that now has unsent frames, to be flushed in this iteration. */
   add(flushable: Flushable): void {
     this.#waiting.push(flushable);
     this.#scheduled ??= this.#clock.soon(this.#onTurn);
   }
 
-  /** Writes what waits, now. */
+  /** Flushes all queued connections now. */
   flush(): void {
     const waiting = this.#waiting;
     if (waiting.length === 0) return;
-    // Left behind, it would cost the event loop a turn with nothing to do.
+    // Cancel the scheduled flush, which would cost an event-loop iteration with nothing to do.
     this.#scheduled?.cancel();
     this.#scheduled = undefined;
     this.#waiting = this.#spare;

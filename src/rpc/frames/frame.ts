@@ -1,8 +1,8 @@
 /**
- * Where a frame ends in a stream of bytes. Pure: the connection reads, this decides.
+ * Finds frame boundaries in a byte stream. It does no I/O.
  *
  * Layout: length u32 | type u8 | flags u8 | id u32 | body; length counts what follows it.
- * Invariant: a length is judged once its four bytes are here, before any body is awaited.
+ * Invariant: the length is validated as soon as its four bytes arrive, before any body is buffered.
  * Source: docs/PROTOCOL.md 2.
  */
 
@@ -14,10 +14,10 @@ import {
 } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 
-/** What an answer of HTTP/1.1 looks like as a length: its first letters. Above every lengthMax. */
+/** "HTTP", the start of an HTTP/1.1 response, read as a length. It exceeds every lengthMax. */
 const HTTP_LENGTH = 0x48545450;
 
-/** And a handshake of TLS, in the upper half; above what a stranger may say. */
+/** The start of a TLS handshake, as a length's high 16 bits. It exceeds the pre-Hello limit. */
 const TLS_HANDSHAKE = 0x1603;
 
 const TLS_SPOKEN = 'this port speaks no TLS: ask it by http://, or give its node a certificate';
@@ -29,11 +29,11 @@ const HTTP_SPOKEN =
 /**
  * Finds the end of the frame that starts at `start`.
  *
- * @param bytes borrowed; nothing is kept
+ * @param bytes borrowed; not retained
  * @param lengthMax the largest length this connection may announce, in bytes
- * @returns offset just past the frame, maybe beyond `bytes`; 0 while the length is incomplete
- * @throws KvorumError FrameTooShort, FrameTooLong, HelloExpected (it is HTTP, or TLS): close
- * this connection, harm no other
+ * @returns the offset just past the frame, possibly beyond `bytes`; 0 if the length is incomplete
+ * @throws KvorumError FrameTooShort, FrameTooLong, or HelloExpected (the other side speaks HTTP or
+ *   TLS); the caller closes this connection only
  */
 export function frameEnd(bytes: Buffer, start: number, lengthMax: number): number {
   assert(start <= bytes.length, 'frame starts beyond the bytes', start, bytes.length);

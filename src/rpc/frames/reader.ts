@@ -1,21 +1,21 @@
 /**
- * Cuts a stream of chunks into frames. Pure: bytes in, one call a frame out.
+ * Splits a stream of chunks into frames and calls a handler for each. It does no I/O.
  *
- * All frames of a chunk are handed over in one synchronous loop, as offsets into the chunk, nothing
- * copied. Only a frame that spans chunks is gathered in a buffer of its own, which grows with the
- * bytes that have arrived (at most twice as many), not with the length announced, unless the reader
- * is told to believe that.
+ * All frames in a chunk are delivered in one synchronous loop, as offsets into the chunk, without
+ * copying. Only a frame that spans chunks is assembled in its own buffer. That buffer grows with
+ * the bytes received (to at most twice as many) rather than with the announced length, which is
+ * trusted only up to `believedBytes`.
  *
- * Invariants: a buffer that was handed over is never written to again, so a view of it that
- * outlives the call stays right (and pins the chunk: copy what is kept for long). While stopped, at
- * most the rest of one chunk waits.
+ * Invariants: a delivered buffer is never modified, so a view of it stays valid after the call (but
+ * pins the chunk, so copy long-lived data). While the reader is stopped, at most the rest of one
+ * chunk is buffered.
  */
 
 import { FRAME_HEADER_BYTES, FRAME_LENGTH_BYTES } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 import { frameEnd } from './frame.ts';
 
-/** Takes one frame: its body is buffer[bodyStart, bodyEnd). */
+/** Handles one frame, whose body is buffer[bodyStart, bodyEnd). */
 export type FrameHandler = (
   type: number,
   flags: number,
@@ -25,25 +25,25 @@ export type FrameHandler = (
   bodyEnd: number,
 ) => void;
 
-/** What anybody is believed. */
+/** The announced frame length that is trusted, and preallocated, for any sender. */
 export const BELIEVED_BYTES_MIN = 1024;
 
 const NOTHING: Buffer = Buffer.alloc(0);
 
-/** Cuts a stream of chunks into frames. */
+/** Splits a stream of chunks into frames. */
 export class FrameReader {
   /** The largest length a frame may announce, in bytes; may change between frames. */
   lengthMax: number;
-  /** Bytes set aside at once for a frame that spans chunks, if it is that long. */
+  /** The most bytes to preallocate for a frame that spans chunks. */
   believedBytes: number = BELIEVED_BYTES_MIN;
 
   readonly #onFrame: FrameHandler;
   /** The start of a frame that spans chunks: the first #carryBytes of #carry. */
   #carry: Buffer = NOTHING;
   #carryBytes = 0;
-  /** Bytes of the whole carried frame; 0 while its length is incomplete. */
+  /** The total size of the carried frame; 0 while its length is incomplete. */
   #carryTotal = 0;
-  /** What came after the frame at which the reader was stopped. */
+  /** The bytes after the frame at which the reader was stopped. */
   #rest: Buffer = NOTHING;
   #isStopped = false;
 
@@ -52,17 +52,15 @@ export class FrameReader {
     this.#onFrame = onFrame;
   }
 
-  /**
-   * Bytes of memory set aside for frames that are not complete, and for what waits while stopped.
-   */
+  /** The memory held for an incomplete frame and for input buffered while stopped, in bytes. */
   get heldBytes(): number {
     return this.#carry.length + this.#rest.length;
   }
 
   /**
-   * Hands over all frames that end in this chunk.
+   * Delivers all frames that end in this chunk.
    *
-   * @param chunk given away: never written to again by the caller
+   * @param chunk retained; the caller must not modify it afterwards
    * @throws KvorumError FrameTooShort, FrameTooLong, and whatever the handler throws. The reader
    * must not be used after that.
    */
@@ -75,12 +73,12 @@ export class FrameReader {
     this.#cut(chunk, start);
   }
 
-  /** Hands over no further frame until `resume`; may be called from within the handler. */
+  /** Stops delivering frames until `resume`. May be called from within the handler. */
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** Goes on where it was stopped; the handler may stop it again. Throws as `read` does. */
+  /** Resumes delivering frames; the handler may stop it again. Throws the same errors as `read`. */
   resume(): void {
     assert(this.#isStopped, 'only a stopped reader is resumed');
     this.#isStopped = false;
@@ -122,7 +120,7 @@ export class FrameReader {
     this.#carryTotal = total;
   }
 
-  /** Adds to the carried frame; hands it over once whole. Returns where the next frame starts. */
+  /** Extends the carried frame and delivers it if complete. Returns the next frame's offset. */
   #fillCarry(chunk: Buffer): number {
     let start = 0;
     if (this.#carryTotal === 0) {

@@ -1,8 +1,8 @@
 /**
- * Buffers that frames are written into, reused once the socket is done with them.
+ * A pool of output buffers ("segments") for frames, reused once the socket has written them.
  *
- * A connection holds segments only while it has something to say, so idle connections cost none.
- * Two sizes: a small one for the usual turn (a few replies), large ones for what does not fit.
+ * A connection holds segments only while it has unsent data, so idle connections hold none. There
+ * are two sizes: small for a typical event-loop iteration (a few replies), and large for overflow.
  *
  * Invariant: a segment is in the pool, or owned by exactly one writer or socket.
  */
@@ -17,21 +17,19 @@ export type Segment = {
   usedBytes: number;
 };
 
-/** Bytes of the first segment of a turn: a hundred replies to puts. */
+/** The size of a writer's first segment: enough for a hundred put replies. */
 export const SEGMENT_SMALL_BYTES = 8 * 1024;
 
-/**
- * Bytes of every further segment: large enough that a MiB is a handful of vectors of one writev.
- */
+/** The size of every further segment: large enough that one MiB needs few writev vectors. */
 export const SEGMENT_LARGE_BYTES = 64 * 1024;
 
-/** Free small segments kept: 8 MiB, a write in flight on a thousand connections at once. */
+/** The most free small segments kept: 8 MiB, for in-flight writes on a thousand connections. */
 const FREE_SMALL_MAX = 1_024;
 
-/** Free large segments kept: 8 MiB. */
+/** The most free large segments kept: 8 MiB. */
 const FREE_LARGE_MAX = 128;
 
-/** Segments to be reused. One a thread, shared by all its connections. */
+/** A pool of reusable segments. There is one per thread, shared by all its connections. */
 export class SegmentPool {
   readonly #small: Segment[] = [];
   readonly #large: Segment[] = [];
@@ -46,7 +44,7 @@ export class SegmentPool {
     return this.#large.pop() ?? createSegment(SEGMENT_LARGE_BYTES);
   }
 
-  /** Gives a segment back: nobody else may still read it, the kernel included. */
+  /** Returns a segment to the pool. Nothing may still be reading it, including the kernel. */
   give(segment: Segment): void {
     segment.usedBytes = 0;
     if (segment.bytes.length === SEGMENT_SMALL_BYTES) {

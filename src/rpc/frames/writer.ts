@@ -1,14 +1,14 @@
 /**
- * Writes frames into pooled segments: `begin`, puts, `end`; the connection takes the segments and
- * gives each to the socket in one write.
+ * Encodes frames into pooled segments: call `begin`, write the fields, call `end`. The connection
+ * takes the segments and passes each to the socket in one write.
  *
  *   sealed:  [segment][segment]   current: [ frame | frame | open fra ... free ]
  *
- * Everything put is copied at once: the caller keeps its buffers. A frame may span segments, so it
- * never has to be moved to grow; its length is filled in at `end`, where it began.
+ * All data is copied immediately, so the caller keeps its buffers. A frame may span segments, so it
+ * is never moved in order to grow. `end` fills in the length at the start of the frame.
  *
- * Invariants: a header lies within one segment; a segment that was taken is never written to again
- * by this writer; between `end` and `begin` all pending bytes are whole frames.
+ * Invariants: a header never spans segments; the writer never modifies a segment that has been
+ * taken; between `end` and `begin`, all pending bytes are complete frames.
  */
 
 import { NO_NODE, type NodeId } from '../../../include/node.ts';
@@ -29,15 +29,15 @@ const COPY_LOOP_BYTES_MAX = 32;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 const NO_VIEW = new DataView(new ArrayBuffer(0));
 
-/** How u32 says that no node is meant. */
+/** The u32 encoding of NO_NODE. */
 const NO_NODE_WIRE = 0xffff_ffff;
 
-/** A part of the open frame: where its length goes, and how many pending bytes came before it. */
+/** A nested part of the open frame: where its length goes, and the pending bytes before it. */
 type Part = { readonly view: DataView; readonly offset: number; readonly startBytes: number };
 
 /** Writes frames into pooled segments. */
 export class FrameWriter {
-  /** Frames ended that answer a request: Reply, Error, Redirect. */
+  /** The number of response frames completed: Reply, Error and Redirect. */
   answerCount = 0;
 
   readonly #pool: SegmentPool;
@@ -52,21 +52,21 @@ export class FrameWriter {
   #view: DataView = NO_VIEW;
   #position = 0;
 
-  /** The open frame: where its header lies, and how many pending bytes came before it. */
+  /** The open frame: the position of its header, and how many pending bytes precede it. */
   #isOpen = false;
   #frameView: DataView = NO_VIEW;
   #frameOffset = 0;
   #frameStartBytes = 0;
   #frameSealedCount = 0;
   #isClosed = false;
-  /** The open parts of it, the innermost last. */
+  /** The open frame's unfinished nested parts, innermost last. */
   readonly #parts: Part[] = [];
 
   /**
-   * @param pool where segments come from and go back to
+   * @param pool supplies and recycles segments
    * @param lengthMax the largest length a frame may have
-   * @param tooLong thrown by `end` when a frame is longer
-   * @param onPending called when frames are pending and none were before
+   * @param tooLong the error code that `end` throws for a longer frame
+   * @param onPending called when the writer goes from empty to having pending frames
    */
   constructor(pool: SegmentPool, lengthMax: number, tooLong: ErrorCode, onPending: () => void) {
     this.#pool = pool;
@@ -98,8 +98,8 @@ export class FrameWriter {
   /**
    * Ends the open frame.
    *
-   * @throws KvorumError with the code given at construction when the frame is too long; it is taken
-   * back, and the writer goes on without it.
+   * @throws KvorumError with the code given at construction if the frame is too long. The frame is
+   *   discarded and the writer remains usable.
    */
   end(): void {
     assert(this.#isOpen, 'only an open frame is ended');
@@ -123,7 +123,7 @@ export class FrameWriter {
     if (this.#frameStartBytes === 0) this.#onPending();
   }
 
-  /** Takes back the open frame, if one is open. */
+  /** Discards the open frame, if there is one. */
   abandon(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
@@ -132,7 +132,7 @@ export class FrameWriter {
     this.#position = this.#frameOffset;
   }
 
-  /** Takes over the frames of another writer of the same pool, behind its own. */
+  /** Moves another writer's frames to the end of this one. Both must use the same pool. */
   adopt(other: FrameWriter): void {
     assert(!this.#isOpen, 'frames are taken over between frames');
     if (this.#isClosed) return other.drop();
@@ -146,12 +146,12 @@ export class FrameWriter {
     if (!wasPending && this.pendingBytes > 0) this.#onPending();
   }
 
-  /** Frames ended from now on are dropped; what is pending may still be taken. */
+  /** Drops all frames ended from now on. Frames that are already pending can still be taken. */
   close(): void {
     this.#isClosed = true;
   }
 
-  /** Drops what is pending. */
+  /** Discards all pending frames. */
   drop(): void {
     this.abandon();
     for (let segment = this.take(); segment !== undefined; segment = this.take()) {
@@ -159,7 +159,7 @@ export class FrameWriter {
     }
   }
 
-  /** The oldest pending bytes, now the caller's; undefined when none are pending. */
+  /** Removes the oldest pending segment and passes it to the caller; undefined if there is none. */
   take(): Segment | undefined {
     assert(!this.#isOpen, 'segments are taken between frames');
     if (this.#sealed.count === 0) {
@@ -171,7 +171,7 @@ export class FrameWriter {
     return segment;
   }
 
-  /** Opens a part of the frame, which travels behind its length as u32. Parts may hold parts. */
+  /** Opens a nested part of the frame, prefixed by its u32 length. Parts may contain parts. */
   beginPart(): void {
     this.u32(0);
     const offset = this.#position - 4;
@@ -191,7 +191,7 @@ export class FrameWriter {
     this.#position += 1;
   }
 
-  /** A boolean, as one byte of 0 or 1. */
+  /** Writes a boolean as one byte, 0 or 1. */
   flag(value: boolean): void {
     this.u8(value ? 1 : 0);
   }
@@ -208,7 +208,7 @@ export class FrameWriter {
     this.#position += 4;
   }
 
-  /** A counter from 0 to 2^53 - 1. */
+  /** Writes a counter from 0 to 2^53 - 1. */
   u64(value: number): void {
     assert(Number.isSafeInteger(value), 'a counter is a safe integer', value);
     assert(value >= 0, 'a counter is not negative', value);
@@ -219,7 +219,7 @@ export class FrameWriter {
     this.#position += 8;
   }
 
-  /** A counter of either sign, from -(2^53 - 1) to 2^53 - 1. */
+  /** Writes a signed counter from -(2^53 - 1) to 2^53 - 1. */
   i64(value: number): void {
     assert(Number.isSafeInteger(value), 'a counter is a safe integer', value);
     if (this.#position + 8 > this.#bytes.length) this.#nextSegment();
@@ -229,7 +229,7 @@ export class FrameWriter {
     this.#position += 8;
   }
 
-  /** A finite number with a fraction (IEEE 754). */
+  /** Writes a finite IEEE 754 double. */
   f64(value: number): void {
     assert(Number.isFinite(value), 'a number is finite', value);
     if (this.#position + 8 > this.#bytes.length) this.#nextSegment();
@@ -237,26 +237,26 @@ export class FrameWriter {
     this.#position += 8;
   }
 
-  /** An opaque unsigned id of 64 bits. */
+  /** Writes an opaque unsigned 64-bit id. */
   id64(value: bigint): void {
     if (this.#position + 8 > this.#bytes.length) this.#nextSegment();
     this.#view.setBigUint64(this.#position, value);
     this.#position += 8;
   }
 
-  /** A lease id: 64 bits, signed as in etcd. */
+  /** Writes a lease id: 64 bits, signed as in etcd. */
   lease(value: bigint): void {
     if (this.#position + 8 > this.#bytes.length) this.#nextSegment();
     this.#view.setBigInt64(this.#position, value);
     this.#position += 8;
   }
 
-  /** A node id, or NO_NODE. */
+  /** Writes a node id, or NO_NODE. */
   node(value: NodeId): void {
     this.u32(value === NO_NODE ? NO_NODE_WIRE : value);
   }
 
-  /** Bytes without a length. */
+  /** Writes bytes without a length prefix. */
   bytes(source: Uint8Array): void {
     const count = source.length;
     if (this.#position + count > this.#bytes.length) {
@@ -273,13 +273,13 @@ export class FrameWriter {
     this.#position = at + count;
   }
 
-  /** Bytes behind their length as u32. */
+  /** Writes bytes prefixed by their u32 length. */
   sized(source: Uint8Array): void {
     this.u32(source.length);
     this.bytes(source);
   }
 
-  /** Text as UTF-8 behind its length in bytes as u16. */
+  /** Writes UTF-8 text prefixed by its u16 length in bytes. */
   text(value: string): void {
     const bytes = Buffer.from(value, 'utf8');
     assert(bytes.length <= 0xffff, 'a text has at most 65535 bytes', bytes.length);
@@ -298,7 +298,7 @@ export class FrameWriter {
     }
   }
 
-  /** Seals the current segment and goes on in a fresh one. */
+  /** Queues the current segment as finished and continues in a new one. */
   #nextSegment(): void {
     const isFirst = this.#current === undefined && this.#sealed.count === 0;
     if (this.#current !== undefined) this.#seal();
@@ -321,7 +321,7 @@ export class FrameWriter {
     this.#position = 0;
   }
 
-  /** Goes back to the segment in which the open frame began. */
+  /** Rewinds to the segment in which the open frame began. */
   #restore(): void {
     const kept: Segment[] = [];
     for (let slot = 0; slot <= this.#frameSealedCount; slot += 1) kept.push(this.#sealed.shift()!);
