@@ -1,8 +1,9 @@
 /**
- * Receives a snapshot stream: begin, chunks, end, in that order, one at a time. While a callback's
- * promise is pending nothing more is read, which slows the sender down.
+ * Receives a snapshot stream: begin, chunks, end, handled one at a time in that order. Reading
+ * pauses while a callback's promise is pending, which applies backpressure to the sender.
  *
- * Invariant: after onBegin exactly one of onEnd (whole, checksum right) and onFailed is called.
+ * Invariant: after onBegin, exactly one of onEnd (complete, with a valid checksum) and onFailed is
+ * called.
  */
 
 import { crc32 } from 'node:zlib';
@@ -19,25 +20,24 @@ import type { Connection } from '../connections/connection.ts';
 import { malformed } from '../frames/body-reader.ts';
 
 /**
- * Who takes a snapshot. A rejection or a KvorumError thrown refuses the stream; the sender is told.
+ * The callbacks that consume a snapshot. A rejected promise or a thrown KvorumError aborts the
+ * stream and sends the error to the sender.
  */
 export type SnapshotReceiver = {
   readonly onBegin: (meta: SnapshotMeta) => void | Promise<void>;
-  /** The chunk is the receiver's: nobody writes to it again. */
+  /** The receiver may retain the chunk; it is never modified. */
   readonly onChunk: (chunk: Buffer) => void | Promise<void>;
-  /** All chunks came and are as they were sent. The sender is answered once this has settled. */
+  /** All chunks arrived intact. The sender gets its reply once this call has settled. */
   readonly onEnd: (totals: SnapshotTotals) => void | Promise<void>;
-  /**
-   * The stream broke off or was refused; maybe while the promise of another callback is pending.
-   */
+  /** The stream broke or was rejected. May be called while another callback is pending. */
   readonly onFailed: (error: KvorumError) => void;
 };
 
-/** Where a stream stands. */
+/** The state of a stream. */
 const Stage = { Begin: 0, Chunks: 1, Ending: 2, Done: 3 } as const;
 type Stage = (typeof Stage)[keyof typeof Stage];
 
-/** Hands the frames of a connection (from Server's onSnapshot) to a receiver. */
+/** Routes the frames of a connection (from Server's onSnapshot) to a receiver. */
 export function receiveSnapshot(connection: Connection, receiver: SnapshotReceiver): void {
   const stream = new IncomingStream(connection, receiver);
   connection.onFrame = (_connection, type, id, buffer, start, end) =>
@@ -103,7 +103,7 @@ class IncomingStream {
     writeSnapshotReply(this.#connection.writer, id);
   }
 
-  /** Calls the receiver and goes on when it is ready for more; nothing is read until then. */
+  /** Calls the receiver, and pauses reading until the promise that it returns has resolved. */
   #run(call: () => void | Promise<void>, then?: () => void): void {
     try {
       const pending = call();

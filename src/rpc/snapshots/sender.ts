@@ -1,10 +1,10 @@
 /**
- * Streams a snapshot to a peer on a connection of its own, so that bulk never delays a heartbeat.
+ * Streams a snapshot to a peer on a dedicated connection, so that it never delays a heartbeat.
  *
- * Chunks are asked for as the peer takes them: at most SNAPSHOT_QUEUED_BYTES and one chunk wait.
- * A stream without progress for SNAPSHOT_SILENCE_MAX_MS is given up; the next one starts anew.
- * While only the answer is missing the peer is pinged: one whose machine was restarted resets the
- * connection, where silence would be waited out.
+ * Chunks are pulled as fast as the peer consumes them: at most SNAPSHOT_QUEUED_BYTES plus one chunk
+ * are queued. A stream that makes no progress for SNAPSHOT_SILENCE_MAX_MS is abandoned, and the
+ * next one starts from the beginning. The sender pings the peer while it waits for the final reply,
+ * so that a rebooted peer resets the connection instead of causing a timeout.
  */
 
 import { crc32 } from 'node:zlib';
@@ -32,43 +32,43 @@ import { dial, type OpenStream } from '../connections/dial.ts';
 import { CONNECTION_TICK_MS, SNAPSHOT_SENDER_LIMITS } from '../connections/limits.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 
-/** Most bytes of one chunk. */
+/** The maximum size of one chunk. */
 const CHUNK_BYTES_MAX = PEER_FRAME_LENGTH_MAX - FRAME_LENGTH_MIN;
 
 /** The id of the only request on a snapshot connection. */
 const STREAM_ID = 1;
 
-/** What to send, and to whom. */
+/** The snapshot to send and its destination. */
 export type SnapshotSenderOptions = {
   readonly clusterId: bigint;
-  /** This member. */
+  /** This member's id. */
   readonly selfId: NodeId;
   readonly peerId: NodeId;
-  /** Where the peer listens. */
+  /** The address that the peer listens on. */
   readonly address: string;
   readonly port: number;
   readonly clock: Clock;
   readonly flushQueue: FlushQueue;
-  /** The way there; TCP when left out. */
+  /** The dialer; defaults to plain TCP. */
   readonly openStream?: OpenStream;
-  /** What this member speaks; PROTOCOL_VERSION when left out. */
+  /** This member's protocol version; defaults to PROTOCOL_VERSION. */
   readonly protocolVersion?: number;
-  /** What the receiver must speak; any version when left out. */
+  /** The lowest protocol version that the receiver must support; by default, any. */
   readonly versionMin?: number;
   readonly meta: SnapshotMeta;
   /**
-   * Gives the next chunk (copied at once), undefined after the last. Called again once it settled.
+   * Returns the next chunk, which is copied at once, or undefined at the end. Calls never overlap.
    */
   readonly nextChunk: () => Buffer | undefined | Promise<Buffer | undefined>;
 };
 
 /**
- * Sends a snapshot and waits until the peer has taken it over.
+ * Sends a snapshot and waits until the peer has accepted it. Always closes the connection.
  *
- * @param signal gives it up
- * @returns what was sent
- * @throws KvorumError (as rejection) Unreachable, ConnectionLost, SnapshotFailed, or the peer's own
- * refusal; what `nextChunk` threw is passed on. The connection is closed in any case.
+ * @param signal aborts the transfer
+ * @returns the size and checksum of the data sent
+ * @throws KvorumError (as a rejection) Unreachable, ConnectionLost, SnapshotFailed, or the peer's
+ *   error. Errors from `nextChunk` are propagated.
  */
 export async function sendSnapshot(
   options: SnapshotSenderOptions,
@@ -88,14 +88,14 @@ export async function sendSnapshot(
   }
 }
 
-/** One stream. All waits end when the connection does. */
+/** One outgoing snapshot stream. Closing the connection ends every wait. */
 class OutgoingStream {
   readonly connection: Connection;
   readonly #options: SnapshotSenderOptions;
   #failure: KvorumError | undefined = undefined;
   #isReady = false;
   #isAnswered = false;
-  /** Ends the wait under way. */
+  /** Wakes the current wait. */
   #wakeUp: (() => void) | undefined = undefined;
 
   constructor(options: SnapshotSenderOptions) {
@@ -140,7 +140,7 @@ class OutgoingStream {
     return totals;
   }
 
-  /** Ends the stream with an error; the first one stands. */
+  /** Fails the stream. Only the first error is kept. */
   fail(error: KvorumError): void {
     this.#failure ??= error;
     this.#wakeUp?.();
