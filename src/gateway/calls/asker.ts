@@ -1,51 +1,54 @@
 /**
- * For whom the gateway asks its node: who made a call, by what he sent with it. The node finds out
- * what that is worth.
+ * Identifies the principal of a call from the credentials that the client sent. The gateway
+ * forwards them, and the node verifies them.
  *
- * Nothing is asked in the gateway's own name that a client has a say in.
+ * The gateway never uses its own identity for a request that a client can influence.
  */
 
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { type SpokenFor, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
 import type { Asks } from './asks.ts';
 
-/** How late releases of etcd take a token in `authorization` as well. */
+/** Optional prefix of a token in `authorization`, as recent etcd releases accept. */
 const BEARER = 'Bearer ';
 
-/** On whose behalf something is asked. */
+/** The caller on whose behalf the gateway sends a request to the node. */
 export type Behalf = {
-  /** Nobody who proves anything when undefined. */
+  /** The principal; undefined for an anonymous caller. */
   readonly asker: SpokenFor | undefined;
-  /** The address of his machine; of the gateway itself when left out. */
+  /** The client's IP address. Omitted for the gateway's own requests. */
   readonly origin?: string;
-  /** What is taken back when nobody waits for it any more; left out where that must not be. */
+  /** The call's pending requests, cancelled when it ends. Omit to prevent cancellation. */
   readonly asks?: Asks;
 };
 
-/** Who has connected, whatever he says. */
+/** The identity of a connection, independent of the credentials in its requests. */
 export type Visitor = {
-  /** Where he comes from. */
+  /** The client's IP address. */
   readonly origin: string;
-  /** Whom his certificate names; undefined where none is asked for. */
+  /** The user named by the client certificate; undefined if certificates are not required. */
   readonly asker: SpokenFor | undefined;
 };
 
-/** The gateway itself: to know how its node is. */
+/** The gateway's own identity, used to query the state of its node. */
 export const GATEWAY: Behalf = { asker: CLUSTER };
 
-/** @param commonName of the certificate that he has shown, if one was demanded */
+/**
+ * Returns the identity of a connection.
+ * @param commonName of the client certificate, if one was required
+ */
 export function visitorOf(origin = '', commonName?: string): Visitor {
   if (commonName === undefined || commonName === '') return { origin, asker: undefined };
-  // It is proved with each request: users may come and go while he is connected.
+  // The user is checked per request, since users can be added or deleted during a connection.
   const asker = { user: commonName, authRevision: 0, isVouchedFor: true };
   return { origin, asker };
 }
 
 /**
- * Whom the metadata of a call names.
+ * Returns the principal named by a call's metadata, or undefined if it has no token.
  *
- * @param token `token`, which counts before the other
- * @param authorization `authorization`, what the JSON gateway has tokens in
+ * @param token the `token` header, which takes precedence
+ * @param authorization the `authorization` header, which JSON gateway clients use
  */
 export function bearerOf(
   token: string | undefined,
@@ -55,6 +58,6 @@ export function bearerOf(
   if (text === undefined) return undefined;
   const isMarked = token === undefined && text.startsWith(BEARER);
   const bare = isMarked ? text.slice(BEARER.length) : text;
-  // There are no longer ones, and an empty one is nobody's either.
+  // No valid token is this long. Substitute the empty token, which is also invalid.
   return { token: Buffer.byteLength(bare) > TOKEN_BYTES_MAX ? '' : bare };
 }

@@ -1,20 +1,20 @@
-/** What was asked on behalf of a call, and is taken back when the call ends. */
+/** Tracks the node requests made for a call and cancels them when the call ends. */
 
 import { assert } from '../../assert.ts';
 
-/** What one call has asked. */
+/** The pending node requests of one call, held as their cancel functions. */
 export class Asks {
-  /** Most calls ask one thing at a time. */
+  /** Avoids a Set for most calls, which have one request pending at a time. */
   #first: (() => void) | undefined;
   #more: Set<() => void> | undefined;
   #isEnded = false;
 
-  /** Whether the call has ended: nothing is asked for it any more. */
+  /** Whether the call has ended. No request may be added after that. */
   get isEnded(): boolean {
     return this.#isEnded;
   }
 
-  /** @param takeBack called when the call ends, unless `delete` was called before */
+  /** Adds a request. @param takeBack cancels it when the call ends, unless it was deleted */
   add(takeBack: () => void): void {
     assert(!this.#isEnded, 'nothing is asked for a call that has ended');
     if (this.#first === undefined) this.#first = takeBack;
@@ -24,13 +24,13 @@ export class Asks {
     }
   }
 
-  /** It was answered. */
+  /** Removes a request that has completed. */
   delete(takeBack: () => void): void {
     if (this.#first === takeBack) this.#first = undefined;
     else this.#more?.delete(takeBack);
   }
 
-  /** The call has ended: all that was not answered is taken back. */
+  /** Marks the call as ended and cancels all pending requests. */
   end(): void {
     this.#isEnded = true;
     const first = this.#first;

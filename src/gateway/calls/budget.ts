@@ -1,21 +1,21 @@
 /**
- * Bytes of requests that are not whole yet, of all calls of a gateway together: what many clients
- * begin and never end must not take all memory.
+ * Limits the total bytes of partially received requests across a gateway's calls, so that clients
+ * that never finish their requests cannot exhaust memory.
  */
 
 import { GrpcCode, MESSAGE_BYTES_MAX, UNFINISHED_BYTES_MAX } from '../../../include/gateway.ts';
 import { RpcError } from './call.ts';
 
-/** What all calls hold. */
+/** The memory budget that all calls share. */
 export type Budget = {
   heldBytes: number;
-  /** Most of them; UNFINISHED_BYTES_MAX when left out. */
+  /** Limit on `heldBytes`. Defaults to UNFINISHED_BYTES_MAX. */
   readonly heldBytesMax?: number;
-  /** Most bytes of one message; MESSAGE_BYTES_MAX when left out. */
+  /** Maximum size of one message. Defaults to MESSAGE_BYTES_MAX. */
   readonly messageBytesMax?: number;
 };
 
-/** What one call holds of it. */
+/** One call's share of the budget. */
 export class Share {
   readonly #budget: Budget;
   #heldBytes = 0;
@@ -24,12 +24,12 @@ export class Share {
     this.#budget = budget;
   }
 
-  /** Most bytes of one message. */
+  /** Maximum size of one message. */
   get messageBytesMax(): number {
     return this.#budget.messageBytesMax ?? MESSAGE_BYTES_MAX;
   }
 
-  /** Holds so many bytes from now on. @throws RpcError when all together are too many */
+  /** Sets the bytes that this call holds. @throws RpcError if growth exceeds the budget */
   hold(bytes: number): void {
     const more = bytes - this.#heldBytes;
     this.#heldBytes = bytes;

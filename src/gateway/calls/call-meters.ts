@@ -1,6 +1,6 @@
 /**
- * What the gateway counts of its calls, under the names of go-grpc-prometheus, which etcd has. Both
- * gRPC and the JSON gateway count: etcd's JSON gateway is a client of its gRPC.
+ * Call metrics, named as in go-grpc-prometheus, which etcd uses. JSON gateway calls are counted
+ * too, because etcd's JSON gateway is a client of its gRPC server.
  */
 
 import { GrpcCode } from '../../../include/gateway.ts';
@@ -12,7 +12,7 @@ import { CommonCounts, placeAlone } from '../threads/common-counts.ts';
 import { Callers } from './callers.ts';
 import { ClientVersions } from './client-versions.ts';
 
-/** The codes by number, as gRPC for Go spells them. */
+/** Status code names by number, as grpc-go spells them. */
 const CODE_NAMES: readonly string[] = Object.keys(GrpcCode).map((name) =>
   name === 'Ok' ? 'OK' : name,
 );
@@ -25,7 +25,7 @@ export class CallMeter {
   startedCount = 0;
   readonly handledCounts = new Float64Array(CODE_NAMES.length);
   readonly durations = new Histogram(REQUEST_SECONDS_BOUNDS);
-  /** Whether one request gets one answer. */
+  /** Whether the method has one request and one response. */
   readonly isUnary: boolean;
   /** Whether its calls count towards UNARY_CALLS_MAX. */
   isLimited: boolean;
@@ -39,8 +39,8 @@ export class CallMeter {
   }
 
   /**
-   * A call has begun; returns when, for `handled`.
-   * @param clientVersion what its client says of itself
+   * Records the start of a call. Returns the start time to pass to `handled`.
+   * @param clientVersion the version that the client reports
    */
   started(clientVersion: string | undefined): number {
     this.startedCount += 1;
@@ -49,7 +49,7 @@ export class CallMeter {
     return this.#meters.clock.nowMs();
   }
 
-  /** A call has ended. */
+  /** Records the end of a call. */
   handled(code: GrpcCode, startedMs: number): void {
     this.handledCounts[code]! += 1;
     if (this.isLimited) this.#meters.counts.callCount -= 1;
@@ -60,7 +60,7 @@ export class CallMeter {
 /** Counts the calls of all methods. */
 export class CallMeters {
   readonly clock: Pick<Clock, 'nowMs'>;
-  /** Has the calls with one request and one answer that have not ended. */
+  /** Counts unary calls in flight across threads. */
   readonly counts: CommonCounts;
   readonly callers = new Callers();
   readonly clients = new ClientVersions();
@@ -71,14 +71,14 @@ export class CallMeters {
     this.counts = counts;
   }
 
-  /** Counts another method, from zero. */
+  /** Adds and returns a meter for a method. */
   add(method: Method): CallMeter {
     const meter = new CallMeter(method, this);
     this.#meters.push(meter);
     return meter;
   }
 
-  /** All of it: every series is there from the start. */
+  /** Returns all call metrics. Per-method series exist before the first call. */
   families(): MetricFamily[] {
     const each = (count: (meter: CallMeter) => number) =>
       this.#meters.map((meter) => ({ labels: labelsOf(meter.method), value: count(meter) }));

@@ -1,17 +1,17 @@
-/** What is told of a call to who follows requests through several programs, if anybody does. */
+/** The interface between calls and distributed tracing. */
 
 import type { RpcStatus } from '../../../include/gateway.ts';
 import type { Method } from '../protobuf/schema.ts';
 import type { Call } from './call.ts';
 
-/** One call that is told of. */
+/** The trace span of one sampled call. */
 export type CallSpan = {
-  /** Its request is known; of a call with many, the first. */
+  /** Records the decoded request. For a streaming call, only the first counts. */
   readonly asked: (request: unknown) => void;
   readonly ended: (code: RpcStatus['code']) => void;
 };
 
-/** A call has begun: whether it is told of, and how. */
+/** Starts a span for a call. Returns undefined if the call is not sampled. */
 export type TraceCall = (
   method: Method,
   call: Pick<Call, 'metadata' | 'origin'>,

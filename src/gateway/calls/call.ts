@@ -1,6 +1,6 @@
 /**
- * A call: one method, its requests and answers, whatever protocol carries them. gRPC and the JSON
- * gateway make calls; services answer them.
+ * A call is one invocation of a method, with its requests and responses, independent of the
+ * transport. The gRPC server and the JSON gateway create calls, and services handle them.
  */
 
 import { GrpcCode, type RpcStatus, statusOf } from '../../../include/gateway.ts';
@@ -8,50 +8,50 @@ import { KvorumError, type SpokenFor } from '../../../include/rpc.ts';
 import type { Asks } from './asks.ts';
 import type { Outbox } from './outbox.ts';
 
-/** A call as the service that answers it sees it. */
+/** A call as its service sees it. */
 export type Call<Response = unknown> = {
-  /** A header or metadata of the request; undefined when it is not there. */
+  /** Returns a request header or metadata value, or undefined if it is absent. */
   readonly metadata: (name: string) => string | undefined;
-  /** Who made it, as far as he said: for whom the node is asked. */
+  /** The principal that the caller claims to be. The node verifies it. */
   readonly asker: SpokenFor | undefined;
-  /** The address of his machine. */
+  /** The client's IP address. */
   readonly origin: string;
-  /** Whether nobody waits for an answer any more: answered, cancelled, overdue, gone. */
+  /** Whether the call has completed, been cancelled, timed out or lost its connection. */
   readonly isEnded: boolean;
-  /** Bytes of answers that wait to be sent. */
+  /** Response bytes waiting to be sent. */
   readonly queuedBytes: number;
-  /** What all calls of its connection leave unread. */
+  /** Tracks the unread responses of all calls on this connection. */
   readonly outbox: Outbox;
-  /** What was asked on its behalf. */
+  /** The node requests pending for this call. */
   readonly asks: Asks;
-  /** Answers, and ends the call well. */
+  /** Sends a response and ends the call with OK. */
   readonly answer: (response: Response) => void;
-  /** One answer of several. */
+  /** Sends one response of a stream. */
   readonly send: (response: Response) => void;
   /**
-   * The same, with fields that are protobuf already, and that may be sent to others too; undefined
-   * where answers are none.
+   * Like `send`, but appends fields already encoded as protobuf, which several calls can share.
+   * Undefined if the transport does not use protobuf.
    */
   readonly sendEncoded?: (response: Response, fields: Buffer) => void;
-  /** Ends the call behind what was sent. */
+  /** Ends the call after any queued responses. */
   readonly end: (status: RpcStatus) => void;
-  /** Called once when the call ends before it was answered. */
+  /** Called once if the call ends before its service completes it. */
   onEnded: (() => void) | undefined;
-  /** Called when all answers that waited were sent. */
+  /** Called when all queued responses have been sent. */
   onDrain: (() => void) | undefined;
 };
 
-/** What a method with many requests does with them. */
+/** Handles the requests of a client-streaming call. */
 export type Receiver<Request = unknown> = {
   readonly onMessage: (request: Request) => void;
-  /** No more requests come; answers may. */
+  /** Called when the client has finished sending. Responses may still follow. */
   readonly onHalfClose: () => void;
 };
 
-/** The end of a call that went well. */
+/** The status of a successful call. */
 export const OK: RpcStatus = { code: GrpcCode.Ok, message: '' };
 
-/** A refusal that is not a node's. */
+/** An error raised by the gateway rather than the node. */
 export class RpcError extends Error {
   override readonly name = 'RpcError';
   readonly status: RpcStatus;
@@ -62,14 +62,14 @@ export class RpcError extends Error {
   }
 }
 
-/** How an error is told. What nobody expected is thrown on. */
+/** Converts an error to a gRPC status. Rethrows unexpected errors. */
 export function statusOfError(error: unknown): RpcStatus {
   if (error instanceof RpcError) return error.status;
   if (error instanceof KvorumError) return statusOf(error.code, error.message);
   throw error;
 }
 
-/** Ends a call with what went wrong. */
+/** Ends a call with the status for `error`. */
 export function failCall(call: Call<never>, error: unknown): void {
   call.end(statusOfError(error));
 }

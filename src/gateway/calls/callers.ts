@@ -1,21 +1,21 @@
 /**
- * Who makes calls: one in CALLS_A_SAMPLE is looked at, so that it costs the others nothing but a
- * subtraction. What was long ago counts less and less.
+ * Estimates which client addresses make the most calls. It samples one call in CALLS_A_SAMPLE, so
+ * the others cost only a decrement. Old samples decay exponentially.
  */
 
-/** Calls of which one is looked at. */
+/** Number of calls per sample. */
 export const CALLS_A_SAMPLE = 64;
 
-/** Samples after which all counts are halved: as many addresses are remembered at most. */
+/** Sample total at which all counts are halved. Also bounds the number of addresses stored. */
 const SAMPLES_MAX = 4_096;
 
-/** Counts callers by the addresses of their machines. */
+/** Counts sampled calls by client IP address. */
 export class Callers {
   readonly #counts: Map<string, number> = new Map();
   #callsLeft = CALLS_A_SAMPLE;
   #sampleCount = 0;
 
-  /** A call has come. */
+  /** Counts a call, and records its address if it is sampled. */
   note(call: { readonly origin: string }): void {
     this.#callsLeft -= 1;
     if (this.#callsLeft > 0) return;
@@ -25,7 +25,7 @@ export class Callers {
     if (this.#sampleCount >= SAMPLES_MAX) this.#halve();
   }
 
-  /** How often each was seen. */
+  /** Returns the sample count of each address. */
   counts(): ReadonlyMap<string, number> {
     return this.#counts;
   }

@@ -1,28 +1,28 @@
 /**
- * Which releases clients are of, as etcd's own library says it with each call. The words are the
- * clients', so there is a limit to how many are remembered, and to their length.
+ * Counts calls by client version, which etcd's client library sends with each call. Clients control
+ * the value, so the number of distinct versions and their length are limited.
  */
 
 import type { MetricFamily } from '../../../include/metrics.ts';
 import { counter } from '../../metrics.ts';
 
-/** Where a client of etcd says its release. */
+/** The header in which an etcd client sends its version. */
 export const CLIENT_VERSION_HEADER = 'client-api-version';
 
-/** Most releases that are told apart; further ones are `other`. */
+/** Maximum number of distinct versions. Further versions count as `other`. */
 const VERSIONS_MAX = 64;
 
-/** Longest name of a release, in characters; longer ones are `other`. */
+/** Maximum length of a version. Longer versions count as `other`. */
 const VERSION_CHARACTERS_MAX = 32;
 
-/** The calls of clients of one release. */
+/** Call counts for one client version. */
 type Counts = { unary: number; stream: number };
 
-/** Counts calls by the release of who makes them. */
+/** Counts calls by client version. */
 export class ClientVersions {
   readonly #counts: Map<string, Counts> = new Map();
 
-  /** A call has begun. */
+  /** Counts the start of a call. */
   count(version: string | undefined, isUnary: boolean): void {
     const counts = this.#counts.get(version ?? 'unknown') ?? this.#add(version ?? 'unknown');
     if (isUnary) counts.unary += 1;

@@ -1,13 +1,12 @@
 /**
- * Whether the node knows a leader, for clients that ask for that with the metadata `hasleader`
- * (etcd): what they ask is refused, and their streams end, when the node has known none for a
- * while, so that they go to another member.
+ * Implements etcd's `hasleader` metadata (require leader). If the node has had no leader for a
+ * while, such calls are rejected and such streams end, so that clients switch to another member.
  *
- *   led --a look finds none--> an election may be under way --PATIENCE_ELECTIONS--> leaderless
- *    ^------------------------ a look finds one ----------------------------------------'
+ *   has leader --poll finds none--> possible election --PATIENCE_ELECTIONS--> leaderless
+ *       ^------------------------- poll finds one -------------------------------'
  *
- * While an election may be under way calls wait and streams go on: a client of etcd that was told
- * `no leader` gives up its watches for good. Only who is leaderless refuses.
+ * During a possible election, calls wait and streams continue, because an etcd client that receives
+ * `no leader` abandons its watches permanently. Only the leaderless state rejects.
  */
 
 import { statusOf } from '../../../include/gateway.ts';
@@ -16,45 +15,45 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../clock.ts';
 import type { Call } from './call.ts';
 
-/** Milliseconds an answer of the node counts. */
+/** How long the result of a poll is cached. */
 const FRESH_MS = 200;
 
-/** Milliseconds between two looks for a leader while there is none. */
+/** Polling interval while there is no leader. */
 const SEARCH_MS = 200;
 
-/** Elections without a leader after which nobody waits for one (etcd). */
+/** Election timeouts without a leader after which calls are rejected, as in etcd. */
 const PATIENCE_ELECTIONS = 3;
 
-/** Metadata of those that want a leader. */
+/** Metadata key with which a client requires a leader. */
 const HAS_LEADER = 'hasleader';
 
-/** The node as this sees it. */
+/** The part of the node client that LeaderSight uses. */
 export type Sighted = {
   readonly clock: Pick<Clock, 'nowMs' | 'after'>;
   readonly status: () => Promise<{ readonly leader: NodeId }>;
 };
 
-/** What is known of the leader. */
+/** Tracks whether the node has a leader. */
 export class LeaderSight {
   readonly #node: Sighted;
   readonly #electionMs: number;
-  /** Since when the node is known to know none; undefined while it knows one. */
+  /** When a poll first found no leader; undefined while there is one. */
   #leaderlessMs: number | undefined = undefined;
   #lookedMs = Number.NEGATIVE_INFINITY;
   #isLooking = false;
   readonly #streams: Set<Call<never>> = new Set();
-  /** Calls that wait for a leader, and how they go on. */
+  /** Calls waiting for a leader, with their continuations. */
   readonly #waiting: Map<Call<never>, () => void> = new Map();
   #timer: Timer | undefined = undefined;
   #isClosed = false;
 
-  /** @param electionMs milliseconds without a leader before the node asks for an election */
+  /** @param electionMs the node's election timeout */
   constructor(node: Sighted, electionMs: number = ELECTION_MS) {
     this.#node = node;
     this.#electionMs = electionMs;
   }
 
-  /** Lets a call of one request proceed; one that wants a leader when there is one. */
+  /** Runs `proceed` for a single-request call. A `hasleader` call waits for a leader first. */
   admit(call: Call<never>, proceed: () => void): void {
     if (call.metadata(HAS_LEADER) !== 'true') {
       proceed();
@@ -68,14 +67,14 @@ export class LeaderSight {
     }
   }
 
-  /** Ends a stream that wants a leader, now or later, when there is none. */
+  /** Tracks a `hasleader` stream and ends it if the node is or becomes leaderless. */
   follow(call: Call<never>): void {
     if (call.metadata(HAS_LEADER) !== 'true') return;
     this.#streams.add(call);
     void this.#look();
   }
 
-  /** Looks no more. */
+  /** Stops polling. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -113,7 +112,7 @@ export class LeaderSight {
     for (const call of refused) refuse(call);
   }
 
-  /** Looks on while streams are open, and while there is no leader: since when must be known. */
+  /** Schedules a poll if streams are open, or if there is no leader, to time the outage. */
   #lookLater(): void {
     for (const call of this.#streams) if (call.isEnded) this.#streams.delete(call);
     const isLed = this.#leaderlessMs === undefined;

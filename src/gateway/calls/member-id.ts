@@ -1,11 +1,11 @@
-/** Nodes as etcd names them: ids of 64 bits, never 0, that stay the same for a node's life. */
+/** Maps node IDs to etcd member IDs, which are 64-bit, nonzero and stable for a node's life. */
 
 import { createHash } from 'node:crypto';
 import { NO_NODE, type NodeId } from '../../../include/node.ts';
 
 const made: Map<string, bigint> = new Map();
 
-/** The member's id of a node; 0n for NO_NODE. */
+/** Returns the etcd member ID of a node, or 0n for NO_NODE. */
 export function memberIdOf(clusterId: bigint, nodeId: NodeId): bigint {
   if (nodeId === NO_NODE) return 0n;
   const name = `${clusterId} ${nodeId}`;

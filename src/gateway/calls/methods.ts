@@ -1,4 +1,4 @@
-/** The methods that the gateway has, by path and by the JSON gateway's path. */
+/** The registry of the gateway's methods, indexed by gRPC path and by JSON gateway path. */
 
 import { statusOf } from '../../../include/gateway.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
@@ -8,21 +8,21 @@ import type { CallMeter, CallMeters } from './call-meters.ts';
 import type { CallSpan, TraceCall } from './call-span.ts';
 import type { LeaderSight } from './leader-sight.ts';
 
-/** A method and who answers it. Untyped within: `unary` and `stream` see to it that types fit. */
+/** A method and its handler. Types are erased here; `unary` and `stream` check them. */
 export type Entry = {
   readonly method: Method;
   readonly meter: CallMeter;
-  /** Tells of a call; undefined where nobody is told. */
+  /** Starts a span for a call; undefined if tracing is off. */
   readonly trace: ((call: Call) => CallSpan | undefined) | undefined;
-  /** Answers a call of one request. */
+  /** Handles a single-request call. */
   readonly handle: ((request: unknown, call: Call) => void) | undefined;
-  /** Answers a call of many requests. */
+  /** Opens a client-streaming call. */
   readonly open: ((call: Call) => Receiver) | undefined;
 };
 
 const TOO_MANY = statusOf(ErrorCode.TooManyRequests, '');
 
-/** Who decides whether a call may proceed. */
+/** Decides whether a call may proceed. */
 export type Admission = Pick<LeaderSight, 'admit' | 'follow'>;
 
 /** The methods of the gateway. */
@@ -40,27 +40,27 @@ export class Methods {
     this.#meters = meters;
   }
 
-  /** Names of the services that there are. */
+  /** Names of the registered services. */
   get services(): readonly string[] {
     return [...this.#services];
   }
 
-  /** All methods, in the order in which they were added. */
+  /** Returns all methods in registration order. */
   list(): readonly Method[] {
     return [...this.#byPath.values()].map(({ method }) => method);
   }
 
-  /** The method at `/service/name`. */
+  /** Returns the method at `/service/name`. */
   find(path: string): Entry | undefined {
     return this.#byPath.get(path);
   }
 
-  /** The method at a path of the JSON gateway. */
+  /** Returns the method at a JSON gateway path. */
   findHttp(path: string): Entry | undefined {
     return this.#byHttpPath.get(path);
   }
 
-  /** Adds a method with one request; it may send several answers. */
+  /** Adds a single-request method. It may send several responses. */
   unary<Request, Response>(
     method: Method<Request, Response>,
     handle: (request: Request, call: Call<Response>) => void,
@@ -89,7 +89,7 @@ export class Methods {
     this.find(`/${method.service}/${method.name}`)!.meter.isLimited = false;
   }
 
-  /** Adds a method with one request and one answer, which may take its time. */
+  /** Adds a unary method with an asynchronous handler. */
   answering<Request, Response>(
     method: Method<Request, Response>,
     answer: (request: Request, call: Call<Response>) => Promise<Response>,
@@ -102,7 +102,7 @@ export class Methods {
     });
   }
 
-  /** Adds a method with many requests. */
+  /** Adds a client-streaming method. */
   stream<Request, Response>(
     method: Method<Request, Response>,
     open: (call: Call<Response>) => Receiver<Request>,

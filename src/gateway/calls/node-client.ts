@@ -1,8 +1,10 @@
 /**
- * The gateway's way to its node: native requests, as they travel, and the head of etcd's answers.
+ * The gateway's client for its node. Sends native protocol requests and builds etcd response
+ * headers.
  *
- * The node is asked, and followed where it redirects to its leader. Writes are numbered in a
- * session of the gateway: one whose outcome is unknown is sent again until its time is over.
+ * Requests go to the local node and follow its redirects to the leader. Writes carry sequence
+ * numbers in the gateway's session, so a write with an unknown outcome is retried until it times
+ * out.
  */
 
 import type { Duplex } from 'node:stream';
@@ -40,10 +42,10 @@ import { type Behalf, GATEWAY } from './asker.ts';
 import type { Call } from './call.ts';
 import { memberIdOf } from './member-id.ts';
 
-/** The numbers of watches are 1 to this. */
+/** Watch IDs range from 1 to this value. */
 const WATCH_ID_MAX = 0xffff_ffff;
 
-/** What a gateway needs to reach its node. */
+/** Options for connecting a gateway to its node. */
 export type NodeClientOptions = {
   /** `host:port` of the node's native port. */
   readonly endpoint: string;
@@ -52,52 +54,52 @@ export type NodeClientOptions = {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** TLS of the node. Plain when left out. */
+  /** The node's TLS settings. Plaintext if omitted. */
   readonly tls?: TlsNodeSettings | undefined;
-  /** What it proves to its node that it is its gateway with; it is nobody when left out. */
+  /** Secret that authenticates the gateway to its node. The gateway is anonymous if omitted. */
   readonly secret?: string | undefined;
-  /** Whether nodes are told where a client comes from: they keep an audit log. */
+  /** Whether to forward client addresses to nodes, for their audit log. */
   readonly tellsOrigins?: boolean | undefined;
-  /** Where the node says that its state has changed; unknown when left out. */
+  /** Shared memory in which the node signals state changes. Responses are not cached if omitted. */
   readonly mark?: MarkMemory | undefined;
-  /** LIMITS when left out. */
+  /** Defaults to LIMITS. */
   readonly limits?: Limits | undefined;
-  /** The way to the node within the process; by its port when left out. */
+  /** Opens an in-process connection to the node. If omitted, the node's port is used. */
   readonly openOwn?: (() => Duplex) | undefined;
-  /** The way to nodes, in clear; TCP when left out. */
+  /** Opens a plaintext connection to a node. Defaults to TCP. */
   readonly openStream?: OpenStream;
 };
 
-/** What answers a request of each type. */
+/** Reply bodies by frame type. */
 type Replies = { readonly [Each in Reply as Each['type']]: Each['body'] };
 
-/** What a request of each type says. */
+/** Requests by frame type. */
 type Requests = { readonly [Each in Request as Each['type']]: Each };
 
-/** Types of requests that are answered by their own. */
+/** Request types whose reply has the same frame type. */
 type Answered = keyof Replies & keyof Requests;
 
-/** The way to one node. */
+/** A client for one node. */
 export class NodeClient {
   readonly clock: Clock;
-  /** The way to the node. */
+  /** Opens a connection to a node. */
   readonly openStream: OpenStream;
   readonly router: Router;
   readonly clusterId: bigint;
   readonly nodeId: NodeId;
-  /** The node as a member of etcd. */
+  /** The node's etcd member ID. */
   readonly memberId: bigint;
-  /** What members are reached by: `http`, or `https` where this one has TLS. */
+  /** URL scheme for peers: `https` if this member uses peer TLS, otherwise `http`. */
   readonly peerScheme: string;
   readonly clientScheme: string;
-  /** Where the node itself is asked, whoever leads. */
+  /** The local node's endpoint, regardless of which node is the leader. */
   readonly endpoint: Endpoint;
-  /** What it takes. */
+  /** The node's configured limits. */
   readonly limits: Limits;
   readonly memory: MemoryBudget;
-  /** By what an answer of the node may be kept; undefined where it is to be asked each time. */
+  /** Indicates whether a cached response is still valid; undefined if caching is off. */
   readonly mark: StateMark | undefined;
-  /** As of the last answer. */
+  /** The highest revision seen in a reply. */
   revision = 0;
   readonly #way: Way;
   #term = 0;
@@ -120,7 +122,7 @@ export class NodeClient {
     this.openStream = this.#way.open;
     const { secret } = options;
     this.#tellsOrigins = options.tellsOrigins ?? false;
-    // The audit log has a line for each answer.
+    // Auditing disables caching, because the audit log needs a line per response.
     const isKept = options.mark !== undefined && !this.#tellsOrigins;
     this.mark = isKept ? new StateMark(options.mark) : undefined;
     this.router = new Router({
@@ -138,9 +140,9 @@ export class NodeClient {
   }
 
   /**
-   * Asks. Which node answers is the request's own matter.
+   * Sends a request. The kind of request determines which node serves it.
    *
-   * @param by on whose behalf: when his call ends, what was asked is taken back, and rejected
+   * @param by the caller; if its call ends, the request is cancelled and `reject` is called
    */
   ask<Type extends Answered>(
     request: { readonly type: Type } & Requests[Type],
@@ -168,7 +170,7 @@ export class NodeClient {
     cancel = this.#start<Type>(request, by, settle, fail, timeoutMs);
   }
 
-  /** Asks, as a promise. @param by as of `ask` */
+  /** Like `ask`, but returns a promise. */
   request<Type extends Answered>(
     request: { readonly type: Type } & Requests[Type],
     by: Behalf,
@@ -180,8 +182,9 @@ export class NodeClient {
   }
 
   /**
-   * Asks for what may be long, when the client of the call reads what it was answered before; anew
-   * if it left too much unread meanwhile. When the call ends, nobody is told anything.
+   * Sends a read whose response may be large, with backpressure. The read starts once the client
+   * has consumed earlier responses, and restarts if too many unread bytes accumulate meanwhile. If
+   * the call ends, neither callback is called.
    */
   read<Type extends Answered>(
     request: { readonly type: Type } & Requests[Type],
@@ -209,7 +212,7 @@ export class NodeClient {
     outbox.add(read);
   }
 
-  /** Returns what takes it back: then neither is called. */
+  /** Starts a request. Returns a function that cancels it without calling either callback. */
   #start<Type extends Answered>(
     request: { readonly type: Type } & Requests[Type],
     by: Behalf,
@@ -235,8 +238,8 @@ export class NodeClient {
   }
 
   /**
-   * Asks the node itself, never another one. Rejects when it has not answered in time.
-   * @param by the gateway when left out
+   * Sends a request to the local node without following redirects. Rejects on timeout.
+   * @param by defaults to the gateway's own identity
    */
   askOwn<Type extends Answered>(
     request: { readonly type: Type } & Requests[Type],
@@ -246,7 +249,7 @@ export class NodeClient {
     return this.askAt<Type>(this.endpoint, request, timeoutMs, by);
   }
 
-  /** Asks one member, never another one. Rejects when it has not answered in time. */
+  /** Sends a request to one member without following redirects. Rejects on timeout. */
   askAt<Type extends Answered>(
     endpoint: Endpoint,
     request: { readonly type: Type } & Requests[Type],
@@ -268,15 +271,15 @@ export class NodeClient {
     });
   }
 
-  /** How the node itself is. @param by the gateway when left out */
+  /** Returns the local node's status. @param by defaults to the gateway's own identity */
   status(by: Behalf = GATEWAY): Promise<NodeStatus> {
     return this.request({ type: FrameType.Status }, by);
   }
 
   /**
-   * How far the watches of the gateway at the node are: asked behind what was asked before, and
-   * answered behind what they are told.
-   * @param hasWatches without any it is how far the node is
+   * Requests the revision that the gateway's watches have reached on the node. The request is
+   * ordered after earlier requests, and its reply after the events up to that revision.
+   * @param hasWatches if false, the result is the node's current revision
    */
   progress(
     hasWatches: boolean,
@@ -293,29 +296,29 @@ export class NodeClient {
     );
   }
 
-  /** Remembers how far the cluster is. */
+  /** Records the highest revision and term seen. */
   note({ revision, term }: Pick<ReplyHeader, 'revision' | 'term'>): void {
     this.revision = Math.max(this.revision, revision);
     this.#term = Math.max(this.#term, term);
   }
 
-  /** A number that no other watch of the gateway has. Bound, so that watches can share it. */
+  /** Returns a watch ID unique in this gateway. Bound, so that watches can share the function. */
   readonly drawWatchId = (): number => {
     this.#watchId = (this.#watchId % WATCH_ID_MAX) + 1;
     return this.#watchId;
   };
 
-  /** The head of an answer. */
+  /** Builds an etcd response header. */
   header({ revision, term }: Pick<ReplyHeader, 'revision' | 'term'>): ResponseHeader {
     return { cluster_id: this.clusterId, member_id: this.memberId, revision, raft_term: term };
   }
 
-  /** The head of what is told unasked. */
+  /** Builds the header of an unsolicited response, using the latest known term. */
   headerAt(revision: number): ResponseHeader {
     return this.header({ revision, term: this.#term });
   }
 
-  /** Fails what is under way and closes the connections. */
+  /** Fails in-flight requests and closes the connections. */
   close(): void {
     this.router.close();
     this.#way.close();
@@ -324,7 +327,7 @@ export class NodeClient {
 
 const NOBODY: SpokenFor = { user: '', authRevision: 0, isVouchedFor: true };
 
-/** A request, with for whom it is; a login says that itself. */
+/** Wraps a request with its principal and origin. A login carries its own identity. */
 function madeBy(by: Behalf, request: OwnRequest, tellsOrigins: boolean): Request {
   const { asker } = by;
   if (request.type === FrameType.Login) return request;

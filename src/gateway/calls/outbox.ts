@@ -1,15 +1,15 @@
 /**
- * What the clients of a gateway leave unread, in bytes, and the reads that wait for that.
+ * Applies backpressure to reads, based on the response bytes that clients have not consumed.
  *
- * A read begins when its connection has less than OUTBOX_BYTES_MAX unread, and is taken back, to be
- * begun anew, when that much gathers while it is under way: so a connection holds no more than that
- * and one largest answer, however much is asked on it. A connection that had to wait goes on with
- * one read, and with one more after each that it took.
+ * A read starts only while its connection has less than OUTBOX_BYTES_MAX unread. If the backlog
+ * reaches that size, in-flight reads are cancelled and restarted later. A connection therefore
+ * holds at most that limit plus one maximum-size response, however many requests it sends. After a
+ * stall, it resumes with a window of one read, which grows by one per completed read.
  *
- * All connections together hold UNREAD_BYTES_MAX and one largest answer: beyond, the one that has
- * read nothing for the longest is cut.
+ * All connections together may hold UNREAD_BYTES_MAX plus one maximum-size response. Beyond that,
+ * the connection that has gone longest without reading is closed.
  *
- *   add --> waiting --begin--> under way --settled--> gone
+ *   add --> waiting --begin--> in flight --settled--> done
  *              ^-----hold back-----'
  */
 
@@ -17,15 +17,15 @@ import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts'
 import { Bag, type Bagged } from '../../bag.ts';
 import type { Clock } from '../../clock.ts';
 
-/** A read of a connection. */
+/** A read request that is subject to backpressure. */
 export type Read = Bagged & {
-  /** Asks; returns what takes that back, so that nobody is told. */
+  /** Starts the read. Returns a function that cancels it silently. */
   readonly begin: () => () => void;
-  /** That, while it is under way. */
+  /** The cancel function, while the read is in flight. */
   takeBack: () => void;
 };
 
-/** One connection of a client. */
+/** The response backlog and pending reads of one client connection. */
 export class Outbox {
   readonly #all: Outboxes;
   readonly #cut: () => void;
@@ -34,21 +34,21 @@ export class Outbox {
   #window = Number.POSITIVE_INFINITY;
   #queuedBytes = 0;
   #isClosed = false;
-  /** When the client last read something, or had read everything. */
+  /** When the client last consumed bytes or last had no backlog. */
   readMs = 0;
 
-  /** @param cut ends the connection */
+  /** @param cut closes the connection */
   constructor(all: Outboxes, cut: () => void) {
     this.#all = all;
     this.#cut = cut;
   }
 
-  /** Bytes of answers that wait for the client. */
+  /** Response bytes waiting for the client. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** So many bytes wait now. */
+  /** Sets the size of the backlog, and pauses or resumes reads accordingly. */
   queued(bytes: number): void {
     if (this.#isClosed || bytes === this.#queuedBytes) return;
     const more = bytes - this.#queuedBytes;
@@ -59,35 +59,35 @@ export class Outbox {
     else if (more < 0) this.#goOn();
   }
 
-  /** Adds a read, which begins at once if the client reads. */
+  /** Adds a read. It starts immediately unless backpressure applies. */
   add(read: Read): void {
     if (this.#waiting.size === 0 && this.#mayBegin) return this.#begin(read);
     this.#waiting.add(read);
   }
 
-  /** A read has come to something, which `tell` tells the client. */
+  /** Completes a read. @param tell delivers its result to the client */
   settled(read: Read, tell: () => void): void {
     this.#underWay.delete(read);
     this.#window += 1;
-    tell(); // may fill it, which sets the window anew
+    tell(); // may fill the outbox, which resets the window
     this.#goOn();
   }
 
-  /** Nobody waits for a read any more. */
+  /** Cancels a read whose call has ended. */
   drop(read: Read): void {
     if (this.#underWay.delete(read)) read.takeBack();
     else this.#waiting.delete(read);
     this.#goOn();
   }
 
-  /** The connection has ended. */
+  /** Releases the backlog after the connection has closed. */
   close(): void {
     this.#waiting.clear();
     this.queued(0);
     this.#isClosed = true;
   }
 
-  /** Ends the connection: others need the memory. */
+  /** Closes the connection to free memory for others. */
   cut(): void {
     this.close();
     this.#cut();
@@ -127,7 +127,7 @@ export class Outbox {
   }
 }
 
-/** Those of all connections of a gateway. */
+/** Enforces the limit on unread bytes across a gateway's connections. */
 export class Outboxes {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly #filled: Set<Outbox> = new Set();
@@ -139,12 +139,12 @@ export class Outboxes {
     this.#unreadBytesMax = unreadBytesMax;
   }
 
-  /** Bytes of answers that wait for all clients. */
+  /** Response bytes waiting for all clients. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** One of them holds so many bytes more. */
+  /** Records that an outbox's backlog changed by `more` bytes, which may be negative. */
   changed(outbox: Outbox, more: number): void {
     this.#queuedBytes += more;
     if (outbox.queuedBytes === 0) this.#filled.delete(outbox);
