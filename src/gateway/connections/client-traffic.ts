@@ -1,4 +1,4 @@
-/** The connections of a gateway's clients, and the bytes that travelled on them. */
+/** Tracks a gateway's client connections and their traffic. */
 
 import type { Socket } from 'node:net';
 import {
@@ -17,17 +17,17 @@ import { sentBytesOf } from '../../rpc/connections/write-socket.ts';
 /** Counts connections and their bytes. */
 export class ClientTraffic {
   readonly sockets: Set<Socket> = new Set();
-  /** Connections that were not taken. */
+  /** Number of connections refused. */
   refusedCount = 0;
   readonly #gone = createTraffic();
   readonly #quota: ConnectionQuota;
 
-  /** Connections open. */
+  /** Number of open connections. */
   get connectionCount(): number {
     return this.sockets.size;
   }
 
-  /** @param max connections, GATEWAY_CONNECTIONS_MAX and so on unless a test says otherwise */
+  /** @param max connection limits; only tests override the defaults */
   constructor(
     counts: ConnectionCounts,
     max: ConnectionsMax = {
@@ -38,7 +38,7 @@ export class ClientTraffic {
     this.#quota = new ConnectionQuota(max, counts);
   }
 
-  /** A connection has come; it is forgotten when it closes. @returns why it is one too many */
+  /** Tracks a connection until it closes. @returns an error if it exceeds a connection limit */
   add(socket: Socket): KvorumError | undefined {
     const address = socket.remoteAddress ?? 'unknown';
     const refusal = this.#quota.take(address);
@@ -55,7 +55,7 @@ export class ClientTraffic {
     return undefined;
   }
 
-  /** Bytes of all connections since the start. */
+  /** Returns the bytes transferred on all connections since start-up. */
   total(): Traffic {
     const total = { ...this.#gone };
     for (const socket of this.sockets) addTraffic(total, trafficOf(socket));

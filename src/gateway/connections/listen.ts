@@ -1,24 +1,24 @@
-/** Opens a port for etcd's clients. */
+/** Opens a listening port for etcd clients. */
 
 import { createServer, type Server } from 'node:net';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { listenOptions } from '../../rpc/connections/unix-path.ts';
 
-/** Where a gateway listens. */
+/** An address on which a gateway listens. */
 export type ListenPlace = {
-  /** A name or an IP address; `unix:PATH` for a socket in the file system. */
+  /** A host name, an IP address, or `unix:PATH` for a Unix domain socket. */
   readonly host: string;
-  /** 1 to 65535; 0 for any that is free. */
+  /** 1 to 65535, or 0 for any free port. */
   readonly port: number;
-  /** Whether TLS is spoken there, for which the gateway has settings; in clear when left out. */
+  /** Whether the port uses the gateway's TLS settings. Defaults to plaintext. */
   readonly isSecure?: boolean | undefined;
-  /** Whether it serves metrics and health alone, to whoever asks; false when left out. */
+  /** Whether the port serves only metrics and health, to any client. Defaults to false. */
   readonly isForMetrics?: boolean | undefined;
-  /** Whether other threads listen there too, and have their part of the connections. */
+  /** Whether other threads share the port and its connections (SO_REUSEPORT). */
   readonly isShared?: boolean | undefined;
 };
 
-/** Opens a port; resolves with its number. Rejects with what was wrong with which. */
+/** Opens a port and resolves with its number. Rejects with the address and the cause. */
 export function listen(server: Server, place: ListenPlace): Promise<number> {
   const { host, port, isShared: reusePort = false } = place;
   return new Promise((resolve, reject) => {
@@ -36,7 +36,7 @@ export function listen(server: Server, place: ListenPlace): Promise<number> {
   });
 }
 
-/** Rejects, as `listen` does, when a port cannot be opened at present. It stays closed. */
+/** Checks that a port can be opened now, then closes it. Rejects as `listen` does. */
 export async function checkPlace(place: ListenPlace): Promise<void> {
   const server = createServer();
   await listen(server, place);

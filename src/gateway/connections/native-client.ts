@@ -1,6 +1,7 @@
 /**
- * Native clients at the port of etcd's: the first thing that somebody tries who knows etcd. They
- * are told where the node listens for them, by a REDIRECT in place of HELLO (docs/PROTOCOL.md 3).
+ * Handles native clients that connect to the etcd client port, as a user who knows etcd will try
+ * first. The gateway replies to HELLO with a REDIRECT to the node's native port (docs/PROTOCOL.md
+ * 3).
  */
 
 import type { Socket } from 'node:net';
@@ -10,12 +11,12 @@ import type { Endpoint } from '../../client/routing/endpoint.ts';
 import { writeRedirect } from '../../rpc/codecs/connection.ts';
 import { encodeFrames } from '../../rpc/frames/encode-body.ts';
 
-/** Where a HELLO says who speaks. */
+/** Offset of the connection role in a HELLO frame. */
 const ROLE_OFFSET = FRAME_HEADER_BYTES + 6;
 
 /**
- * Whether a connection begins as a native client's does; undefined while that cannot be told. No
- * HTTP begins with a zero, and every HELLO does.
+ * Returns whether a connection starts with a native client's HELLO, or undefined if more bytes are
+ * needed. Every HELLO starts with a zero byte, and no HTTP request does.
  */
 export function isNativeClient(head: Buffer): boolean | undefined {
   if (head[0] !== 0) return false;
@@ -24,19 +25,22 @@ export function isNativeClient(head: Buffer): boolean | undefined {
   return isHello && head[ROLE_OFFSET] === ConnectionRole.Client;
 }
 
-/** Names the node's own port and closes the connection. The node must not listen at a path. */
+/** Redirects to the node's native port and closes. The node must not use a Unix socket. */
 export function redirectClient(socket: Socket, leaderId: NodeId, { host, port }: Endpoint): void {
   const address = isLoopback(host) ? ownAddress(socket, host) : host;
   socket.write(encodeFrames((writer) => writeRedirect(writer, 0, { leaderId, address, port })));
   socket.destroySoon();
 }
 
-/** How a gateway reaches a node that listens everywhere; its clients may be elsewhere. */
+/**
+ * Returns true for a loopback host, by which a gateway reaches a node that listens on all
+ * interfaces. A remote client cannot use that address.
+ */
 function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || host.startsWith('127.');
 }
 
-/** The address of this machine that the client has reached. */
+/** Returns the local address to which the client connected. */
 function ownAddress({ localAddress }: Socket, host: string): string {
   return localAddress?.replace(/^::ffff:/, '') ?? host;
 }

@@ -1,4 +1,4 @@
-/** Tells a client that may not come in why, in the protocol that it speaks. */
+/** Reports to a rejected client, in its own protocol, why it was rejected. */
 
 import type { Socket } from 'node:net';
 import { ErrorCode, type KvorumError } from '../../../include/rpc.ts';
@@ -7,13 +7,13 @@ import { SegmentPool } from '../../rpc/frames/segment-pool.ts';
 import { H2Error, H2Frame } from '../http2/frames.ts';
 import { Output } from '../http2/output.ts';
 
-/** Milliseconds it has to say something, and to read the answer. */
+/** Time the client has to send its first bytes and read the response. */
 const LINGER_MS = 1_000;
 
-/** What Go's servers say to who speaks in clear where they speak TLS. */
+/** What Go's servers reply to a plaintext request on a TLS port. */
 const NO_TLS = 'Client sent an HTTP request to an HTTPS server.';
 
-/** Answers whatever comes first with the error, and closes. */
+/** Responds to the client's first bytes with the error, then closes the connection. */
 export function turnAway(socket: Socket, error: KvorumError, clock: Clock): void {
   const timer = clock.after(LINGER_MS, () => socket.destroy());
   socket.on('error', () => undefined); // 'close' follows
@@ -35,7 +35,7 @@ function answerOf({ code, message }: KvorumError): string {
   return `HTTP/1.1 ${status}\r\n${headers}\r\n\r\n${text}`;
 }
 
-/** HTTP/2: the server's preface, then GOAWAY, whose text clients of gRPC show. */
+/** Sends the HTTP/2 server preface, then a GOAWAY whose text gRPC clients display. */
 function sayGoodbye(socket: Socket, text: string): void {
   const output = new Output(socket, new SegmentPool());
   output.frame(H2Frame.Settings, 0, 0, 0);
