@@ -1,54 +1,53 @@
 /**
- * What the threads of a gateway count together, since a limit is that of the node: connections, in
- * all and from each address, and calls under way.
+ * Counters shared by a gateway's threads, because the limits apply per node: total connections,
+ * connections per address, and calls in flight.
  *
  *   thread 0: connections | calls | connections by address     thread 1: ...
  *
- * Each thread has a row in memory that all see, and changes no other; what all hold is the sum of
- * the rows. One that begins clears its row, which may be left from one that has died.
+ * Each thread writes only its own row of shared memory, and a total is the sum over all rows. A
+ * thread clears its row on start-up, since a thread that died may have left counts in it.
  *
- * Addresses are counted by a hash of them that nobody else can tell, so that nobody can choose with
- * whom to share a count.
+ * Addresses are bucketed by a keyed hash, so a client cannot choose whose counter it shares.
  */
 
 import { createHash } from 'node:crypto';
 import { UNARY_CALLS_MAX } from '../../../include/gateway.ts';
 import type { ConnectionCounts } from '../../rpc/connections/quota.ts';
 
-/** Where a row has what. Calls change often: a line of the processor's cache for each. */
+/** Word offsets in a row. The call count changes often, so each count has its own cache line. */
 const CONNECTIONS = 0;
 const CALLS = 16;
 const ADDRESSES = 32;
 
-/** Counts of addresses. Two that share one count as one, which matters near a limit only. */
+/** Address buckets per row. Colliding addresses count as one, which matters only near a limit. */
 const ADDRESS_COUNTS = 16_384;
 
 const ROW_WORDS = ADDRESSES + ADDRESS_COUNTS;
 
-/** Who a thread is among those of its gateway. */
+/** A thread's position among the threads of its gateway. */
 export type ThreadPlace = {
-  /** From 0. */
+  /** Zero-based thread number. */
   readonly number: number;
-  /** How many there are. */
+  /** Total number of threads. */
   readonly count: number;
-  /** What they count in. */
+  /** Shared memory that holds the counters. */
   readonly memory: SharedArrayBuffer;
-  /** Theirs alone, and a secret. */
+  /** A secret name unique to this gateway. */
   readonly name: string;
 };
 
-/** The places of so many threads. @param name a secret, of this gateway alone */
+/** Creates the places of `count` threads. @param name a secret unique to this gateway */
 export function createPlaces(count: number, name: string): readonly ThreadPlace[] {
   const memory = new SharedArrayBuffer(count * ROW_WORDS * Int32Array.BYTES_PER_ELEMENT);
   return Array.from({ length: count }, (_, number) => ({ number, count, memory, name }));
 }
 
-/** The place of a thread that has a gateway to itself. */
+/** Returns the place of a single-threaded gateway. */
 export function placeAlone(): ThreadPlace {
   return createPlaces(1, '')[0]!;
 }
 
-/** The counts, as one thread has them. */
+/** One thread's view of the shared counters. */
 export class CommonCounts implements ConnectionCounts {
   readonly #words: Int32Array;
   readonly #row: number;
@@ -67,13 +66,13 @@ export class CommonCounts implements ConnectionCounts {
   add(address: string, more: 1 | -1): { readonly inAll: number; readonly fromAddress: number } {
     const hash = createHash('sha256').update(`${this.#secret} ${address}`).digest();
     const word = ADDRESSES + (hash.readUInt32BE() % ADDRESS_COUNTS);
-    // Added before all are read: of two threads that do so at once, one sees the other.
+    // Add before summing, so that of two racing threads at least one sees the other's increment.
     Atomics.add(this.#words, this.#row + CONNECTIONS, more);
     Atomics.add(this.#words, this.#row + word, more);
     return { inAll: this.#sum(CONNECTIONS), fromAddress: this.#sum(word) };
   }
 
-  /** Calls of this thread under way. */
+  /** Number of calls in flight on this thread. */
   get callCount(): number {
     return this.#callCount;
   }
@@ -84,8 +83,8 @@ export class CommonCounts implements ConnectionCounts {
   }
 
   /**
-   * Whether there are more than UNARY_CALLS_MAX. Each thread may have its part of them, whatever
-   * the others have, so that who floods one of them keeps nobody out of the others.
+   * Whether calls in flight exceed UNARY_CALLS_MAX. Each thread can always use its own share of the
+   * limit, so a client that floods one thread cannot lock clients out of the others.
    */
   get hasTooManyCalls(): boolean {
     return this.#callCount > this.#callsPart && this.#sum(CALLS) > UNARY_CALLS_MAX;

@@ -1,36 +1,36 @@
 /**
- * The threads of a gateway ask each other. What a client is told of the whole gateway, such as its
- * metrics, is the same whichever thread his connection has come to.
+ * Queries between a gateway's threads, so that gateway-wide data such as metrics is the same
+ * whichever thread accepted the connection.
  *
- * Limit: who has not answered within ANSWER_MS is left out. It has died, and is started again.
+ * A thread that does not reply within ANSWER_MS is omitted. It is presumed dead and restarting.
  */
 
 import { BroadcastChannel } from 'node:worker_threads';
 import type { Clock, Timer } from '../../clock.ts';
 import type { ThreadPlace } from './common-counts.ts';
 
-/** Milliseconds that a thread has to answer: a hundred times what its longest turn takes. */
+/** Timeout for a thread's reply: 100 times its longest event-loop iteration. */
 const ANSWER_MS = 1_000;
 
-/** What is said on their channel. */
+/** A message on the broadcast channel: a query (`ask`) or a reply (`tell`). */
 type Said =
   | { readonly kind: 'ask'; readonly from: number; readonly id: number; readonly what: string }
   | { readonly kind: 'tell'; readonly to: number; readonly id: number; readonly answer: unknown };
 
-/** A question that was asked. */
+/** A pending query. */
 type Asked = {
   readonly answers: unknown[];
   readonly done: () => void;
   readonly timer: Timer;
 };
 
-/** The other threads, as one has them. */
+/** One thread's channel to the other threads. */
 export class Siblings {
-  /** How many they are, with this one. */
+  /** Number of threads, including this one. */
   readonly threadCount: number;
   readonly #clock: Clock;
   readonly #number: number;
-  /** Undefined for one that is alone. */
+  /** Undefined if there is only one thread. */
   readonly #channel: BroadcastChannel | undefined;
   readonly #tells: Map<string, () => unknown> = new Map();
   readonly #asked: Map<number, Asked> = new Map();
@@ -42,16 +42,16 @@ export class Siblings {
     this.threadCount = count;
     if (count === 1) return;
     this.#channel = new BroadcastChannel(`kvorum gateway ${name}`);
-    this.#channel.unref(); // it keeps no thread alive
+    this.#channel.unref(); // do not keep the thread alive
     this.#channel.onmessage = ({ data }) => this.#hear(data as Said);
   }
 
   /**
-   * Has each thread tell the others something about itself.
+   * Registers a value that every thread can collect from all threads.
    *
-   * @param what the same in all threads, and in no other call
-   * @param tell finds it; a structured clone travels
-   * @returns what asks all of them; its own answer comes first
+   * @param what a unique name for the value, the same in all threads
+   * @param tell computes this thread's value, which is sent as a structured clone
+   * @returns a function that collects all threads' values, this thread's first
    */
   share<Answer>(what: string, tell: () => Answer): () => Promise<readonly Answer[]> {
     this.#tells.set(what, tell);
