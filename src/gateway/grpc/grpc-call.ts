@@ -1,8 +1,8 @@
 /**
- * A gRPC call on an HTTP/2 stream (gRPC over HTTP/2, the protocol's document).
+ * A gRPC call on an HTTP/2 stream (see the "gRPC over HTTP2" specification).
  *
- * Request: HEADERS, messages in DATA. Answer: HEADERS, messages in DATA, HEADERS with the status;
- * without any message the status comes in the first HEADERS.
+ * A request is HEADERS, then messages in DATA. A response is HEADERS, messages in DATA, then
+ * trailers with the status. A response without messages carries the status in its first HEADERS.
  */
 
 import { GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
@@ -24,7 +24,7 @@ import { encode } from '../protobuf/encode.ts';
 import { MessageReader } from './message-reader.ts';
 import { deadlineMs } from './timeout.ts';
 
-/** Content types of gRPC, maybe with the name of a codec; and what is said of other ones. */
+/** Matches gRPC content types, with an optional codec suffix. */
 const GRPC_TYPE = /^application\/grpc(?:$|[+;])/;
 
 const GRPC = 'application/grpc';
@@ -37,17 +37,17 @@ const TRAILER_OK: Buffer = writeHeaderBlock([
 
 const PREFIX_BYTES = 5;
 
-/** Fields that are written already go out by themselves from here on; fewer bytes are copied. */
+/** Pre-encoded fields of at least this size are written separately. Smaller ones are copied. */
 const APART_BYTES_MIN = 512;
 
-/** What the headers of a call say: the same for most calls of a connection. */
+/** Data derived from a call's headers. Most calls on a connection share one instance. */
 export type CallHead = {
   readonly metadata: ReadonlyMap<string, string>;
-  /** What its answer begins with. */
+  /** The encoded response header block. */
   readonly responseHead: Buffer;
 };
 
-/** A call that came by gRPC. */
+/** A call received over gRPC. */
 export class GrpcCall implements Call, StreamListener {
   onEnded: (() => void) | undefined = undefined;
   onDrain: () => void = () => {};
@@ -126,7 +126,7 @@ export class GrpcCall implements Call, StreamListener {
     this.#stream.write(fields);
   }
 
-  /** An answer is sent. */
+  /** Sends the response headers if needed, and counts a response message. */
   #begin(): void {
     if (!this.#hasHead) {
       this.#hasHead = true;
@@ -145,7 +145,7 @@ export class GrpcCall implements Call, StreamListener {
     else this.#stream.end(writeHeaderBlock(statusHeaders(status)));
   }
 
-  // ---- from the stream ----
+  // ---- stream events ----
 
   onData(chunk: Buffer): void {
     if (this.#isEnded) return;
@@ -174,7 +174,7 @@ export class GrpcCall implements Call, StreamListener {
   }
 
   readonly #onMessage = (buffer: Buffer, start: number, end: number): void => {
-    // What comes behind the one request of a method without a stream is ignored, as Go does.
+    // Like grpc-go, ignore further messages on a single-request method.
     if (this.#isEnded || (this.#hasRequest && this.#receiver === undefined)) return;
     this.#entry.meter.receivedCount += 1;
     let request: unknown;
@@ -200,7 +200,7 @@ export class GrpcCall implements Call, StreamListener {
     this.#fail({ code: GrpcCode.DeadlineExceeded, message: 'context deadline exceeded' });
   }
 
-  /** Ends the call for a reason that its service does not know. */
+  /** Ends the call for a transport-level reason and notifies its service. */
   #fail(status: RpcStatus): void {
     if (this.#isEnded) return;
     this.end(status);
@@ -217,12 +217,12 @@ export class GrpcCall implements Call, StreamListener {
   }
 }
 
-/** Whether a request's content type is gRPC's. */
+/** Returns true for a gRPC content type. */
 export function isGrpc(contentType: string): boolean {
   return GRPC_TYPE.test(contentType);
 }
 
-/** The head of an answer to a request of some content type, which is its own as well. */
+/** Returns the response header block, which echoes the request's content type. */
 export function responseHeadOf(contentType: string = GRPC): Buffer {
   return contentType === GRPC ? RESPONSE_HEAD : writeHeaderBlock(responseHeaders(contentType));
 }
@@ -239,14 +239,14 @@ function responseHeaders(contentType: string): Header[] {
   ];
 }
 
-/** Fills the prefix in that a message has room for. @param moreBytes of it that follow */
+/** Fills in a message's reserved prefix. @param moreBytes message bytes that are sent separately */
 function framed(bytes: Buffer, moreBytes = 0): Buffer {
   bytes[0] = 0;
   bytes.writeUInt32BE(bytes.length - PREFIX_BYTES + moreBytes, 1);
   return bytes;
 }
 
-/** Ends a stream that is no call with a status. */
+/** Ends a stream with a trailers-only response. */
 export function refuseStream(stream: Http2Stream, status: RpcStatus): void {
   const headers = [...responseHeaders(contentTypeOf(stream)), ...statusHeaders(status)];
   stream.respond(writeHeaderBlock(headers), true);
@@ -259,7 +259,7 @@ function statusHeaders({ code, message }: RpcStatus): [name: string, value: stri
   ];
 }
 
-/** A status message as a header has it: what is not printable ASCII, and `%`, as `%XX`. */
+/** Percent-encodes `%` and every byte that is not printable ASCII, for `grpc-message`. */
 function encodeMessage(message: string): string {
   if (/^[ -$&-~]*$/.test(message)) return message;
   let text = '';

@@ -1,4 +1,4 @@
-/** gRPC's side of an HTTP/2 connection: which method a stream is for. */
+/** Routes HTTP/2 streams to gRPC methods. */
 
 import { GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
 import type { SpokenFor } from '../../../include/rpc.ts';
@@ -14,20 +14,20 @@ import { isTimeout } from './timeout.ts';
 
 const NOT_ALLOWED: Buffer = writeHeaderBlock([[':status', '405']]);
 
-/** What a request is. */
+/** The parsed headers of a request. */
 type Route = CallHead & {
   readonly path: string;
   readonly isPost: boolean;
-  /** By its content type. */
+  /** Whether the content type is gRPC. */
   readonly isMeant: boolean;
-  /** Its headers can be understood. */
+  /** Whether the content type and `grpc-timeout` are valid. */
   readonly isSound: boolean;
   readonly asker: SpokenFor | undefined;
 };
 
 const routes: WeakMap<readonly Header[], Route> = new WeakMap();
 
-/** What serving needs. */
+/** Dependencies for serving gRPC. */
 export type GrpcServerOptions = {
   readonly methods: Methods;
   readonly budget: Budget;
@@ -35,9 +35,9 @@ export type GrpcServerOptions = {
 };
 
 /**
- * Serves a stream that is gRPC's by its content type or its path.
+ * Serves a stream if its content type or path identifies it as gRPC.
  *
- * @returns whether it is
+ * @returns false if the stream is not gRPC
  */
 export function serveGrpc(
   options: GrpcServerOptions,
@@ -53,11 +53,11 @@ export function serveGrpc(
   return true;
 }
 
-/** What the headers say of a request; most requests of a connection have the very same list. */
+/** Parses request headers. Cached, since most requests on a connection share one header list. */
 function routeOf(headers: readonly Header[]): Route {
   const known = routes.get(headers);
   if (known !== undefined) return known;
-  const byName = new Map([...headers].reverse()); // of several the first counts
+  const byName = new Map([...headers].reverse()); // the first duplicate wins
   const isMeant = isGrpc(byName.get('content-type') ?? '');
   const route = {
     metadata: byName,
@@ -86,7 +86,7 @@ function serveCall(
   stream.listener = new GrpcCall(stream, route, entry, from, budget, clock);
 }
 
-/** What Go's server says of a path that no method has. */
+/** Returns grpc-go's status for a path that matches no method. */
 function unknownMethod(methods: Methods, path: string): RpcStatus {
   const code = GrpcCode.Unimplemented;
   const [, service, name] = /^\/(.*)\/([^/]*)$/.exec(path) ?? [];

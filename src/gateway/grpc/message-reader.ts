@@ -1,9 +1,9 @@
 /**
- * Finds gRPC's messages in the bytes of a request: each is a byte that says whether it is
- * compressed, its length as u32, and itself.
+ * Splits a request body into gRPC messages. Each is a compressed flag (1 byte), a length (u32) and
+ * the payload.
  *
- * Limits: that of its budget for one message, judged before its bytes are awaited;
- * UNFINISHED_BYTES_MAX for all that is not whole, of all calls that share a budget.
+ * Limits: the budget's message size is checked before the payload is buffered. UNFINISHED_BYTES_MAX
+ * bounds the partial messages of all calls that share the budget.
  */
 
 import { GrpcCode } from '../../../include/gateway.ts';
@@ -12,28 +12,28 @@ import { RpcError } from '../calls/call.ts';
 
 const HEAD_BYTES = 5;
 
-/** The messages of one request. */
+/** Reads the messages of one request. */
 export class MessageReader {
   readonly #share: Share;
   readonly #encoding: string;
   #parts: Buffer[] = [];
   #partBytes = 0;
 
-  /** @param encoding the header `grpc-encoding`: what compressed messages would be */
+  /** @param encoding the `grpc-encoding` header, which names the compression algorithm */
   constructor(budget: Budget, encoding: string | undefined) {
     this.#share = new Share(budget);
     this.#encoding = encoding ?? 'identity';
   }
 
-  /** Whether a message has begun and is not whole. */
+  /** Whether a partial message is buffered. */
   get isUnfinished(): boolean {
     return this.#partBytes > 0;
   }
 
   /**
-   * Takes the next bytes.
+   * Consumes the next chunk of the request.
    *
-   * @param onMessage told of each message; a view of what was pushed
+   * @param onMessage called for each complete message, with a view of the pushed bytes
    * @throws RpcError
    */
   push(chunk: Buffer, onMessage: (buffer: Buffer, start: number, end: number) => void): void {
@@ -56,7 +56,7 @@ export class MessageReader {
     if (at < buffer.length) this.#keep(buffer.subarray(at));
   }
 
-  /** Forgets what is not whole. */
+  /** Discards any partial message. */
   clear(): void {
     this.#parts = [];
     this.#partBytes = 0;
@@ -68,14 +68,14 @@ export class MessageReader {
     return HEAD_BYTES + this.#lengthAt(this.#parts[0]!, 0);
   }
 
-  /** Keeps bytes: a copy, since a view would pin all that came with them. */
+  /** Buffers a copy of the bytes, since a view would pin the whole chunk. */
   #keep(bytes: Buffer): void {
     this.#partBytes += bytes.length;
     this.#parts.push(Buffer.from(bytes));
     this.#share.hold(this.#partBytes);
   }
 
-  /** The length that is announced. @throws RpcError */
+  /** Returns the validated length from a message prefix. @throws RpcError */
   #lengthAt(buffer: Buffer, at: number): number {
     if (buffer[at] !== 0) throw compressedError(this.#encoding);
     const length = buffer.readUInt32BE(at + 1);
@@ -86,7 +86,7 @@ export class MessageReader {
   }
 }
 
-/** Nothing is decompressed. */
+/** Returns the error for a compressed message. Compression is not supported. */
 function compressedError(encoding: string): RpcError {
   if (encoding === 'identity') {
     const why = 'grpc: compressed flag set with identity or empty encoding';

@@ -1,4 +1,4 @@
-/** The header `grpc-timeout`: up to eight digits and a unit. */
+/** Parses the `grpc-timeout` header: up to eight digits and a unit. */
 
 const UNIT_MS: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -9,20 +9,20 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   n: 0.000_001,
 };
 
-/** Deadlines are rounded up to this: the client keeps its own, exactly. */
+/** Deadlines are rounded up to a multiple of this. The client enforces the exact deadline. */
 const GRAIN_MS = 50;
 
-/** The longest a timer of the machine can wait. */
+/** The longest delay that a Node.js timer supports. */
 const FOREVER_MS = 2 ** 31 - 1;
 
 const TIMEOUT = /^(\d{1,8})([HMSmun])$/;
 
-/** Whether a header can be understood. */
+/** Returns true for a valid `grpc-timeout` value. */
 export function isTimeout(timeout: string): boolean {
   return TIMEOUT.test(timeout);
 }
 
-/** Milliseconds until a call is overdue; undefined when that is never. */
+/** Returns the milliseconds until a call's deadline, or undefined if it has none. */
 export function deadlineMs(timeout: string | undefined): number | undefined {
   if (timeout === undefined) return undefined;
   const match = TIMEOUT.exec(timeout);
