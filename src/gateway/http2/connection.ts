@@ -1,11 +1,12 @@
 /**
- * The server's side of an HTTP/2 connection (RFC 9113): frames in, streams out, windows kept.
+ * The server side of an HTTP/2 connection (RFC 9113): parses frames, manages streams and enforces
+ * flow control.
  *
- * The socket may be any stream of bytes: TLS takes its place without a change here.
+ * The socket can be any byte stream, including a TLS stream.
  *
- * What the client does wrong ends its stream (RST_STREAM) or its connection (GOAWAY), never more.
- * Limits are in frames.ts. A client that floods (flood-guard.ts) is disconnected with
- * ENHANCE_YOUR_CALM. A client that does not read is not read from.
+ * A client error affects only its stream (RST_STREAM) or its connection (GOAWAY). Limits are in
+ * frames.ts. A client that floods (flood-guard.ts) is disconnected with ENHANCE_YOUR_CALM. The
+ * server stops reading from a client that does not read.
  */
 
 import type { Duplex } from 'node:stream';
@@ -37,16 +38,16 @@ import { areRequestHeaders } from './request-headers.ts';
 import { Sender } from './sender.ts';
 import { Http2Stream, type StreamOwner, widen } from './stream.ts';
 
-/** Milliseconds a connection that was told GOAWAY has to be read before it is cut. */
+/** Time the client has to read the GOAWAY before the socket is destroyed. */
 const LINGER_MS = 1_000;
 
-/** What a connection is made from. */
+/** Options for an HTTP/2 connection. */
 export type Http2Options = {
   readonly limits: Pick<Limits, 'streamsMax' | 'pingMinMs'>;
   readonly clock: Clock;
   readonly flushQueue: Pick<FlushQueue, 'add' | 'pool'>;
   readonly outboxes: Outboxes;
-  /** A request begins: set its listener. */
+  /** Called for each new request. Must set the stream's listener. */
   readonly onStream: (stream: Http2Stream) => void;
   readonly onClosed: (connection: Http2Connection) => void;
 };
@@ -63,13 +64,13 @@ export class Http2Connection implements StreamOwner {
   readonly #streams: NumberTable<Http2Stream> = new NumberTable();
   readonly outbox: Outbox;
   #lastStreamId = 0;
-  /** Bytes of DATA received since the peer was told more. */
+  /** DATA bytes received since the last connection-level WINDOW_UPDATE. */
   #receivedBytes = 0;
-  /** No new streams are taken. */
+  /** Whether the connection is draining and refuses new streams. */
   #isLeaving = false;
   #isClosed = false;
 
-  /** @param head bytes that were read from the socket already */
+  /** @param head bytes already read from the socket */
   constructor(socket: Duplex, head: Buffer, options: Http2Options) {
     this.#options = options;
     this.#socket = socket;
@@ -90,12 +91,12 @@ export class Http2Connection implements StreamOwner {
     this.#onChunk(head);
   }
 
-  /** How many requests are under way. */
+  /** Number of requests in flight. */
   get streamCount(): number {
     return this.#streams.size;
   }
 
-  /** Takes no more requests, and closes when the last one is answered. */
+  /** Sends GOAWAY and closes the connection after the last response. */
   leave(): void {
     if (this.#isLeaving || this.#isClosed) return;
     this.#isLeaving = true;
@@ -103,17 +104,17 @@ export class Http2Connection implements StreamOwner {
     this.#closeWhenDone();
   }
 
-  /** Asks for a sign of life. */
+  /** Sends a keepalive PING. */
   ping(): void {
     this.#sender.ping();
   }
 
-  /** Cuts the connection. */
+  /** Closes the connection immediately. */
   destroy(): void {
     this.#socket.destroy();
   }
 
-  // ---- what streams say ----
+  // ---- called by streams ----
   sendHeaders(stream: Http2Stream, block: Buffer, isEnd: boolean): void {
     this.#sender.headers(stream, block, isEnd);
   }
@@ -137,7 +138,7 @@ export class Http2Connection implements StreamOwner {
   onEnded(stream: Http2Stream): void {
     this.#sender.forget(stream);
     if (!this.#streams.delete(stream.id)) return;
-    // An answer may be whole before its request is: the client is told to stop.
+    // If the response finished before the request did, stop the client from sending.
     if (!stream.isRemoteEnded) this.#sender.reset(stream.id, H2Error.None);
     if (this.#isLeaving) this.#closeWhenDone();
   }
@@ -188,7 +189,7 @@ export class Http2Connection implements StreamOwner {
         if (payload.length !== 5) throw new ConnectionError(H2Error.FrameSize, 'PRIORITY');
         return this.#guard.countControlFrame();
       default:
-        this.#guard.countControlFrame(); // unknown ones are ignored
+        this.#guard.countControlFrame(); // unknown frame types are ignored
     }
   }
 
@@ -236,7 +237,7 @@ export class Http2Connection implements StreamOwner {
       return;
     }
     if (streamId <= this.#lastStreamId) {
-      this.#guard.countControlFrame(); // trailers of a stream that has ended here
+      this.#guard.countControlFrame(); // trailers for a stream that the server has ended
       return;
     }
     this.#lastStreamId = streamId;
@@ -349,7 +350,7 @@ export class Http2Connection implements StreamOwner {
     this.#receivedBytes = 0;
   }
 
-  // ---- ends ----
+  // ---- closing ----
 
   #refuseIdle(streamId: number): void {
     if (streamId === 0 || streamId > this.#lastStreamId) {
@@ -363,7 +364,7 @@ export class Http2Connection implements StreamOwner {
     stream.abandon();
   }
 
-  /** The client says nothing more; what it asked is answered. */
+  /** Handles the client's half-close. In-flight requests still get their responses. */
   #onRemoteEnd(): void {
     this.#isLeaving = true;
     this.#closeWhenDone();

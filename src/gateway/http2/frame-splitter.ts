@@ -1,16 +1,16 @@
-/** Cuts what a socket gives into frames, behind the client's preface. */
+/** Validates the client preface and splits the bytes after it into HTTP/2 frames. */
 
 import { ConnectionError, FRAME_BYTES_MAX, FRAME_HEAD_BYTES, H2Error, PREFACE } from './frames.ts';
 
-/** Told of each frame; its payload is a view of what the socket gave. Returns whether to go on. */
+/** Receives a frame whose payload is a view of the socket's chunk. Returns false to stop. */
 export type OnFrame = (type: number, flags: number, streamId: number, payload: Buffer) => boolean;
 
-/** The receiving half of a connection, before frames have a meaning. */
+/** Splits a connection's input into frames without interpreting them. */
 export class FrameSplitter {
   #rest: Buffer | undefined = undefined;
   #hasPreface = false;
 
-  /** Takes the next bytes. @throws ConnectionError */
+  /** Consumes the next chunk. @throws ConnectionError */
   push(chunk: Buffer, onFrame: OnFrame): void {
     const buffer = this.#rest === undefined ? chunk : Buffer.concat([this.#rest, chunk]);
     let at = 0;
@@ -35,7 +35,7 @@ export class FrameSplitter {
       if (!onFrame(buffer[at + 3]!, buffer[at + 4]!, streamId, payload)) return;
       at = end;
     }
-    // What is kept is copied: a view would pin the chunk, and the next one is put behind it.
+    // Copy the remainder: a view would pin the chunk. The next chunk is appended to it.
     this.#rest = at === buffer.length ? undefined : Buffer.from(buffer.subarray(at));
   }
 }

@@ -1,33 +1,33 @@
-/** The numbers of HTTP/2 (RFC 9113), and this side's limits. */
+/** HTTP/2 constants (RFC 9113) and the server's limits. */
 
-/** What a client says first. */
+/** The client connection preface. */
 export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
-/** Bytes of a frame before its payload. */
+/** Size of a frame header. */
 export const FRAME_HEAD_BYTES = 9;
 
-/** Largest payload of a frame: the protocol's default, in both directions. */
+/** Maximum frame payload: the protocol's default, in both directions. */
 export const FRAME_BYTES_MAX = 16_384;
 
-/** What a window holds before anybody says otherwise. */
+/** The protocol's initial flow-control window. */
 export const WINDOW_BYTES_DEFAULT = 65_535;
 
-/** The largest window. */
+/** The maximum flow-control window. */
 export const WINDOW_BYTES_MAX = 0x7fff_ffff;
 
-/** What a stream may send before it is told more: most requests in one go. */
+/** Receive window per stream. Most requests fit without a WINDOW_UPDATE. */
 export const STREAM_WINDOW_BYTES = 1024 * 1024;
 
-/** What a connection may send before it is told more. */
+/** Receive window per connection. */
 export const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 
-/** Most bytes of a header block, compressed, over all its frames. */
+/** Maximum compressed size of a header block, across all its frames. */
 export const HEADER_BLOCK_BYTES_MAX = 64 * 1024;
 
-/** Most frames of a header block. */
+/** Maximum number of frames in a header block. */
 export const HEADER_BLOCK_FRAMES_MAX = 32;
 
-/** Bytes waiting for the socket at which no more is given to it, and at which it is not read. */
+/** Socket backlog above which the server stops sending DATA and stops reading. */
 export const SOCKET_QUEUED_BYTES_MAX = 1024 * 1024;
 
 /** The period over which the two flood limits below are counted. */
@@ -98,7 +98,7 @@ export const H2Error = {
 /** One of the values of H2Error. */
 export type H2Error = (typeof H2Error)[keyof typeof H2Error];
 
-/** Something that ends the connection: a GOAWAY with this code and text. */
+/** An error that closes the connection with a GOAWAY carrying this code and text. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
   readonly code: H2Error;
@@ -109,7 +109,7 @@ export class ConnectionError extends Error {
   }
 }
 
-/** What a padded frame carries. @throws ConnectionError */
+/** Returns a padded frame's payload without the padding. @throws ConnectionError */
 export function unpad(payload: Buffer): Buffer {
   const padBytes = payload[0] ?? payload.length;
   if (padBytes >= payload.length) throw new ConnectionError(H2Error.Protocol, 'padding');

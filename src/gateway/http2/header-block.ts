@@ -1,4 +1,4 @@
-/** A header block on its way: one HEADERS frame and the CONTINUATION frames behind it. */
+/** Assembles a header block from a HEADERS frame and its CONTINUATION frames. */
 
 import { assert } from '../../assert.ts';
 import {
@@ -8,26 +8,26 @@ import {
   HEADER_BLOCK_FRAMES_MAX,
 } from './frames.ts';
 
-/** A whole block. */
+/** A complete header block. */
 export type WholeBlock = {
   readonly streamId: number;
   readonly isEndStream: boolean;
   readonly bytes: Buffer;
 };
 
-/** The header block of a connection; there is one at a time. */
+/** The header block being received. A connection has at most one at a time. */
 export class HeaderBlock {
   #parts: Buffer[] = [];
   #partBytes = 0;
   #streamId = 0;
   #isEndStream = false;
 
-  /** Whether one has begun and is not whole. */
+  /** Whether a block has started and is incomplete. */
   get isOpen(): boolean {
     return this.#parts.length > 0;
   }
 
-  /** Begins one. */
+  /** Starts a block with the payload of a HEADERS frame. */
   begin(streamId: number, bytes: Buffer, isEndStream: boolean): void {
     assert(!this.isOpen, 'a block is taken before the next begins', streamId);
     this.#streamId = streamId;
@@ -36,7 +36,7 @@ export class HeaderBlock {
     this.#add(bytes);
   }
 
-  /** Goes on with it. @throws ConnectionError */
+  /** Appends the payload of a CONTINUATION frame. @throws ConnectionError */
   go(streamId: number, bytes: Buffer): void {
     if (!this.isOpen || streamId !== this.#streamId) {
       throw new ConnectionError(H2Error.Protocol, 'CONTINUATION of nothing');
@@ -44,7 +44,7 @@ export class HeaderBlock {
     this.#add(bytes);
   }
 
-  /** Takes it. */
+  /** Returns the complete block and resets for the next. */
   take(): WholeBlock {
     const bytes = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
     this.#parts = [];

@@ -1,34 +1,34 @@
 /**
- * Reads and writes HTTP/2's header blocks (RFC 7541).
+ * Decodes and encodes HTTP/2 header blocks (HPACK, RFC 7541).
  *
- * Reading keeps the peer's dynamic table. Writing uses the static table only: what this side says
- * is short and nearly constant, and prebuilt blocks beat a table of its own.
+ * The decoder maintains the peer's dynamic table. The encoder uses only the static table: response
+ * headers are short and nearly constant, so prebuilt blocks beat a dynamic table.
  *
- * Limits: the dynamic table has the size of the protocol's default; a list of headers is at most
- * HEADER_LIST_BYTES_MAX, each counted with 32 bytes more.
+ * Limits: the dynamic table has the protocol's default size. A header list is at most
+ * HEADER_LIST_BYTES_MAX, counting 32 bytes of overhead per header.
  */
 
 import { decodeHuffman } from './huffman.ts';
 
-/** Most bytes of a request's headers, names, values and 32 each. */
+/** Maximum size of a request's headers: names, values and 32 bytes per header. */
 export const HEADER_LIST_BYTES_MAX = 64 * 1024;
 
-/** Bytes of the dynamic table: the default of SETTINGS_HEADER_TABLE_SIZE. */
+/** Size of the dynamic table: the default of SETTINGS_HEADER_TABLE_SIZE. */
 export const TABLE_BYTES_MAX = 4_096;
 
-/** What an entry counts besides its name and value. */
+/** Overhead counted per entry, in addition to its name and value. */
 const ENTRY_BYTES = 32;
 
-/** Bits of a string's first byte. */
+/** Flag in a string's first byte that marks Huffman coding. */
 const HUFFMAN = 0x80;
 
-/** A symbol has at least 5 bits: a decoded string is at most this much longer. */
+/** Maximum ratio of decoded to encoded length, since a symbol has at least 5 bits. */
 const HUFFMAN_GROWTH_MAX = 1.6;
 
-/** A header's name in lower case, and its value, each a character a byte. */
+/** A header's lower-case name and its value, both Latin-1 (one character per byte). */
 export type Header = readonly [name: string, value: string];
 
-/** A block that does not decode: the connection is lost, since the tables differ from now on. */
+/** A decoding error. It is fatal to the connection, since the dynamic tables now differ. */
 export class HpackError extends Error {
   override readonly name = 'HpackError';
 }
@@ -66,7 +66,7 @@ const NAME_INDEX: ReadonlyMap<string, number> = new Map(
 
 /** Reads header blocks of one connection, in order. */
 export class HpackReader {
-  /** The dynamic table, the newest last. */
+  /** The dynamic table, newest entry last. */
   #entries: Header[] = [];
   #tableBytes = 0;
   #tableBytesMax = TABLE_BYTES_MAX;
@@ -76,14 +76,14 @@ export class HpackReader {
   #position = 0;
   #end = 0;
 
-  /** The block read last, and what it said, if reading it changed nothing. */
+  /** Cache of the last block and its headers. Set only if the block left the table unchanged. */
   #lastBlock: Buffer | undefined = undefined;
   #lastHeaders: readonly Header[] = [];
 
   /**
-   * Reads a block.
+   * Decodes a header block.
    *
-   * @returns undefined when the list is too long; the tables are kept right all the same
+   * @returns undefined if the header list is too large; the dynamic table is still updated
    * @throws HpackError
    */
   read(block: Buffer): readonly Header[] | undefined {
@@ -114,7 +114,7 @@ export class HpackReader {
         if (isKept) this.#add(header);
         if (isKept) isPure = false;
       }
-      // An index may stand for much: what is beyond the limit is not even gathered.
+      // A one-byte index can expand to a large header, so drop the list once it exceeds the limit.
       if (listBytes > HEADER_LIST_BYTES_MAX) headers.length = 0;
     }
     if (!isPure) this.#lastBlock = undefined;
@@ -192,7 +192,7 @@ export class HpackReader {
   }
 }
 
-/** Writes a header block: names in lower case, values a character a byte. */
+/** Encodes a header block. Names must be lower case and values Latin-1. */
 export function writeHeaderBlock(headers: readonly Header[]): Buffer {
   return Buffer.concat(headers.map(writeHeader));
 }
@@ -200,7 +200,7 @@ export function writeHeaderBlock(headers: readonly Header[]): Buffer {
 function writeHeader([name, value]: Header): Buffer {
   const status = name === ':status' ? STATUS_INDEX.get(value) : undefined;
   if (status !== undefined) return Buffer.from([0x80 | status]);
-  // A literal that no table keeps.
+  // A literal without indexing.
   const index = NAME_INDEX.get(name) ?? 0;
   const head = index === 0 ? [writeInteger(0, 4), writeText(name)] : [writeInteger(index, 4)];
   return Buffer.concat([...head, writeText(value)]);

@@ -1,10 +1,11 @@
 /**
- * HPACK's Huffman code, decoded four bits a step (RFC 7541 appendix B).
+ * Decodes HPACK's Huffman code, four bits per step (RFC 7541 appendix B).
  *
- * The code is canonical: among codes of one length, symbols ascend. So the lengths say all.
+ * The code is canonical: codes of equal length are in symbol order. The lengths therefore define it
+ * completely.
  */
 
-/** Bits of the code of each byte. */
+/** Code length in bits for each byte value. */
 // biome-ignore format: sixteen a row, as the byte's hex digits
 const CODE_BITS: readonly number[] = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28,
@@ -25,22 +26,22 @@ const CODE_BITS: readonly number[] = [
   26, 27, 26, 26, 27, 27, 27, 27, 27, 28, 27, 27, 27, 27, 27, 26,
 ];
 
-/** The symbol that ends a string; in the text it is an error. */
+/** The EOS symbol. It is an error inside a string. */
 const END = 256;
 const END_BITS = 30;
 
 /** No symbol ends within these four bits. */
 const NONE = -1;
-/** These four bits cannot come here. */
+/** These four bits are invalid at this node. */
 const BROKEN = -2;
 
-/** Padding is the beginning of END: at most this many bits, all ones. */
+/** Padding is a prefix of EOS: at most this many bits, all ones. */
 const PADDING_BITS_MAX = 7;
 
 type Tree = {
-  /** Children by node and bit; a leaf is -1 - symbol; 0 is the root, which is nobody's child. */
+  /** Children by node and bit. A leaf is -1 - symbol. Node 0 is the root and is never a child. */
   readonly children: number[];
-  /** Bits from the root, where all of them are ones; -1 elsewhere. */
+  /** The node's depth if its path from the root is all ones, otherwise -1. */
   readonly paddingBits: number[];
 };
 
@@ -48,10 +49,10 @@ const tree = buildTree();
 const { next, symbols } = buildSteps(tree);
 
 /**
- * Decodes a string.
+ * Decodes a Huffman-coded string.
  *
- * @param target gets the bytes, from `at` on; grown by the caller: a symbol has at least 5 bits
- * @returns where the bytes end; -1 when it is no such string
+ * @param target receives the bytes from `at`; the caller sizes it for 5 bits per symbol
+ * @returns the end offset in `target`, or -1 if the input is invalid
  */
 export function decodeHuffman(
   source: Buffer,
@@ -109,7 +110,7 @@ function buildTree(): Tree {
   return { children, paddingBits };
 }
 
-/** For every node and four bits: the node they lead to, and the symbol that ends within them. */
+/** Computes the next node and any completed symbol for every node and four-bit input. */
 function buildSteps({ children, paddingBits }: Tree): { next: Int16Array; symbols: Int16Array } {
   const next = new Int16Array(paddingBits.length * 16);
   const symbols = new Int16Array(paddingBits.length * 16).fill(NONE);

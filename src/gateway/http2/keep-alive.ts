@@ -1,29 +1,30 @@
 /**
- * Asks clients that have said nothing for long whether they are there, as gRPC's server in Go does,
- * and cuts those that do not answer: what is between them may have forgotten their connection.
+ * Pings idle clients, as grpc-go's server does, and disconnects those that do not respond. A
+ * middlebox may have dropped their connection.
  *
- * One look at all connections serves them all: silence is known to a quarter of the shortest time.
+ * One timer polls all connections, so idle time is accurate to a quarter of the shorter of the ping
+ * interval and the ping timeout.
  */
 
 import type { Limits } from '../../../include/limits.ts';
 import type { Clock, Timer } from '../../clock.ts';
 
-/** What a connection lends. */
+/** The operations that keepalive needs from a connection. */
 export type Pinged = {
   readonly ping: () => void;
   readonly destroy: () => void;
 };
 
-/** Where what a client says comes from. */
+/** A socket whose byte counter shows client activity. */
 export type Heard = { readonly bytesRead: number };
 
-/** How long a client has been silent. */
+/** How long a client has been idle. */
 type Silence = { readonly from: Heard; heardBytes: number; ms: number };
 
-/** How many looks the shortest time has. */
+/** Number of polls within the shorter of the ping interval and the ping timeout. */
 const LOOKS = 4;
 
-/** The silence of a gateway's connections. */
+/** Tracks the idle time of a gateway's connections. */
 export class KeepAlive {
   readonly #limits: Pick<Limits, 'pingAfterMs' | 'pingTimeoutMs'>;
   readonly #lookMs: number;
@@ -37,12 +38,12 @@ export class KeepAlive {
     this.#ticker = this.#lookMs > 0 ? clock.every(this.#lookMs, () => this.#look()) : undefined;
   }
 
-  /** Looks after a connection. */
+  /** Starts monitoring a connection. */
   add(connection: Pinged, from: Heard): void {
     this.#silences.set(connection, { from, heardBytes: from.bytesRead, ms: 0 });
   }
 
-  /** It is closed. */
+  /** Stops monitoring a closed connection. */
   delete(connection: Pinged): void {
     this.#silences.delete(connection);
   }

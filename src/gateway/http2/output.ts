@@ -1,9 +1,10 @@
 /**
- * What a connection has to say to its socket: frames gathered in pooled segments, so that a turn of
- * the event loop costs one write. Large payloads are not copied but written beside them.
+ * Buffers outgoing frames in pooled segments, so that each event-loop iteration costs one socket
+ * write. Large payloads are written by reference instead of being copied.
  *
- * Invariant: segments go back to their pool with each flush. Of what the kernel has not taken by
- * then the socket gets a copy: who does not read holds no more than what is counted for him.
+ * Invariant: every flush returns the segments to the pool. The socket gets a copy of any bytes that
+ * the kernel has not accepted, so a client that does not read pins only the memory that is counted
+ * against it.
  */
 
 import type { Duplex } from 'node:stream';
@@ -11,21 +12,21 @@ import { writeAtOnce, writeRest } from '../../rpc/connections/write-socket.ts';
 import type { Segment, SegmentPool } from '../../rpc/frames/segment-pool.ts';
 import { FRAME_HEAD_BYTES } from './frames.ts';
 
-/** Payloads above this are written beside the segments; others fit into any. */
+/** Larger payloads are written by reference. Smaller ones fit in any segment. */
 const COPY_BYTES_MAX = 4 * 1024;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** Frames on their way to a socket. */
+/** A buffer of frames for one socket. */
 export class Output {
   readonly #socket: Duplex;
   readonly #pool: SegmentPool;
   readonly #segments: Segment[] = [];
-  /** The last of them, filled up to `#position`; from `#start` on that is in no part yet. */
+  /** The current segment. Bytes from `#start` to `#position` are not yet in `#parts`. */
   #bytes: Buffer = NO_BYTES;
   #start = 0;
   #position = 0;
-  /** What comes before, and which of it lies in segments. */
+  /** The buffers to write, in order. `#pooledSlots` lists those that are views of segments. */
   #parts: Buffer[] = [];
   #pooledSlots: number[] = [];
   #partBytes = 0;
@@ -35,12 +36,12 @@ export class Output {
     this.#pool = pool;
   }
 
-  /** Bytes that were not given to the socket yet. */
+  /** Bytes not yet passed to the socket. */
   get pendingBytes(): number {
     return this.#partBytes + this.#position - this.#start;
   }
 
-  /** Begins a frame whose payload of `count` bytes follows. */
+  /** Writes the header of a frame whose payload of `count` bytes follows. */
   frame(type: number, flags: number, streamId: number, count: number): void {
     this.#reserve(FRAME_HEAD_BYTES);
     const bytes = this.#bytes;
@@ -69,7 +70,7 @@ export class Output {
     this.#position += 4;
   }
 
-  /** Adds bytes. @param source large ones are kept until they are written: they may not change */
+  /** Appends bytes. @param source retained if large, so it must not change until written */
   bytes(source: Buffer): void {
     const count = source.length;
     if (count > COPY_BYTES_MAX) {
@@ -83,7 +84,7 @@ export class Output {
     this.#position += count;
   }
 
-  /** Gives all of it to the socket. */
+  /** Writes all buffered bytes to the socket. */
   flush(): void {
     const count = this.pendingBytes;
     if (count === 0) return;

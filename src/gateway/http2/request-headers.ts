@@ -1,17 +1,17 @@
-/** Whether headers make a request: what names it comes first, once each (RFC 9113 8.2, 8.3). */
+/** Validates request headers: pseudo-headers come first, once each (RFC 9113 8.2, 8.3). */
 
 import type { Header } from './hpack.ts';
 
 const PSEUDO_HEADERS = [':method', ':path', ':scheme', ':authority'];
 const NEEDED = [':method', ':path', ':scheme'];
 
-/** Of one connection only: HTTP/2 has other ways. */
+/** Connection-specific headers, which HTTP/2 forbids. */
 const FORBIDDEN = ['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade'];
 
-/** Lists that were judged: most requests of a connection have the very same one. */
+/** Cached results, since most requests on a connection share one header list. */
 const judged: WeakMap<readonly Header[], boolean> = new WeakMap();
 
-/** Judges a list of headers. */
+/** Returns true if the headers form a valid request. */
 export function areRequestHeaders(headers: readonly Header[]): boolean {
   const known = judged.get(headers);
   if (known !== undefined) return known;

@@ -1,6 +1,6 @@
 /**
- * What a connection sends: frames into the output, as far as the peer's windows and the socket take
- * it. Streams whose bytes wait are kept here and go on in turn.
+ * Sends a connection's frames, subject to the peer's flow-control windows and socket backpressure.
+ * Blocked streams are queued here and resume in round-robin order.
  */
 
 import type { Duplex } from 'node:stream';
@@ -19,21 +19,21 @@ import {
 import { Output } from './output.ts';
 import type { Http2Stream } from './stream.ts';
 
-/** Largest frame sent, however large the peer takes them: others have their turn between two. */
+/** Largest frame sent, even if the peer allows more, so that other streams can interleave. */
 const SENT_FRAME_BYTES_MAX = 4 * FRAME_BYTES_MAX;
 
 const PING_BYTES: Buffer = Buffer.alloc(8);
 
 /** The sending half of a connection. */
 export class Sender {
-  /** Bytes that a new stream may send. */
+  /** Initial send window of a new stream, in bytes. */
   streamWindow = WINDOW_BYTES_DEFAULT;
 
   readonly #socket: Duplex;
   readonly #flushQueue: Pick<FlushQueue, 'add'>;
   readonly #guard: FloodGuard;
   readonly #output: Output;
-  /** Streams with bytes that wait, in the order in which they go on. */
+  /** Streams with queued bytes, in the order in which they resume. */
   readonly #blocked: Set<Http2Stream> = new Set();
   #window = WINDOW_BYTES_DEFAULT;
   #frameBytesMax = FRAME_BYTES_MAX;
@@ -49,22 +49,22 @@ export class Sender {
     socket.on('drain', () => this.#onDrain());
   }
 
-  /** Whether streams wait for the connection's window. */
+  /** Whether any stream is blocked from sending. */
   get isBlocked(): boolean {
     return this.#blocked.size > 0;
   }
 
-  /** Writes what has gathered: called by the queue at the end of a turn. */
+  /** Writes buffered frames. The flush queue calls this at the end of an event-loop iteration. */
   flush(): void {
     this.#isScheduled = false;
     if (this.#isClosed) return;
     this.#output.flush();
     if (this.#isSocketFull || this.#socket.writableLength <= SOCKET_QUEUED_BYTES_MAX) return;
     this.#isSocketFull = true;
-    this.#socket.pause(); // who does not read is not read from
+    this.#socket.pause(); // stop reading from a client that does not read
   }
 
-  /** Writes what has gathered, and nothing more. */
+  /** Writes buffered frames and stops sending. */
   close(): void {
     this.flush();
     this.#isClosed = true;
@@ -79,7 +79,7 @@ export class Sender {
     this.#schedule();
   }
 
-  /** Sends what may be sent; the stream is resumed when more may. Returns how many bytes left. */
+  /** Sends as much as is allowed and returns the byte count. A blocked stream is resumed later. */
   data(stream: Http2Stream, bytes: Buffer): number {
     const room = this.#isSocketFull ? 0 : Math.min(this.#window, stream.sendWindow);
     const count = Math.max(0, Math.min(bytes.length, room));
@@ -98,13 +98,13 @@ export class Sender {
     return count;
   }
 
-  /** Ends a stream without a header block. */
+  /** Ends a stream without trailers. */
   end(stream: Http2Stream): void {
     this.#output.frame(H2Frame.Data, H2Flag.EndStream, stream.id, 0);
     this.#schedule();
   }
 
-  /** Forgets a stream. */
+  /** Removes a stream from the blocked queue. */
   forget(stream: Http2Stream): void {
     this.#blocked.delete(stream);
   }
@@ -130,7 +130,7 @@ export class Sender {
     this.#schedule();
   }
 
-  /** Asks for a sign of life. What it carries does not matter. */
+  /** Sends a keepalive PING. Its payload is arbitrary. */
   ping(): void {
     this.#output.frame(H2Frame.Ping, 0, 0, PING_BYTES.length);
     this.#output.bytes(PING_BYTES);
@@ -158,12 +158,12 @@ export class Sender {
     this.#schedule();
   }
 
-  /** The peer takes frames of that size. */
+  /** Applies the peer's SETTINGS_MAX_FRAME_SIZE. */
   setFrameBytesMax(bytes: number): void {
     this.#frameBytesMax = Math.min(bytes, SENT_FRAME_BYTES_MAX);
   }
 
-  /** The peer takes so many bytes more. @throws ConnectionError */
+  /** Grows the connection's send window and resumes streams. @throws ConnectionError */
   widen(bytes: number): void {
     this.#window += bytes;
     if (this.#window > WINDOW_BYTES_MAX) {
@@ -172,7 +172,7 @@ export class Sender {
     this.resumeAll();
   }
 
-  /** Lets streams go on, each in its turn, as long as window and socket take it. */
+  /** Resumes blocked streams in order, until the window is used up or the socket is full. */
   resumeAll(): void {
     for (const stream of [...this.#blocked]) {
       if (this.#window <= 0 || this.#isSocketFull) return;

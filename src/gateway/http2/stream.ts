@@ -1,11 +1,11 @@
 /**
- * One request and its answer on an HTTP/2 connection.
+ * One request and its response on an HTTP/2 connection.
  *
- *   open --onEnd--> half closed --respond, write, endWith--> ended
- *     '--------------------- reset, by either side ------------^
+ *   open --onEnd--> half closed --respond, write, end--> ended
+ *     '------------------- reset, by either side ----------^
  *
- * What may not be sent yet, since the peer's windows are used up or the socket is full, waits here
- * in order. Invariant: the end waits behind all bytes.
+ * Bytes that cannot be sent yet, because a flow-control window is used up or the socket is full,
+ * are queued here in order. Invariant: the end of the stream is sent after all queued bytes.
  */
 
 import { Ring } from '../../ring.ts';
@@ -13,56 +13,56 @@ import type { Outbox } from '../calls/outbox.ts';
 import { ConnectionError, H2Error, WINDOW_BYTES_MAX } from './frames.ts';
 import type { Header } from './hpack.ts';
 
-/** What a stream is told. */
+/** Receives a stream's events. */
 export type StreamListener = {
-  /** Bytes of the request's body. @param chunk a view of what the socket gave */
+  /** Called with bytes of the request body. @param chunk a view of the socket's chunk */
   readonly onData: (chunk: Buffer) => void;
-  /** The request is whole. */
+  /** Called when the request is complete. */
   readonly onEnd: () => void;
-  /** The stream has ended before its answer was whole: reset, or the connection is gone. */
+  /** Called if the stream is reset or the connection closes before the response is complete. */
   readonly onClosed: () => void;
-  /** What waited to be sent has left. */
+  /** Called when all queued bytes have been sent. */
   readonly onDrain: () => void;
 };
 
-/** What a stream needs of its connection. */
+/** The operations that a stream needs from its connection. */
 export type StreamOwner = {
   readonly sendHeaders: (stream: Http2Stream, block: Buffer, isEnd: boolean) => void;
-  /** Sends as much as may be sent now; returns how many bytes that was. */
+  /** Sends as many bytes as are allowed now, and returns their count. */
   readonly sendData: (stream: Http2Stream, bytes: Buffer) => number;
   readonly sendEnd: (stream: Http2Stream) => void;
   readonly sendReset: (stream: Http2Stream, code: number) => void;
-  /** So many bytes more wait to be sent, or less. */
+  /** Reports a change in the number of queued bytes, which may be negative. */
   readonly onQueued: (bytes: number) => void;
-  /** Nothing more is sent on it. */
+  /** Reports that the stream will send nothing more. */
   readonly onEnded: (stream: Http2Stream) => void;
   readonly outbox: Outbox;
 };
 
-/** A stream. */
+/** An HTTP/2 stream. */
 export class Http2Stream {
   readonly id: number;
   readonly headers: readonly Header[];
   listener: StreamListener | undefined = undefined;
-  /** Bytes that the peer takes; negative when it made its window smaller. */
+  /** Bytes that the peer will accept. Negative if the peer shrank its window. */
   sendWindow: number;
-  /** Bytes that the peer may send before it is told more. */
+  /** Bytes that the peer may send before the next WINDOW_UPDATE. */
   receiveWindow: number;
-  /** The peer has sent all. */
+  /** Whether the peer has finished sending. */
   isRemoteEnded = false;
-  /** This side has sent all, or the stream is gone. */
+  /** Whether the server has finished sending or the stream was aborted. */
   isEnded = false;
-  /** Bytes that wait to be sent. */
+  /** Bytes waiting to be sent. */
   queuedBytes = 0;
-  /** When its headers were read. */
+  /** When the request headers were read. */
   openedMs = 0;
 
   readonly #owner: StreamOwner;
-  /** There is none for most answers, which leave at once. */
+  /** Queued buffers. Allocated lazily, since most responses are sent immediately. */
   #waiting: Ring<Buffer> | undefined = undefined;
-  /** Bytes of the first one that were sent. */
+  /** Bytes of the first queued buffer that have been sent. */
   #sentBytes = 0;
-  /** The end waits as well: a header block, or nothing behind the bytes. */
+  /** The pending end of the stream: a trailer block, or `true` for no trailers. */
   #end: Buffer | true | undefined = undefined;
 
   constructor(
@@ -79,19 +79,19 @@ export class Http2Stream {
     this.receiveWindow = receiveWindow;
   }
 
-  /** What its connection leaves unread. */
+  /** Tracks the unread responses of this stream's connection. */
   get outbox(): Outbox {
     return this.#owner.outbox;
   }
 
-  /** Sends the header block of the answer; it may be all of it. */
+  /** Sends the response headers. With `isEnd`, they are the whole response. */
   respond(block: Buffer, isEnd = false): void {
     if (this.isEnded) return;
     this.#owner.sendHeaders(this, block, isEnd);
     if (isEnd) this.#finish();
   }
 
-  /** Sends bytes of the answer. @param bytes kept until they are sent: they may not change */
+  /** Sends response bytes. @param bytes retained, so they must not change until sent */
   write(bytes: Buffer): void {
     if (this.isEnded || bytes.length === 0) return;
     const sent = this.queuedBytes > 0 ? 0 : this.#owner.sendData(this, bytes);
@@ -102,14 +102,14 @@ export class Http2Stream {
     this.#owner.onQueued(bytes.length - sent);
   }
 
-  /** Ends the answer, behind all bytes, with a header block if one is given. */
+  /** Ends the response after all queued bytes, with trailers if given. */
   end(trailer: Buffer | true = true): void {
     if (this.isEnded || this.#end !== undefined) return;
     this.#end = trailer;
     if (this.queuedBytes === 0) this.#sendEnd(trailer);
   }
 
-  /** Gives the stream up. */
+  /** Aborts the stream with RST_STREAM. */
   reset(code: number): void {
     if (this.isEnded) return;
     this.#owner.sendReset(this, code);
@@ -117,14 +117,14 @@ export class Http2Stream {
     this.#finish();
   }
 
-  /** The stream is gone: nothing can be sent. */
+  /** Ends the stream without sending anything, and notifies the listener. */
   abandon(): void {
     if (this.isEnded) return;
     this.#finish();
     this.listener?.onClosed();
   }
 
-  /** Sends what waits, as far as it may be sent now. */
+  /** Sends as many queued bytes as are allowed now. */
   resume(): void {
     if (this.isEnded || this.queuedBytes === 0) return;
     const before = this.queuedBytes;
@@ -135,7 +135,7 @@ export class Http2Stream {
     else this.listener?.onDrain();
   }
 
-  /** Returns whether nothing waits any more. */
+  /** Sends queued bytes. Returns true if the queue is now empty. */
   #sendWaiting(): boolean {
     const waiting = this.#waiting;
     for (let next = waiting?.peek(); next !== undefined; next = waiting?.peek()) {
@@ -168,7 +168,7 @@ export class Http2Stream {
   }
 }
 
-/** Lets a stream send so much more, or less. @throws ConnectionError */
+/** Adjusts a stream's send window by `bytes`, which may be negative. @throws ConnectionError */
 export function widen(stream: Http2Stream, bytes: number): void {
   stream.sendWindow += bytes;
   if (stream.sendWindow > WINDOW_BYTES_MAX) {
