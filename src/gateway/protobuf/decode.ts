@@ -1,16 +1,16 @@
 /**
- * Reads protobuf messages from bytes, as their tables say.
+ * Decodes protobuf messages using the schema tables.
  *
- * Unknown fields are skipped, of a member of a oneof the last one counts. Strings and bytes are
- * views of or copies from the buffer: bytes share its memory.
+ * Unknown fields are skipped, and the last member of a oneof wins. Strings are copied, while bytes
+ * fields are views of the input buffer.
  *
- * Limits: MESSAGE_DEPTH_MAX messages within each other; nothing is allocated for a length that the
- * buffer does not hold. Source: the protobuf encoding specification.
+ * Limits: messages nest at most MESSAGE_DEPTH_MAX deep, and nothing is allocated for a length that
+ * exceeds the buffer. Source: the protobuf encoding specification.
  */
 
 import { type Field, Kind, type Message, type MessageType } from './schema.ts';
 
-/** Most messages within each other: far more than any request needs, far less than the stack. */
+/** Maximum nesting depth: far more than any request needs, far less than the stack allows. */
 export const MESSAGE_DEPTH_MAX = 100;
 
 const WireType = { Varint: 0, Fixed64: 1, Sized: 2, GroupStart: 3, GroupEnd: 4, Fixed32: 5 };
@@ -19,21 +19,21 @@ const VARINT_BYTES_MAX = 10;
 const HIGH_WORD = 0x1_0000_0000;
 const NEGATIVE_HIGH_MIN = 0x8000_0000;
 
-/** A message that cannot be understood. The text is what Go's protobuf says of it. */
+/** A malformed message. The error text matches that of Go's protobuf. */
 export class ProtobufError extends Error {
   override readonly name = 'ProtobufError';
 }
 
-/** Reads a message. @throws ProtobufError */
+/** Decodes a message. @throws ProtobufError */
 export function decode<T>(type: MessageType<T>, buffer: Buffer, start: number, end: number): T {
   return new Decoder(buffer).message(type, start, end, 1) as T;
 }
 
-/** Reads from one buffer. */
+/** Decodes from one buffer. */
 class Decoder {
   readonly #buffer: Buffer;
   #position = 0;
-  /** The words of the varint read last. */
+  /** The low and high 32 bits of the last varint read. */
   #low = 0;
   #high = 0;
 
@@ -120,7 +120,7 @@ class Decoder {
     return (BigInt(this.#high) << 32n) | BigInt(this.#low);
   }
 
-  /** Reads a length; returns where what is so long ends. */
+  /** Reads a length prefix and returns the offset at which the value ends. */
   #sizedEnd(end: number): number {
     this.#varint(end);
     if (this.#high !== 0)
@@ -130,7 +130,7 @@ class Decoder {
     return sizedEnd;
   }
 
-  /** Reads a varint into `#low` and `#high`, words without sign. */
+  /** Reads a varint into `#low` and `#high` as unsigned 32-bit words. */
   #varint(end: number): void {
     const buffer = this.#buffer;
     let at = this.#position;
@@ -212,7 +212,7 @@ function setField(type: MessageType, message: Message, field: Field, value: unkn
   message[name] = value;
 }
 
-/** A number of either sign, cut to what is exact. */
+/** Converts a signed 64-bit value to a number, clamped to the safe integer range. */
 function signedNumber(high: number, low: number): number {
   if (high < NEGATIVE_HIGH_MIN) return Math.min(high * HIGH_WORD + low, Number.MAX_SAFE_INTEGER);
   return Math.max((high - HIGH_WORD) * HIGH_WORD + low, Number.MIN_SAFE_INTEGER);
@@ -226,7 +226,7 @@ function wrongWireType(wireType: number, name: string): ProtobufError {
   return new ProtobufError(`proto: wrong wireType = ${wireType} for field ${goName(name)}`);
 }
 
-/** A field's name as Go's generated code has it: `range_end` is RangeEnd. */
+/** Returns a field's name in Go's generated code: `range_end` becomes RangeEnd. */
 function goName(name: string): string {
   return name.replace(/(?:^|_)([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }

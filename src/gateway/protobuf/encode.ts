@@ -1,8 +1,9 @@
 /**
- * Writes protobuf messages as their tables say: fields ascending by number, zeros left out.
+ * Encodes protobuf messages using the schema tables. Fields are in ascending order of number, and
+ * zero values are omitted.
  *
- * Written from the end to the start: when a message's fields are there, their length is known, and
- * goes before them. So nothing is measured first and nothing is moved.
+ * The encoder writes backwards, so a message's length is known by the time its prefix is written.
+ * This needs no sizing pass and moves no bytes.
  */
 
 import { assert } from '../../assert.ts';
@@ -10,26 +11,26 @@ import { type Field, Kind, type Message, type MessageType } from './schema.ts';
 
 const START_BYTES = 1024;
 
-/** Messages from so many bytes on are given away as they were written, not copied. */
+/** For a message of at least this size, the caller gets the write buffer instead of a copy. */
 const GIVEN_BYTES_MIN = 256 * 1024;
 
-/** Bytes that are set aside at most for a message, before it turns out to be larger. */
+/** Maximum size of the buffer that is kept for the next message. It still grows on demand. */
 const ROOM_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Below this many bytes a loop copies faster than a call into the engine. */
+/** Up to this size, a loop copies faster than a call into the engine. */
 const COPY_LOOP_BYTES_MAX = 24;
 
 const WIRE_VARINT = 0;
 const WIRE_SIZED = 2;
 const HIGH_WORD = 0x1_0000_0000;
 
-/** Takes a bigint apart, where arithmetic would make three more. */
+/** Splits a bigint into words. Arithmetic would allocate three more bigints. */
 const wide = new DataView(new ArrayBuffer(8));
 
-/** Bytes written from the end to the start; reused from message to message. */
+/** A buffer that is filled from the end to the start and reused between messages. */
 class ReverseWriter {
   #bytes: Buffer = Buffer.allocUnsafeSlow(START_BYTES);
-  /** Where the first byte written lies. */
+  /** Offset at which the written bytes start. */
   #start = START_BYTES;
 
   /** Bytes written. */
@@ -37,15 +38,15 @@ class ReverseWriter {
     return this.#bytes.length - this.#start;
   }
 
-  /** Forgets what was written; a buffer grown large is let go. */
+  /** Discards the written bytes and releases an oversized buffer. */
   clear(): void {
     if (this.#bytes.length > ROOM_BYTES_MAX) this.#bytes = Buffer.allocUnsafeSlow(START_BYTES);
     this.#start = this.#bytes.length;
   }
 
   /**
-   * What was written, behind room for so many bytes more: the caller's own. Whoever sends large
-   * messages mostly sends some of a size, so the next one finds as much room.
+   * Returns the written bytes, preceded by `roomBytes` of free space, in a buffer that the caller
+   * owns. Large messages tend to come in similar sizes, so the replacement buffer is as large.
    */
   take(roomBytes: number): Buffer {
     this.#reserve(roomBytes);
@@ -61,7 +62,7 @@ class ReverseWriter {
     return bytes;
   }
 
-  /** What was written: valid until the next write. */
+  /** Returns a view of the written bytes, valid until the next write. */
   view(): Buffer {
     return this.#bytes.subarray(this.#start);
   }
@@ -86,7 +87,7 @@ class ReverseWriter {
     this.#bytes.write(value, this.#start, count, 'utf8');
   }
 
-  /** An unsigned varint from 0 to 2^53 - 1. */
+  /** Writes an unsigned varint from 0 to 2^53 - 1. */
   varint(value: number): void {
     if (value < 0x80) {
       this.#reserve(1);
@@ -97,7 +98,7 @@ class ReverseWriter {
     this.#words(Math.floor(value / HIGH_WORD), value >>> 0);
   }
 
-  /** A varint of 64 bits, from its two words. */
+  /** Writes a 64-bit varint given as two 32-bit words. */
   #words(high: number, low: number): void {
     const bits = high === 0 ? 32 - Math.clz32(low) : 64 - Math.clz32(high);
     const count = Math.max(1, Math.ceil(bits / 7));
@@ -114,13 +115,13 @@ class ReverseWriter {
     bytes[at] = low & 0x7f;
   }
 
-  /** A varint of an integer of either sign: negative ones take ten bytes. */
+  /** Writes a signed integer as a varint. Negative values take ten bytes. */
   signed(value: number): void {
     if (value >= 0) this.varint(value);
     else this.big(BigInt(value));
   }
 
-  /** A varint of a bigint of either sign. */
+  /** Writes a signed or unsigned bigint as a varint. */
   big(value: bigint): void {
     wide.setBigInt64(0, value);
     this.#words(wide.getUint32(0), wide.getUint32(4));
@@ -138,14 +139,14 @@ class ReverseWriter {
 
 const writer = new ReverseWriter();
 
-/** Writes a message. @returns bytes that are valid until the next call */
+/** Encodes a message. @returns a view that is valid until the next call */
 export function encodeBorrowed<T>(type: MessageType<T>, message: T): Buffer {
   writer.clear();
   writeMessage(type, message as Message);
   return writer.view();
 }
 
-/** Writes a message. @returns bytes of their own, behind room for so many more */
+/** Encodes a message. @returns a caller-owned buffer that starts with `roomBytes` of free space */
 export function encode<T>(type: MessageType<T>, message: T, roomBytes = 0): Buffer {
   writer.clear();
   writeMessage(type, message as Message);
@@ -153,8 +154,8 @@ export function encode<T>(type: MessageType<T>, message: T, roomBytes = 0): Buff
 }
 
 /**
- * Writes a repeated field of a message by itself. Fields may come in any order: these bytes go
- * behind those of a message that leaves the field out, and may go behind many.
+ * Encodes one repeated field on its own. Protobuf allows fields in any order, so the result can be
+ * appended to any number of messages that omit the field.
  */
 export function encodeField<T>(
   type: MessageType<T>,

@@ -1,8 +1,8 @@
 /**
- * Protobuf messages as JSON, in etcd's way: the names of proto, 64-bit integers as decimal strings,
- * bytes as base64, enumerations by name; zeros, empty lists and what is not there are left out. In
- * requests also lowerCamelCase names, integers as numbers, enumerations by number; fields that are
- * not known are ignored.
+ * Converts protobuf messages to and from JSON as etcd does: proto field names, 64-bit integers as
+ * decimal strings, bytes as base64 and enums by name. Zero values, empty lists and absent fields
+ * are omitted. Requests may also use lowerCamelCase names and numeric integers and enums. Unknown
+ * fields are ignored.
  */
 
 import { MESSAGE_DEPTH_MAX } from './decode.ts';
@@ -15,19 +15,19 @@ const INT32_MAX = 2 ** 31 - 1;
 const INT32_MIN = -(2 ** 31);
 const UINT32_MAX = 2 ** 32 - 1;
 
-/** A number so long that it may not be exact as a number. */
+/** Matches an integer long enough to lose precision as a JavaScript number. */
 const LONG_NUMBER = /\d{16}/;
 
-/** Repeats no group: a pattern that does runs out of stack at a few MiB. */
+/** Avoids a repeated group, which would overflow the stack on a few MiB of input. */
 const BASE64 = /^[A-Za-z0-9+/_-]*(={0,2})$/;
 
-/** Characters after which a piece ends, at the next element of a list. */
+/** Length in characters after which a piece ends at the next list element. */
 const PIECE_LENGTH = 64 * 1024;
 
 /** JSON being written: the finished pieces, followed by `text`. */
 type Output = { text: string; readonly pieces: Buffer[]; readonly pieceLengthMax: number };
 
-/** JSON that is not such a message. */
+/** An error for JSON that is malformed or does not match the message type. */
 export class JsonError extends Error {
   override readonly name = 'JsonError';
 }
@@ -55,7 +55,7 @@ export function fromJson<T>(type: MessageType<T>, text: string): T {
   return readMessage(type, parse(text), 1) as T;
 }
 
-// ---- out ----
+// ---- encoding ----
 
 function writeMessage(out: Output, type: MessageType, message: Message): void {
   let separator = '';
@@ -117,9 +117,9 @@ function isZero(value: unknown): boolean {
   return Buffer.isBuffer(value) && value.length === 0;
 }
 
-// ---- in ----
+// ---- decoding ----
 
-/** Parses JSON; integers that a number does not hold exactly become bigints. */
+/** Parses JSON. Integers outside the safe range become bigints. */
 function parse(text: string): unknown {
   try {
     if (!LONG_NUMBER.test(text)) return JSON.parse(text);
@@ -188,7 +188,7 @@ function readBytes(type: MessageType, field: Field, value: unknown): Buffer {
   return Buffer.from(value, 'base64');
 }
 
-/** Fours of characters, then maybe two or three, which may be filled up. */
+/** Checks for groups of four characters, then optionally two or three with optional padding. */
 function isBase64(text: string): boolean {
   const padding = BASE64.exec(text)?.[1]?.length;
   if (padding === undefined) return false;
@@ -220,7 +220,7 @@ function readInteger(
   throw new JsonError(`json: number ${integer} is out of the range of ${field.name}`);
 }
 
-/** A counter, cut to what is exact as a number. */
+/** Converts a bigint to a number, clamped to the safe integer range. */
 function cut(value: bigint): number {
   return Math.max(Math.min(Number(value), Number.MAX_SAFE_INTEGER), Number.MIN_SAFE_INTEGER);
 }

@@ -1,21 +1,21 @@
 /**
- * What a protobuf message is made of, as tables: the files in src/gateway/schema are made from
- * proto/ and hold one for each message; the codecs walk them.
+ * Tables that describe protobuf messages. The files in src/gateway/schema are generated from proto/
+ * and hold one table per message, which the codecs interpret.
  *
- * A message is a plain object with every field set: a scalar that is not on the wire is its zero
- * (proto3), a message or a member of a oneof that is not there is undefined. 64-bit fields are
- * bigints, those marked JS_NUMBER are numbers, cut to what is exact: nothing counts further.
+ * A message is a plain object with every field set. An absent scalar has its zero value (proto3),
+ * and an absent message or oneof member is undefined. 64-bit fields are bigints. Those marked
+ * JS_NUMBER are numbers clamped to the safe integer range, which no counter exceeds.
  */
 
-/** What a field holds. */
+/** The type of a field. */
 export const Kind = {
   Bool: 0,
-  /** Also the numbers of enumerations. */
+  /** Also used for enums. */
   Int32: 1,
   Uint32: 2,
   Int64: 3,
   Uint64: 4,
-  /** An int64 that is a number here. */
+  /** An int64 represented as a JavaScript number. */
   Int64Number: 5,
   Uint64Number: 6,
   String: 7,
@@ -25,7 +25,7 @@ export const Kind = {
 /** One of the values of Kind. */
 export type Kind = (typeof Kind)[keyof typeof Kind];
 
-/** The names of an enumeration's values, by their numbers. */
+/** An enum type, with its value names indexed by number. */
 export type EnumType = { readonly name: string; readonly values: readonly string[] };
 
 /** A field of a message. */
@@ -34,15 +34,15 @@ export type Field = {
   readonly name: string;
   readonly kind: Kind;
   readonly isRepeated: boolean;
-  /** Of a field of kind Message. */
+  /** The message type, for a field of kind Message. */
   readonly message: MessageType | undefined;
-  /** Of an Int32 that is an enumeration. */
+  /** The enum type, for an Int32 field that is an enum. */
   readonly values: EnumType | undefined;
-  /** The name of the oneof that it is a member of. */
+  /** The name of the oneof that contains this field. */
   readonly oneof: string | undefined;
 };
 
-/** What else a field may be. */
+/** Optional attributes of a field. */
 type FieldTraits = {
   readonly isRepeated?: boolean;
   readonly message?: MessageType;
@@ -50,32 +50,32 @@ type FieldTraits = {
   readonly oneof?: string;
 };
 
-/** A message of some type, as its fields by name. */
+/** A message of any type, as an object keyed by field name. */
 export type Message = { [field: string]: unknown };
 
 /** The type of a message. */
 export class MessageType<T = unknown> {
   readonly name: string;
-  /** Makes a message of zeros. */
+  /** Creates a message with default values. */
   readonly create: () => T;
   readonly #list: () => readonly Field[];
   #fields: readonly Field[] | undefined = undefined;
   #byNumber: readonly (Field | undefined)[] | undefined = undefined;
 
-  /** @param list tells the fields, ascending by number; called later: types may be circular */
+  /** @param list returns the fields sorted by number; called lazily, as types may be circular */
   constructor(name: string, create: () => T, list: () => readonly Field[]) {
     this.name = name;
     this.create = create;
     this.#list = list;
   }
 
-  /** Ascending by number. */
+  /** The fields, sorted by number. */
   get fields(): readonly Field[] {
     this.#fields ??= this.#list();
     return this.#fields;
   }
 
-  /** By number; a number that is not used has none. */
+  /** The fields, indexed by number. Unused numbers are undefined. */
   get byNumber(): readonly (Field | undefined)[] {
     if (this.#byNumber !== undefined) return this.#byNumber;
     const byNumber: (Field | undefined)[] = [];
@@ -96,11 +96,11 @@ export type Method<Request = unknown, Response = unknown> = {
   readonly response: MessageType<Response>;
   readonly streamsRequests: boolean;
   readonly streamsResponses: boolean;
-  /** Where the JSON gateway has it; empty if it has not. */
+  /** The method's JSON gateway paths; empty if it has none. */
   readonly httpPaths: readonly string[];
 };
 
-/** Makes a field. */
+/** Creates a field descriptor. */
 export function field(number: number, name: string, kind: Kind, traits: FieldTraits = {}): Field {
   const { isRepeated = false, message, values, oneof } = traits;
   return { number, name, kind, isRepeated, message, values, oneof };
