@@ -1,6 +1,6 @@
 /**
- * Sends spans to a collector: OTLP by gRPC, one call a batch, on a connection that is kept. A batch
- * that does not arrive is lost; the log says so now and then.
+ * Exports spans to a collector using OTLP over gRPC, with one call per batch on a persistent
+ * connection. A failed batch is dropped, with a rate-limited warning in the log.
  */
 
 import { type ClientHttp2Session, connect } from 'node:http2';
@@ -13,10 +13,10 @@ import type { Clock } from '../../clock.ts';
 
 const EXPORT = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
 
-/** Of a message: whether it is compressed, and its length. */
+/** Size of the gRPC message prefix: a compressed flag and a length. */
 const PREFIX_BYTES = 5;
 
-/** The way to one collector. */
+/** Exports spans to one collector. */
 export class OtlpExporter implements SpanExporter {
   readonly #url: string;
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -70,11 +70,11 @@ export class OtlpExporter implements SpanExporter {
     return promise;
   }
 
-  /** A connection that has ended is made anew. */
+  /** Returns the session, reconnecting if it has closed. */
   #open(): ClientHttp2Session {
     if (this.#session !== undefined && !this.#session.closed) return this.#session;
     const session = connect(this.#url);
-    session.on('error', () => session.destroy()); // its streams tell why
+    session.on('error', () => session.destroy()); // its streams report the error
     session.unref();
     this.#session = session;
     return session;
@@ -88,7 +88,7 @@ export class OtlpExporter implements SpanExporter {
   }
 }
 
-/** Promise.withResolvers, which Node 20 has not. */
+/** Replaces Promise.withResolvers, which Node 20 lacks. */
 function settled() {
   let resolve = (): void => {};
   let reject = (_error: Error): void => {};

@@ -1,4 +1,4 @@
-/** What a span says of the request it is about: names and attributes are etcd's. */
+/** Builds the span name and attributes for a request, matching etcd's. */
 
 import type { Attributes } from '@opentelemetry/api';
 import type {
@@ -12,10 +12,10 @@ import type {
 } from '../schema/kv.ts';
 import type { LeaseGrantRequest, LeaseRevokeRequest } from '../schema/lease.ts';
 
-/** A span within that of the call. */
+/** The name and attributes of a child of the call's span. */
 export type RequestFacts = { readonly name: string; readonly attributes: Attributes };
 
-/** How each request is told of, by its method. */
+/** Span builders by method name. */
 const TELLERS: Readonly<Record<string, (request: never) => RequestFacts>> = {
   Range: (request: RangeRequest) => ({ name: 'range', attributes: rangeFacts(request) }),
   RangeStream: (request: RangeRequest) => ({
@@ -42,7 +42,10 @@ const TELLERS: Readonly<Record<string, (request: never) => RequestFacts>> = {
   }),
 };
 
-/** What is told of a request; undefined for nothing. @param method without its service */
+/**
+ * Describes a request's span, or returns undefined if it has none.
+ * @param method the method name without its service
+ */
 export function factsOf(method: string, request: unknown): RequestFacts | undefined {
   return TELLERS[method]?.(request as never);
 }

@@ -1,9 +1,9 @@
 /**
- * Spans of calls, as gRPC's server in Go makes them for etcd: one a call, within that of its client
- * where `traceparent` names one, and within it one of the request. Loaded only where spans are
- * wanted.
+ * Creates OpenTelemetry spans as etcd's gRPC server does: one per call, whose parent is the
+ * client's `traceparent` if present, and a child span for the request. This module is loaded only
+ * when tracing is enabled.
  *
- * Who is told of: a client's own choice counts; of calls without one a share is drawn.
+ * Sampling follows the client's decision. Calls without one are sampled at the configured rate.
  */
 
 import {
@@ -32,7 +32,7 @@ import type { CallSpan, TraceCall } from '../calls/call-span.ts';
 import { OtlpExporter } from './otlp-exporter.ts';
 import { factsOf } from './request-facts.ts';
 
-/** Codes that say that the server was at fault. */
+/** Status codes that indicate a server error. */
 const FAULTS: readonly GrpcCode[] = [
   ...[GrpcCode.Unknown, GrpcCode.DeadlineExceeded, GrpcCode.Unimplemented],
   ...[GrpcCode.Internal, GrpcCode.Unavailable, GrpcCode.DataLoss],
@@ -43,14 +43,14 @@ const HEADERS = {
   keys: () => ['traceparent', 'tracestate'],
 };
 
-/** Tells a collector of calls. */
+/** Traces calls and exports the spans to a collector. */
 export type Tracer = {
   readonly traceCall: TraceCall;
-  /** Sends what is left; resolves when that is done, or given up. */
+  /** Flushes the remaining spans. Resolves whether or not the export succeeds. */
   readonly close: () => Promise<void>;
 };
 
-/** Begins to tell of calls. */
+/** Starts a tracer. */
 export function openTracer(tracing: Tracing, clock: Pick<Clock, 'nowMs'>, log: Log): Tracer {
   const { address, serviceName, instanceId, samplesPerMillion } = tracing;
   const share = samplesPerMillion / SAMPLES_MAX;
