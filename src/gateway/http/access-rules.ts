@@ -1,7 +1,6 @@
 /**
- * Whose pages may ask over HTTP, and by which names of this machine: etcd's --cors and
- * --host-whitelist. A page elsewhere whose name is made to lead here is kept out by the latter; TLS
- * keeps it out by itself.
+ * Enforces etcd's --cors (allowed origins) and --host-whitelist (allowed Host names). The host
+ * whitelist prevents DNS rebinding. It is skipped with TLS, which prevents that on its own.
  */
 
 import type { AccessRules } from '../../../include/gateway.ts';
@@ -9,7 +8,7 @@ import { answerText, type Exchange, type HttpHeaders } from './exchange.ts';
 
 const ORIGIN = 'access-control-allow-origin';
 
-/** Whether a request may be served; answers it if not, and has the answer say who may read it. */
+/** Applies the CORS rules to the response. Responds 421 and returns false for a disallowed host. */
 export function admit(rules: AccessRules, isSecure: boolean, exchange: Exchange): boolean {
   if (!rules.origins.includes('*')) restrict(rules, exchange);
   if (isSecure || rules.hosts.includes('*')) return true;
@@ -24,7 +23,7 @@ export function admit(rules: AccessRules, isSecure: boolean, exchange: Exchange)
   return false;
 }
 
-/** Only who may is told by browsers. */
+/** Sends CORS headers only to allowed origins, so that browsers block all others. */
 function restrict({ origins }: AccessRules, exchange: Exchange): void {
   const origin = exchange.header('origin') ?? '';
   const respond = exchange.respond.bind(exchange);
@@ -38,7 +37,7 @@ function restrict({ origins }: AccessRules, exchange: Exchange): void {
   });
 }
 
-/** The name in the header, without its port. */
+/** Returns the request's host name, without the port. */
 function hostOf(exchange: Exchange): string {
   const host = exchange.header('host') ?? exchange.header(':authority') ?? '';
   return host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1');

@@ -1,11 +1,11 @@
-/** Adds up what the threads of a gateway have counted, sample by sample. */
+/** Sums the metric families of a gateway's threads, sample by sample. */
 
 import { type MetricFamily, MetricKind, type MetricLabel } from '../../../include/metrics.ts';
 
-/** What tells a sample apart. */
+/** The labels that identify a sample. */
 type Labelled = { readonly labels: readonly MetricLabel[] };
 
-/** The sums. @param all the families of each thread: the same ones, in the same order */
+/** Returns the sums. @param all each thread's families; the same ones in the same order */
 export function addFamilies(all: readonly (readonly MetricFamily[])[]): readonly MetricFamily[] {
   const [first = [], ...others] = all;
   return first.map((family, slot) =>
@@ -32,7 +32,7 @@ function addFamily(one: MetricFamily, other: MetricFamily | undefined): MetricFa
   return { ...one, samples };
 }
 
-/** Some samples are there in one thread alone. */
+/** Sums samples by label set. A sample may exist in only one thread. */
 function addSamples<Sample extends Labelled>(
   some: readonly Sample[],
   more: readonly Sample[],

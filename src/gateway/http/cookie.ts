@@ -1,9 +1,9 @@
 /**
- * Who looks at the pages, where users count: a token in a cookie that only goes to `/ui/`, and only
- * counts from the pages themselves, so that no other site can ask in his name. Browsers keep other
- * sites from sending it, but not what another port of the same host serves.
+ * The web UI's session cookie, which holds the token when authentication is enabled. To prevent
+ * CSRF, the cookie is scoped to `/ui/` and accepted only on same-origin requests. SameSite blocks
+ * other sites, but not pages served from another port of the same host.
  *
- * A page gets the token as any client does, by Authenticate, and brings it here once.
+ * The web UI obtains a token with Authenticate, like any client, and submits it here once.
  */
 
 import { type SpokenFor, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
@@ -12,17 +12,17 @@ import { answerText, answerWith, type Exchange } from './exchange.ts';
 
 const NAME = 'kvorum';
 
-/** The characters of a token of any kind. */
+/** Matches the characters that any kind of token can contain. */
 const TOKEN = /^[\w.=+/-]*$/;
 
-/** The token that a request of the pages has in its cookie. */
+/** Returns the token in the session cookie, but only for a same-origin request under `/ui/`. */
 export function cookieToken(exchange: Pick<Exchange, 'header' | 'path'>): string | undefined {
   if (!exchange.path.startsWith('/ui/') || isFromElsewhere(exchange)) return undefined;
   const pairs = (exchange.header('cookie') ?? '').split(/; */);
   return pairs.find((pair) => pair.startsWith(`${NAME}=`))?.slice(NAME.length + 1);
 }
 
-/** Whether a page that is not of this port asks, as the browser says. */
+/** Returns true if the browser's headers show a cross-origin request. */
 function isFromElsewhere(exchange: Pick<Exchange, 'header'>): boolean {
   const site = exchange.header('sec-fetch-site');
   if (site !== undefined) return site !== 'same-origin' && site !== 'none';
@@ -31,12 +31,12 @@ function isFromElsewhere(exchange: Pick<Exchange, 'header'>): boolean {
   return origin !== undefined && origin.replace(/^https?:\/\//, '') !== host;
 }
 
-/** Whom the cookie names. */
+/** Returns the principal named by the cookie, or else by the `authorization` header. */
 export function cookieAsker(exchange: Exchange): SpokenFor | undefined {
   return bearerOf(cookieToken(exchange), exchange.header('authorization'));
 }
 
-/** `PUT /ui/session`: puts the token of `authorization` into the cookie; without one, ends it. */
+/** Handles `PUT /ui/session`: sets the cookie to the `authorization` token, or clears it. */
 export function answerSession(exchange: Exchange, isSecure: boolean): void {
   const token = exchange.header('authorization') ?? '';
   if (token.length > TOKEN_BYTES_MAX || !TOKEN.test(token)) {

@@ -1,49 +1,50 @@
 /**
- * A request over HTTP and its answer, whichever version carries it: what the JSON gateway and the
- * pages for operators are written against.
+ * An HTTP request and its response, independent of the HTTP version. The JSON gateway and the
+ * operator endpoints are written against this interface.
  */
 
 import type { Outbox } from '../calls/outbox.ts';
 
-/** What an exchange is told. */
+/** Receives an exchange's events. */
 export type ExchangeListener = {
   readonly onBody: (chunk: Buffer) => void;
-  /** The request is whole. */
+  /** Called when the request is complete. */
   readonly onEnd: () => void;
-  /** The client is gone before the answer was whole. */
+  /** Called if the client disconnects before the response is complete. */
   readonly onClosed: () => void;
-  /** What waited to be sent has left. */
+  /** Called when all queued bytes have been sent. */
   readonly onDrain: () => void;
-  /** Whether the request's body may stay unfinished without a timeout; false when left out. */
+  /** Returns whether the request body is exempt from timeouts. Defaults to false. */
   readonly mayBodyPause?: () => boolean;
 };
 
-/** Headers of an answer, names in lower case. */
+/** Response headers, with lower-case names. */
 export type HttpHeaders = Readonly<Record<string, string>>;
 
-/** A request and its answer. */
+/** An HTTP request and its response. */
 export type Exchange = {
   readonly method: string;
-  /** Without the query. */
+  /** The path, without the query string. */
   readonly path: string;
-  /** The query as it came, without its question mark. */
+  /** The raw query string, without the question mark. */
   readonly search: string;
-  /** The address of the client's machine. */
+  /** The client's IP address. */
   readonly origin: string;
-  /** A header of the request by its name in lower case. */
+  /** Returns a request header by its lower-case name. */
   readonly header: (name: string) => string | undefined;
-  /** Bytes of the answer that wait to be sent. */
+  /** Response bytes waiting to be sent. */
   readonly queuedBytes: number;
-  /** What its connection leaves unread. */
+  /** Tracks the unread responses of this connection. */
   readonly outbox: Outbox;
   listener: ExchangeListener | undefined;
   /**
-   * Gives the answer that follows again to who asks the same, as long as the mark of the node
-   * (StateMark) is what it was before the node was asked. Absent where nothing is kept.
-   * @param onAgain called each time
+   * Caches the coming response for identical requests, for as long as the node's StateMark is
+   * unchanged. Absent if the transport has no cache.
+   * @param asOf the mark's value before the request was sent to the node
+   * @param onAgain called on each cache hit
    */
   readonly keep?: (asOf: number, onAgain: () => void) => void;
-  /** Begins the answer. */
+  /** Starts the response. */
   readonly respond: (status: number, headers: HttpHeaders) => void;
   readonly write: (text: string) => void;
   /** Writes part of a body that has a content-length, without copying it. Absent if unsupported. */
@@ -54,14 +55,14 @@ export type Exchange = {
 /** The content type of plain text. */
 export const TEXT_TYPE = 'text/plain; charset=utf-8';
 
-/** Where browsers from elsewhere may ask, as etcd says it. */
+/** etcd's default CORS headers. */
 export const CORS_HEADERS: HttpHeaders = {
   'access-control-allow-headers': 'accept, content-type, authorization',
   'access-control-allow-methods': 'POST, GET, OPTIONS, PUT, DELETE',
   'access-control-allow-origin': '*',
 };
 
-/** Answers with all there is to say. */
+/** Sends a complete response. */
 export function answerWith(
   exchange: Exchange,
   status: number,
@@ -84,7 +85,7 @@ export function answerWith(
   exchange.end();
 }
 
-/** Answers with a plain text. */
+/** Sends a plain-text response. */
 export function answerText(
   exchange: Exchange,
   status: number,
@@ -98,7 +99,7 @@ export function answerText(
   answerWith(exchange, status, { ...headers, ...more }, text);
 }
 
-/** Cuts a request's target into path and query. */
+/** Splits a request target into its path and query string. */
 export function splitTarget(target: string): { path: string; search: string } {
   const at = target.indexOf('?');
   if (at < 0) return { path: target, search: '' };

@@ -1,59 +1,59 @@
-/** How checks of health ended since the start, in the words of etcd. */
+/** Counts health check results since start-up, under etcd's metric names. */
 
 import type { MetricFamily } from '../../../include/metrics.ts';
 import type { Clock } from '../../clock.ts';
 import { counter, gauge } from '../../metrics.ts';
 
-/** One check of a page. */
+/** The results of one check of one endpoint. */
 type Check = {
   /** `livez` or `readyz`. */
   readonly type: string;
   readonly name: string;
   passed: number;
   failed: number;
-  /** The last time, and when that was, as of the wall clock. */
+  /** The latest result and its wall-clock time. */
   isPassed: boolean;
   atMs: number;
 };
 
-/** What one thread has counted. */
+/** One thread's health check counts. */
 export type HealthFacts = {
-  /** Of /health. */
+  /** `passed` and `failed` count requests to /health. */
   readonly passed: number;
   readonly failed: number;
   readonly checks: readonly Check[];
 };
 
-/** Counts what /health, /livez and /readyz found. */
+/** Counts the results of /health, /livez and /readyz. */
 export class HealthCounts {
   readonly #clock: Pick<Clock, 'wallMs'>;
   #passed = 0;
   #failed = 0;
-  /** By page and check. */
+  /** Keyed by endpoint and check name. */
   readonly #checks: Map<string, Check> = new Map();
 
   constructor(clock: Pick<Clock, 'wallMs'>) {
     this.#clock = clock;
   }
 
-  /** /health was asked. */
+  /** Counts a result of /health. */
   count(isPassed: boolean): void {
     if (isPassed) this.#passed += 1;
     else this.#failed += 1;
   }
 
-  /** A check was made. @param type `livez` or `readyz` */
+  /** Counts the result of one check. @param type `livez` or `readyz` */
   checked(type: string, name: string, isPassed: boolean): void {
     const [passed, failed] = [Number(isPassed), Number(!isPassed)];
     this.#add({ type, name, passed, failed, isPassed, atMs: this.#clock.wallMs() });
   }
 
-  /** What was counted. */
+  /** Returns the counts. */
   facts(): HealthFacts {
     return { passed: this.#passed, failed: this.#failed, checks: [...this.#checks.values()] };
   }
 
-  /** Adds what another thread has counted. */
+  /** Adds another thread's counts. */
   add({ passed, failed, checks }: HealthFacts): void {
     this.#passed += passed;
     this.#failed += failed;

@@ -1,14 +1,14 @@
 /**
- * /health, /livez and /readyz, as etcd 3.6 has them. The node itself is asked, never another
- * member, and one that does not answer in time fails: its event loop or its process stands still.
+ * /health, /livez and /readyz, as in etcd 3.6. Checks query the local node, never another member. A
+ * timeout fails the check, since it means that the node's event loop or process is stalled.
  *
- *   /livez    serializable_read: this member answers from its own state
+ *   /livez    serializable_read: this member can read its own state
  *   /readyz   data_corruption, linearizable_read, non_learner, serializable_read, disk_writable
  *
- * etcd has no disk_writable. /readyz lists it only when it fails, so a ready member answers exactly
- * as etcd does. /livez ignores the disk, because a restart does not repair it.
+ * etcd has no disk_writable. /readyz lists it only when it fails, so a ready member responds
+ * exactly as etcd does. /livez ignores the disk, because a restart does not repair it.
  *
- * A check has a page of its own below. `?exclude=CHECK` leaves one out, `?verbose` tells each.
+ * Each check also has its own subpath. `?exclude=CHECK` skips a check, and `?verbose` lists each.
  */
 
 import { LIVE_TIMEOUT_MS, READY_TIMEOUT_MS } from '../../../include/gateway.ts';
@@ -20,7 +20,7 @@ import { isReadable, isStalled } from '../v3/probe.ts';
 import { answerText, answerWith, type Exchange, TEXT_TYPE } from './exchange.ts';
 import type { HealthCounts } from './health-counts.ts';
 
-/** Finds out about one thing; rejects with what is wrong. */
+/** Runs one health check. Rejects with the reason if it fails. */
 type Check = (node: NodeClient) => Promise<void>;
 
 const CHECKS: Readonly<Record<string, Check>> = {
@@ -42,7 +42,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
 };
 
-/** The checks of each page. */
+/** The checks of each endpoint. */
 const PAGES: Readonly<Record<string, readonly string[]>> = {
   '/livez': ['serializable_read'],
   '/readyz': [
@@ -54,7 +54,7 @@ const PAGES: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** The pages by path, those of single checks included. */
+/** Returns the health handlers by path, including those of individual checks. */
 export function healthPages(
   node: NodeClient,
   counts: HealthCounts,
@@ -96,7 +96,7 @@ async function answerChecks(
     return why === '' ? `[+]${name} ok\n` : `[-]${name} failed: ${why}\n`;
   });
   const isPassed = results.every((why) => why === '');
-  // A failure is told in full.
+  // A failure always gets the verbose output.
   if (!isPassed) answerText(exchange, 503, `${lines.join('')}\n`);
   else answerText(exchange, 200, `${query.has('verbose') ? lines.join('') : ''}ok\n`);
 }
@@ -111,12 +111,12 @@ async function answerHealth(
   const reason = await whyUnhealthy(node, isSerializable, query.getAll('exclude'));
   counts.count(reason === '');
   const text = JSON.stringify({ health: reason === '' ? 'true' : 'false', reason });
-  // What passes goes without a word against sniffing, as with etcd.
+  // As in etcd, a healthy response has no `nosniff` header.
   if (reason === '') answerWith(exchange, 200, { 'content-type': TEXT_TYPE }, text);
   else answerText(exchange, 503, `${text}\n`);
 }
 
-/** Why the node does not serve; empty when it does. */
+/** Returns why the node is unhealthy, or an empty string if it is healthy. */
 async function whyUnhealthy(
   node: NodeClient,
   isSerializable: boolean,

@@ -1,4 +1,4 @@
-/** Whom a request over HTTP is for: the JSON gateway, a page for operators, or etcd's v2 API. */
+/** Routes an HTTP request to the JSON gateway, an operator endpoint or etcd's v2 API. */
 
 import type { EtcdRelease } from '../../../include/gateway.ts';
 import type { Clock } from '../../clock.ts';
@@ -10,23 +10,23 @@ import { answerNotAllowed, answerNotFound } from './json-errors.ts';
 import type { Pages } from './pages.ts';
 import { cleanPath, decodePath, encodePath } from './paths.ts';
 
-/** What serving needs. */
+/** Dependencies for serving HTTP. */
 export type HttpServerOptions = {
   readonly methods: Methods;
   readonly pages: Pages;
   readonly budget: Budget;
   readonly clock: Pick<Clock, 'after'>;
-  /** Whether etcd's API is served as JSON to others than the pages. */
+  /** Whether the JSON gateway is served to clients other than the web UI. */
   readonly hasJson: boolean;
-  /** What it claims to be. */
+  /** The etcd release that the gateway reports. */
   readonly release: EtcdRelease;
-  /** Answers what is below `/v2`, if it is for anybody there. Left out where there is no v2. */
+  /** Handles paths under `/v2` and returns false for unknown ones. Omitted if v2 is disabled. */
   readonly v2?: ((exchange: Exchange, path: string) => boolean) | undefined;
 };
 
 /**
- * Where else the JSON gateway answers: by the name that etcd's had before version 3.4, and for the
- * pages at /ui/, whose cookie goes there alone. So does v2.
+ * Alternative JSON gateway prefixes: the one etcd used before 3.4, and one for the web UI, whose
+ * cookie is sent only to /ui/. The v2 API has a /ui/ alias for the same reason.
  */
 const PREFIXES = /^\/(v3beta|ui\/v3)\//;
 
@@ -63,7 +63,7 @@ export function serveHttp(options: HttpServerOptions, exchange: Exchange): void 
   else exchange.listener = new JsonCall(exchange, entry, options);
 }
 
-/** Says, as Go does, where the page is. */
+/** Redirects to the cleaned path, as Go's HTTP server does. */
 function redirect(exchange: Exchange, path: string): void {
   const { search } = exchange;
   const location = search === '' ? encodePath(path) : `${encodePath(path)}?${search}`;

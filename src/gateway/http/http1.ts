@@ -1,4 +1,4 @@
-/** HTTP/1.1 of the gateway's port: node:http on sockets whose first bytes were read already. */
+/** Serves HTTP/1.1 with node:http, on sockets whose first bytes have already been read. */
 
 import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -46,7 +46,7 @@ export class Http1Server {
   ) {
     this.#timeouts = timeouts;
     this.#outboxes = outboxes;
-    // As over HTTP/2; whoever sends more is told 431.
+    // The header limit is the same as for HTTP/2. Larger headers get a 431.
     this.#server = createServer(
       { IncomingMessage: GatewayRequest, maxHeaderSize: HEADER_LIST_BYTES_MAX },
       (request, response) => {
@@ -65,10 +65,10 @@ export class Http1Server {
       webSocket.start(head);
     });
     this.#server.keepAliveTimeout = IDLE_MS;
-    this.#server.requestTimeout = 0; // a watch's request may go on for days
+    this.#server.requestTimeout = 0; // a watch's request can last for days
   }
 
-  /** Serves a socket. @param head what was read from it */
+  /** Serves a socket. @param head bytes already read from it */
   accept(socket: Socket, head: Buffer): void {
     if (socket.destroyed) return;
     const pipeline = new Pipeline(this.#outboxes, socket);
@@ -87,7 +87,7 @@ export class Http1Server {
     this.#pipelines.delete(socket);
   }
 
-  /** Closes connections without a request, and WebSockets, whose calls might never end. */
+  /** Closes idle connections, and WebSockets, whose calls might never end. */
   closeIdle(): void {
     // closeIdleConnections of node:http does nothing in a server that does not listen.
     for (const pipeline of this.#pipelines.values()) {
@@ -97,7 +97,7 @@ export class Http1Server {
   }
 }
 
-/** The requests of a connection: many may be asked before the first is answered. */
+/** The requests of one connection. A client can send several before the first response. */
 class Pipeline implements TimedConnection {
   readonly socket: Socket;
   readonly outbox: Outbox;
@@ -132,7 +132,7 @@ class Pipeline implements TimedConnection {
     });
   }
 
-  /** More waits to be sent, or less. */
+  /** Recomputes the connection's queued bytes and updates its outbox. */
   changed(): void {
     let bytes = 0;
     for (const { writableLength } of this.#responses) bytes += writableLength;

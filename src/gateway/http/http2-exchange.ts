@@ -1,4 +1,4 @@
-/** A request over HTTP/2 that is no gRPC. */
+/** Adapts an HTTP/2 stream that is not gRPC to the Exchange interface. */
 
 import type { Outbox } from '../calls/outbox.ts';
 import { writeHeaderBlock } from '../http2/hpack.ts';

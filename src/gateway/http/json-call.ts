@@ -1,7 +1,7 @@
 /**
- * A call by the JSON gateway: a POST whose body is the request as JSON, answered by JSON. A method
- * with streams takes objects one behind the other, and answers lines `{"result":…}`. What follows
- * the request of any other method is not looked at.
+ * A JSON gateway call: a POST with a JSON request body and a JSON response. A streaming method
+ * accepts a sequence of objects and responds with `{"result":…}` lines. For other methods, input
+ * after the first request is ignored.
  */
 
 import { type EtcdRelease, GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
@@ -31,8 +31,8 @@ import { answerError, errorLine, httpStatusOf } from './json-errors.ts';
 import { JsonSplitter } from './json-splitter.ts';
 
 /**
- * A body, or one object in it, may be so many times as long as the largest message: it is base64,
- * and room.
+ * Maximum size of a body, or of one object in it, as a multiple of the maximum message size. The
+ * factor allows for base64, plus headroom.
  */
 export const BODY_SHARE_MAX = 4;
 
@@ -41,15 +41,15 @@ const JSON_HEADERS = {
   'grpc-metadata-content-type': 'application/grpc',
 };
 
-/** What a call needs. */
+/** Dependencies of a JSON call. */
 export type JsonCallOptions = {
   readonly budget: Budget;
   readonly clock: Pick<Clock, 'after'>;
-  /** What errors look like. */
+  /** The etcd release whose error format is used. */
   readonly release: EtcdRelease;
 };
 
-/** A call that came as JSON. */
+/** A call received through the JSON gateway. */
 export class JsonCall implements Call, ExchangeListener {
   onEnded: (() => void) | undefined = undefined;
   onDrain: () => void = () => {};
@@ -63,11 +63,11 @@ export class JsonCall implements Call, ExchangeListener {
   readonly #release: EtcdRelease;
   readonly #share: Share;
   readonly #pace: Pace = new Pace();
-  /** Of the body, until the request is whole of a method that has but one. */
+  /** Body bytes received so far. Counted only for single-request methods. */
   #bodyBytes = 0;
   #timer: Timer | undefined = undefined;
   #hasRequest = false;
-  /** Something that is no request came: nothing behind it is read. */
+  /** Set after a malformed request in a stream. All further input is ignored. */
   #isDeaf = false;
   #hasHead = false;
   #isEnded = false;
@@ -77,7 +77,7 @@ export class JsonCall implements Call, ExchangeListener {
   constructor(exchange: Exchange, entry: Entry, { budget, clock, release }: JsonCallOptions) {
     this.#exchange = exchange;
     this.#release = release;
-    // Of the headers that are metadata without saying so `token` is none.
+    // Unlike `authorization`, `token` counts as metadata only with the `grpc-metadata-` prefix.
     const token = exchange.header('grpc-metadata-token') ?? cookieToken(exchange);
     this.asker = bearerOf(token, this.metadata('authorization'));
     this.#entry = entry;
@@ -141,7 +141,7 @@ export class JsonCall implements Call, ExchangeListener {
     } else answerError(this.#exchange, this.#release, status);
   }
 
-  // ---- from the exchange ----
+  // ---- exchange events ----
 
   onBody(chunk: Buffer): void {
     if (this.#isDone()) return;
@@ -156,7 +156,7 @@ export class JsonCall implements Call, ExchangeListener {
   onEnd(): void {
     if (this.#isDone()) return;
     const rest = this.#splitter.rest();
-    // Nothing is an empty request, unless there may be none at all.
+    // An empty body is an empty request, except for a stream, which may have no requests.
     if (rest !== undefined || this.#receiver === undefined) this.#take(rest ?? '');
     if (!this.#isDone()) this.#receiver?.onHalfClose();
   }
@@ -167,7 +167,7 @@ export class JsonCall implements Call, ExchangeListener {
     return this.#hasRequest || (this.#receiver !== undefined && this.#splitter.keptBytes === 0);
   }
 
-  /** Whether nothing more is read: it has ended, or has the one request that it takes. */
+  /** Returns true if further input is ignored, as after the end or a method's only request. */
   #isDone(): boolean {
     return this.#isEnded || this.#isDeaf || (this.#receiver === undefined && this.#hasRequest);
   }
@@ -178,7 +178,7 @@ export class JsonCall implements Call, ExchangeListener {
     this.onEnded?.();
   }
 
-  /** Judges what is kept of a body that is not whole. */
+  /** Checks a partial body against the size limit and the memory budget. */
   #keep(): void {
     const { keptBytes } = this.#splitter;
     if (Math.max(keptBytes, this.#bodyBytes) > BODY_SHARE_MAX * this.#share.messageBytesMax) {
@@ -193,7 +193,7 @@ export class JsonCall implements Call, ExchangeListener {
     }
   }
 
-  /** Takes the text of one request. */
+  /** Parses and dispatches one request. */
   #take(text: string): void {
     if (this.#isEnded) return;
     const { method, handle } = this.#entry;
@@ -224,8 +224,8 @@ export class JsonCall implements Call, ExchangeListener {
   }
 
   /**
-   * A request that cannot be read: of a stream, that is etcd's own fault, it says. Behind others it
-   * is their end.
+   * Handles a malformed request. As in etcd, a stream's first request fails with Unknown (a server
+   * error), and a later one ends the request stream.
    */
   #refuseText(message: string): void {
     if (this.#receiver === undefined) {

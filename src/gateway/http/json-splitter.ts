@@ -1,9 +1,9 @@
 /**
- * Finds JSON values one behind the other in a stream of bytes, as the requests of the JSON gateway
- * come: an object by its braces, outside of strings; anything else, which no request is but null,
- * up to the next space or object. Spaces between values are nothing.
+ * Splits a JSON gateway request body into consecutive JSON values. An object ends at its matching
+ * brace, ignoring braces in strings. Any other value (of which only null is a valid request) ends
+ * at the next whitespace or object. Whitespace between values is skipped.
  *
- * Limit: the bytes of a value that is not whole (the request's body limit).
+ * The caller enforces the body size limit on the buffered partial value.
  */
 
 const QUOTE = 0x22;
@@ -11,21 +11,21 @@ const BACKSLASH = 0x5c;
 const OPEN = 0x7b;
 const CLOSE = 0x7d;
 
-/** The values of one request. */
+/** Splits the body of one HTTP request. */
 export class JsonSplitter {
-  /** Of the value that is not whole. */
+  /** Chunks of the incomplete value. */
   #parts: Buffer[] = [];
   #keptBytes = 0;
   #depth = 0;
   #isText = false;
   #isEscaped = false;
 
-  /** Bytes of a value that is not whole. */
+  /** Size of the incomplete value. */
   get keptBytes(): number {
     return this.#keptBytes;
   }
 
-  /** Takes the next bytes; returns the texts that are whole: objects, or what cannot be one. */
+  /** Consumes the next chunk and returns the text of each value that it completes. */
   push(chunk: Buffer): string[] {
     const texts: string[] = [];
     let start = 0;
@@ -46,7 +46,7 @@ export class JsonSplitter {
     return texts;
   }
 
-  /** What is left at the end of the request; undefined for nothing but spaces. */
+  /** Returns the text left at the end of the body, or undefined if there is only whitespace. */
   rest(): string | undefined {
     return this.#keptBytes === 0 ? undefined : this.#taken(Buffer.alloc(0));
   }
@@ -56,7 +56,7 @@ export class JsonSplitter {
     this.#keptBytes += bytes.length;
   }
 
-  /** What was kept of a value, and its last bytes. */
+  /** Returns the buffered bytes plus `last` as text, and clears the buffer. */
   #taken(last: Buffer): string {
     if (this.#keptBytes === 0) return last.toString();
     const bytes = Buffer.concat([...this.#parts, last]);
@@ -65,7 +65,7 @@ export class JsonSplitter {
     return bytes.toString();
   }
 
-  /** Whether an object ends with its next byte. */
+  /** Scans the next byte of an object. Returns true if it closes the object. */
   #endsAt(byte: number): boolean {
     if (this.#isText) {
       if (this.#isEscaped) this.#isEscaped = false;
@@ -80,7 +80,7 @@ export class JsonSplitter {
   }
 }
 
-/** White space as JSON has it. */
+/** Returns true for JSON whitespace. */
 function isSpace(byte: number): boolean {
   return byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
 }

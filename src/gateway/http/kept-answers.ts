@@ -1,31 +1,31 @@
 /**
- * Answers that are given again to who asks the same, byte for byte, as long as the node would give
- * them: its state, who may see it and who leads are as they were (StateMark). That saves the
- * question to the node, which is most of what a small read costs.
+ * A response cache for byte-identical requests. Entries are valid while the node's state,
+ * permissions and leader are unchanged (StateMark). A hit saves the request to the node, which is
+ * most of the cost of a small read.
  *
- * Invariant: all that is kept was asked for when the mark was what it was last seen to be.
+ * Invariant: every cached response was requested while the mark had the value `#asOf`.
  *
- * Limit: KEPT_ANSWERS_BYTES_MAX; with one more, all others are forgotten.
+ * Limit: an entry that would exceed KEPT_ANSWERS_BYTES_MAX evicts all others.
  */
 
 import { KEPT_ANSWERS_BYTES_MAX } from '../../../include/gateway.ts';
 import type { StateMark } from '../../rpc/connections/state-mark.ts';
 
-/** An answer: what is before the header with the time, and what is behind it. */
+/** A cached response, split into the text before and after its Date header. */
 export type KeptAnswer = {
   readonly before: string;
   readonly after: string;
-  /** Called each time that it is given again. */
+  /** Called on each cache hit. */
   readonly onAgain: () => void;
 };
 
-/** One with the time that it was given at last. */
+/** A cache entry, with the Date header and full text that it was last sent with. */
 type Entry = { readonly answer: KeptAnswer; date: string | undefined; text: string };
 
-/** Bytes of an entry besides its texts. */
+/** Overhead per entry, in addition to its strings. */
 const ENTRY_BYTES = 200;
 
-/** Answers by the heads of their requests. */
+/** Caches responses, keyed by request head. */
 export class KeptAnswers {
   readonly #mark: StateMark;
   readonly #entries: Map<string, Entry> = new Map();
@@ -36,7 +36,7 @@ export class KeptAnswers {
     this.#mark = mark;
   }
 
-  /** The answer to a request, whole. @param date the header with the time */
+  /** Returns the complete cached response, if any. @param date the current Date header */
   find(head: string, date: string): string | undefined {
     if (this.#heldBytes === 0) return undefined;
     if (this.#mark.now !== this.#asOf) {
@@ -53,11 +53,11 @@ export class KeptAnswers {
     return entry.text;
   }
 
-  /** Keeps an answer. @param asOf the mark when the node was not asked yet */
+  /** Caches a response. @param asOf the mark's value before the request was sent to the node */
   add(head: string, asOf: number, answer: KeptAnswer): void {
     if (asOf !== this.#mark.now) return;
-    if (asOf === this.#asOf && this.#entries.has(head)) return; // many asked at once
-    // Its text lies there twice: as it came, and with a time.
+    if (asOf === this.#asOf && this.#entries.has(head)) return; // a concurrent duplicate
+    // The text is stored twice: without and with the Date header.
     const bytes = ENTRY_BYTES + head.length + 2 * (answer.before.length + answer.after.length);
     if (asOf !== this.#asOf || this.#heldBytes + bytes > KEPT_ANSWERS_BYTES_MAX) this.#forget();
     if (bytes > KEPT_ANSWERS_BYTES_MAX) return;

@@ -1,4 +1,4 @@
-/** `PUT /config/local/log` `{"Level":"DEBUG"}`: how much the node logs, as etcd 3.4 has it. */
+/** `PUT /config/local/log` with `{"Level":"DEBUG"}` sets the node's log level, as in etcd 3.4. */
 
 import { GATEWAY_TIMEOUT_MS, HTTP_STATUS } from '../../../include/gateway.ts';
 import { LOG_LEVELS, type LogLevel } from '../../../include/log.ts';
@@ -8,10 +8,10 @@ import { statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { answerText, answerWith, type Exchange } from './exchange.ts';
 
-/** Most bytes of a body. */
+/** Maximum size of the request body. */
 const BODY_BYTES_MAX = 1_024;
 
-/** Reads the level and sets it at the node. */
+/** Reads the level from the request body and sets it on the local node. */
 export function answerLogLevel(node: NodeClient, exchange: Exchange): void {
   const parts: Buffer[] = [];
   let sizeBytes = 0;

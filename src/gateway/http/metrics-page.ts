@@ -1,9 +1,8 @@
 /**
- * /metrics: what the node says of itself, what all threads of its gateway count, and the process
- * that they are in.
+ * /metrics: the node's metrics, the sums over all gateway threads, and process metrics.
  *
- * A node that does not answer in time makes the page fail, so that whoever asks counts the member
- * as down: half of the numbers would look like health.
+ * If the node does not respond in time, the request fails, so that the scraper marks the member as
+ * down. Partial metrics would make it look healthy.
  */
 
 import { type EtcdRelease, METRICS_TIMEOUT_MS } from '../../../include/gateway.ts';
@@ -21,18 +20,18 @@ import { HealthCounts } from './health-counts.ts';
 import { METRICS_TEXT_TYPE, metricsText } from './metrics-text.ts';
 import { processFamilies } from './process-families.ts';
 
-/** What the page tells of. */
+/** The sources of the metrics. */
 export type MetricsSources = {
   readonly node: NodeClient;
   readonly meters: CallMeters;
   readonly traffic: ClientTraffic;
   readonly healthCounts: HealthCounts;
   readonly siblings: Siblings;
-  /** What it claims to be. */
+  /** The etcd release that the gateway reports. */
   readonly release: EtcdRelease;
 };
 
-/** Makes what answers with all metrics. */
+/** Creates the /metrics handler. */
 export function createMetricsPage(sources: MetricsSources): (exchange: Exchange) => void {
   const { node, siblings, healthCounts } = sources;
   const askCounts = siblings.share('counts', () => countedFamilies(sources));
@@ -64,10 +63,10 @@ async function answerMetrics(
   answerWith(exchange, 200, type, metricsText(families));
 }
 
-/** Labels of etcd that name a member. */
+/** etcd's metric labels that identify a member. */
 const MEMBER_LABELS: readonly string[] = ['To', 'From', 'Local', 'Remote', 'server_id'];
 
-/** Dashboards join what is said of a peer with what it says of itself, by the id that etcd has. */
+/** Replaces node IDs in labels with etcd member IDs, on which dashboards join peers' metrics. */
 function withMemberIds(family: MetricFamily, clusterId: bigint): MetricFamily {
   const named = <S extends { readonly labels: readonly MetricLabel[] }>(sample: S): S => ({
     ...sample,
@@ -82,7 +81,7 @@ function withMemberIds(family: MetricFamily, clusterId: bigint): MetricFamily {
     : { ...family, samples: family.samples.map(named) };
 }
 
-/** The same in each thread. */
+/** Returns the metrics that are the same in every thread. */
 function constantFamilies({ node, release }: MetricsSources): MetricFamily[] {
   const { version, minor } = release;
   const one = (name: string, help: string, label: string, value: string): MetricFamily =>
@@ -94,7 +93,7 @@ function constantFamilies({ node, release }: MetricsSources): MetricFamily[] {
   ];
 }
 
-/** What this thread counts. */
+/** Returns this thread's metrics. */
 function countedFamilies({ meters, traffic }: MetricsSources): MetricFamily[] {
   const { receivedBytes, sentBytes } = traffic.total();
   return [

@@ -1,8 +1,8 @@
-/** Families as Prometheus reads them: the text format, version 0.0.4. */
+/** Formats metric families in the Prometheus text format, version 0.0.4. */
 
 import { type MetricFamily, MetricKind, type MetricLabel } from '../../../include/metrics.ts';
 
-/** What the text is, as HTTP says it. */
+/** The content type of the Prometheus text format. */
 export const METRICS_TEXT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 const KIND_NAMES: Readonly<Record<MetricKind, string>> = {
@@ -11,7 +11,7 @@ const KIND_NAMES: Readonly<Record<MetricKind, string>> = {
   [MetricKind.Histogram]: 'histogram',
 };
 
-/** Writes families, ascending by name. */
+/** Formats metric families, sorted by name. */
 export function metricsText(families: readonly MetricFamily[]): string {
   const sorted = [...families].sort((a, b) => (a.name < b.name ? -1 : 1));
   return sorted.map(familyText).join('');

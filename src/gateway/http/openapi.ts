@@ -1,6 +1,7 @@
 /**
- * The JSON gateway as an OpenAPI document, for whoever makes a client of it: made of the tables
- * that the codecs walk, so that it says what is there. Of version 3.0, which every generator reads.
+ * Describes the JSON gateway as an OpenAPI document, for generating clients. It is built from the
+ * codecs' schema tables, so it matches what is served. It uses OpenAPI 3.0, which every generator
+ * supports.
  */
 
 import type { EtcdRelease } from '../../../include/gateway.ts';
@@ -12,7 +13,7 @@ type Part = { readonly [name: string]: unknown };
 
 const ERROR = 'Error';
 
-/** What a field is in JSON; a message is referred to. */
+/** The JSON schema of each scalar kind. Messages use `$ref` instead. */
 const KINDS: Readonly<Record<Exclude<Kind, typeof Kind.Message>, Part>> = {
   [Kind.Bool]: { type: 'boolean' },
   [Kind.Int32]: { type: 'integer', format: 'int32' },
@@ -25,7 +26,7 @@ const KINDS: Readonly<Record<Exclude<Kind, typeof Kind.Message>, Part>> = {
   [Kind.Bytes]: { type: 'string', format: 'byte' },
 };
 
-/** Writes the document of all methods that JSON reaches. */
+/** Returns the OpenAPI document for all methods that have a JSON gateway path. */
 export function openApiText(methods: Methods, release: EtcdRelease): string {
   const schemas = new Map<string, Part>([[ERROR, errorSchema()]]);
   const paths: Record<string, Part> = {};
@@ -53,7 +54,7 @@ export function openApiText(methods: Methods, release: EtcdRelease): string {
   });
 }
 
-/** @param at which of its paths it is */
+/** Returns an OpenAPI operation. @param at the position of the path in the method's `httpPaths` */
 function operation(method: Method, at: number, schemas: Map<string, Part>): Part {
   const service = method.service.replace(/^.*\./, '');
   const answer = refer(method.response, schemas);
@@ -77,7 +78,7 @@ function json(schema: Part): Part {
   return { 'application/json': { schema } };
 }
 
-/** Names a schema; that of a message, and those within it, are written when first named. */
+/** Returns a `$ref`. On first use, adds the schemas of the message and those it contains. */
 function refer(type: MessageType | typeof ERROR, schemas?: Map<string, Part>): Part {
   const name = type === ERROR ? ERROR : type.name;
   if (type !== ERROR && schemas !== undefined && !schemas.has(name)) {

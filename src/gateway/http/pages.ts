@@ -1,6 +1,6 @@
 /**
- * Pages for operators: /version, /health, /livez, /readyz, /metrics, /config/local/log; and
- * /openapi.json, for who writes a client.
+ * Operator endpoints: /version, /health, /livez, /readyz, /metrics and /config/local/log. Also
+ * serves /openapi.json for client authors.
  */
 
 import type { EtcdRelease } from '../../../include/gateway.ts';
@@ -11,24 +11,24 @@ import { answerLogLevel } from './log-page.ts';
 import { createMetricsPage, type MetricsSources } from './metrics-page.ts';
 import { openApiText } from './openapi.ts';
 
-/** What answers a page, and the method it wants. */
+/** An HTTP endpoint: its allowed methods and its handler. */
 export type Page = {
-  /** The first is what the page is for. */
+  /** The first is the primary method, which a 405 reports in `allow`. */
   readonly methods: readonly ('GET' | 'HEAD' | 'PUT')[];
   readonly answer: (exchange: Exchange) => void;
 };
 
-/** The pages by path. */
+/** HTTP endpoints by path. */
 export type Pages = ReadonlyMap<string, Page>;
 
-/** What the pages tell of. */
+/** The data sources of the operator endpoints. */
 export type PageSources = MetricsSources & {
   readonly methods: Methods;
 };
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 
-/** Makes the pages of a node. */
+/** Creates a node's operator endpoints. */
 export function createPages(sources: PageSources): Pages {
   const { node, healthCounts, methods, release } = sources;
   const pages = new Map<string, Page>();
@@ -39,7 +39,7 @@ export function createPages(sources: PageSources): Pages {
   get('/openapi.json', (exchange) => {
     answerWith(exchange, 200, JSON_TYPE, openApiText(methods, release));
   });
-  // The one page that etcd answers a HEAD of.
+  // This is the only endpoint for which etcd allows HEAD.
   pages.set('/metrics', {
     methods: ['GET', 'HEAD'],
     answer: createMetricsPage(sources),
@@ -52,7 +52,7 @@ export function createPages(sources: PageSources): Pages {
   return pages;
 }
 
-/** Those that a port for metrics has. */
+/** Returns the subset of endpoints that a metrics-only port serves. */
 export function metricsPages(pages: Pages): Pages {
   const isOne = (path: string): boolean => /^\/(metrics|health|livez|readyz)\b/.test(path);
   return new Map([...pages].filter(([path]) => isOne(path)));

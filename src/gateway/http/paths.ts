@@ -1,23 +1,23 @@
-/** Paths of requests, as Go's HTTP server reads them: decoded, and without anything to resolve. */
+/** Decodes and normalizes request paths as Go's HTTP server does. */
 
 const BAD_ESCAPE = /%(?![0-9a-fA-F]{2})/;
 
 const PERCENT = 0x25;
 const DIGIT_MAX = 0x39;
 
-/** What is not plain ASCII, or stands for something else. */
+/** Matches a percent escape or a non-ASCII byte. */
 const ENCODED = /[%\x80-\xff]/;
 
-/** What Go encodes of a path, and encodeURI does not. */
+/** Characters that Go escapes in a path but encodeURI does not. */
 const NOT_IN_LOCATION = /[?#!'()*]/g;
 
-/** The path that a request means; undefined when it cannot be read. */
+/** Percent-decodes a path. Returns undefined if it has an invalid escape. */
 export function decodePath(path: string): string | undefined {
   if (!ENCODED.test(path)) return path;
   return BAD_ESCAPE.test(path) ? undefined : unescapeBytes(path).toString();
 }
 
-/** The bytes that a text stands for: one character each, or `%` and two digits. */
+/** Percent-decodes Latin-1 text into bytes. */
 export function unescapeBytes(text: string): Buffer {
   const bytes = Buffer.allocUnsafe(text.length);
   let length = 0;
@@ -33,12 +33,12 @@ export function unescapeBytes(text: string): Buffer {
   return bytes.subarray(0, length);
 }
 
-/** What a hexadecimal digit is worth: letters count 9 more than their low bits. */
+/** Returns a hexadecimal digit's value. For a letter, that is its low four bits plus 9. */
 function digitOf(character: number): number {
   return (character & 15) + (character > DIGIT_MAX ? 9 : 0);
 }
 
-/** A path without empty and dotted parts. */
+/** Removes empty and `.` segments from a path and resolves `..`. */
 export function cleanPath(path: string): string {
   if (!path.startsWith('/')) return path;
   if (!path.includes('//') && !path.includes('/.')) return path;
@@ -50,7 +50,7 @@ export function cleanPath(path: string): string {
   return `/${parts.join('/')}${path.endsWith('/') && parts.length > 0 ? '/' : ''}`;
 }
 
-/** A path as the header `location` says it. */
+/** Encodes a path for the `location` header. */
 export function encodePath(path: string): string {
   const escapeOne = (character: string): string =>
     `%${character.charCodeAt(0).toString(16).toUpperCase()}`;

@@ -1,35 +1,35 @@
 /**
- * The bytes of an answer over HTTP/1.1. One whose length is known leaves whole, in one piece; any
- * other is a stream, of which each part leaves at once.
+ * Serializes an HTTP/1.1 response. A response of known length is sent in one write. Any other uses
+ * chunked encoding, and each chunk is sent immediately.
  */
 
 import { STATUS_CODES } from 'node:http';
 import type { Clock } from '../../clock.ts';
 import type { HttpHeaders } from './exchange.ts';
 
-/** The header that was made last, and the second that it is of. */
+/** The cached Date header and the second for which it is valid. */
 const date = { second: Number.NaN, line: '' };
 
-/** An answer that is being written. */
+/** A response being written. */
 export class PlainAnswer {
-  /** Whether its connection ends with it. */
+  /** Whether the connection closes after this response. */
   isLast = false;
-  /** Whether its length is not known. */
+  /** Whether the response uses chunked encoding. */
   isStream = false;
   readonly #isHeadOnly: boolean;
   readonly #clock: Pick<Clock, 'wallMs'>;
-  /** What is to leave with the next part: before the header with the time, that, and behind it. */
+  /** The unsent text: the part before the Date header, that header, and the part after it. */
   #before = '';
   #date = '';
   #after = '';
 
-  /** @param isHeadOnly it answers a HEAD */
+  /** @param isHeadOnly whether this is the response to a HEAD request */
   constructor(isHeadOnly: boolean, clock: Pick<Clock, 'wallMs'>) {
     this.#isHeadOnly = isHeadOnly;
     this.#clock = clock;
   }
 
-  /** Begins with the head. */
+  /** Buffers the status line and headers. */
   begin(status: number, headers: HttpHeaders): void {
     let text = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? 'Unknown'}\r\n`;
     let hasLength = false;
@@ -45,7 +45,7 @@ export class PlainAnswer {
     this.#after = '\r\n';
   }
 
-  /** Adds to the body. @returns what is to be sent now */
+  /** Appends to the body. @returns the text to send now */
   add(text: string): string {
     if (this.#isHeadOnly) return '';
     if (!this.isStream) {
@@ -55,7 +55,7 @@ export class PlainAnswer {
     return this.take() + chunkOf(text);
   }
 
-  /** Returns what has not been sent yet, and forgets it. */
+  /** Returns the unsent text and clears it. */
   take(): string {
     const rest = this.#rest;
     this.#before = '';
@@ -64,12 +64,12 @@ export class PlainAnswer {
     return rest;
   }
 
-  /** @returns the rest */
+  /** Returns the remaining text, including the final chunk of a chunked response. */
   end(): string {
     return this.isStream ? `${this.#rest}0\r\n\r\n` : this.#rest;
   }
 
-  /** What is to be sent, but for the header with the time. */
+  /** The unsent text without the Date header, for caching. */
   get timeless(): { readonly before: string; readonly after: string } {
     return { before: this.#before, after: this.#after };
   }
@@ -79,12 +79,12 @@ export class PlainAnswer {
   }
 }
 
-/** A part of a stream. An empty one would be its end. */
+/** Frames text as a chunk. Skips empty text, since an empty chunk would end the response. */
 function chunkOf(text: string): string {
   return text === '' ? '' : `${Buffer.byteLength(text).toString(16)}\r\n${text}\r\n`;
 }
 
-/** The header with the time, and the end of its line. */
+/** Returns the Date header line, including its CRLF. */
 export function dateHeader(wallMs: number): string {
   const second = Math.floor(wallMs / 1_000);
   if (second !== date.second) {

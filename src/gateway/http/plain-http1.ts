@@ -1,17 +1,17 @@
 /**
- * HTTP/1.1 for those who ask often and say little: requests about keys of v2. One request after the
- * other is read from a socket and answered with one write; a request that is not plain, or for
- * something else, is left to node:http together with its socket, for good.
+ * An HTTP/1.1 fast path for small, frequent v2 key requests. It reads one request at a time and
+ * responds with one write. On an unusual request, or one for another path, it hands the socket over
+ * to node:http permanently.
  *
- *   idle --head--> reading --body whole--> answering --end--> idle
+ *   idle --head--> reading --body complete--> responding --end--> idle
  *     '--anything else--> node:http
  *
- * Beside node:http it is there for its cost (docs/DECISIONS.md). It reads what nearly all clients
- * send, and nothing that could be read in two ways.
+ * It exists because it costs less than node:http (docs/DECISIONS.md). It parses what nearly all
+ * clients send, and nothing ambiguous.
  *
- * Who asks what was just asked, in the same words, may get the same answer (kept-answers.ts).
+ * A repeated identical request may get a cached response (kept-answers.ts).
  *
- * What a client sends while it is answered waits, up to HEAD_BYTES_MAX: beyond, nothing is read.
+ * Pipelined input is buffered during a response. Beyond HEAD_BYTES_MAX, the socket is paused.
  */
 
 import type { Socket } from 'node:net';
@@ -30,30 +30,30 @@ import {
   type TimedConnection,
 } from './request-timeouts.ts';
 
-/** Bytes of a body that are read although nobody wants them, so that its connection can go on. */
+/** Maximum body bytes to read and discard so that the connection can be reused. */
 const DROPPED_BYTES_MAX = 256 * 1024;
 
-/** The longest method that is served, DELETE. */
+/** Length of the longest supported method, DELETE. */
 const METHOD_BYTES_MAX = 6;
 
 const HEAD_END = Buffer.from('\r\n\r\n');
 const NOTHING: Buffer = Buffer.alloc(0);
 
-/** What connections are served with. */
+/** Options for the HTTP/1.1 fast path. */
 export type PlainHttp1Options = {
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly outboxes: Outboxes;
   readonly timeouts: RequestTimeouts;
-  /** What the targets begin with that are served. */
+  /** The prefix of the request targets that the fast path serves. */
   readonly target: string;
   readonly onExchange: (exchange: Exchange) => void;
-  /** Nothing is kept when left out. */
+  /** The response cache. Caching is off if omitted. */
   readonly kept?: KeptAnswers | undefined;
-  /** Takes a socket over, with what was read from it and not answered. */
+  /** Hands a socket over to node:http, with the bytes that were read but not handled. */
   readonly giveAway: (socket: Socket, head: Buffer) => void;
 };
 
-/** Serves connections until they ask for something else. */
+/** Serves connections until they send a request that the fast path does not handle. */
 export class PlainHttp1 {
   readonly #options: PlainHttp1Options;
   readonly #connections: Set<PlainConnection> = new Set();
@@ -62,13 +62,13 @@ export class PlainHttp1 {
     this.#options = options;
   }
 
-  /** Whether a connection begins with a request that is served here. */
+  /** Returns true if a connection's first request has the fast path's target prefix. */
   wants(head: Buffer): boolean {
     const { target } = this.#options;
     return head.toString('latin1', 0, METHOD_BYTES_MAX + 1 + target.length).includes(` ${target}`);
   }
 
-  /** Serves a socket. @param head what was read from it */
+  /** Serves a socket. @param head bytes already read from it */
   accept(socket: Socket, head: Buffer): void {
     const { timeouts } = this.#options;
     const connection: PlainConnection = new PlainConnection(socket, this.#options, () => {
@@ -80,13 +80,13 @@ export class PlainHttp1 {
     connection.read(head);
   }
 
-  /** Closes connections without a request, and ends answers that might never end. */
+  /** Closes idle connections and ends streaming responses, which might never end. */
   closeIdle(): void {
     for (const connection of this.#connections) connection.leave();
   }
 }
 
-/** One connection. */
+/** One connection on the fast path. */
 class PlainConnection implements TimedConnection {
   readonly socket: Socket;
   requestCount = 0;
@@ -95,12 +95,12 @@ class PlainConnection implements TimedConnection {
   readonly #stopReading: () => void;
   #outbox: Outbox | undefined;
   #exchange: PlainExchange | undefined;
-  /** Of the body of the request, what has not come yet. */
+  /** Bytes of the current request's body that have not arrived yet. */
   #bodyBytesLeft = 0;
-  /** What came and is not looked at yet. */
+  /** Pipelined bytes that have not been parsed yet. */
   #ahead: Buffer = NOTHING;
   #isLeaving = false;
-  /** Whether something has left since the socket's timeout rang, which does not see that. */
+  /** Whether anything was sent since the last socket timeout, which does not see these writes. */
   #hasSent = false;
 
   constructor(socket: Socket, options: PlainHttp1Options, onGone: () => void) {
@@ -141,7 +141,7 @@ class PlainConnection implements TimedConnection {
     }
   };
 
-  /** Sends a part of an answer. */
+  /** Sends part of a response. */
   send(part: string | Buffer): void {
     this.#hasSent = true;
     if (typeof part === 'string') writeWholeText(this.socket, part);
@@ -149,7 +149,7 @@ class PlainConnection implements TimedConnection {
     this.#noteQueued();
   }
 
-  /** The request is answered. @param isLast nothing more may be asked */
+  /** Completes a request and starts the next. @param isLast whether to close instead */
   ended(isLast: boolean): void {
     this.#exchange = undefined;
     if (isLast || this.#bodyBytesLeft > DROPPED_BYTES_MAX || this.#isLeaving) {
@@ -163,14 +163,14 @@ class PlainConnection implements TimedConnection {
     this.read(ahead);
   }
 
-  /** Closes the connection, or sees to it that it closes soon. */
+  /** Closes the connection now if it is idle, otherwise after the current response. */
   leave(): void {
     this.#isLeaving = true;
     if (this.#exchange === undefined) this.socket.destroy();
     else this.#exchange.endStream();
   }
 
-  /** Begins with a request; returns what follows its head, or undefined when it was given away. */
+  /** Starts a request. Returns the bytes after its head, or undefined after a handover. */
   #begin(bytes: Buffer): Buffer | undefined {
     const end = bytes.indexOf(HEAD_END);
     const isWhole = end >= 0 && end <= HEAD_BYTES_MAX;
@@ -190,7 +190,7 @@ class PlainConnection implements TimedConnection {
     return bytes.subarray(end + HEAD_END.length);
   }
 
-  /** Answers with what is known already, if its client has read all before. */
+  /** Sends a cached response, if there is one and the socket has no backlog. */
   #answerAgain(head: string): boolean {
     const { kept, clock } = this.#options;
     if (kept === undefined || this.socket.writableLength > 0) return false;
@@ -200,7 +200,7 @@ class PlainConnection implements TimedConnection {
     return true;
   }
 
-  /** Gives a part of the body to who wants it; returns what follows. */
+  /** Passes body bytes to the listener, if any. Returns the bytes after the body. */
   #takeBody(bytes: Buffer): Buffer {
     const part = bytes.subarray(0, this.#bodyBytesLeft);
     this.#bodyBytesLeft -= part.length;
@@ -232,7 +232,7 @@ class PlainConnection implements TimedConnection {
     this.#exchange?.listener?.onDrain();
   };
 
-  /** An answer may take longer; a connection is idle when none has left for all the time. */
+  /** Closes the connection if it has no request and has sent nothing for a whole timeout. */
   readonly #onTimeout = (): void => {
     if (this.#exchange === undefined && !this.#hasSent) this.socket.destroy();
     else this.socket.setTimeout(IDLE_MS);
@@ -248,7 +248,7 @@ class PlainConnection implements TimedConnection {
   };
 }
 
-/** One request and its answer. */
+/** One request and its response. */
 class PlainExchange implements Exchange {
   readonly method: string;
   readonly path: string;
@@ -262,7 +262,7 @@ class PlainExchange implements Exchange {
   #keepAnswer: (() => void) | undefined;
   #isEnded = false;
 
-  /** @param text the head as it came */
+  /** @param text the raw request head */
   constructor(
     connection: PlainConnection,
     text: string,
@@ -301,7 +301,7 @@ class PlainExchange implements Exchange {
   }
 
   keep(asOf: number, onAgain: () => void): void {
-    if (this.#head.bodyBytes > 0) return; // what it is asked with is not all in the head
+    if (this.#head.bodyBytes > 0) return; // the cache key does not include the body
     this.#keepAnswer = () => {
       const { isStream, isLast, timeless } = this.#answer;
       if (!isStream && !isLast) this.#kept?.add(this.#text, asOf, { ...timeless, onAgain });
@@ -334,7 +334,7 @@ class PlainExchange implements Exchange {
     this.#connection.ended(this.#answer.isLast);
   }
 
-  /** Ends an answer that would go on as long as its client wants. */
+  /** Ends a streaming response, which would otherwise last until the client disconnects. */
   endStream(): void {
     if (this.#answer.isStream) this.end();
   }

@@ -1,6 +1,6 @@
 /**
- * What is known of the process from outside its node: under the names that every exporter has. Read
- * in the gateway's thread, since counting ten thousand open files takes a while.
+ * The standard Prometheus process metrics. The gateway's thread collects them instead of the
+ * node's, because counting ten thousand open files is slow.
  */
 
 import { readdirSync, readFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import type { MetricFamily } from '../../../include/metrics.ts';
 import type { Clock } from '../../clock.ts';
 import { counter, gauge } from '../../metrics.ts';
 
-/** Families of this process. Those that only Linux tells are left out elsewhere. */
+/** Returns this process's metrics. Linux-only metrics are omitted on other systems. */
 export function processFamilies(clock: Pick<Clock, 'wallMs'>): MetricFamily[] {
   const { user, system } = process.cpuUsage();
   const families = [

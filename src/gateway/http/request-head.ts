@@ -1,37 +1,39 @@
 /**
- * The head of a request over HTTP/1.1, if it is a plain one: read in a fraction of the time that a
- * whole parser takes. What is said otherwise than nearly all clients say it, is undefined here: a
- * whole parser knows what it means, or why it is wrong.
+ * Parses a typical HTTP/1.1 request head in a fraction of a full parser's time. Anything unusual
+ * yields undefined and is left to a full parser to interpret or reject.
  */
 
-/** A head. */
+/** A parsed request line and headers. */
 export type RequestHead = {
   readonly method: string;
   readonly target: string;
-  /** Names, in lower case, and values by turns. */
+  /** Alternating lower-case names and values. */
   readonly headers: readonly string[];
-  /** Bytes of the body. */
+  /** Length of the body. */
   readonly bodyBytes: number;
 };
 
-/** Most bytes of a head (Node.js has the same). */
+/** Maximum size of a request head, the same as Node.js's default. */
 export const HEAD_BYTES_MAX = 16_384;
 
 const LINE = /^(GET|HEAD|PUT|POST|DELETE) (\/[!-~\x80-\xff]*) HTTP\/1\.1\r\n/;
 const HEADER = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):[ \t]*([\t -~\x80-\xff]*)$/;
 
-/** Headers that change how a request goes on, or where it ends. */
+/** Headers that change a request's framing or the handling of its connection. */
 const UNUSUAL: ReadonlySet<string> = new Set([
   ...['transfer-encoding', 'expect', 'upgrade', 'connection', 'trailer', 'te', 'keep-alive'],
 ]);
 
-/** What the lines behind the first say. */
+/** The data parsed from the header lines. */
 type Fields = Pick<RequestHead, 'headers' | 'bodyBytes'>;
 
-/** Those that were read last: whatever clients ask for, they mostly say the same there. */
+/** Cache of the last header lines parsed. They rarely differ between requests. */
 let last: { readonly text: string; readonly fields: Fields | undefined } | undefined;
 
-/** @param text without the empty line at its end, one character a byte */
+/**
+ * Parses a request head, or returns undefined if it is unusual.
+ * @param text the head as Latin-1, without the final empty line
+ */
 export function readHead(text: string): RequestHead | undefined {
   const line = LINE.exec(text);
   if (line === null) return undefined;
@@ -63,14 +65,14 @@ function readFields(lines: readonly string[]): Fields | undefined {
   return hasHost ? { headers, bodyBytes: bodyBytes ?? 0 } : undefined;
 }
 
-/** Spaces and tabs alone (RFC 9110 5.5): `trimEnd` takes the byte 0xa0 for one too. */
+/** Trims trailing spaces and tabs only (RFC 9110 5.5). `trimEnd` would also strip byte 0xa0. */
 function withoutPadding(value: string): string {
   let end = value.length;
   while (end > 0 && (value[end - 1] === ' ' || value[end - 1] === '\t')) end -= 1;
   return value.slice(0, end);
 }
 
-/** That is what happens anyway. */
+/** Returns true for `connection: keep-alive`, which is the default and can be ignored. */
 function isKeptAlive(name: string, value: string): boolean {
   return name === 'connection' && value.toLowerCase() === 'keep-alive';
 }

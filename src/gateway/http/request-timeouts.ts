@@ -10,33 +10,33 @@
 import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../clock.ts';
 
-/** Milliseconds for which a connection without a request is kept. */
+/** How long an idle connection stays open. */
 export const IDLE_MS = 180_000;
 
-/** Milliseconds in which the headers of a request must arrive. */
+/** Time limit for receiving a request's headers. */
 export const HEADERS_MS = 60_000;
 
-/** Milliseconds in which the body of a request must arrive. */
+/** Time limit for receiving a request's body. */
 export const BODY_MS = 300_000;
 
-/** Milliseconds for which an unfinished body may pause. */
+/** Longest pause allowed within a request's body. */
 export const BODY_SILENCE_MS = 60_000;
 
-/** Milliseconds between two polls. */
+/** The polling interval. */
 export const POLL_MS = 10_000;
 
-/** What a connection waits for from its client. */
+/** The input that a connection expects from its client. */
 export type Awaited = 'nothing' | 'headers' | 'body';
 
 /** A connection whose requests are timed. */
 export type TimedConnection = {
   readonly socket: Socket;
-  /** Requests whose headers have arrived. */
+  /** Number of requests whose headers have arrived. */
   readonly requestCount: number;
   readonly awaited: () => Awaited;
 };
 
-/** What the last poll found, and for how long that had been so. */
+/** A connection's state at the last poll, and how long it has been in that state. */
 type Wait = {
   readonly awaited: Awaited;
   readonly requestCount: number;

@@ -1,12 +1,12 @@
 /**
- * WebSocket frames as a server reads them (RFC 6455, section 5), without extensions. A message is
- * handed on in the pieces that it comes in and never gathered here, so that what is not whole
- * counts where other bodies do: libraries gather up to a limit for each connection.
+ * Parses WebSocket frames on the server side (RFC 6455 section 5), without extensions. Messages are
+ * passed on in pieces and never buffered here, so partial messages count against the same budget as
+ * other request bodies. WebSocket libraries instead buffer up to a limit per connection.
  *
- * Limit: a head of 14 bytes and a control frame of 125.
+ * The reader holds at most a 14-byte header and a 125-byte control frame.
  */
 
-/** What a frame is. */
+/** Frame opcodes. */
 export const WebSocketOp = {
   Continuation: 0,
   Text: 1,
@@ -18,7 +18,7 @@ export const WebSocketOp = {
 /** One of the values of WebSocketOp. */
 export type WebSocketOp = (typeof WebSocketOp)[keyof typeof WebSocketOp];
 
-/** Why a connection is closed (RFC 6455, 7.4.1). */
+/** Close status codes (RFC 6455 section 7.4.1). */
 export const WebSocketClose = {
   Normal: 1_000,
   GoingAway: 1_001,
@@ -27,7 +27,7 @@ export const WebSocketClose = {
 /** One of the values of WebSocketClose. */
 export type WebSocketClose = (typeof WebSocketClose)[keyof typeof WebSocketClose];
 
-/** Most bytes of a control frame. */
+/** Maximum payload of a control frame. */
 export const CONTROL_BYTES_MAX = 125;
 
 const HEAD_BYTES_MAX = 14;
@@ -38,14 +38,14 @@ const LENGTH_16 = 126;
 const LENGTH_64 = 127;
 const OPS: ReadonlySet<number> = new Set(Object.values(WebSocketOp));
 
-/** Bytes that are no WebSocket frames: close with 1002. */
+/** A protocol violation. The connection must close with status 1002. */
 export class WebSocketError extends Error {
   override readonly name = 'WebSocketError';
 }
 
-/** What a reader finds. Payloads are the reader's chunk, unmasked in place. */
+/** Receives parsed frames. Message pieces are views of the input chunk, unmasked in place. */
 export type WebSocketReaderListener = {
-  /** A piece of a message. */
+  /** Called with the next piece of a message. */
   readonly onPiece: (piece: Buffer) => void;
   readonly onMessageEnd: () => void;
   readonly onControl: (op: WebSocketOp, payload: Buffer) => void;
@@ -59,19 +59,19 @@ export class WebSocketReader {
   #control: Buffer = Buffer.alloc(0);
   #op: WebSocketOp = WebSocketOp.Text;
   #isLast = false;
-  /** Of the payload of the frame under way; below zero while its head is. */
+  /** Payload bytes left in the current frame; negative while its header is being read. */
   #leftBytes = -1;
-  /** Where the mask lies in the head, and how far into it the payload is. */
+  /** The masking key's offset in the header, and the payload's position within the key. */
   #maskOffset = 0;
   #maskPosition = 0;
-  /** A message has begun, and not ended. */
+  /** Whether a fragmented message is in progress. */
   #isInMessage = false;
 
   constructor(listener: WebSocketReaderListener) {
     this.#listener = listener;
   }
 
-  /** Takes the next bytes, which are the reader's from here on. @throws WebSocketError */
+  /** Consumes the next chunk, which it modifies in place. @throws WebSocketError */
   push(chunk: Buffer): void {
     let at = 0;
     while (at < chunk.length) {
@@ -89,7 +89,7 @@ export class WebSocketReader {
     }
   }
 
-  /** Looks at what there is of a head, as soon as it says something. */
+  /** Parses the header bytes received so far, validating each field as soon as it arrives. */
   #readHead(): void {
     const head = this.#head;
     const first = head[0]!;
@@ -108,7 +108,7 @@ export class WebSocketReader {
     this.#headBytes = 0;
   }
 
-  /** The first byte of a frame. */
+  /** Parses and validates the first byte of a frame. */
   #judge(first: number): void {
     const op = first & 0x0f;
     this.#isLast = (first & FIN) !== 0;
@@ -122,7 +122,7 @@ export class WebSocketReader {
     }
   }
 
-  /** Takes some of the payload. */
+  /** Unmasks and consumes part of the payload. */
   #take(piece: Buffer): void {
     for (let slot = 0; slot < piece.length; slot += 1) {
       const key = this.#head[this.#maskOffset + ((this.#maskPosition + slot) & 3)]!;
@@ -147,14 +147,14 @@ export class WebSocketReader {
   }
 }
 
-/** A length of 64 bits: nobody sends so much that it is not exact as a number. */
+/** Reads a 64-bit length. Rejects one beyond the safe integer range, which no client needs. */
 function longLength(head: Buffer): number {
   const length = head.readBigUInt64BE(2);
   if (length > Number.MAX_SAFE_INTEGER) throw new WebSocketError(`a frame of ${length} bytes`);
   return Number(length);
 }
 
-/** Writes a frame of a server. */
+/** Builds an unmasked server frame. */
 export function webSocketFrame(op: WebSocketOp, payload: Buffer): Buffer {
   const { length } = payload;
   const short = length < LENGTH_16 ? length : length < 0x1_0000 ? LENGTH_16 : LENGTH_64;

@@ -1,9 +1,9 @@
 /**
- * A call of the JSON gateway over a WebSocket, as etcd's proxy has it: what a client sends is the
- * body of a POST to the path, each line of the answer is a message, and the end of the answer
- * closes the connection. So a browser watches, and keeps leases alive.
+ * A JSON gateway call over a WebSocket, as in etcd's proxy. The client's messages form the body of
+ * a POST to the path, each response line is one message, and the end of the response closes the
+ * connection. This lets a browser watch keys and keep leases alive.
  *
- * A token comes where a browser can put it: `Sec-WebSocket-Protocol: Bearer, TOKEN`.
+ * The token goes in a header that a browser can set: `Sec-WebSocket-Protocol: Bearer, TOKEN`.
  */
 
 import { createHash } from 'node:crypto';
@@ -21,25 +21,25 @@ import {
   webSocketFrame,
 } from './web-socket-reader.ts';
 
-/** What a server adds to a client's key before it hashes it (RFC 6455, 1.3). */
+/** The GUID that the server appends to the client's key before hashing (RFC 6455 section 1.3). */
 const KEY_SUFFIX = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 
 /** 16 bytes in base64. */
 const KEY = /^[A-Za-z0-9+/]{22}==$/;
 
-/** Behind each message, so that one ends where it ends. */
+/** Appended to each message to delimit it from the next. */
 const LINE_END: Buffer = Buffer.from('\n');
 
-/** Whether a request asks for a WebSocket where there are any: below the JSON gateway's paths. */
+/** Returns true for a WebSocket upgrade on a JSON gateway path. No other path supports one. */
 export function wantsWebSocket({ method, url = '', headers }: IncomingMessage): boolean {
   const isAsked = headers.upgrade?.toLowerCase() === 'websocket' && method === 'GET';
   return isAsked && /^\/v3(beta)?\//.test(url) && !/\/\/|\/\.\.?(\/|$)/.test(splitTarget(url).path);
 }
 
 /**
- * Answers a request that wants a WebSocket.
+ * Performs the WebSocket handshake.
  *
- * @returns undefined when it is refused
+ * @returns undefined if the handshake is rejected
  */
 export function openWebSocket(
   request: IncomingMessage,
@@ -67,7 +67,7 @@ function tokenOf(headers: IncomingMessage['headers']): string | undefined {
   return /^Bearer, *(\S+)$/.exec(headers['sec-websocket-protocol'] ?? '')?.[1];
 }
 
-/** A WebSocket with one call on it. */
+/** A WebSocket that carries one call. */
 export class WebSocket implements Exchange {
   readonly method = 'POST';
   readonly path: string;
@@ -111,7 +111,7 @@ export class WebSocket implements Exchange {
     return Array.isArray(value) ? value[0] : value;
   }
 
-  /** Starts to read; its call is there to listen. @param head what came with the request */
+  /** Starts reading, after the listener is set. @param head bytes that followed the handshake */
   start(head: Buffer): void {
     const reader = new WebSocketReader({
       onPiece: (piece) => {
@@ -136,7 +136,7 @@ export class WebSocket implements Exchange {
     if (head.length > 0) read(head);
   }
 
-  /** The upgrade was the head of the answer: a status has no place any more. */
+  /** Does nothing: the upgrade response was already sent, so there is no place for a status. */
   respond(): void {}
 
   write(text: string): void {
@@ -149,7 +149,7 @@ export class WebSocket implements Exchange {
     this.#close(WebSocketClose.Normal, '');
   }
 
-  /** The gateway stops. */
+  /** Closes the WebSocket because the gateway is stopping. */
   leave(): void {
     this.#close(WebSocketClose.GoingAway, '');
     this.listener?.onClosed();
@@ -162,7 +162,7 @@ export class WebSocket implements Exchange {
       this.#close(code, '');
       this.listener?.onClosed();
     } else if (op === WebSocketOp.Ping && this.queuedBytes <= STREAM_QUEUED_BYTES_MAX) {
-      // Who does not read is not answered: pongs would gather without end.
+      // A client that does not read gets no pong, since pongs would accumulate without bound.
       this.#socket.write(webSocketFrame(WebSocketOp.Pong, payload));
     }
   }
