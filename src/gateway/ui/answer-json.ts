@@ -1,4 +1,4 @@
-/** What the pages alone ask, answered as JSON: for whom the cookie names, refused in words. */
+/** JSON responses for the web UI's own endpoints, which authenticate with the session cookie. */
 
 import { HTTP_STATUS } from '../../../include/gateway.ts';
 import type { Behalf } from '../calls/asker.ts';
@@ -8,7 +8,7 @@ import { answerWith, type Exchange } from '../http/exchange.ts';
 
 const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store' };
 
-/** Answers with what is found for who asks, or with why not. */
+/** Runs `find` on behalf of the caller, and responds with its result or its error. */
 export async function answerJson(
   exchange: Exchange,
   find: (by: Behalf) => Promise<object>,
@@ -21,7 +21,7 @@ export async function answerJson(
   }
 }
 
-/** Answers with why not. */
+/** Responds with an error's code and message as JSON. */
 export function answerRefusal(exchange: Exchange, error: unknown): void {
   const { code, message } = statusOfError(error);
   answerWith(exchange, HTTP_STATUS[code] ?? 500, HEADERS, JSON.stringify({ code, message }));

@@ -1,7 +1,7 @@
 /**
- * `GET /ui/cluster`: how all members are, and what they do. They are asked while somebody looks,
- * once for all who look at the same time. `GET /ui/past`: what the own one did in the last hour.
- * `GET /ui/log`: what they have logged last.
+ * `GET /ui/cluster` returns the status and activity of all members. Members are polled on demand,
+ * and concurrent viewers share one poll. `GET /ui/past` returns the local node's activity over the
+ * last hour. `GET /ui/log` returns the members' recent log events.
  */
 
 import type { ClusterView, MemberLog, MemberView } from '../../../include/dashboard.ts';
@@ -16,10 +16,10 @@ import type { Exchange } from '../http/exchange.ts';
 import { answerJson } from './answer-json.ts';
 import { LastHour } from './last-hour.ts';
 
-/** Milliseconds that an answer serves others who ask. */
+/** How long a poll's result is reused for other requests. */
 const FRESH_MS = 500;
 
-/** Answers how the cluster is. */
+/** Serves the web UI's cluster endpoints. */
 export class ClusterPage {
   readonly #node: NodeClient;
   readonly #lookout: Lookout;
@@ -41,23 +41,23 @@ export class ClusterPage {
     );
   }
 
-  /** How the cluster is. */
+  /** Responds with the cluster's current state. */
   answerNow(exchange: Exchange): Promise<void> {
     return this.#answer(exchange, () => this.#look());
   }
 
-  /** What the node did. */
+  /** Responds with the local node's activity over the last hour. */
   answerPast(exchange: Exchange): Promise<void> {
     return this.#answer(exchange, async () => this.#past.samples);
   }
 
-  /** Where the members are that answer. */
+  /** Returns the addresses of the reachable members. */
   async findPlaces(): Promise<readonly string[]> {
     const { members } = await this.#look();
     return members.filter(({ error }) => error === '').map(({ address }) => address);
   }
 
-  /** What the members have logged. */
+  /** Responds with the members' recent log events. */
   answerLog(exchange: Exchange): Promise<void> {
     return answerJson(exchange, async (by) => {
       await this.#node.askOwn({ type: FrameType.LogTail }, ASK_MS, by);
@@ -71,7 +71,7 @@ export class ClusterPage {
     this.#past.close();
   }
 
-  /** Answers whoever may ask his node for its status. */
+  /** Responds with the result of `find` if the caller may read the node's status. */
   #answer(exchange: Exchange, find: () => Promise<object>): Promise<void> {
     return answerJson(exchange, async (by) => {
       await this.#node.askOwn({ type: FrameType.Status }, ASK_MS, by);
@@ -79,7 +79,7 @@ export class ClusterPage {
     });
   }
 
-  /** Undefined when it has gone away meanwhile. */
+  /** Reads a member's log tail. Returns undefined if the request fails. */
   async #readLog(address: string): Promise<MemberLog | undefined> {
     const reply = await this.#node
       .askAt(parseEndpoint(address), { type: FrameType.LogTail }, ASK_MS)
@@ -110,7 +110,7 @@ export class ClusterPage {
   }
 }
 
-/** A member that does not answer is said to be away soon: the others are looked at meanwhile. */
+/** Per-member timeout. It is short so that an unreachable member does not delay the whole view. */
 const ASK_MS = LIVE_TIMEOUT_MS;
 
 function memberView(

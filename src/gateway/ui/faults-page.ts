@@ -1,6 +1,6 @@
 /**
- * `PUT /ui/faults?do=[...]`: breaks and mends a development cluster. A gateway that was given no
- * switch for that does not have the page.
+ * `PUT /ui/faults?do=[...]` injects and repairs faults in a development cluster. The endpoint
+ * exists only if the gateway was given a FaultSwitch.
  */
 
 import { GrpcCode } from '../../../include/gateway.ts';
@@ -12,17 +12,18 @@ import type { Exchange } from '../http/exchange.ts';
 import { answerJson } from './answer-json.ts';
 import { isDenial, refusalToLook } from './may-look.ts';
 
-/** How a development cluster is broken. */
+/** Injects faults into a development cluster. */
 export type FaultSwitch = {
-  /** What is broken now. */
+  /** Returns the active faults. */
   readonly view: () => FaultsView;
-  /** Does it all in order; resolves when it is done. */
+  /** Applies the faults in order, and resolves when all are applied. */
   readonly run: (faults: readonly Fault[]) => Promise<void>;
 };
 
 /**
- * Answers when it is done. For who may look on; where no member is left that could say who that is,
- * anybody may mend.
+ * Applies the requested faults, then responds. Requires permission to observe the cluster. If no
+ * member is available to check that permission, any caller is allowed, so that faults can be
+ * undone.
  */
 export function answerFaults(
   node: NodeClient,
@@ -39,7 +40,7 @@ export function answerFaults(
   });
 }
 
-/** Undefined for what is no list of faults. */
+/** Parses a JSON list of faults. Returns undefined if it is invalid. */
 export function readFaults(text: string): readonly Fault[] | undefined {
   let list: unknown;
   try {

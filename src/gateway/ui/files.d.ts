@@ -1,9 +1,9 @@
-/** What `scripts/ui.ts` makes of `src/ui/`: the text of each file, by name. */
+/** The web UI bundle that `scripts/ui.ts` builds from `src/ui/`: file contents by name. */
 declare module '#ui' {
   export const files: Readonly<Record<string, string>>;
 }
 
-/** What `scripts/lab.ts` makes: the laboratory. */
+/** The laboratory bundle that `scripts/lab.ts` builds. */
 declare module '#lab' {
   export const files: Readonly<Record<string, string>>;
 }

@@ -1,4 +1,4 @@
-/** What the node of a gateway did in the last hour, for the plots of the pages: some 50 kB. */
+/** Records the local node's activity over the last hour (about 50 kB) for the web UI's charts. */
 
 import type { PastWork } from '../../../include/dashboard.ts';
 import { METRICS_TIMEOUT_MS } from '../../../include/gateway.ts';
@@ -8,13 +8,13 @@ import type { NodeSample } from '../../client/operations/node-rates.ts';
 import type { Timer } from '../../clock.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
-/** Milliseconds between two looks, and how many are remembered. */
+/** The sampling interval and the number of samples kept. */
 const STEP_MS = 10_000;
 const SAMPLES_MAX = 360;
 
-/** Remembers what a node did. */
+/** Samples a node's activity periodically. */
 export class LastHour {
-  /** The oldest first. */
+  /** Oldest first. */
   readonly samples: PastWork[] = [];
   readonly #node: NodeClient;
   readonly #timer: Timer;
@@ -29,7 +29,7 @@ export class LastHour {
     this.#timer.cancel();
   }
 
-  /** A node that does not answer leaves a gap. */
+  /** Takes a sample. If the node does not respond, the series has a gap. */
   async #look(): Promise<void> {
     const { clock } = this.#node;
     const reply = await this.#node

@@ -1,9 +1,9 @@
 /**
- * `GET /ui/live`: what the members do, a RaftView a line, for as long as somebody reads. They are
- * asked while somebody does, once for all who look on.
+ * `GET /ui/live` streams the members' Raft activity, one RaftView per line, until the client
+ * disconnects. Members are polled only while there are viewers, who share each poll.
  *
- * Whether somebody may read it is asked again now and then (may-look.ts). While no member can say
- * it, he is told only that none answers.
+ * Each viewer's permission is rechecked periodically (may-look.ts). Until a member has confirmed
+ * it, the viewer receives only views in which every member is unreachable.
  */
 
 import type { NodeId } from '../../../include/node.ts';
@@ -20,40 +20,40 @@ import { answerRefusal } from './answer-json.ts';
 import { isDenial, refusalToLook } from './may-look.ts';
 import { RaftViews, type Seen } from './raft-views.ts';
 
-/** Milliseconds between two views. */
+/** Interval between views. */
 const STEP_MS = 200;
 
-/** Milliseconds without an answer after which a member counts as away. */
+/** Time without a response after which a member is shown as unreachable. */
 const AWAY_MS = 500;
 
-/** Views between two looks at who the members are, and whether those who look still may. */
+/** Number of views between rechecks of the membership and the viewers' permissions. */
 const CHECK_STEPS = 10;
 
-/** Milliseconds that a member has to answer. */
+/** Timeout for a request to a member. */
 const ANSWER_MS = 1_000;
 
-/** Bytes that a reader may leave unread: beyond, views are left out for him. */
+/** Backlog at which views are skipped for a viewer. */
 const UNREAD_BYTES_MAX = 256 * 1024;
 
-/** A member that is looked at. */
+/** A member that is being polled. */
 type Watched = {
   readonly id: NodeId;
   readonly endpoint: Endpoint;
   isAsked: boolean;
-  /** Whether it has answered, or failed to. */
+  /** Whether a poll of it has completed, successfully or not. */
   isKnown: boolean;
   seen: ObserveReply | undefined;
   seenMs: number;
 };
 
-/** Who reads. */
+/** A connected viewer. */
 type Reader = {
   readonly by: Behalf;
-  /** Whether a member has said that he may. */
+  /** Whether a member has confirmed the viewer's permission. */
   isProved: boolean;
 };
 
-/** Tells what members do. */
+/** Streams the members' Raft activity to the web UI. */
 export class LivePage {
   readonly #node: NodeClient;
   readonly #faults: (() => FaultsView) | undefined;
@@ -63,13 +63,13 @@ export class LivePage {
   #timer: Timer | undefined;
   #steps = 0;
 
-  /** @param faults what is broken on purpose, where something can be */
+  /** @param faults returns the injected faults; omitted if fault injection is unavailable */
   constructor(node: NodeClient, faults?: () => FaultsView) {
     this.#node = node;
     this.#faults = faults;
   }
 
-  /** Tells somebody, if he may be told. */
+  /** Starts streaming to a viewer, unless permission is denied. */
   async answer(exchange: Exchange): Promise<void> {
     const by = { asker: cookieAsker(exchange), origin: exchange.origin };
     let isGone = false;
@@ -104,7 +104,7 @@ export class LivePage {
     this.#timer = undefined;
     this.#steps = 0;
     this.#views = new RaftViews();
-    // What they said is old when somebody looks again.
+    // The members' last responses will be stale when the next viewer connects.
     for (const member of this.#members.values()) member.isKnown = false;
   }
 
@@ -159,12 +159,12 @@ export class LivePage {
         ),
     });
     const named = new Set(nodes.flatMap(({ status }) => idsIn(status)));
-    // Who was removed; while nobody says who is a member, those that were are.
+    // Drop removed members. If no node responded, keep the last known membership.
     for (const id of this.#members.keys()) {
       if (named.size > 0 && !named.has(id)) this.#members.delete(id);
     }
     for (const node of nodes) {
-      // The own one is known though it never answered.
+      // The local node's ID is known even if it has never responded.
       const isOwn = node.endpoint === endpoint.name;
       const id = node.nodeId ?? (isOwn ? this.#node.nodeId : undefined);
       if (id === undefined || this.#members.get(id)?.endpoint.name === node.endpoint) continue;
@@ -179,7 +179,7 @@ export class LivePage {
     }
   }
 
-  /** Ends what somebody reads who may not any more. That no node answers says nothing of him. */
+  /** Ends the stream of a viewer whose permission is denied. Unavailability is not a denial. */
   async #check(exchange: Exchange, reader: Reader): Promise<void> {
     const refusal = await refusalToLook(this.#node, reader.by);
     if (refusal === undefined) reader.isProved = true;

@@ -1,4 +1,4 @@
-/** `GET /ui/load`: who asks the gateway, and what its clients watch. Made when somebody asks. */
+/** `GET /ui/load` reports the gateway's top callers and most-watched keys, computed on demand. */
 
 import type { LoadView, Share } from '../../../include/dashboard.ts';
 import { FrameType } from '../../../include/rpc.ts';
@@ -9,13 +9,13 @@ import type { Siblings } from '../threads/siblings.ts';
 import type { WatchStreams } from '../v3/watch.ts';
 import { answerJson } from './answer-json.ts';
 
-/** Callers and keys that are told: those with most. */
+/** Number of top callers and top keys in the response. */
 const TOLD_MAX = 10;
 
-/** Those that a thread tells the others: what several have a lot of is among them. */
+/** Entries that each thread contributes: enough to include those that rank high overall. */
 const SHARED_MAX = 1_000;
 
-/** Makes what answers who may ask the node what it measures. */
+/** Creates the handler. The caller must have permission to read the node's metrics. */
 export function createLoadPage(
   node: NodeClient,
   callers: Callers,
@@ -37,7 +37,7 @@ export function createLoadPage(
     });
 }
 
-/** One by one: there may be a million. */
+/** Yields watched keys one at a time, since there can be a million. */
 function* watchesOf(streams: WatchStreams): Generator<Share, void> {
   for (const stream of streams) {
     for (const key of stream.watchedKeys()) yield { name: key.toString('base64'), count: 1 };

@@ -1,16 +1,16 @@
 /**
- * Who may look on: what members do tells keys, so it is for root, where users count. Whichever node
- * answers is asked: the own one may be what is broken.
+ * Checks permission to observe Raft activity. It reveals keys, so it requires root when
+ * authentication is enabled. Any node can do the check, because the local node may be the one down.
  */
 
 import { ErrorCode, FrameType, type KvorumError } from '../../../include/rpc.ts';
 import type { Behalf } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
-/** Milliseconds that a node has to say it. */
+/** Timeout for the permission check. */
 const ASK_MS = 1_000;
 
-/** Why somebody may not look on, or why nobody knows; undefined if he may. */
+/** Returns undefined if the caller may observe; otherwise the denial or the check's failure. */
 export function refusalToLook(node: NodeClient, by: Behalf): Promise<KvorumError | undefined> {
   return node.request({ type: FrameType.Observe }, by, ASK_MS).then(
     () => undefined,
@@ -23,7 +23,7 @@ const DENIALS: ReadonlySet<ErrorCode> = new Set([
   ...[ErrorCode.AuthOldRevision, ErrorCode.UserNotFound],
 ]);
 
-/** Whether a refusal is about who asks. */
+/** Returns true for an authentication or authorization error. */
 export function isDenial({ code }: KvorumError): boolean {
   return DENIALS.has(code);
 }

@@ -1,9 +1,9 @@
 /**
- * What an operator does with members that etcd's API has no call for: any member may be asked.
+ * Operator actions that etcd's API lacks. Any member accepts them.
  *
- * - `PUT /ui/leader?to=ID`: has a member lead, by etcd's id of it.
- * - `PUT /ui/member?at=HOST:PORT[&replace=ID]`: adds a member, maybe in the place of another.
- * - `PUT /ui/log?level=LEVEL`: sets how much all members log.
+ * - `PUT /ui/leader?to=ID`: transfers leadership to the member with that etcd ID.
+ * - `PUT /ui/member?at=HOST:PORT[&replace=ID]`: adds a member, optionally replacing another.
+ * - `PUT /ui/log?level=LEVEL`: sets the log level of all members.
  */
 
 import { GATEWAY_TIMEOUT_MS, GrpcCode } from '../../../include/gateway.ts';
@@ -18,7 +18,7 @@ import { checkRoot } from '../v3/check-root.ts';
 import { NO_STEP, nodeIdOf } from '../v3/cluster.ts';
 import { answerJson } from './answer-json.ts';
 
-/** Answers when it leads. */
+/** Transfers leadership, and responds once the target is the leader. */
 export function moveLeader(node: NodeClient, exchange: Exchange): Promise<void> {
   return answerRoot(node, exchange, async (parameters, by) => {
     const target = await memberIn(node, parameters, 'to');
@@ -26,7 +26,10 @@ export function moveLeader(node: NodeClient, exchange: Exchange): Promise<void> 
   });
 }
 
-/** Answers when the change has begun: an old one goes when the new one can vote. */
+/**
+ * Adds a member, and responds once the change has started. A replaced member is removed when the
+ * new one can vote.
+ */
 export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
   return answerRoot(node, exchange, async (parameters, { asker }) => {
     const { host: address, port } = parseEndpoint(parameters.get('at') ?? '');
@@ -35,12 +38,12 @@ export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
       const id = await memberIn(node, parameters, 'replace');
       steps.push({ ...NO_STEP, kind: MemberStepKind.Remove, id });
     }
-    // It takes its course, whoever waits for it.
+    // The change continues even if the client disconnects.
     await node.request({ type: FrameType.MemberChange, body: { steps, force: false } }, { asker });
   });
 }
 
-/** Answers when all members of `places` that answer log so. */
+/** Sets the log level on every member that `findPlaces` returns, then responds. */
 export function setLevel(
   node: NodeClient,
   exchange: Exchange,
@@ -67,7 +70,7 @@ function answerRoot(
   });
 }
 
-/** The member that a parameter names by etcd's id. */
+/** Returns the node ID for the etcd member ID in a query parameter. */
 function memberIn(node: NodeClient, parameters: URLSearchParams, name: string): Promise<number> {
   const id = parameters.get(name) ?? '';
   if (!/^\d{1,20}$/.test(id)) throw new RpcError(GrpcCode.InvalidArgument, `${name}: not an id`);

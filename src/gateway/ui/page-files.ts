@@ -1,12 +1,12 @@
 /**
- * The files that a browser loads: of the pages of the cluster at `/ui/`, and of the laboratory at
- * `/ui/lab/`, which asks the node for nothing else. Either is read when the first browser comes.
+ * Serves the static files of the web UI at `/ui/` and of the laboratory at `/ui/lab/`, which makes
+ * no other requests to the node. Each bundle is loaded on first use.
  */
 
 import { answerText, answerWith, type Exchange, type HttpHeaders } from '../http/exchange.ts';
 import type { Page } from '../http/pages.ts';
 
-/** Nothing but what the node itself serves: no script in a value can run, nothing is sent away. */
+/** Same-origin CSP: a script in a stored value cannot run, and no data can be sent elsewhere. */
 const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; " +
   "connect-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
@@ -28,7 +28,7 @@ const BUNDLES: readonly (readonly [
   ['/ui/lab/', () => import('#lab'), ['index.html', 'main.js', 'main.css', 'simulator.js']],
 ];
 
-/** All of them by path; the one of a folder is its index. */
+/** Returns a handler per file path. A folder's path serves its index.html. */
 export function filePages(): readonly (readonly [path: string, page: Page])[] {
   return BUNDLES.flatMap(([folder, load, names]) =>
     names.map((name): readonly [string, Page] => {

@@ -1,8 +1,8 @@
 /**
- * What members say of themselves, put together to what the page of the live Raft draws.
+ * Combines the members' observations into the views that the web UI's live Raft page draws.
  *
- * Members count their messages from some moment on, so what they sent since the view before is what
- * is new. One that began to count anew is believed from there.
+ * Members report cumulative message counts, so each view shows the difference from the previous
+ * one. A count that has decreased is treated as restarted from zero.
  */
 
 import { MessageType, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
@@ -14,16 +14,16 @@ import type {
 } from '../../../include/raft-view.ts';
 import type { Observation, ObservedTraffic } from '../../../include/rpc.ts';
 
-/** A member, and what it said last. */
+/** A member and its latest observation. */
 export type Seen = {
   readonly id: NodeId;
-  /** Undefined while it does not answer. */
+  /** Undefined while the member is unreachable. */
   readonly seen: (Observation & { readonly term: number }) | undefined;
-  /** Milliseconds since it said that. */
+  /** Age of the observation. */
   readonly ageMs: number;
 };
 
-/** Roles as they are shown. */
+/** Display names of the Raft roles. */
 export const ROLE_NAMES: Readonly<Record<Role, string>> = {
   [Role.Follower]: 'follower',
   [Role.PreCandidate]: 'pre-candidate',
@@ -33,7 +33,7 @@ export const ROLE_NAMES: Readonly<Record<Role, string>> = {
 
 type Meaning = readonly [kind: RaftMessageKind, isReply: boolean];
 
-/** What messages are about, and whether they answer. */
+/** For each message type, its display category and whether it is a reply. */
 export const MEANINGS: Readonly<Record<MessageType, Meaning>> = {
   [MessageType.PreVote]: ['vote', false],
   [MessageType.PreVoteReply]: ['vote', true],
@@ -49,16 +49,16 @@ export const MEANINGS: Readonly<Record<MessageType, Meaning>> = {
   [MessageType.Snapshot]: ['entries', false],
 };
 
-/** Whether a message says no: only answers do. A heartbeat marked so asks for none. */
+/** Returns true for a rejection, which only replies can be. A marked heartbeat wants no reply. */
 export function isNo(type: MessageType, isMarked: boolean): boolean {
   return isMarked && MEANINGS[type][1];
 }
 
-/** Puts views together, each with what is new since the one before. */
+/** Builds successive views, each with the changes since the previous one. */
 export class RaftViews {
   #before: ReadonlyMap<NodeId, Observation> = new Map();
 
-  /** The next view. @param members ascending by id */
+  /** Returns the next view. @param members sorted by ID */
   next(atMs: number, members: readonly Seen[]): RaftView {
     const before = this.#before;
     const now = new Map<NodeId, Observation & { readonly term: number }>();
@@ -71,20 +71,20 @@ export class RaftViews {
   }
 }
 
-/** A member that does not answer, but for its id. */
+/** The view of an unreachable member, without its ID. */
 export const AWAY = {
   ...{ role: 'unreachable', term: 0, log: [], commitIndex: 0, appliedIndex: 0, readRounds: 0 },
   ...{ receivedCount: 0, unreached: [], voters: [], outgoing: [], snapshots: [] },
 } as const;
 
-/** The leader that counts: one that was cut off may not know yet that there is another. */
+/** Returns the leader with the highest term. A partitioned leader may not know it is deposed. */
 function leadingOf(
   seen: readonly (Observation & { readonly term: number })[],
 ): Observation | undefined {
   return seen.filter(({ role }) => role === Role.Leader).sort((a, b) => b.term - a.term)[0];
 }
 
-/** @param learners as the leader has them: a member that joins does not know it is one */
+/** Builds a member's view. @param learners from the leader; a joining learner lacks this list */
 function memberView(
   { id, seen, ageMs }: Seen,
   before: Observation | undefined,
@@ -123,7 +123,7 @@ function newlyReceived({ traffic }: Observation, before: Observation): number {
   return Math.max(0, sum(traffic) - sum(before.traffic));
 }
 
-/** What a member sent since the view before; nothing in the first, which has nothing to compare. */
+/** Returns the messages a member sent since the previous view; none if there is no such view. */
 function newMessages(
   from: NodeId,
   { traffic }: Observation,

@@ -1,6 +1,6 @@
 /**
- * The pages at `/ui/` for people: files made of `src/ui/`, and what only they ask. All else they
- * ask as any client does, of the JSON gateway, at `/ui/v3/…` where their cookie counts.
+ * The web UI at `/ui/`: the files built from `src/ui/` and the endpoints that only it uses. For
+ * everything else, it calls the JSON gateway at `/ui/v3/…`, where its cookie is accepted.
  */
 
 import type { Callers } from '../calls/callers.ts';
@@ -17,20 +17,20 @@ import { createLoadPage } from './load-page.ts';
 import { addMember, moveLeader, setLevel } from './member-pages.ts';
 import { filePages } from './page-files.ts';
 
-/** What the pages tell of. */
+/** The data sources of the web UI. */
 export type UiSources = {
   readonly node: NodeClient;
   readonly callers: Callers;
   readonly streams: WatchStreams;
   readonly siblings: Siblings;
-  /** Of a development cluster: without it nothing can be broken. */
+  /** Fault injection for a development cluster; undefined disables it. */
   readonly faults: FaultSwitch | undefined;
 };
 
-/** Pages that can be said by name: `/ui/keys`. */
+/** Web UI sections that have a direct URL, such as `/ui/keys`. */
 const NAMES = ['keys', 'raft', 'operate', 'users'] as const;
 
-/** Makes the pages; `close` ends what they do by themselves. */
+/** Creates the web UI's endpoints. `close` stops their background polling. */
 export function createUiPages({ node, callers, streams, siblings, faults }: UiSources): {
   readonly pages: Pages;
   readonly close: () => void;
@@ -72,7 +72,7 @@ export function createUiPages({ node, callers, streams, siblings, faults }: UiSo
   return { pages, close };
 }
 
-/** Sends who reads HTML to the pages; to anybody else there is nothing here, as with etcd. */
+/** Redirects browsers to the web UI. Other clients get a 404, as from etcd. */
 function sendBrowser(exchange: Exchange): void {
   const isBrowser = exchange.header('accept')?.includes('text/html') === true;
   if (isBrowser) answerWith(exchange, 302, { location: '/ui/' }, '');
