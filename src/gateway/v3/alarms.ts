@@ -1,4 +1,4 @@
-/** etcd's alarms: what is wrong with members. */
+/** etcd's Alarm method, and the errors that Status reports. */
 
 import { GrpcCode } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES, type Alarm, AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
@@ -12,10 +12,10 @@ import type { AlarmRequest, AlarmResponse } from '../schema/maintenance.ts';
 import { checkRoot } from './check-root.ts';
 import { nodeIdOf } from './cluster.ts';
 
-/** The action GET. */
+/** The GET action. */
 const LIST = 0;
 
-/** Stands for any kind of alarm. */
+/** The alarm type NONE, which matches any alarm when listing. */
 const ANY_KIND = 0;
 
 /** The alarms that etcd's AlarmType can express, with their names. */
@@ -65,7 +65,7 @@ function alarmResponse(
   return { header: node.header(reply), alarms };
 }
 
-/** What is wrong, in etcd's words. */
+/** Returns the `errors` of a Status response in etcd's format: no leader, and active alarms. */
 export function errorsOf(node: NodeClient, { leader, alarms }: NodeStatus): string[] {
   const noLeader = leader === NO_NODE ? [new KvorumError(ErrorCode.NoLeader).message] : [];
   const raised = alarms.map(

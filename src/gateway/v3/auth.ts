@@ -1,7 +1,7 @@
 /**
- * etcd's Auth: logins, users, roles and what they may do.
+ * etcd's Auth service: authentication, users, roles and permissions.
  *
- * What etcd does not know is not told: rules that forbid, and that ranges are answered in part.
+ * kvorum's extensions are not exposed here: deny rules and partially permitted range reads.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -37,13 +37,13 @@ import type { ResponseHeader } from '../schema/header.ts';
 import { checkRoot } from './check-root.ts';
 import { decodeHashedPassword, UNUSABLE_HASH } from './password-fields.ts';
 
-/** Makes the hash of a password. */
+/** Hashes a password. */
 export type HashPassword = (password: string) => Promise<string>;
 
 /**
- * Adds the service.
+ * Registers the Auth service.
  *
- * @param hash makes the hash of a password, off the loop
+ * @param hash hashes a password off the event loop
  */
 export function addAuth(methods: Methods, node: NodeClient, hash: HashPassword): void {
   addStatus(methods, node);
@@ -51,7 +51,7 @@ export function addAuth(methods: Methods, node: NodeClient, hash: HashPassword):
   addRoles(methods, node);
 }
 
-/** A method that changes something, and what that is. */
+/** Registers a method that changes auth state. `requestOf` builds its native request. */
 function change<Request>(
   methods: Methods,
   node: NodeClient,
@@ -65,14 +65,14 @@ function change<Request>(
   });
 }
 
-/** Asks about users and roles as of now: a node answers as far as it has got. */
+/** Queries users and roles linearizably. On its own, a node would return its local state. */
 export async function askAuth(
   node: NodeClient,
   question: AuthQuestion,
   name: string,
   by: Behalf,
 ): Promise<AuthAskReply> {
-  // A read that its cluster confirms: behind it the node knows all that was answered before.
+  // After a linearizable read, the local node has applied every acknowledged change.
   await node.askOwn({ type: FrameType.MemberList, body: { serializable: false } });
   const body = { question, name };
   return node.askOwn({ type: FrameType.AuthAsk, body }, GATEWAY_TIMEOUT_MS, by);
@@ -85,7 +85,7 @@ function addStatus(methods: Methods, node: NodeClient): void {
   }));
   change(methods, node, AuthService.AuthDisable, () => ({ action: AuthAction.Disable }));
   methods.answering(AuthService.AuthStatus, async () => {
-    // Whoever wants to log in has to know.
+    // Needs no credentials: a client must be able to find out whether it has to log in.
     const { status, ...reply } = await askAuth(node, AuthQuestion.Status, '', GATEWAY);
     const { isEnabled: enabled, revision: authRevision } = status;
     return { header: node.header(reply), enabled, authRevision };
@@ -182,7 +182,7 @@ function addRoles(methods: Methods, node: NodeClient): void {
   });
 }
 
-/** @returns undefined when there is none, or of no known type */
+/** Converts a permission. Returns undefined if it is missing or has an unknown type. */
 function permissionIn(message: PermissionMessage | undefined): Permission | undefined {
   const type = Object.values(PermissionType).find((each) => each === message?.permType);
   if (message === undefined || type === undefined) return undefined;

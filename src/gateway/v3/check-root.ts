@@ -1,4 +1,4 @@
-/** Whether a call may do what only root may, where no request to the node says so by itself. */
+/** Checks for root permission where no request to the node would enforce it. */
 
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { AuthQuestion, ROOT } from '../../../include/kvstore.ts';
@@ -7,8 +7,8 @@ import type { Behalf } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
 /**
- * Asks the node what it tells nobody else, while users count: about the user root, who is there
- * then. Rejects with why not.
+ * Rejects unless the caller has root permission or authentication is disabled. It looks up the user
+ * root, which is a root-only query. That user always exists when authentication is enabled.
  */
 export async function checkRoot(node: NodeClient, by: Behalf): Promise<void> {
   const body = { question: AuthQuestion.UserGet, name: ROOT };

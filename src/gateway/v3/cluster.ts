@@ -1,4 +1,4 @@
-/** etcd's Cluster: who the members are, and changing that. */
+/** etcd's Cluster service: lists and changes the membership. */
 
 import { GrpcCode } from '../../../include/gateway.ts';
 import {
@@ -28,7 +28,7 @@ import { ClusterService, type Member } from '../schema/cluster.ts';
 import type { ResponseHeader } from '../schema/header.ts';
 import { checkRoot } from './check-root.ts';
 
-/** A step that says nothing yet. */
+/** Default values for the fields of a membership change step. */
 export const NO_STEP: Omit<MemberStep, 'kind'> = {
   id: NO_NODE,
   name: '',
@@ -38,7 +38,7 @@ export const NO_STEP: Omit<MemberStep, 'kind'> = {
   isLearner: false,
 };
 
-/** Adds the service. */
+/** Registers the Cluster service. */
 export function addCluster(methods: Methods, node: NodeClient): void {
   methods.answering(ClusterService.MemberList, async ({ linearizable }, call) => {
     const body = { serializable: !linearizable };
@@ -82,7 +82,7 @@ export function addCluster(methods: Methods, node: NodeClient): void {
   });
 }
 
-/** The node that etcd's clients call by this id. @throws KvorumError MemberNotFound */
+/** Returns the node ID for an etcd member ID. @throws KvorumError MemberNotFound */
 export async function nodeIdOf(node: NodeClient, memberId: bigint): Promise<NodeId> {
   const body = { serializable: true };
   const reply = await node.request({ type: FrameType.MemberList, body }, GATEWAY);
@@ -92,19 +92,19 @@ export async function nodeIdOf(node: NodeClient, memberId: bigint): Promise<Node
   return found.id;
 }
 
-/** Changes the members by one step. */
+/** Requests a membership change of one step. */
 export function changeMembers(node: NodeClient, asker: SpokenFor | undefined, step: MemberStep) {
   const body = { steps: [step], force: false };
-  // It takes its course, whoever waits for it.
+  // The change continues even if the client disconnects.
   return node.request({ type: FrameType.MemberChange, body }, { asker });
 }
 
-/** What these methods say of the cluster: no revision. */
+/** Builds the header of a Cluster response, which carries no revision. */
 function headerOf(node: NodeClient, reply: ReplyHeader): ResponseHeader {
   return { ...node.header(reply), revision: 0 };
 }
 
-/** Members as etcd says them, ascending by id. */
+/** Returns the members in etcd's format, sorted by ID. */
 export function membersOf(node: NodeClient, reply: MembersReport): Member[] {
   return rosterOf(reply)
     .members.map((record) => memberOf(node, record, reply))
@@ -124,7 +124,7 @@ function memberOf(node: NodeClient, record: MemberRecord, reply: MembersReport):
   };
 }
 
-/** What is known of each member. */
+/** Returns the member records of a report, or an empty roster if it has none. */
 export function rosterOf({ configuration }: MembersReport): Roster {
   return configuration.roster ?? { nextId: 0, members: [] };
 }

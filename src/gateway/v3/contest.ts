@@ -1,7 +1,8 @@
 /**
- * What locks and elections have in common: keys under a prefix, each hanging on its contender's
- * lease; the oldest one holds, the others wait for those before them to go (etcd's concurrency
- * package, so that clients that use it themselves contend with those that ask the server).
+ * The queue behind locks and elections. Each contender has a key under a common prefix, attached to
+ * its lease. The oldest key is the holder, and each other contender waits for its predecessor's
+ * deletion. This matches etcd's concurrency package, so clients that use that package contend
+ * correctly with clients that use the server's Lock and Election services.
  */
 
 import { GrpcCode } from '../../../include/gateway.ts';
@@ -32,12 +33,12 @@ import { prefixEnd } from '../../client/requests/key-requests.ts';
 import { type Call, RpcError, statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
-/** Seconds of the lease that a contender without one is given; nobody renews it. */
+/** TTL of the lease granted to a contender that has none. It is never renewed. */
 const LEASE_SECONDS = 60;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** At which node somebody contends, and who that is. */
+/** A contender's principal and the node that serves it. */
 export type Party = { readonly node: NodeClient; readonly asker: SpokenFor | undefined };
 
 /** A contender's key in the queue of a lock or an election. */
@@ -52,7 +53,7 @@ export type Claim = {
   readonly head: ReplyHeader;
 };
 
-/** Joins the queue of a name, or finds the place that the lease already has in it. */
+/** Joins the queue for a name, or finds the lease's existing key in that queue. */
 export async function claim(
   party: Party,
   request: { readonly name: Buffer; readonly lease: bigint },
@@ -74,7 +75,7 @@ export async function leaseOrGrant(party: Party, lease: bigint): Promise<bigint>
   return (await party.node.request({ type: FrameType.LeaseGrant, body }, party)).id;
 }
 
-/** What all keys of a name start with. */
+/** Returns the prefix of all queue keys for a name. */
 export function prefixOf(name: Buffer): Buffer {
   return Buffer.concat([name, Buffer.from('/')]);
 }
@@ -101,7 +102,7 @@ export async function waitForTurn(
       await waitForDeletion(party, predecessor.key, look.revision + 1, call);
     }
   } catch (error) {
-    void withdraw(party, own).catch(() => undefined); // the key then ends with its lease
+    void withdraw(party, own).catch(() => undefined); // expires with its lease instead
     throw error;
   }
   await withdraw(party, own);
@@ -145,7 +146,7 @@ function firstPairOf({ results: [first] }: TxnReply): KeyValue | undefined {
   return first?.kind === OpKind.Range ? first.result.kvs[0] : undefined;
 }
 
-/** The oldest pair under a prefix. */
+/** Reads the oldest key-value pair under a prefix. */
 export async function readOldest(
   party: Party,
   prefix: Buffer,
@@ -156,7 +157,7 @@ export async function readOldest(
   return node.request({ type: FrameType.Range, body }, { asker, asks: call.asks });
 }
 
-/** A transaction on the condition that a key was created at a revision; 0: it is not there. */
+/** Runs a transaction conditional on a key's create revision. 0 means that the key is absent. */
 export async function ifCreatedAt(
   party: Party,
   key: Buffer,
@@ -180,24 +181,24 @@ function createdAt(key: Buffer, revision: number): Compare {
   };
 }
 
-/** Puts a key with a lease. */
+/** Builds an operation that puts a key with a lease. */
 export function putOp(key: Buffer, value: Buffer, lease: bigint): TxnOp {
   const flags = { prevKv: false, ignoreValue: false, ignoreLease: false };
   return { kind: OpKind.Put, request: { key, value, lease, ...flags } };
 }
 
-/** Reads a key. */
+/** Builds an operation that reads a key. */
 function getOp(key: Buffer): TxnOp {
   return { kind: OpKind.Range, request: rangeOf(key, NO_RANGE_END, {}) };
 }
 
-/** Deletes a key. */
+/** Builds an operation that deletes a key. */
 export function deleteOp(key: Buffer): TxnOp {
   const request = { key, rangeEnd: NO_RANGE_END, prevKv: false };
   return { kind: OpKind.DeleteRange, request };
 }
 
-/** Watches a key or prefix from a revision on. Close it. */
+/** Watches a key or range from a revision. The caller must close the watch. */
 export function watchFrom(
   party: Party,
   key: Buffer,
@@ -215,7 +216,7 @@ export function watchFrom(
   });
 }
 
-/** Runs what answers a call: all that goes wrong is Unknown, with etcd's text. */
+/** Runs a lock or election handler. Reports every error as Unknown, with etcd's message. */
 export function contest(
   node: NodeClient,
   call: Call<never>,
@@ -240,7 +241,7 @@ async function waitForDeletion(
   }
 }
 
-/** A request for the first pair under a prefix, by create revision. */
+/** Builds a request for the first pair under a prefix, sorted by create revision. */
 function firstByCreation(prefix: Buffer, how: Partial<RangeRequest>): RangeRequest {
   return rangeOf(prefix, prefixEnd(prefix), { limit: 1, sortTarget: SortTarget.Create, ...how });
 }

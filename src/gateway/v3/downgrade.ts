@@ -1,6 +1,6 @@
 /**
- * etcd's Downgrade. Its versions are those of the etcd that this claims to be: the minor release
- * before that stands for kvorum's release before.
+ * etcd's Downgrade method. It uses the version numbers of the emulated etcd release: etcd's
+ * previous minor release stands for kvorum's previous release.
  */
 
 import { type EtcdRelease, GrpcCode } from '../../../include/gateway.ts';
@@ -12,7 +12,7 @@ import { type Call, RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { DowngradeInfo, DowngradeRequest, DowngradeResponse } from '../schema/maintenance.ts';
 
-/** Answers a request; `version` is the cluster's as it was before. */
+/** Handles a Downgrade request. The response has the cluster version from before the request. */
 export async function answerDowngrade(
   node: NodeClient,
   release: EtcdRelease,
@@ -28,12 +28,12 @@ export async function answerDowngrade(
   const body = { action: known, version: isCancel ? 0 : await targetOf(node, release, target) };
   const reply = await node.request({ type: FrameType.Downgrade, body }, call);
   const minor = reply.clusterVersion < PROTOCOL_VERSION ? release.before : release.minor;
-  // 3.5 has the patch level in it.
+  // etcd 3.5 includes the patch level.
   const version = release.isBefore36 ? `${minor}.0` : minor;
   return { header: node.header(reply), version };
 }
 
-/** What Status says: whether members of the release before can be in the cluster. */
+/** Returns the downgrade state for Status: whether the cluster can run the previous release. */
 export function downgradeInfo(
   { clusterVersion, protocolVersion }: NodeStatus,
   { before }: EtcdRelease,
@@ -54,7 +54,7 @@ async function requireDowngrade(
   if (!enabled) throw new KvorumError(ErrorCode.DowngradeNone);
 }
 
-/** The version of kvorum's protocol that etcd's version stands for. */
+/** Returns the kvorum protocol version that corresponds to an etcd target version. */
 async function targetOf(node: NodeClient, release: EtcdRelease, version: string): Promise<number> {
   const minor = /^(\d+\.\d+)(?:\.\d+\S*)?$/.exec(version)?.[1];
   if (minor === undefined) {

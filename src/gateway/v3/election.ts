@@ -1,4 +1,4 @@
-/** etcd's Election: who leads under a name, on behalf of its client. */
+/** etcd's Election service: runs leader elections on behalf of clients. */
 
 import { GrpcCode } from '../../../include/gateway.ts';
 import { EventKind, NO_RANGE_END } from '../../../include/kvstore.ts';
@@ -32,7 +32,7 @@ import { pairOf } from './kv-responses.ts';
 
 const NOT_LEADER = 'election: not leader';
 
-/** Adds the service. */
+/** Registers the Election service. */
 export function addElection(methods: Methods, node: NodeClient): void {
   methods.blocking(ElectionService.Campaign, (request, call) => {
     contest(node, call, (party) => campaign(party, request, call));
@@ -94,7 +94,7 @@ function resign(party: Party, { key, rev }: LeaderKey): Promise<ReplyHeader> {
   return ifCreatedAt(party, key, rev, [deleteOp(key)]);
 }
 
-/** Sends who leads, each change of what the leader says, and each new leader. */
+/** Streams the current leader, each value that it proclaims, and each new leader. */
 async function observe(party: Party, name: Buffer, call: Call<LeaderResponse>): Promise<void> {
   const prefix = prefixOf(Buffer.from(name));
   const send = (header: ReplyHeader['revision'], kv: KeyValue): void =>
@@ -112,7 +112,7 @@ async function observe(party: Party, name: Buffer, call: Call<LeaderResponse>): 
     for await (const { events } of watch) {
       const put = events.find((event) => event.kind === EventKind.Put);
       if (key === undefined && put === undefined) continue;
-      if (key === undefined) break; // the first one: it is read as the oldest
+      if (key === undefined) break; // the first candidate: the outer loop reads it
       // A put after the deletion is a new campaign, which starts at the back of the queue.
       const deletion = events.findIndex((event) => event.kind === EventKind.Delete);
       const proclaimed = deletion < 0 ? events : events.slice(0, deletion);
@@ -122,7 +122,7 @@ async function observe(party: Party, name: Buffer, call: Call<LeaderResponse>): 
   }
 }
 
-/** The leader that a request names. */
+/** Returns the request's leader key. @throws RpcError if it is missing */
 function leaderOf(leader: LeaderKey | undefined): LeaderKey {
   if (leader !== undefined) return leader;
   throw new RpcError(GrpcCode.Unknown, '"leader" field must be provided');

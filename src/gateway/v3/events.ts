@@ -1,6 +1,6 @@
 /**
- * Events as etcd has them. Watches that see the same are told the same list of the node's: its
- * bytes are then written once for all of them.
+ * Converts watch events to etcd's format. Watches that match the same events receive the same list
+ * object from the node, so it is encoded once for all of them.
  */
 
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
@@ -9,10 +9,10 @@ import type { Event } from '../schema/mvccpb.ts';
 import { WatchResponse } from '../schema/watch.ts';
 import { pairOf } from './kv-responses.ts';
 
-/** The list asked for last, and its bytes. Pins that one list. */
+/** Cache of the last list and its encoding. It keeps that one list in memory. */
 let last: { readonly events: readonly WatchEvent[]; readonly bytes: Buffer } | undefined;
 
-/** The bytes of a node's list, as a field of WatchResponse: to be read only. */
+/** Encodes events as a field of WatchResponse. The result is shared and must not be modified. */
 export function encodeEvents(events: readonly WatchEvent[]): Buffer {
   if (last?.events !== events) {
     last = { events, bytes: encodeField(WatchResponse, 'events', eventsOf(events)) };
@@ -20,7 +20,7 @@ export function encodeEvents(events: readonly WatchEvent[]): Buffer {
   return last.bytes;
 }
 
-/** The events of a node's list. */
+/** Converts a node's events to etcd's. */
 export function eventsOf(events: readonly WatchEvent[]): Event[] {
   return events.map(eventOf);
 }

@@ -1,7 +1,7 @@
 /**
- * gRPC's health service. The server is SERVING unless its node does not answer or its disk does not
- * complete writes. As in etcd, a missing leader and other alarms do not count: clients that balance
- * by health must still reach a member to delete keys or disarm an alarm.
+ * gRPC's health service. The server is SERVING unless its node does not respond or its disk does
+ * not complete writes. As in etcd, a missing leader and other alarms do not count: clients that
+ * balance by health must still reach a member to delete keys or disarm an alarm.
  */
 
 import { GrpcCode, LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
@@ -17,12 +17,12 @@ const SERVING = 1;
 const NOT_SERVING = 2;
 const SERVICE_UNKNOWN = 3;
 
-/** Milliseconds between two checks of the node while any client watches its health. */
+/** Interval between checks of the node while any client watches its health. */
 const WATCH_POLL_MS = 1_000;
 
 type Status = typeof SERVING | typeof NOT_SERVING;
 
-/** Adds the service. */
+/** Registers the Health service. */
 export function addHealth(methods: Methods, node: NodeClient, clock: Pick<Clock, 'every'>): void {
   const check = (): Promise<Status> =>
     node.askOwn({ type: FrameType.Status }, LIVE_TIMEOUT_MS).then(

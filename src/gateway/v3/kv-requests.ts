@@ -1,4 +1,4 @@
-/** Requests of etcd's KV as the node takes them. All of them throw RpcError, KvorumError. */
+/** Converts etcd KV requests to native requests. Invalid input throws RpcError or KvorumError. */
 
 import { GrpcCode } from '../../../include/gateway.ts';
 import {
@@ -31,7 +31,7 @@ const SORT_TARGETS: readonly SortTarget[] = Object.values(SortTarget);
 const RESULTS: readonly CompareResult[] = Object.values(CompareResult);
 const TARGETS: readonly CompareTarget[] = Object.values(CompareTarget);
 
-/** A range. */
+/** Converts a Range request. */
 export function rangeRequest(request: RangeRequest): NodeRangeRequest {
   const sortOrder = SORT_ORDERS[request.sort_order];
   const sortTarget = SORT_TARGETS[request.sort_target];
@@ -57,7 +57,7 @@ export function rangeRequest(request: RangeRequest): NodeRangeRequest {
   };
 }
 
-/** A put. */
+/** Converts a Put request. */
 export function putRequest(request: PutRequest) {
   return {
     key: request.key,
@@ -69,16 +69,16 @@ export function putRequest(request: PutRequest) {
   };
 }
 
-/** A deletion. */
+/** Converts a DeleteRange request. */
 export function deleteRequest(request: DeleteRangeRequest) {
   return { key: request.key, rangeEnd: request.range_end, prevKv: request.prev_kv };
 }
 
 /**
- * A transaction.
+ * Converts a Txn request.
  *
- * @param opsMax how many compares, and operations of either branch, it may have: what the one
- *   around it leaves over
+ * @param opsMax the limit on its compares and on the operations of each branch; a nested
+ *   transaction gets what remains of its parent's limit
  */
 export function txnRequest(request: TxnRequest, opsMax: number, depth = 1): NodeTxnRequest {
   const { compare, success, failure } = request;
@@ -105,11 +105,11 @@ function operationOf(op: RequestOp, opsMax: number, depth: number): TxnOp {
   if (op.request_txn !== undefined) {
     return { kind: OpKind.Txn, request: txnRequest(op.request_txn, opsMax, depth + 1) };
   }
-  // What etcd says of an operation that is none.
+  // This is etcd's error for an empty operation.
   throw new RpcError(GrpcCode.InvalidArgument, 'etcdserver: key not found');
 }
 
-/** A compare. A member of the union that is not its target's counts as zero. */
+/** Converts a compare. A union member that does not match the target is treated as zero. */
 function compareOf(compare: Compare): NodeCompare {
   const result = RESULTS[compare.result];
   const target = TARGETS[compare.target];

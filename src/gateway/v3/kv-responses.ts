@@ -1,4 +1,4 @@
-/** What a node answers, as etcd's KV says it. */
+/** Converts native replies to etcd KV responses. */
 
 import {
   type DeleteRangeResult,
@@ -19,7 +19,7 @@ import type {
 } from '../schema/kv.ts';
 import type { KeyValue } from '../schema/mvccpb.ts';
 
-/** A pair. */
+/** Converts a key-value pair. */
 export function pairOf(kv: NodeKeyValue): KeyValue {
   return {
     key: kv.key,
@@ -31,7 +31,7 @@ export function pairOf(kv: NodeKeyValue): KeyValue {
   };
 }
 
-/** The answer to a range. */
+/** Builds a Range response. */
 export function rangeResponse(
   header: ResponseHeader | undefined,
   { kvs, more, count }: Omit<RangeResult, 'revision'>,
@@ -39,7 +39,7 @@ export function rangeResponse(
   return { header, kvs: kvs.map(pairOf), more, count };
 }
 
-/** The answer to a put. */
+/** Builds a Put response. */
 export function putResponse(
   header: ResponseHeader | undefined,
   { prevKv }: Omit<PutResult, 'revision'>,
@@ -47,7 +47,7 @@ export function putResponse(
   return { header, prev_kv: prevKv === undefined ? undefined : pairOf(prevKv) };
 }
 
-/** The answer to a deletion. */
+/** Builds a DeleteRange response. */
 export function deleteResponse(
   header: ResponseHeader | undefined,
   { deleted, prevKvs }: Omit<DeleteRangeResult, 'revision'>,
@@ -55,7 +55,7 @@ export function deleteResponse(
   return { header, deleted, prev_kvs: prevKvs.map(pairOf) };
 }
 
-/** The answer to a transaction. */
+/** Builds a Txn response. */
 export function txnResponse(
   header: ResponseHeader | undefined,
   { succeeded, results }: Omit<TxnResult, 'revision'>,
@@ -63,7 +63,7 @@ export function txnResponse(
   return { header, succeeded, responses: results.map(operationResponse) };
 }
 
-/** The answer to an operation: its head has the revision only, a nested transaction's nothing. */
+/** Builds an operation's response. Its header has only a revision, which is 0 for a nested Txn. */
 function operationResponse(op: TxnOpResult): ResponseOp {
   const response: ResponseOp = {
     response_range: undefined,

@@ -1,4 +1,4 @@
-/** etcd's KV: reads, writes and transactions, each one native request. */
+/** etcd's KV service: maps reads, writes and transactions to native requests. */
 
 import { PAGE_BYTES } from '../../../include/client.ts';
 import {
@@ -27,7 +27,7 @@ import {
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from './kv-requests.ts';
 import { deleteResponse, pairOf, putResponse, rangeResponse, txnResponse } from './kv-responses.ts';
 
-/** Adds the service. */
+/** Registers the KV service. */
 export function addKv(methods: Methods, node: NodeClient): void {
   methods.unary(KVService.Put, (request, call) => {
     node.ask(
@@ -39,7 +39,7 @@ export function addKv(methods: Methods, node: NodeClient): void {
   });
   methods.unary(KVService.Range, (request, call) => {
     attempt(call, () => {
-      // A list is passed on as its node writes it, where the call takes that.
+      // For a multi-key range over gRPC, the node encodes the pairs and they pass through as is.
       const asMessages = request.range_end.length > 0 && call.sendEncoded !== undefined;
       const range = rangeRequest(request);
       node.read(
@@ -84,7 +84,7 @@ export function addKv(methods: Methods, node: NodeClient): void {
   });
 }
 
-/** @param messages the pairs, where the node has written them as etcd does */
+/** Sends a Range response. @param messages the pairs, if the node encoded them as protobuf */
 function answerRange(
   call: Call<RangeResponse>,
   response: RangeResponse,
@@ -95,7 +95,7 @@ function answerRange(
   call.end(OK);
 }
 
-/** Does what may refuse the request. */
+/** Runs `run` and fails the call if it throws. */
 function attempt(call: Call<never>, run: () => void): void {
   try {
     run();
@@ -105,7 +105,7 @@ function attempt(call: Call<never>, run: () => void): void {
 }
 
 /**
- * A range in pages of one revision: pairs as they come, and header, more and count in the last.
+ * Streams a range in pages, all at one revision. Only the last has `header`, `more` and `count`.
  */
 async function streamRange(
   node: NodeClient,
@@ -157,7 +157,7 @@ async function streamRange(
   }
 }
 
-/** Resolves when what was sent has left; when the call ends as well. */
+/** Resolves when the queued responses have been sent. Rejects if the call ends first. */
 async function drained(call: Call<never>): Promise<void> {
   if (call.queuedBytes === 0) return;
   await new Promise<void>((resolve) => {

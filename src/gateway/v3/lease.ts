@@ -1,4 +1,4 @@
-/** etcd's Lease. */
+/** etcd's Lease service. */
 
 import { FrameType } from '../../../include/rpc.ts';
 import type { Methods } from '../calls/methods.ts';
@@ -6,7 +6,7 @@ import type { NodeClient } from '../calls/node-client.ts';
 import { LeaseService } from '../schema/lease.ts';
 import { KeepAlives } from './keep-alives.ts';
 
-/** Adds the service. */
+/** Registers the Lease service. */
 export function addLease(methods: Methods, node: NodeClient): void {
   methods.answering(LeaseService.LeaseGrant, async ({ ID: id, TTL: ttlSeconds }, call) => {
     const body = { id, ttlSeconds };

@@ -1,4 +1,4 @@
-/** etcd's Lock: a mutex that the member waits for on behalf of its client. */
+/** etcd's Lock service: a mutex that the member acquires on behalf of its client. */
 
 import { NO_RANGE_END } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
@@ -10,7 +10,7 @@ import { claim, contest, type Party, waitForTurn } from './contest.ts';
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** Adds the service. */
+/** Registers the Lock service. */
 export function addLock(methods: Methods, node: NodeClient): void {
   methods.blocking(LockService.Lock, (request, call) => {
     contest(node, call, (party) => lock(party, request, call));

@@ -1,4 +1,4 @@
-/** etcd's Maintenance: what an operator asks of a member. */
+/** etcd's Maintenance service: operator requests to a member. */
 
 import type { EtcdRelease } from '../../../include/gateway.ts';
 import { NO_NODE } from '../../../include/node.ts';
@@ -15,22 +15,22 @@ import { nodeIdOf } from './cluster.ts';
 import { answerDowngrade, downgradeInfo } from './downgrade.ts';
 import { answerSnapshot } from './snapshot.ts';
 
-/** Milliseconds that a node has to hash its history: a minute or two for 30 GB. */
+/** Timeout for hashing a node's history, which takes a minute or two for 30 GB. */
 const HASH_TIMEOUT_MS = 600_000;
 
-/** Adds the service. @param release what it claims to be */
+/** Registers the Maintenance service. @param release the etcd release that the gateway reports */
 export function addMaintenance(methods: Methods, node: NodeClient, release: EtcdRelease): void {
   methods.answering(MaintenanceService.Status, async (_request, call) => {
     await checkRoot(node, call);
     return statusResponse(node, release, call);
   });
   methods.answering(MaintenanceService.Alarm, (request, call) => answerAlarm(node, request, call));
-  // Space that is free is used again without any stop: there is nothing to do.
+  // A no-op: the store reuses free space without a pause.
   methods.answering(MaintenanceService.Defragment, async (_request, call) => {
     await checkRoot(node, call);
     return { header: undefined };
   });
-  // Of the history only: what lies beside it differs from member to member.
+  // Hashes only the key history, because the other stored data differs between members.
   methods.answering(MaintenanceService.Hash, async (_request, call) => {
     const { hash, ...reply } = await hashKv(node, 0, call);
     return { header: node.header(reply), hash };
@@ -58,7 +58,7 @@ export function addMaintenance(methods: Methods, node: NodeClient, release: Etcd
   });
 }
 
-/** Asks the node itself, whose hash is meant. */
+/** Returns the hash of the local node's key history. */
 function hashKv(node: NodeClient, revision: number, call: Call<never>): Promise<HashKvReply> {
   return node.request({ type: FrameType.HashKv, body: { revision } }, call, HASH_TIMEOUT_MS);
 }

@@ -1,14 +1,14 @@
-/** Whether the node itself can be read from and written to. */
+/** Health probes of the local node's reads and disk writes. */
 
 import { AlarmKind, NO_RANGE_END, SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import type { NodeStatus } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
-/** The key that etcd's own health checks ask for. */
+/** The key that etcd's own health checks read. */
 const HEALTH_KEY: Buffer = Buffer.from('health');
 
-/** Reads a key, from the node's own state or through its cluster; rejects when that fails. */
+/** Performs a serializable or linearizable read on the local node. Rejects if it fails. */
 export async function isReadable(
   node: NodeClient,
   how: 'serializable' | 'linearizable',
@@ -24,7 +24,7 @@ export async function isReadable(
   await node.askOwn({ type: FrameType.Range, body }, timeoutMs);
 }
 
-/** Whether the node's own disk does not complete writes, because it hangs or is full. */
+/** Returns true if the node's own disk does not complete writes, because it hangs or is full. */
 export function isStalled({ nodeId, alarms }: NodeStatus): boolean {
   return alarms.some((alarm) => alarm.nodeId === nodeId && alarm.kind === AlarmKind.Stalled);
 }

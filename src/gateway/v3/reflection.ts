@@ -1,4 +1,4 @@
-/** gRPC's server reflection: the services and their messages, for tools without .proto files. */
+/** gRPC server reflection: describes services and messages to tools that lack .proto files. */
 
 import { GrpcCode } from '../../../include/gateway.ts';
 import { type Call, OK, type Receiver } from '../calls/call.ts';
@@ -13,7 +13,7 @@ import {
 } from '../schema/reflection-v1.ts';
 import { ServerReflectionService as ServiceV1Alpha } from '../schema/reflection-v1alpha.ts';
 
-/** The parts of google.protobuf.FileDescriptorProto that say what is in a file. */
+/** The fields of google.protobuf.FileDescriptorProto that list a file's contents. */
 type File = {
   name: string;
   package: string;
@@ -23,10 +23,10 @@ type File = {
   service: Service[];
 };
 
-/** An enumeration, or a method. */
+/** An enum or a method. */
 type Named = { name: string };
 
-/** A message with its enumerations. */
+/** A message and its nested enums. */
 type Described = { name: string; enum_type: Named[] };
 
 /** A service with its methods. */
@@ -71,7 +71,7 @@ const File: MessageType<File> = new MessageType(
 
 type Known = { readonly bytes: Buffer; readonly file: File };
 
-/** What the files define, found by names. Made when it is first asked for. */
+/** An index of the file descriptors by file name and by symbol. Built on first use. */
 class Index {
   readonly #byName: Map<string, Known> = new Map();
   readonly #bySymbol: Map<string, Known> = new Map();
@@ -85,7 +85,7 @@ class Index {
     }
   }
 
-  /** A file and all that it imports, itself first. */
+  /** Returns a file's descriptor, followed by those of its transitive imports. */
   byName(name: string): readonly Buffer[] | undefined {
     const first = this.#byName.get(name);
     return first === undefined ? undefined : this.#withImports(first);
@@ -119,7 +119,7 @@ function symbolsOf(file: File): string[] {
   ];
 }
 
-/** Adds the service, in both its versions. */
+/** Registers the reflection service, both v1 and v1alpha. */
 export function addReflection(methods: Methods): void {
   let index: Index | undefined;
   const find = (): Index => {
@@ -130,7 +130,7 @@ export function addReflection(methods: Methods): void {
     methods.stream(method, (call) => new Reflection(methods, find, call));
   };
   add(ServiceV1.ServerReflectionInfo);
-  // The versions differ in their packages only.
+  // The versions differ only in their package names.
   add({
     ...ServiceV1Alpha.ServerReflectionInfo,
     request: ServiceV1.ServerReflectionInfo.request,
@@ -138,7 +138,7 @@ export function addReflection(methods: Methods): void {
   });
 }
 
-/** One stream of questions. */
+/** Serves one reflection stream. */
 class Reflection implements Receiver<ServerReflectionRequest> {
   readonly #methods: Methods;
   readonly #index: () => Index;

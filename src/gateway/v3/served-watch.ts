@@ -1,13 +1,13 @@
 /**
- * One watch of a stream: from its creation, through all that happens to connections, to its end.
+ * One watch on a Watch stream, from creation to end. It survives reconnections to the node.
  *
  *   creating --accepted--> created --cancel-----------------> ended
- *      '--refused-----------'--compacted, or its node refuses--^
+ *      '--rejected----------'--compacted, or failed by node---^
  *
- * Where its client does not read it is stopped, and only when it has something to tell: one that
- * is quiet stays with its node, which knows that it misses nothing, whatever is compacted.
+ * If the client stops reading, a watch is paused only once it has events to deliver. An idle watch
+ * stays registered with the node, which knows that it has missed nothing, even after a compaction.
  *
- * Invariant: the revisions that it tells its owner never go back. They are the node's.
+ * Invariant: the revisions reported to the owner come from the node and never decrease.
  */
 
 import { WatchError, type WatchEvents } from '../../../include/client.ts';
@@ -18,18 +18,18 @@ import { WatchFlow, type WatchSink } from '../../client/operations/watch-flow.ts
 import type { NodeClient } from '../calls/node-client.ts';
 import type { WatchCreateRequest } from '../schema/watch.ts';
 
-/** Filters of a request. */
+/** Filter values of WatchCreateRequest. */
 const NO_PUT = 0;
 const NO_DELETE = 1;
 
-/** What an event adds to its bytes in a message, at most. */
+/** Upper bound on an event's encoding overhead, beyond its keys and values. */
 const EVENT_BYTES = 64;
 
-/** Whom a watch tells. */
+/** Receives a watch's events and state changes. */
 export type WatchOwner = {
-  /** It is there; `revision` is the node's current one. */
+  /** Called when the watch is created. `revision` is the node's current revision. */
   readonly onCreated: (watch: ServedWatch, revision: number) => void;
-  /** It was lost or held, and goes on. */
+  /** Called when the watch resumes after a disconnection or a pause. */
   readonly onAcceptedAgain: (watch: ServedWatch) => void;
   readonly onEvents: (
     watch: ServedWatch,
@@ -38,37 +38,37 @@ export type WatchOwner = {
     isFragment: boolean,
   ) => void;
   readonly onProgress: (watch: ServedWatch, revision: number) => void;
-  /** It was never there. */
+  /** Called if the watch's creation is rejected. */
   readonly onRefused: (watch: ServedWatch, error: KvorumError) => void;
   readonly onCompacted: (watch: ServedWatch, compactRevision: number) => void;
-  /** It was there, and its node tells it nothing any more. */
+  /** Called if the watch fails after it was created. */
   readonly onFailed: (watch: ServedWatch, error: KvorumError) => void;
-  /** Its client's wish is done; `revision` is the node's. */
+  /** Called when the client's cancellation is complete. `revision` is the node's revision. */
   readonly onCancelled: (watch: ServedWatch, revision: number) => void;
-  /** How much its client leaves unread. */
+  /** Returns the client's backlog level. */
   readonly backlog: () => Backlog;
 };
 
-/** How much a client leaves unread, and what its watches do. */
+/** Levels of a client's unread backlog, which determine the backpressure on its watches. */
 export const Backlog = {
-  /** Little: they tell what there is. */
+  /** Watches deliver events normally. */
   Small: 0,
-  /** Enough: each tells what it has been sent, and is paused. */
+  /** Each watch delivers the batch that it has received, then pauses. */
   Large: 1,
-  /** Too much: each leaves with its node what it has to tell, and is held. */
+  /** Each watch pauses without delivering, and gets those events from the node later. */
   Full: 2,
 } as const;
 /** One of the values of Backlog. */
 export type Backlog = (typeof Backlog)[keyof typeof Backlog];
 
-/** A watch. */
+/** A client's watch, backed by a watch on the local node. */
 export class ServedWatch implements WatchSink {
   readonly id: bigint;
-  /** Where its range begins. */
+  /** The start of the watched range. */
   readonly key: Buffer;
-  /** The newest revision that it was told of. */
+  /** The highest revision received from the node. */
   revision = 0;
-  /** Its creation was answered. */
+  /** Whether the node has confirmed the watch's creation. */
   isCreated = false;
 
   readonly #node: NodeClient;
@@ -85,7 +85,7 @@ export class ServedWatch implements WatchSink {
     request: WatchCreateRequest,
   ) {
     this.id = id;
-    // Copies: a watch outlives what its request came with.
+    // Copy the keys, because the watch outlives the request's buffer.
     this.key = Buffer.from(request.key);
     this.#node = node;
     this.#owner = owner;
@@ -109,34 +109,34 @@ export class ServedWatch implements WatchSink {
     });
   }
 
-  /** Whether the node tells it what happens. */
+  /** Whether the watch is currently receiving events from the node. */
   get isLive(): boolean {
     return this.#flow.isLive;
   }
 
-  /** The first revision that its client has not been told all of. */
+  /** The first revision that has not been fully delivered to the client. */
   get next(): number {
     return this.#flow.next;
   }
 
-  /** Asks the node for it. */
+  /** Registers the watch with the node. */
   start(): void {
     this.#flow.start();
   }
 
-  /** Ends it by its client's wish, once it is created; its owner is told when that is so. */
+  /** Cancels a created watch at the client's request, and notifies the owner when done. */
   cancel(): void {
     this.#flow.end(new KvorumError(ErrorCode.Stopped), (revision) => {
       this.#owner.onCancelled(this, Math.max(this.revision, revision));
     });
   }
 
-  /** Ends it without a word. */
+  /** Ends the watch without notifying the owner. */
   close(): void {
     this.#flow.end(new KvorumError(ErrorCode.Stopped));
   }
 
-  /** Goes on, where its client did not read. */
+  /** Resumes a watch that was paused by backpressure. */
   resume(): void {
     this.#flow.resume();
   }
@@ -176,7 +176,7 @@ export class ServedWatch implements WatchSink {
   }
 }
 
-/** Cuts events into what one message holds. */
+/** Splits events into fragments that each fit in one message. */
 function fragments(events: readonly WatchEvent[], bytesMax: number): (readonly WatchEvent[])[] {
   const parts: WatchEvent[][] = [];
   let part: WatchEvent[] = [];

@@ -1,9 +1,9 @@
 /**
- * etcd's Maintenance.Snapshot: the state of the node as etcd's database, which etcdctl and etcdutl
- * restore, and kvorum too.
+ * etcd's Maintenance.Snapshot: streams the node's state in etcd's database format, which etcdctl,
+ * etcdutl and kvorum can restore.
  *
- * As etcd does: pieces of at most 32 KiB, how much remains counting down to 0, and the checksum
- * alone in the last message.
+ * As in etcd, chunks are at most 32 KiB, `remaining_bytes` counts down to 0, and the last message
+ * holds only the checksum.
  */
 
 import { DIAL_TIMEOUT_MS } from '../../../include/client.ts';
@@ -15,7 +15,7 @@ import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { SnapshotResponse } from '../schema/maintenance.ts';
 
-/** Most bytes of a message's piece (etcd). */
+/** Maximum chunk size per message, as in etcd. */
 const BLOB_BYTES_MAX = 32 * 1024;
 
 /** Streams a snapshot of the node's own state. */
@@ -35,7 +35,7 @@ class SnapshotCall {
   readonly #version: string;
   readonly #call: Call<SnapshotResponse>;
   readonly #gone = new AbortController();
-  /** Goes on when the call has sent what waited. */
+  /** Resumes sending once the call's queue has drained. */
   #onDrained: (() => void) | undefined = undefined;
   #sentBytes = 0;
 
@@ -51,7 +51,7 @@ class SnapshotCall {
   }
 
   async run(): Promise<void> {
-    // Most gateways never send one.
+    // Imported lazily, since most gateways never send a snapshot.
     const { saveDatabase } = await import('../../etcd-files/store/export.ts');
     const { endpoint, clock, openStream, router } = this.#node;
     const { asker } = this.#call;

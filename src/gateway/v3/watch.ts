@@ -1,4 +1,4 @@
-/** etcd's Watch: a stream of requests that make and end watches, and what they see. */
+/** etcd's Watch service: streams on which clients create and cancel watches and get events. */
 
 import {
   STREAM_QUEUED_BYTES_MAX,
@@ -21,10 +21,10 @@ import {
 import { encodeEvents, eventsOf } from './events.ts';
 import { Backlog, ServedWatch, type WatchOwner } from './served-watch.ts';
 
-/** The id in answers that are no watch's. */
+/** The watch ID in responses that belong to no particular watch. */
 const NO_WATCH = -1n;
 
-/** How Go names the codes of errors that concern users. */
+/** grpc-go's status code names for authentication and authorization errors. */
 const GO_CODES: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.UserEmpty, 'InvalidArgument'],
   [ErrorCode.AuthOldRevision, 'InvalidArgument'],
@@ -32,26 +32,26 @@ const GO_CODES: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.InvalidAuthToken, 'Unauthenticated'],
 ]);
 
-/** What an empty key stands for. */
+/** The smallest key, which an empty key stands for. */
 const FIRST_KEY: Buffer = Buffer.from([0]);
 
-/** The streams that are open, each with the keys at which its watches begin. */
+/** The open Watch streams. Each reports the start keys of its watches. */
 export type WatchStreams = Set<{ readonly watchedKeys: () => readonly Buffer[] }>;
 
-/** Adds the service. @param streams gets those that are open */
+/** Registers the Watch service. @param streams kept up to date with the open streams */
 export function addWatch(methods: Methods, node: NodeClient, streams: WatchStreams): void {
   methods.stream(WatchService.Watch, (call) => new WatchCall(node, call, streams));
 }
 
-/** What a client is told that asks on and on while its node does not answer. */
+/** The status for a client that queues too many requests behind a pending watch creation. */
 const UNANSWERED = statusOf(
   ErrorCode.TooManyRequests,
   'kvorum: too many requests behind a watch that is not there yet',
 );
 
 /**
- * One stream of watches. Its requests are answered in their order: what comes behind the creation
- * of a watch waits until that is answered; further creations need not wait.
+ * One Watch stream. Requests get their responses in order, so a request waits for earlier watch
+ * creations to complete. Consecutive creations can run concurrently.
  */
 class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   readonly #node: NodeClient;
@@ -59,16 +59,16 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   readonly #streams: WatchStreams;
   readonly #watches: Map<bigint, ServedWatch> = new Map();
   #nextId = 0n;
-  /** Watches whose creation is not answered, and the requests that wait for that. */
+  /** The number of pending creations, and the requests queued behind them. */
   #creatingCount = 0;
   readonly #waiting: Ring<WatchRequest> = new Ring();
   #waitingBytes = 0;
-  /** Changes when a watch was accepted anew: what was asked before is not about it. */
+  /** Incremented when a watch resumes. A progress query sent earlier does not cover that watch. */
   #acceptCount = 0;
-  /** Requests for progress that are not answered. */
+  /** Number of progress requests that still need a response. */
   #owedCount = 0;
   #isAsking = false;
-  /** Watches were stopped, since the client does not read. */
+  /** Whether watches were paused because the client is not reading. */
   #isBehind = false;
 
   constructor(node: NodeClient, call: Call<WatchResponse>, streams: WatchStreams) {
@@ -96,10 +96,10 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     }
   }
 
-  /** The end of the requests does not end the watches. */
+  /** A half-close does not end the watches. */
   onHalfClose(): void {}
 
-  // ---- what watches tell ----
+  // ---- watch events ----
 
   onCreated(watch: ServedWatch, revision: number): void {
     this.#send({ watch_id: watch.id, created: true, header: this.#node.headerAt(revision) });
@@ -182,7 +182,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     }
   }
 
-  /** The creation of a watch was answered: what waited for that goes on. */
+  /** Processes the requests that were queued behind a creation that has now completed. */
   #onAnswered(): void {
     this.#creatingCount -= 1;
     for (;;) {
@@ -207,7 +207,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     watch.start();
   }
 
-  /** What its node need not be asked about; a refusal draws no id. */
+  /** Returns an error that can be detected without the node. Such a rejection uses up no ID. */
   #refusal(request: WatchCreateRequest): ErrorCode | undefined {
     const { key, range_end: end, watch_id: id, start_revision } = request;
     const isOpen = end.length === 0 || (end.length === 1 && end[0] === 0);
@@ -233,8 +233,8 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   }
 
   /**
-   * Asks the node how far the watches are, if that is owed and it has all of them; else when it
-   * has. What is asked for meanwhile is asked later: the node may be further then.
+   * Queries the node's progress if a progress request is pending and all created watches are live.
+   * Requests that arrive meanwhile need another query, since the node may have advanced by then.
    */
   #askProgress(): void {
     if (this.#owedCount === 0 || this.#isAsking) return;
@@ -259,7 +259,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     );
   }
 
-  /** Whether a client that goes on behind a revision misses nothing and sees nothing twice. */
+  /** Returns true if a client that resumes after `revision` would miss and repeat no event. */
   #areTold(revision: number): boolean {
     for (const { isCreated, isLive, next } of this.#watches.values()) {
       if (isCreated && (!isLive || next > revision + 1)) return false;
@@ -274,7 +274,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     }
   }
 
-  // ---- flow ----
+  // ---- flow control ----
 
   #onDrain(): void {
     if (!this.#isBehind) return;
@@ -303,8 +303,8 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
 }
 
 /**
- * Why a watch ended: clients of etcd log in again and go on, or give up, by the very text. What
- * concerns users is told as Go shows an error of gRPC.
+ * Returns a watch's `cancel_reason`. etcd clients match the exact text to decide whether to
+ * reauthenticate or give up, so auth errors are formatted as grpc-go prints them.
  */
 function reasonOf({ code, message }: KvorumError): string {
   const name = GO_CODES.get(code);
@@ -318,7 +318,7 @@ function sizeOf({ create_request: create }: WatchRequest): number {
   return WATCH_REQUEST_BYTES + key.length + end.length + 8 * filters.length;
 }
 
-/** A request that outlives what it came with: copies of its keys. */
+/** Copies a request's keys, so that it can outlive its receive buffer. */
 function ownRequest(request: WatchRequest): WatchRequest {
   const { create_request: create } = request;
   if (create === undefined) return request;
