@@ -1,4 +1,4 @@
-/** What the JSON of a request says of a user or a role. A field of another type is left out. */
+/** Parses the JSON body of a v2 user or role request. Fields of the wrong type are ignored. */
 
 import type { RoleChange, UserChange } from './auth.ts';
 import type { Rights } from './auth-rights.ts';
@@ -6,7 +6,7 @@ import { MessageError } from './messages.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Reads what a user is to be. @param name of the user, by the path */
+/** Parses a change to a user. @param name the user name from the path */
 export function userChangeIn(body: string, name: string): UserChange {
   const fields = fieldsIn(body);
   const user = textOf(fields, 'user');
@@ -22,7 +22,7 @@ export function userChangeIn(body: string, name: string): UserChange {
   };
 }
 
-/** Reads what a role is to be. @param name of the role, by the path */
+/** Parses a change to a role. @param name the role name from the path */
 export function roleChangeIn(body: string, name: string): RoleChange {
   const fields = fieldsIn(body);
   const role = textOf(fields, 'role');
@@ -42,7 +42,7 @@ function fieldsIn(body: string): Fields {
     const parsed: unknown = JSON.parse(Buffer.from(body, 'latin1').toString());
     if (isFields(parsed)) return parsed;
   } catch {
-    // told below
+    // Reported below.
   }
   throw new MessageError(400, 'Invalid JSON in request body.');
 }

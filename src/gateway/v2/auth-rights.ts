@@ -1,7 +1,6 @@
 /**
- * The rights of a role as v2 tells them: patterns that may be read and that may be written. `/a` is
- * that key, `/a*` all that begins like it. A range that is neither, which only v3 can give, is
- * shown as `[from,to)`.
+ * A role's permissions in v2 form: lists of readable and writable patterns. `/a` matches that key,
+ * and `/a*` matches a prefix. Any other range, which only v3 can grant, is shown as `[from,to)`.
  */
 
 import {
@@ -22,20 +21,23 @@ import type { NodeClient } from '../calls/node-client.ts';
 import { askAuth } from '../v3/auth.ts';
 import { MessageError, missing } from './messages.ts';
 
-/** Patterns. */
+/** The key patterns that a role may read and write. */
 export type Rights = { readonly read: readonly string[]; readonly write: readonly string[] };
 
-/** Root may do everything. */
+/** The root role has every permission. */
 const ALL: Rights = { read: ['/*'], write: ['/*'] };
 
-/** Shows a role with its rights. */
+/** Returns a role and its permissions as JSON. */
 export async function showRole(node: NodeClient, by: Behalf, name: string): Promise<string> {
   const { read, write } = name === ROOT ? ALL : await rightsOf(node, by, name);
   const kv = `{"read":${showList(read)},"write":${showList(write)}}`;
   return `{"role":${quote(name)},"permissions":{"kv":${kv}}}`;
 }
 
-/** The changes that grant and revoke patterns. A pattern has one right of v3, for both. */
+/**
+ * Returns the v3 requests that grant and revoke patterns. One v3 permission per pattern covers both
+ * reading and writing.
+ */
 export async function changeRights(
   node: NodeClient,
   by: Behalf,

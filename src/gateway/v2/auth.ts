@@ -1,7 +1,7 @@
 /**
- * `/v2/auth`: the users and roles of v3, in the words of v2. There, a right is to a pattern: a
- * path, or all that begins like it, `/a/*`; here it is to a key or a prefix. What one request
- * changes is several changes here, one behind the other.
+ * `/v2/auth`: exposes v3's users and roles through the v2 API. A v2 pattern (a path, or a prefix
+ * such as `/a/*`) maps to a v3 key or prefix permission. One v2 request can become several
+ * sequential v3 changes.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -21,14 +21,14 @@ import { checkRoot } from '../v3/check-root.ts';
 import { changeRights, type Rights, showRole } from './auth-rights.ts';
 import { MessageError, missing } from './messages.ts';
 
-/** Who asks, and where. */
+/** The context of an auth request: the node, the caller and the password hasher. */
 export type AuthCall = {
   readonly node: NodeClient;
   readonly by: Behalf;
   readonly hash: HashPassword;
 };
 
-/** What a request says of a user. */
+/** A requested change to a user. */
 export type UserChange = {
   readonly user: string;
   readonly password: string;
@@ -37,7 +37,7 @@ export type UserChange = {
   readonly revoke: readonly string[];
 };
 
-/** What a request says of a role. */
+/** A requested change to a role. */
 export type RoleChange = {
   readonly role: string;
   readonly permissions: Rights;
@@ -45,13 +45,13 @@ export type RoleChange = {
   readonly revoke: Rights;
 };
 
-/** Whether users count. */
+/** Returns JSON that reports whether authentication is enabled. */
 export async function tellEnabled({ node }: AuthCall): Promise<string> {
   const { status } = await askAuth(node, AuthQuestion.Status, '', GATEWAY);
   return `{"enabled":${status.isEnabled}}\n`;
 }
 
-/** Makes them count, or count no more. */
+/** Enables or disables authentication. */
 export async function enable(call: AuthCall, isWanted: boolean): Promise<void> {
   const { status } = await askAuth(call.node, AuthQuestion.Status, '', GATEWAY);
   if (status.isEnabled) await checkRoot(call.node, call.by);
@@ -70,7 +70,7 @@ export async function enable(call: AuthCall, isWanted: boolean): Promise<void> {
   });
 }
 
-/** All users, with their roles and rights. */
+/** Returns all users as JSON, with their roles and permissions. */
 export async function listUsers(call: AuthCall): Promise<string> {
   const { names } = await askAuth(call.node, AuthQuestion.UserList, '', call.by);
   const users: string[] = [];
@@ -78,7 +78,7 @@ export async function listUsers(call: AuthCall): Promise<string> {
   return `{"users":${users.length === 0 ? 'null' : `[${users.join(',')}]`}}\n`;
 }
 
-/** One user, with his roles and rights. */
+/** Returns one user as JSON, with roles and permissions. */
 export async function tellUser(call: AuthCall, name: string): Promise<string> {
   return `${await showUser(call, name)}\n`;
 }
@@ -98,7 +98,7 @@ async function rolesOf({ node, by }: AuthCall, name: string): Promise<readonly s
   return reply.names;
 }
 
-/** Makes a user, or changes him. @returns whether he is new, and what he is now */
+/** Creates or updates a user. @returns whether to respond 201 Created, and the user as JSON */
 export async function putUser(
   call: AuthCall,
   { user, password, roles, grant, revoke }: UserChange,
@@ -179,7 +179,7 @@ export async function deleteUser(call: AuthCall, user: string): Promise<void> {
   );
 }
 
-/** All roles; `root` is always there. */
+/** Returns all roles as JSON. The list always includes `root`. */
 export async function listRoles(call: AuthCall): Promise<string> {
   const { names } = await askAuth(call.node, AuthQuestion.RoleList, '', call.by);
   const roles: string[] = [];
@@ -188,12 +188,12 @@ export async function listRoles(call: AuthCall): Promise<string> {
   return `{"roles":[${roles.join(',')}]}\n`;
 }
 
-/** One role. */
+/** Returns one role as JSON. */
 export async function tellRole(call: AuthCall, name: string): Promise<string> {
   return `${await showRole(call.node, call.by, name)}\n`;
 }
 
-/** Makes a role, or changes what it may. @returns whether it is new, and what it is now */
+/** Creates a role or changes its permissions. @returns whether it is new, and the role as JSON */
 export async function putRole(
   call: AuthCall,
   { role, permissions, grant, revoke }: RoleChange,

@@ -1,6 +1,6 @@
 /**
- * Who asks by HTTP basic authentication, as etcd's v2 API has it. The users are those of v3: the
- * node is asked who that is with each request, and remembers passwords that were right.
+ * HTTP basic authentication for etcd's v2 API, against v3's users. The node verifies the
+ * credentials on every request, and caches correct passwords.
  */
 
 import { LOGIN_TIMEOUT_MS } from '../../../include/gateway.ts';
@@ -19,9 +19,9 @@ import type { Exchange } from '../http/exchange.ts';
 const BASIC = /^Basic +([A-Za-z0-9+/]+=*) *$/i;
 
 /**
- * Finds out for whom a request is, and goes on: at once where nobody says who he is.
+ * Authenticates a request, then calls `proceed`. An anonymous request proceeds immediately.
  *
- * @param fail gets BadCredentials and the like
+ * @param fail called with errors such as AuthFailed
  */
 export function identify(
   node: NodeClient,
@@ -29,7 +29,7 @@ export function identify(
   proceed: (asker: SpokenFor | undefined) => void,
   fail: (error: KvorumError) => void,
 ): void {
-  // The pages at /ui/ know who looks.
+  // The web UI authenticates with its session cookie.
   const token = cookieToken(exchange);
   if (token !== undefined) return proceed(bearerOf(token, undefined));
   const header = exchange.header('authorization');
@@ -47,7 +47,7 @@ export function identify(
   node.ask(
     { type: FrameType.Login, body },
     ({ user, authRevision }) => proceed({ user, authRevision, isVouchedFor: true }),
-    // While users do not count, nobody asks who somebody is.
+    // Credentials are ignored while authentication is disabled.
     (error) => (error.code === ErrorCode.AuthNotEnabled ? proceed(undefined) : fail(error)),
     { asker: undefined },
     LOGIN_TIMEOUT_MS,

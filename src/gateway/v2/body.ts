@@ -1,14 +1,14 @@
-/** Reads the body of a request whole. What all clients have begun and not ended has one budget. */
+/** Buffers a v2 request body. The partial bodies of all clients share one memory budget. */
 
 import { type Budget, Share } from '../calls/budget.ts';
 import { RpcError } from '../calls/call.ts';
 import { answerText, type Exchange } from '../http/exchange.ts';
 
 /**
- * Reads a body.
+ * Reads a complete request body.
  *
- * @param onWhole gets it, one character a byte
- * @param onTooLong is called instead, once, beyond `bytesMax`; the connection ends with the answer
+ * @param onWhole called with the body as Latin-1
+ * @param onTooLong called instead, once, if the body exceeds `bytesMax`; it must respond
  */
 export function readBody(
   exchange: Exchange,

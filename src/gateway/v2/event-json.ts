@@ -1,29 +1,29 @@
-/** Events of the tree as etcd tells them: one line of JSON, its fields in etcd's order. */
+/** Formats v2 events as etcd does: one line of JSON, with the fields in etcd's order. */
 
 import type { V2Event, V2Node } from '../../../include/kvstore.ts';
 import { quote, showTime } from '../../client/terminal/json.ts';
 
-/** The line that tells of an event, or of what was read. */
+/** Formats an event or a read result. */
 export function showEvent({ action, timeMs, node, prevNode }: V2Event): string {
   const prev = prevNode === undefined ? '' : `,"prevNode":${showNode(prevNode, timeMs)}`;
   return `{"action":"${action}","node":${showNode(node, timeMs)}${prev}}\n`;
 }
 
-/** The line that says no more than what was done. */
+/** Formats only an event's action, for `noValueOnSuccess`. */
 export function showAction({ action }: V2Event): string {
   return `{"action":"${action}"}\n`;
 }
 
-/** Whether an event made what was not there. */
+/** Returns true if an event created a new key or directory. */
 export function isCreation({ action, prevNode }: V2Event): boolean {
   return action === 'create' || (action === 'set' && prevNode === undefined);
 }
 
-/** @param timeMs when its time left is told */
+/** Formats a key or directory. @param timeMs the time from which the TTL is computed */
 function showNode(node: V2Node, timeMs: number): string {
   const { key, isDirectory, value, nodes, expirationMs, modifiedIndex, createdIndex } = node;
   let text = '{';
-  // The root has no name, nor indexes.
+  // The root has no key and no indexes.
   if (key !== '/') text += `"key":${quote(key)}`;
   if (value !== undefined) text += `,"value":${quote(value.toString())}`;
   if (isDirectory) text += text === '{' ? '"dir":true' : ',"dir":true';
@@ -40,7 +40,7 @@ function showNode(node: V2Node, timeMs: number): string {
   return `${text}}`;
 }
 
-/** Seconds left are rounded up; none are left out. */
+/** Formats the expiration and TTL. The TTL is rounded up to seconds, and omitted if zero. */
 function showExpiration(expirationMs: number, timeMs: number): string {
   const leftMs = expirationMs - timeMs;
   const ttl = leftMs > 0 ? Math.ceil(leftMs / 1_000) : Math.trunc(leftMs / 1_000);

@@ -1,28 +1,28 @@
 /**
- * The parameters of a request, of its query and of a body that is a form: read as Go reads them,
- * whose words about what is wrong etcd passes on.
+ * Parses request parameters from the query string and a form body as Go does, with Go's error
+ * messages, which etcd passes on.
  *
- * All text is bytes, one character each (latin1): values need not be UTF-8. Where a name comes
- * twice, the first counts, and what a body says before what a query says.
+ * All text is Latin-1 (one character per byte), because values need not be UTF-8. If a name is
+ * repeated, the first value wins, and the body takes precedence over the query.
  */
 
 import { unescapeBytes } from '../http/paths.ts';
 
-/** Parameters by their name. */
+/** Request parameters by name. */
 export type Form = ReadonlyMap<string, string>;
 
-/** A form that cannot be read, in Go's words. */
+/** A malformed form. The message matches Go's. */
 export class FormError extends Error {}
 
-/** Most bytes of a form (Go's, so etcd's). */
+/** Maximum size of a form: Go's limit, and therefore etcd's. */
 export const FORM_BYTES_MAX = 10 * 1024 * 1024;
 
-/** What Go says of a longer one. */
+/** Go's error message for a form that exceeds FORM_BYTES_MAX. */
 export const FORM_TOO_LARGE = 'http: POST too large';
 
 const FORM_TYPE = 'application/x-www-form-urlencoded';
 
-/** Characters of a token in a header, as of RFC 2045. */
+/** Matches a header token as defined in RFC 2045. */
 const TOKEN = /^[!#$%&'*+.^_`{|}~0-9A-Za-z-]*/;
 
 const BAD_ESCAPE = /%(?![0-9a-fA-F]{2})/;
@@ -30,25 +30,25 @@ const BAD_ESCAPE = /%(?![0-9a-fA-F]{2})/;
 const NOTHING: Form = new Map();
 
 /**
- * Reads the parameters of a request.
+ * Parses the parameters of a request.
  *
- * @param query without its question mark
- * @param body of a form; empty where there is none
+ * @param query the query string, without the question mark
+ * @param body the form body, or an empty string if there is none
  * @throws FormError
  */
 export function readForm(query: string, body: string): Form {
   if (query === '' && body === '') return NOTHING;
   const form = new Map<string, string>();
-  // Both are read whatever is wrong; the body's mistake is told first.
+  // An error in the body takes precedence over one in the query.
   const error = addPairs(form, body) ?? addPairs(form, query);
   if (error !== undefined) throw new FormError(error);
   return form;
 }
 
 /**
- * Whether the body of a request is a form, by its content type.
+ * Returns true if the content type is that of a URL-encoded form.
  *
- * @throws FormError when that is no type at all
+ * @throws FormError if the content type is malformed
  */
 export function isForm(contentType: string | undefined): boolean {
   if (contentType === undefined || contentType === '') return false;
@@ -67,7 +67,7 @@ export function isForm(contentType: string | undefined): boolean {
   return text === FORM_TYPE;
 }
 
-/** Adds the pairs of a text to a form; returns what is wrong with it. */
+/** Adds the name-value pairs in `text` to a form. Returns an error message if any is invalid. */
 function addPairs(form: Map<string, string>, text: string): string | undefined {
   let wrong: string | undefined;
   for (let start = 0; start < text.length; ) {

@@ -1,6 +1,6 @@
 /**
- * What a request on `/v2/keys` asks for. Pure. Parameters are judged in etcd's order, so that of
- * several mistakes the same one is told.
+ * Pure parser for `/v2/keys` requests. It validates parameters in etcd's order, so a request with
+ * several errors gets the same error as from etcd.
  */
 
 import {
@@ -13,14 +13,14 @@ import {
 import { type Form, FormError, readForm } from './form.ts';
 import { Refused, RequestError } from './refusals.ts';
 
-/** The methods that keys know. */
+/** The HTTP methods that `/v2/keys` supports. */
 export const KEYS_METHODS = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE'] as const;
 /** One of KEYS_METHODS. */
 export type KeysMethod = (typeof KEYS_METHODS)[number];
 
-/** What is asked. */
+/** A parsed `/v2/keys` request. */
 export type KeysRequest =
-  /** A quiet one is answered without nodes. */
+  /** With `isQuiet` (`noValueOnSuccess`), the response omits the nodes. */
   | { readonly kind: 'write'; readonly write: V2WriteRequest; readonly isQuiet: boolean }
   | { readonly kind: 'read'; readonly read: V2ReadRequest }
   | {
@@ -29,7 +29,7 @@ export type KeysRequest =
       readonly isStream: boolean;
     };
 
-/** The words for true and false that Go knows. */
+/** The spellings of true and false that Go accepts. */
 const BOOLEANS: ReadonlyMap<string, boolean> = new Map([
   ...['1', 't', 'T', 'TRUE', 'true', 'True'].map((word) => [word, true] as const),
   ...['0', 'f', 'F', 'FALSE', 'false', 'False'].map((word) => [word, false] as const),
@@ -43,22 +43,22 @@ const WRITES: Readonly<Partial<Record<KeysMethod, V2Method>>> = {
 };
 
 /**
- * Most seconds that something lives: some 7,900 years, so that its end has a year of four digits,
- * as times of JSON need it. What is to live longer does not.
+ * Maximum TTL, about 7,900 years, so that the expiration has the four-digit year that JSON
+ * timestamps require. Longer TTLs are clamped.
  */
 const TTL_SECONDS_MAX = 250_000_000_000;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** The end of what 64 bits hold. */
+/** One more than the largest uint64. */
 const UINT64_END = 2n ** 64n;
 
 /**
- * Reads a request.
+ * Parses a `/v2/keys` request.
  *
- * @param path the key, clean
- * @param query without its question mark, one character a byte
- * @param body of a form, likewise; empty where there is none
+ * @param path the normalized key
+ * @param query the query string as Latin-1, without the question mark
+ * @param body the form body as Latin-1, or an empty string if there is none
  * @throws RequestError
  */
 export function readKeysRequest(
@@ -72,7 +72,7 @@ export function readKeysRequest(
   const prevIndex = indexOf(form, 'prevIndex');
   const waitIndex = indexOf(form, 'waitIndex');
   const isRecursive = flagOf(form, 'recursive');
-  flagOf(form, 'sorted'); // everything is
+  flagOf(form, 'sorted'); // only validated: results are always sorted
   const isWait = flagOf(form, 'wait');
   const isDirectory = flagOf(form, 'dir');
   const isLinearizable = flagOf(form, 'quorum');
@@ -91,7 +91,7 @@ export function readKeysRequest(
     : undefined;
   const isRefresh = refreshOf(form, ttlSeconds);
 
-  // A linearizable GET goes another way in etcd, which knows nothing of waiting.
+  // etcd serves a quorum GET on a separate code path, which ignores `wait`.
   if (isWait && !isLinearizable) {
     return { kind: 'wait', wait: { path, isRecursive, fromIndex: waitIndex }, isStream };
   }
@@ -141,7 +141,7 @@ function flagOf(form: Form, name: string, wrong?: string): boolean {
   throw new RequestError(Refused.InvalidField, wrong ?? `invalid value for "${name}"`);
 }
 
-/** An index; one that no tree reaches is the largest there is. */
+/** Parses an index parameter. A valid uint64 is clamped to the safe integer range. */
 function indexOf(form: Form, name: string): number {
   const text = form.get(name);
   if (text === undefined) return 0;
@@ -150,7 +150,7 @@ function indexOf(form: Form, name: string): number {
   throw new RequestError(Refused.IndexNotANumber, `invalid value for "${name}"`);
 }
 
-/** Empty is as good as not said. */
+/** Parses `ttl`. An empty value is treated as absent. */
 function ttlOf(form: Form): number | undefined {
   const text = form.get('ttl') ?? '';
   if (text === '') return undefined;

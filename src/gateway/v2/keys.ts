@@ -1,6 +1,6 @@
 /**
- * `/v2/keys`: etcd's files and directories over HTTP. A request becomes one of the node's own
- * (include/v2.ts), and its answer one line of JSON; watches are in waits.ts.
+ * `/v2/keys`: etcd's v2 keys and directories over HTTP. Each request becomes a native request
+ * (include/v2.ts), and its reply becomes one line of JSON. Watches are in waits.ts.
  */
 
 import { type V2Event, V2Method, type V2Node } from '../../../include/kvstore.ts';
@@ -37,7 +37,7 @@ export class Keys {
   readonly #counts: StoreCounts;
   readonly #clusterId: string;
 
-  /** @param budget of bodies that are not whole */
+  /** @param budget the memory budget for partial request bodies */
   constructor(node: NodeClient, budget: Budget, counts: StoreCounts) {
     this.#node = node;
     this.#counts = counts;
@@ -45,19 +45,19 @@ export class Keys {
     this.#clusterId = node.clusterId.toString(16);
   }
 
-  /** Serves a request. @param path of the key, clean */
+  /** Serves a request. @param path the normalized key */
   serve(exchange: Exchange, path: string): void {
     const method = KEYS_METHODS.find((each) => each === exchange.method);
     if (method === undefined) {
       answerText(exchange, 405, 'Method Not Allowed\n', { allow: KEYS_METHODS.join(',') });
       return;
     }
-    // What is not UTF-8 was decoded to that.
+    // Invalid UTF-8 was decoded to the replacement character.
     if (path.includes('\ufffd')) {
       const cause = 'kvorum: a path is UTF-8';
       return this.#refuse(exchange, { errorCode: Refused.InvalidField, cause, index: 0 });
     }
-    // Only these have parameters in their bodies.
+    // Only PUT and POST have parameters in their bodies.
     if (method !== 'PUT' && method !== 'POST') return this.#read(exchange, method, path, '');
     let hasForm = false;
     try {
@@ -118,10 +118,10 @@ export class Keys {
         if (reply.refusal !== undefined) this.#counts.add(intentOf(body), false);
         this.#answer(exchange, reply, show);
       };
-      // It takes its course, whoever waits for it.
+      // The write continues even if the client disconnects.
       this.#node.ask({ type: FrameType.V2Write, body }, answer, fail, { asker, origin });
     } else if (request.kind === 'read') {
-      // What is confirmed by others, or concerns somebody, is asked for each time.
+      // Linearizable and authenticated reads are never cached.
       const mayKeep = asker === undefined && !request.read.isLinearizable;
       const asOf = mayKeep ? this.#node.mark?.now : undefined;
       const answer = (reply: V2Reply): void => {
@@ -161,7 +161,7 @@ export class Keys {
   }
 }
 
-/** Whether time changes nothing in an answer: none of it runs out. */
+/** Returns true if nothing in a reply has a TTL, so the response does not change with time. */
 function isLasting({ events }: V2Reply): boolean {
   return events.every(({ node }) => livesOn(node));
 }

@@ -1,4 +1,4 @@
-/** `/v2/members` and `/v2/machines`: who belongs to the cluster, and changing that. */
+/** `/v2/members` and `/v2/machines`: lists and changes the cluster's membership. */
 
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import type { NodeId } from '../../../include/node.ts';
@@ -20,26 +20,26 @@ import { checkRoot } from '../v3/check-root.ts';
 import { changeMembers, membersOf, NO_STEP, placeOf, rosterOf } from '../v3/cluster.ts';
 import { MessageError } from './messages.ts';
 
-/** A member as v2 tells it. */
+/** Formats a member as v2 JSON. */
 export function showMember({ ID: id, name, peerURLs, clientURLs }: Member): string {
   const urls = `"peerURLs":${showList(peerURLs)},"clientURLs":${showList(clientURLs)}`;
   return `{"id":"${id.toString(16)}","name":${quote(name)},${urls}}`;
 }
 
-/** All members. */
+/** Returns all members as JSON. */
 export async function listMembers(node: NodeClient): Promise<string> {
   const members = membersOf(node, await report(node));
   return `{"members":[${members.map(showMember).join(',')}]}\n`;
 }
 
-/** The client URLs of all members, sorted. */
+/** Returns the client URLs of all members, sorted and comma-separated. */
 export async function listMachines(node: NodeClient): Promise<string> {
   const members = membersOf(node, await report(node));
   const urls = members.flatMap(({ clientURLs }) => clientURLs);
   return urls.sort().join(', ');
 }
 
-/** The member that leads. */
+/** Returns the leader as JSON. */
 export async function tellLeader(node: NodeClient): Promise<string> {
   const { leader } = await node.askOwn({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS);
   const id = memberIdOf(node.clusterId, leader);
@@ -49,7 +49,7 @@ export async function tellLeader(node: NodeClient): Promise<string> {
   return `${showMember(found)}\n`;
 }
 
-/** Adds a member, and tells it. */
+/** Adds a member and returns it as JSON. */
 export async function addMember(
   node: NodeClient,
   asker: SpokenFor | undefined,
@@ -64,7 +64,7 @@ export async function addMember(
   return `${showMember(member)}\n`;
 }
 
-/** Says where a member is from now on. */
+/** Updates a member's peer URL. */
 export async function updateMember(
   node: NodeClient,
   asker: SpokenFor | undefined,
@@ -77,7 +77,7 @@ export async function updateMember(
   await changeMembers(node, asker, step).catch(tellExists);
 }
 
-/** Removes a member for good. */
+/** Removes a member permanently. */
 export async function removeMember(
   node: NodeClient,
   asker: SpokenFor | undefined,
@@ -93,7 +93,7 @@ function report(node: NodeClient): Promise<MembersReport> {
   return node.askOwn({ type: FrameType.MemberList, body }, GATEWAY_TIMEOUT_MS, GATEWAY);
 }
 
-/** The node that is called so. */
+/** Returns the node ID for a hexadecimal member ID. */
 async function find(node: NodeClient, name: string): Promise<NodeId> {
   const unknown = new MessageError(404, `No such member: ${name}`);
   if (!/^[0-9a-f]{1,16}$/i.test(name)) throw unknown;
@@ -102,7 +102,7 @@ async function find(node: NodeClient, name: string): Promise<NodeId> {
   const isMeant = (id: NodeId): boolean => memberIdOf(node.clusterId, id) === memberId;
   const found = members.find(({ id }) => isMeant(id));
   if (found !== undefined) return found.id;
-  // Ids are given once: what had one and is not there was removed.
+  // IDs are never reused, so an assigned ID that is not in the roster has been removed.
   for (let id = 0; id < nextId; id += 1) {
     if (isMeant(id)) throw new MessageError(410, `Member permanently removed: ${name}`);
   }
@@ -114,7 +114,7 @@ function tellExists(error: unknown): never {
   throw isKnown ? new MessageError(409, 'membership: peerURL exists') : error;
 }
 
-/** Where a member is, by the body of a request. */
+/** Returns the peer address from the `peerURLs` of a request body. */
 function placeIn(body: string): { address: string; port: number } {
   const urls = urlsIn(body);
   const [first] = urls;

@@ -1,6 +1,6 @@
 /**
- * What is answered beside keys: JSON, and refusals of the form `{"message":…}`, as etcd's v2 API
- * tells them about members, users and roles.
+ * JSON responses and `{"message":…}` errors for the v2 endpoints other than keys: members, users
+ * and roles.
  */
 
 import { HTTP_STATUS } from '../../../include/gateway.ts';
@@ -9,7 +9,7 @@ import { quote } from '../../client/terminal/json.ts';
 import { statusOfError } from '../calls/call.ts';
 import { answerText, answerWith, type Exchange, type HttpHeaders } from '../http/exchange.ts';
 
-/** A refusal that is no node's. */
+/** An error raised by the gateway rather than the node, with its HTTP status. */
 export class MessageError extends Error {
   readonly status: number;
 
@@ -19,26 +19,26 @@ export class MessageError extends Error {
   }
 }
 
-/** Errors that mean that somebody is not root, or has not said who he is. */
+/** Errors that mean that the caller is not root or is not authenticated. */
 const UNAUTHORIZED: readonly ErrorCode[] = [
   ...[ErrorCode.PermissionDenied, ErrorCode.UserEmpty, ErrorCode.AuthFailed],
   ...[ErrorCode.NoPasswordUser, ErrorCode.AuthOldRevision],
 ];
 
-/** Answers with JSON. */
+/** Sends a JSON response. */
 export function answerJson(exchange: Exchange, status: number, text: string, more?: HttpHeaders) {
   answerWith(exchange, status, { 'content-type': 'application/json', ...more }, text);
 }
 
-/** Answers with what went wrong. */
+/** Sends an error response. */
 export function answerError(exchange: Exchange, error: unknown, more?: HttpHeaders): void {
   const [status, message] = tell(error);
-  // Who may not be here is not told which cluster it is.
+  // Do not reveal the cluster ID to an unauthorized client.
   const headers = status === 401 ? {} : more;
   answerJson(exchange, status, `{"message":${quote(message)}}`, headers);
 }
 
-/** Whether a method is one of those; who comes by another one is told them. */
+/** Returns true if the request's method is in `methods`. Otherwise responds with 405. */
 export function allowsMethod(exchange: Exchange, methods: readonly string[]): boolean {
   if (methods.includes(exchange.method)) return true;
   answerText(exchange, 405, 'Method Not Allowed\n', { allow: methods.join(',') });
@@ -54,7 +54,7 @@ function tell(error: unknown): [status: number, message: string] {
   return [HTTP_STATUS[code] ?? 500, message];
 }
 
-/** What to catch with where something may not be there: tells it as missing, in v2's words. */
+/** Returns a catch handler that converts the error `code` to a v2 404 with `text`. */
 export function missing(code: ErrorCode, text: string): (error: unknown) => never {
   return (error) => {
     const isMeant = error instanceof KvorumError && error.code === code;

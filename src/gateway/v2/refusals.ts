@@ -1,6 +1,6 @@
 /**
- * What etcd's v2 API refuses, by the numbers of its table: the words and the HTTP status of each.
- * Numbers that no release of etcd 3 sends are left out.
+ * etcd's v2 error codes, with the message and HTTP status of each. Codes that no etcd 3 release
+ * sends are omitted.
  */
 
 import { statusOf } from '../../../include/gateway.ts';
@@ -8,7 +8,7 @@ import { ErrorCode, type KvorumError } from '../../../include/rpc.ts';
 import { quote } from '../../client/terminal/json.ts';
 import { answerWith, type Exchange, type HttpHeaders } from '../http/exchange.ts';
 
-/** The numbers, by name. */
+/** The v2 error codes by name. */
 export const Refused = {
   KeyNotFound: 100,
   CompareFailed: 101,
@@ -33,7 +33,7 @@ export const Refused = {
 /** One of the values of Refused. */
 export type Refused = (typeof Refused)[keyof typeof Refused];
 
-/** Words and status of each. */
+/** The message and HTTP status of each error code. */
 const TABLE: ReadonlyMap<number, readonly [message: string, status: number]> = new Map([
   [Refused.KeyNotFound, ['Key not found', 404]],
   [Refused.CompareFailed, ['Compare failed', 412]],
@@ -56,15 +56,15 @@ const TABLE: ReadonlyMap<number, readonly [message: string, status: number]> = n
   [Refused.EventCleared, ['The event in requested index is outdated and cleared', 400]],
 ]);
 
-/** Why a request about keys was not done. */
+/** The error of a failed `/v2/keys` request. */
 export type Refusal = {
   readonly errorCode: number;
   readonly cause: string;
-  /** Of the tree when it was refused; 0 where nobody looked at it. */
+  /** The v2 store's index at the time of the error; 0 if the store was not consulted. */
   readonly index: number;
 };
 
-/** A request that cannot be read. */
+/** A malformed request. */
 export class RequestError extends Error {
   readonly refusal: Refusal;
 
@@ -74,7 +74,7 @@ export class RequestError extends Error {
   }
 }
 
-/** The HTTP status and the body that tell of a refusal. */
+/** Returns the HTTP status and body for a v2 error. */
 export function tellRefusal({ errorCode, cause, index }: Refusal): [status: number, text: string] {
   const [message, status] = TABLE.get(errorCode) ?? ['', 400];
   const why = cause === '' ? '' : `,"cause":${quote(cause)}`;
@@ -82,7 +82,7 @@ export function tellRefusal({ errorCode, cause, index }: Refusal): [status: numb
   return [status, text];
 }
 
-/** Answers with a refusal. @param more further headers */
+/** Sends a v2 error response. @param more additional headers */
 export function refuseKeys(
   exchange: Exchange,
   clusterId: string,
@@ -99,7 +99,7 @@ export function refuseKeys(
   answerWith(exchange, status, headers, text);
 }
 
-/** The headers of an answer that is no refusal. */
+/** Returns the headers of a successful `/v2/keys` response. */
 export function keysHeaders(
   clusterId: string,
   index: number,
@@ -115,19 +115,19 @@ export function keysHeaders(
   };
 }
 
-/** Errors that mean that somebody may not, or has not said who he is. */
+/** Errors that mean that the caller lacks permission or is not authenticated. */
 const UNAUTHORIZED: ReadonlySet<ErrorCode> = new Set([
   ...[ErrorCode.PermissionDenied, ErrorCode.UserEmpty, ErrorCode.UserNotFound],
   ...[ErrorCode.AuthFailed, ErrorCode.NoPasswordUser, ErrorCode.AuthOldRevision],
 ]);
 
-/** Errors that a request itself is the reason of: it asks for more than there may be. */
+/** Errors caused by a request that violates a size limit or is malformed. */
 const BEYOND_LIMITS: ReadonlySet<ErrorCode> = new Set([
   ...[ErrorCode.KeyTooLong, ErrorCode.KeyEmpty, ErrorCode.FrameTooLong],
   ...[ErrorCode.RequestTooLarge, ErrorCode.FrameMalformed],
 ]);
 
-/** How an error of the node is told, for which etcd has no number. */
+/** Maps a node error, which has no v2 code of its own, to the closest v2 error. */
 export function refusalOf({ code, message }: KvorumError): Refusal {
   if (UNAUTHORIZED.has(code)) {
     return { errorCode: Refused.Unauthorized, cause: 'Insufficient credentials', index: 0 };

@@ -1,7 +1,7 @@
 /**
- * A registry for clusters that are to find each other, as https://discovery.etcd.io is one:
- * `GET /new?size=3` answers a URL to start three members with. What they say to each other is kept
- * below `/_etcd/registry/TOKEN`, and `/TOKEN` is short for that.
+ * A cluster discovery service like https://discovery.etcd.io. `GET /new?size=3` returns a URL with
+ * which to start three members. They register under `/_etcd/registry/TOKEN`, for which `/TOKEN` is
+ * an alias.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -12,23 +12,23 @@ import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { MessageError } from './messages.ts';
 
-/** Where tokens are kept. */
+/** The v2 directory that holds the discovery tokens. */
 const REGISTRY = '/_etcd/registry';
 
 const TOKEN_BYTES = 16;
 
-/** `/TOKEN`, and what is below it. */
+/** Matches `/TOKEN` and the paths under it. */
 const SHORT = /^\/[0-9a-f]{32}(\/.*)?$/;
 
-/** How many members a cluster has whose size nobody says. */
+/** The cluster size if the request does not specify one. */
 const SIZE_DEFAULT = '3';
 
-/** The key that a short path means; undefined where it is none. */
+/** Returns the key for a `/TOKEN` path, or undefined for any other path. */
 export function keyOfToken(path: string): string | undefined {
   return path.length > 2 * TOKEN_BYTES && SHORT.test(path) ? `${REGISTRY}${path}` : undefined;
 }
 
-/** Draws a token for a cluster, and answers its URL. */
+/** Generates a random discovery token, stores the cluster size, and returns the token's URL. */
 export async function drawToken(node: NodeClient, by: Behalf, exchange: Exchange): Promise<string> {
   const size = new URLSearchParams(exchange.search).get('size') ?? SIZE_DEFAULT;
   if (!/^[1-9]\d{0,3}$/.test(size)) throw new MessageError(400, `the size ${size} is none`);

@@ -1,6 +1,6 @@
 /**
- * `/v2/stats`: the member, its followers if it leads, and what was asked about keys. What etcd
- * counts and a node does not is left out; all that a node measures is on `/metrics`.
+ * `/v2/stats`: statistics on the member, its followers if it is the leader, and key operations.
+ * etcd statistics that kvorum does not collect are omitted. `/metrics` has all of a node's metrics.
  */
 
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
@@ -16,21 +16,21 @@ import type { NodeClient } from '../calls/node-client.ts';
 import { rosterOf } from '../v3/cluster.ts';
 import { MessageError } from './messages.ts';
 
-/** What etcd calls what is counted, in its order. */
+/** etcd's names for the operation counters, in etcd's order. */
 const COUNTED = [
   ...(['gets', 'sets', 'delete', 'update', 'create'] as const),
   ...(['compareAndSwap', 'compareAndDelete'] as const),
 ] as const;
 type Counted = (typeof COUNTED)[number];
 
-/** What one thread of the gateway was asked about keys. */
+/** One gateway thread's counts of v2 key operations. */
 export type StoreFacts = {
   readonly counts: ReadonlyMap<Counted, { readonly passed: number; readonly failed: number }>;
-  /** Clients that wait. */
+  /** Number of active watches. */
   readonly waitsCount: number;
 };
 
-/** Counts that. */
+/** Counts one thread's v2 key operations. */
 export class StoreCounts {
   readonly #counts: Map<Counted, { passed: number; failed: number }> = new Map();
   waitsCount = 0;
@@ -39,7 +39,7 @@ export class StoreCounts {
     for (const name of COUNTED) this.#counts.set(name, { passed: 0, failed: 0 });
   }
 
-  /** Counts a request that was answered. */
+  /** Counts a completed request. */
   add(name: Counted, isPassed: boolean): void {
     const counts = this.#counts.get(name)!;
     if (isPassed) counts.passed += 1;
@@ -51,7 +51,7 @@ export class StoreCounts {
   }
 }
 
-/** Tells what all threads were asked. */
+/** Returns the sums over all threads as JSON. */
 export function showCounts(all: readonly StoreFacts[]): string {
   const sum = (find: (facts: StoreFacts) => number | undefined): number =>
     all.reduce((total, facts) => total + (find(facts) ?? 0), 0);
@@ -62,7 +62,7 @@ export function showCounts(all: readonly StoreFacts[]): string {
   return `{${fields.join(',')},"watchers":${sum(({ waitsCount }) => waitsCount)}}`;
 }
 
-/** What a write would do if it did it: how etcd counts one that it refuses. */
+/** Returns the counter for a write's intended action, under which etcd counts its failure. */
 export function intentOf(write: V2WriteRequest): Counted {
   const compares = write.prevValue.length > 0 || write.prevIndex > 0;
   if (write.method === V2Method.Delete) return compares ? 'compareAndDelete' : 'delete';
@@ -71,14 +71,14 @@ export function intentOf(write: V2WriteRequest): Counted {
   return write.prevExist === true ? 'update' : 'sets';
 }
 
-/** How what was done is counted. */
+/** Returns the counter for a completed action. */
 export function countedAs(action: V2Action): Counted {
   if (action === 'get') return 'gets';
   if (action === 'set') return 'sets';
   return action === 'expire' ? 'delete' : action;
 }
 
-/** Tells about the member. @param startedMs when it was started, as of the wall clock */
+/** Returns `/v2/stats/self` as JSON. @param startedMs the member's wall-clock start time */
 export async function tellSelf(node: NodeClient, startedMs: number): Promise<string> {
   const body = { serializable: true };
   const [status, report] = await Promise.all([
@@ -97,7 +97,7 @@ export async function tellSelf(node: NodeClient, startedMs: number): Promise<str
   });
 }
 
-/** Tells what the leader knows of its followers, in milliseconds. */
+/** Returns the leader's follower statistics as JSON, with latencies in milliseconds. */
 export async function tellFollowers(node: NodeClient): Promise<string> {
   const [status, metrics] = await Promise.all([
     node.askOwn({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS),

@@ -1,6 +1,6 @@
 /**
- * etcd's v2 API over HTTP: which path is whose. Keys are in keys.ts; all else is asked for seldom,
- * and answered by a promise.
+ * Routes requests to etcd's v2 HTTP API. Keys are handled in keys.ts. The other endpoints are
+ * rarely called, so they use promises.
  */
 
 import type { Behalf } from '../calls/asker.ts';
@@ -23,17 +23,17 @@ import { StoreCounts, type StoreFacts, showCounts, tellFollowers, tellSelf } fro
 
 const KEYS = '/v2/keys';
 
-/** Most bytes of a body that is JSON. */
+/** Maximum size of a JSON request body. */
 const JSON_BYTES_MAX = 1024 * 1024;
 
-/** What a request comes to: a status, 200 when left out, and a text. */
+/** A handler's result: the response body and its status, which defaults to 200. */
 type Answer = { readonly status?: number; readonly text: string };
 
-/** A request, its body whole. */
+/** A request with its complete body. */
 type Asked = {
   readonly exchange: Exchange;
   readonly method: string;
-  /** What its path has behind what the page is called. */
+  /** The part of the path after the endpoint's name. */
   readonly rest: string;
   readonly by: Behalf;
   readonly body: string;
@@ -43,7 +43,7 @@ type Asked = {
 export class V2Api {
   readonly #node: NodeClient;
   readonly #hash: HashPassword;
-  /** Of bodies that are not whole. */
+  /** The memory budget for partial request bodies. */
   readonly #budget: Budget;
   readonly #keys: Keys;
   readonly #counts: StoreCounts = new StoreCounts();
@@ -62,7 +62,7 @@ export class V2Api {
     this.#startedMs = node.clock.wallMs();
   }
 
-  /** Answers a request, if its path is one of v2's. @param path decoded and clean */
+  /** Serves a request, or returns false for a non-v2 path. @param path decoded and normalized */
   readonly serve = (exchange: Exchange, path: string): boolean => {
     if (path.startsWith(KEYS) && (path.length === KEYS.length || path[KEYS.length] === '/')) {
       this.#keys.serve(exchange, keyOf(path.slice(KEYS.length)));
@@ -160,7 +160,7 @@ export class V2Api {
     return true;
   }
 
-  /** Reads the body, finds out who asks, and answers by what comes of that. */
+  /** Reads the body, authenticates the caller, runs `work` and responds with its result. */
   #answer(
     exchange: Exchange,
     rest: string,
@@ -187,7 +187,7 @@ export class V2Api {
   }
 }
 
-/** A key as the tree knows it: without a slash at its end. */
+/** Converts a path to a v2 key, which has no trailing slash. */
 function keyOf(path: string): string {
   if (path === '') return '/';
   return path.length > 1 && path.endsWith('/') ? path.slice(0, -1) : path;

@@ -1,9 +1,10 @@
 /**
- * Watches of etcd's v2 API: `?wait=true` is answered with one event, `&stream=true` with all that
- * come. The head of the answer leaves at once and says the index as of which is waited.
+ * Watches in etcd's v2 API. `?wait=true` returns one event, and `&stream=true` returns all that
+ * follow. The response headers are sent immediately and carry the index at which the watch began.
  *
- * A stream is one wait of the node behind the other, the next when its client has read enough: a
- * slow one costs no memory, and is told from the history. A wait ends with its client.
+ * A stream is a sequence of waits on the node. Each starts once the client has read enough, so a
+ * slow client uses no extra memory and catches up from the event history. A wait ends when its
+ * client disconnects.
  */
 
 import { STREAM_QUEUED_BYTES_MAX } from '../../../include/gateway.ts';
@@ -17,22 +18,22 @@ import { showEvent } from './event-json.ts';
 import { keysHeaders, refusalOf, refuseKeys } from './refusals.ts';
 import type { StoreCounts } from './stats.ts';
 
-/** Who waits. */
+/** The context of a v2 watch request. */
 export type WaitCall = {
   readonly node: NodeClient;
   readonly exchange: Exchange;
   readonly asks: Asks;
   readonly asker: SpokenFor | undefined;
-  /** In the header of the answer. */
+  /** The value of the `x-etcd-cluster-id` response header. */
   readonly clusterId: string;
   readonly isStream: boolean;
   readonly counts: StoreCounts;
 };
 
-/** What is waited for. */
+/** The path to watch and the index to start from. */
 export type Awaited = Pick<V2WaitRequest, 'path' | 'isRecursive' | 'fromIndex'>;
 
-/** Begins a watch. */
+/** Starts a watch. */
 export function startWait(call: WaitCall, awaited: Awaited): void {
   const { exchange, clusterId } = call;
   let hasHead = false;
@@ -43,7 +44,7 @@ export function startWait(call: WaitCall, awaited: Awaited): void {
   wait(call, awaited, {
     onWaiting: (reply) => {
       begin(reply);
-      // A client learns from the head that it waits, long before there is anything to tell.
+      // Flush the headers, so the client knows that the watch is active before any event.
       exchange.write('');
     },
     onAnswer: (reply) => {
@@ -60,12 +61,12 @@ export function startWait(call: WaitCall, awaited: Awaited): void {
   });
 }
 
-/** Tells what came, and goes on with a stream. */
+/** Writes the events, then continues the stream or ends the response. */
 function tell(call: WaitCall, awaited: Awaited, { refusal, events }: V2Reply): void {
   const { exchange, isStream } = call;
   for (const event of events) exchange.write(showEvent(event));
   const last = events.at(-1);
-  // Whoever asks again is told what became of the history.
+  // If the history was cleared, the client gets that error on its next request.
   if (!isStream || refusal !== undefined || last === undefined) return exchange.end();
   whenRead(exchange, () => waitOn(call, { ...awaited, fromIndex: indexOf(last) + 1 }));
 }
@@ -114,7 +115,7 @@ function wait(
   wait.start();
 }
 
-/** Goes on when a client has not too much to read. */
+/** Calls `goOn` once the client's backlog is small enough. */
 function whenRead(exchange: Exchange, goOn: () => void): void {
   const { listener } = exchange;
   if (listener === undefined || exchange.queuedBytes < STREAM_QUEUED_BYTES_MAX) return goOn();
@@ -125,7 +126,7 @@ function whenRead(exchange: Exchange, goOn: () => void): void {
   exchange.listener = { ...listener, onDrain };
 }
 
-/** The index that an event made. */
+/** Returns the index at which an event occurred. */
 function indexOf({ node }: V2Event): number {
   return node.modifiedIndex;
 }
