@@ -1,8 +1,8 @@
 /**
- * DNS in front of one node: its names, kept up to date, and a port that answers with them.
+ * A DNS server in front of one node. It keeps a name table up to date and serves it on a port.
  *
- * Once a second the node confirms with a majority who the members are. Without that, names are
- * told for as long as `staleMs` allows, and SERVFAIL afterwards: clients then ask another server.
+ * Once per second, the node confirms the membership with a quorum. Without confirmation, the server
+ * answers for up to `staleMs` and then returns SERVFAIL, so that clients try another server.
  */
 
 import type { Member } from '../../../include/client.ts';
@@ -17,28 +17,28 @@ import { NameTable } from './name-table.ts';
 import { type DnsPlace, openPort } from './ports.ts';
 import { Responder } from './responder.ts';
 
-/** What members are in the table by: no key begins so, since this is no prefix of one. */
+/** Prefix of the members' keys in the name table. It cannot collide with a watched key. */
 const MEMBER = '\0member/';
 
-/** Milliseconds that the node has to confirm who they are. */
+/** Timeout for confirming the membership. */
 const CONFIRM_TIMEOUT_MS = 2_000;
 
-/** What DNS is started with. */
+/** Options for starting the DNS server. */
 export type DnsOptions = NodeClientOptions & {
   readonly place: DnsPlace;
-  /** Domains of keys in SkyDNS' form; those that there are when left out, or empty. */
+  /** Zones served from SkyDNS keys. If omitted or empty, they are derived from the keys. */
   readonly zones?: readonly string[] | undefined;
-  /** Milliseconds that names are told without a majority; DNS_STALE_MS when left out. */
+  /** How long to keep answering without a quorum. Defaults to DNS_STALE_MS. */
   readonly staleMs?: number | undefined;
 };
 
-/** DNS that runs. */
+/** A running DNS server. */
 export type Dns = {
   readonly port: number;
   readonly stop: () => Promise<void>;
 };
 
-/** Starts it. Rejects when its port cannot be opened. */
+/** Starts the DNS server. Rejects if its port cannot be opened. */
 export async function startDns(options: DnsOptions): Promise<Dns> {
   const { clock, log, zones = [], staleMs = DNS_STALE_MS } = options;
   const node = new NodeClient(options);
@@ -91,10 +91,11 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
 }
 
 /**
- * Takes the members that there are now.
+ * Updates the name table with the current members. Each key encodes its whole member record, so an
+ * unchanged member causes no update.
  *
- * @param known the keys of those before
- * @returns theirs: all that is said of a member, so that one that stays as it is changes nothing
+ * @param known the keys returned by the previous call
+ * @returns the keys of the current members
  */
 function takeMembers(
   table: NameTable,

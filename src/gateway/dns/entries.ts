@@ -1,6 +1,6 @@
 /**
- * What a key registers, and under which names: services of the recipe, members of the cluster, and
- * keys in the form of SkyDNS. What cannot be read as that registers nothing.
+ * Derives DNS entries and their names from services registered with the recipe, cluster members,
+ * and SkyDNS keys. A key that cannot be parsed registers nothing.
  */
 
 import { isIP } from 'node:net';
@@ -13,45 +13,45 @@ import {
 } from '../../../include/dns.ts';
 import { SERVICES_PREFIX } from '../../../include/recipes.ts';
 
-/** Priority and weight of what says none (CoreDNS). */
+/** Default SRV priority and weight, as in CoreDNS. */
 const PRIORITY = 10;
 const WEIGHT = 100;
 
 const U16_MAX = 0xffff;
 
-/** Most seconds of a TTL (RFC 2181 8). */
+/** Maximum TTL (RFC 2181 section 8). */
 const TTL_SECONDS_MAX = 0x7fff_ffff;
 
-/** Something that is registered at a name. */
+/** The data registered at a DNS name. */
 export type Entry = {
-  /** An address, or a name; empty where there is only a text. */
+  /** An IP address or a host name; empty for a text-only entry. */
   readonly host: string;
-  /** Of the address; 0 for a name, or for nothing. */
+  /** 4 or 6 if `host` is an IP address, otherwise 0. */
   readonly family: number;
   readonly port: number;
   readonly priority: number;
   readonly weight: number;
   readonly text: string;
   readonly ttlSeconds: number;
-  /** Whether it takes mail. */
+  /** Whether the entry produces an MX record. */
   readonly isMail: boolean;
-  /** What else is answered with it; empty for all. */
+  /** The SkyDNS group, whose entries are returned together. Empty matches every group. */
   readonly group: string;
-  /** What SRV records call it: a name. */
+  /** The target name in SRV records. */
   readonly target: string;
 };
 
-/** An entry at a name: in small letters, without the dot at the end. */
+/** An entry and its DNS name, in lower case and without the trailing dot. */
 export type Placed = { readonly name: string; readonly entry: Entry };
 
-/** A key of the cluster. */
+/** A key-value pair from the store. */
 export type Pair = { readonly key: string; readonly value: string; readonly isLeased: boolean };
 
-/** Reads what a key below SKYDNS_PREFIX registers. */
+/** Returns the entries that a key under SKYDNS_PREFIX registers. */
 export function readSkydns({ key, value, isLeased }: Pair): Placed[] {
   const name = key.slice(SKYDNS_PREFIX.length).split('/').reverse().join('.').toLowerCase();
   const said = parseObject(value);
-  // The cluster's own names are not for whoever may write here.
+  // Write access to this prefix must not allow registering names in the cluster's own domain.
   if (said === undefined || !isName(name) || isWithin(name, DNS_DOMAIN)) return [];
   const host = stringOf(said.host);
   const text = stringOf(said.text);
@@ -70,7 +70,7 @@ export function readSkydns({ key, value, isLeased }: Pair): Placed[] {
   return [{ name, entry: { ...entry, target: stripped || entry.target } }];
 }
 
-/** Reads what a key below SERVICES_PREFIX registers: an instance of a service. */
+/** Returns the entries of a service instance, from its key under SERVICES_PREFIX. */
 export function readService({ key, value }: Pair): Placed[] {
   const said = parseObject(value);
   const rest = key.slice(SERVICES_PREFIX.length);
@@ -92,7 +92,7 @@ export function readService({ key, value }: Pair): Placed[] {
   return [...names.map((each) => ({ name: each, entry })), ...placesBack(name, entry)];
 }
 
-/** Names of a member: by its number, and by what it is called. */
+/** Returns a member's entries: by node ID, by name, and for SRV and reverse lookups. */
 export function readMember({ id, name, address, port, clientPort }: Member): Placed[] {
   const entry = entryOf(address, port, {});
   const domain = `node.${DNS_DOMAIN}`;
@@ -108,23 +108,23 @@ export function readMember({ id, name, address, port, clientPort }: Member): Pla
   return [...places, ...placesBack(numbered, entry)];
 }
 
-/** Whether a name is a domain or lies in it. */
+/** Returns true if a name is `domain` or one of its subdomains. */
 export function isWithin(name: string, domain: string): boolean {
   return name === domain || name.endsWith(`.${domain}`);
 }
 
-/** Whether DNS can say a name: labels of printable characters, 63 at most, 253 in all. */
+/** Validates a DNS name: printable ASCII, at most 63 characters per label and 253 in total. */
 export function isName(name: string): boolean {
   return name.length <= 253 && /^[!-\-/-[\]-~]{1,63}(?:\.[!-\-/-[\]-~]{1,63})*$/.test(name);
 }
 
-/** The name of an address, for who wants to know whose it is (RFC 1035 3.5, RFC 3596 2.5). */
+/** Returns the reverse-lookup name of an IP address (RFC 1035 3.5, RFC 3596 2.5). */
 export function reverseName(address: string): string {
   if (isIP(address) === 4) return `${address.split('.').reverse().join('.')}.in-addr.arpa`;
   return `${[...hexOf(address)].reverse().join('.')}.ip6.arpa`;
 }
 
-/** An entry and its defaults. The target of an address is a name that says it. */
+/** Builds an entry with defaults. The target of an IP address is a name that encodes it. */
 function entryOf(host: string, port: number, about: Partial<Entry>): Entry {
   const family = isIP(host);
   const bare = family === 0 ? trimDot(host) : host;
@@ -137,7 +137,7 @@ function entryOf(host: string, port: number, about: Partial<Entry>): Entry {
   };
 }
 
-/** The name that SRV records call an address by, and whose the address is. */
+/** Returns the entries for an IP address's SRV target name and for its reverse lookup. */
 function placesBack(name: string, entry: Entry): Placed[] {
   if (entry.family === 0) return [];
   const back = { ...entryOf(name, 0, {}), ttlSeconds: entry.ttlSeconds };
@@ -147,7 +147,7 @@ function placesBack(name: string, entry: Entry): Placed[] {
   ];
 }
 
-/** An address in hexadecimal digits: 8 of IPv4, 32 of IPv6. */
+/** Returns an IP address as hexadecimal digits: 8 for IPv4, 32 for IPv6. */
 function hexOf(address: string): string {
   if (isIP(address) === 4) {
     return address
@@ -155,7 +155,7 @@ function hexOf(address: string): string {
       .map((part) => Number(part).toString(16).padStart(2, '0'))
       .join('');
   }
-  // Written by the URL parser in one form: groups of hexadecimal digits, one gap at most.
+  // The URL parser normalizes the address to hexadecimal groups with at most one `::`.
   const [head = '', tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split('::');
   const groups = (part = ''): string[] => part.split(':').filter((group) => group !== '');
   const before = groups(head);
@@ -164,7 +164,7 @@ function hexOf(address: string): string {
   return [...before, ...gap, ...behind].map((group) => group.padStart(4, '0')).join('');
 }
 
-/** `host:port`, maybe behind a scheme, as clients of a service read it. */
+/** Parses `host:port` with an optional scheme, as a service's clients do. */
 function parsePlace(address: string): { readonly host: string; readonly port: number } | undefined {
   const form = /^(?:[a-z][a-z0-9+.-]*:\/\/)?(?:\[([^\]]+)\]|([^:/[\]]+))(?::(\d{1,5}))?\/?$/i;
   const [, inBrackets, plain, digits = '0'] = form.exec(address) ?? [];
@@ -194,12 +194,12 @@ function stringOf(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** A whole number up to a limit; 0 for anything else. */
+/** Returns `value` if it is an integer from 1 to `max`, otherwise 0. */
 function numberOf(value: unknown, max: number): number {
   return Number.isInteger(value) && Number(value) > 0 && Number(value) <= max ? Number(value) : 0;
 }
 
-/** An address, without the scope that only its own machine knows, or a name. */
+/** Accepts a valid name, or an IP address without a zone ID, which only its own host knows. */
 function isHost(host: string): boolean {
   return isIP(host) === 0 ? isName(trimDot(host)) : !host.includes('%');
 }

@@ -1,7 +1,7 @@
 /**
- * Keeps the table of names as the node's store is: reads a prefix, then watches it from there on.
- * What is compacted before it was told is read anew. The watch lives at the own node, through all
- * that happens to connections.
+ * Keeps the name table in sync with the store: reads a prefix, then watches it from that revision.
+ * If the watch falls behind a compaction, the prefix is read again. The watch runs on the local
+ * node and survives reconnections.
  */
 
 import { PAGE_BYTES, type WatchEvents } from '../../../include/client.ts';
@@ -15,26 +15,26 @@ import type { NodeClient } from '../calls/node-client.ts';
 import type { Pair, Placed } from './entries.ts';
 import type { NameTable } from './name-table.ts';
 
-/** Milliseconds until a reading that failed is tried again. */
+/** Delay before retrying a failed read. */
 const AGAIN_MS = 500;
 
 const ONE_ZERO: Buffer = Buffer.from([0]);
 
-/** What is followed. */
+/** Options for following a prefix. */
 export type FollowerOptions = {
   readonly node: NodeClient;
   readonly table: NameTable;
   readonly prefix: string;
-  /** What a key registers. */
+  /** Returns the entries that a key registers. */
   readonly read: (pair: Pair) => Placed[];
   readonly log: Log;
 };
 
-/** Follows a prefix. */
+/** Mirrors one key prefix into the name table. */
 export class Follower implements WatchSink {
-  /** Whether all of it has been read. */
+  /** Whether the initial read has completed. */
   isLoaded = false;
-  /** The newest revision that it was told of. */
+  /** The latest revision received. */
   revision = 0;
   readonly #options: FollowerOptions;
   #flow: WatchFlow | undefined = undefined;
@@ -46,12 +46,12 @@ export class Follower implements WatchSink {
     void this.#load();
   }
 
-  /** Reads what was left out, if there is room for it by now. */
+  /** Reloads the prefix if keys were dropped earlier and the table now has free space. */
   look(): void {
     if (this.#hasLeftOut && this.isLoaded && this.#options.table.isRoomy) this.onFailed();
   }
 
-  /** Follows no more. */
+  /** Stops following the prefix. */
   close(): void {
     this.#isClosed = true;
     this.#flow?.end(new KvorumError(ErrorCode.Stopped));
@@ -71,14 +71,14 @@ export class Follower implements WatchSink {
     }
   }
 
-  /** The watch has ended: what it would tell next is compacted. */
+  /** Ends the watch and reloads the prefix, for example after a compaction. */
   onFailed(): void {
     this.#flow?.end(new KvorumError(ErrorCode.Stopped));
     this.#hasLeftOut = false;
     if (!this.#isClosed) void this.#load();
   }
 
-  /** Reads all of it, then watches. What was known counts meanwhile. */
+  /** Reads the whole prefix, then watches it. Existing entries stay in use meanwhile. */
   async #load(): Promise<void> {
     const { node, table, prefix, log } = this.#options;
     try {
@@ -102,7 +102,7 @@ export class Follower implements WatchSink {
     this.#flow.start();
   }
 
-  /** Takes all keys, page by page, as of one revision; returns them. */
+  /** Loads all keys into the table, page by page at one revision, and returns them. */
   async #read(): Promise<Set<string>> {
     const { node, prefix } = this.#options;
     const keys = new Set<string>();

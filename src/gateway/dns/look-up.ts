@@ -1,9 +1,9 @@
 /**
- * From a question to records: what is registered at a name, as the type that was asked for, or why
- * there is nothing. Pure, but for the table that it looks into.
+ * Resolves a DNS question to records of the requested type, or to a negative response. It has no
+ * side effects and reads only the name table.
  *
- * In the cluster's own domain a name stands for itself. Elsewhere, where keys are SkyDNS', it
- * stands for all that lies below it as well, as SkyDNS and CoreDNS have it.
+ * In the cluster's own domain, a name matches only its own entries. In SkyDNS zones, it also
+ * matches all entries below it, as in SkyDNS and CoreDNS.
  */
 
 import type { Answer } from 'dns-packet';
@@ -17,7 +17,7 @@ import {
 import { type Entry, isWithin } from './entries.ts';
 import { entriesOf, labelsOf, type NameTable } from './name-table.ts';
 
-/** How a question went (RFC 1035 4.1.1). */
+/** DNS response codes (RFC 1035 4.1.1). */
 export const Rcode = {
   Ok: 0,
   FormatError: 1,
@@ -25,37 +25,37 @@ export const Rcode = {
   NoName: 3,
   NotImplemented: 4,
   Refused: 5,
-  /** Its upper bits travel in EDNS. */
+  /** An extended code, whose upper bits go in the EDNS record. */
   BadVersion: 16,
 } as const;
 /** One of the values of Rcode. */
 export type Rcode = (typeof Rcode)[keyof typeof Rcode];
 
-/** What there is to a question. */
+/** The result of a lookup. */
 export type Found = {
   readonly rcode: Rcode;
   readonly answers: readonly Answer[];
   readonly authorities: readonly Answer[];
   readonly additionals: readonly Answer[];
-  /** In how many orders it may be told, one after the other. */
+  /** Number of round-robin orderings of the records. */
   readonly turnCount: number;
 };
 
-/** What is looked into. */
+/** The data that lookups use. */
 export type Names = {
   readonly table: NameTable;
-  /** Domains besides the cluster's own; those that keys are there for when there are none. */
+  /** Zones besides the cluster's own. If empty, they are derived from the registered names. */
   readonly zones: readonly string[];
-  /** The name of this node. */
+  /** This node's DNS name. */
   readonly self: string;
-  /** Grows with each change (RFC 1035 3.3.13). */
+  /** Returns the SOA serial, which increases with each change (RFC 1035 3.3.13). */
   readonly serial: () => number;
 };
 
-/** Text that one string of a TXT record holds, in bytes. */
+/** Maximum length of one string in a TXT record. */
 const STRING_BYTES_MAX = 255;
 
-/** What others do with a zone that they copy; nobody does. In seconds. */
+/** SOA timers, in seconds. They apply only to secondary servers, of which there are none. */
 const SOA_TIMES = { refresh: 7_200, retry: 1_800, expire: 86_400 } as const;
 
 const NOTHING: Found = {
@@ -67,11 +67,11 @@ const NOTHING: Found = {
 };
 
 /**
- * Looks a name up.
+ * Looks up a name.
  *
- * @param name in small letters, without the dot at the end; empty for the root
- * @param type as dns-packet calls it
- * @param turn from which entry on they are told: 0 to turnCount - 1
+ * @param name in lower case, without the trailing dot; empty for the root
+ * @param type the record type, as dns-packet names it
+ * @param turn the round-robin ordering, from 0 to turnCount - 1
  */
 export function lookUp(names: Names, name: string, type: string, turn: number): Found {
   const zone = zoneOf(names, name);
@@ -88,14 +88,14 @@ export function lookUp(names: Names, name: string, type: string, turn: number): 
   return { ...NOTHING, rcode, authorities: [soaOf(names, zone)] };
 }
 
-/** The domain that a name belongs to, among those that are answered for. */
+/** Returns the served zone that contains a name, or undefined if there is none. */
 function zoneOf({ table, zones }: Names, name: string): string | undefined {
   if (isWithin(name, DNS_DOMAIN)) return DNS_DOMAIN;
   const given = zones.filter((zone) => isWithin(name, zone));
   if (given.length > 0)
     return given.reduce((best, zone) => (zone.length > best.length ? zone : best));
   const labels = labelsOf(name);
-  // Of the addresses of the world only those that are registered are ours.
+  // The server is authoritative only for the reverse names of registered addresses.
   if (labels[0] === 'arpa') return table.find(labels) === undefined ? undefined : name;
   if (zones.length > 0 || labels.length < 2) return undefined;
   const [top = '', second = ''] = labels;
@@ -117,14 +117,14 @@ function soaOf({ self, serial }: Names, zone: string): Answer {
   };
 }
 
-/** One question, and what it leads to. */
+/** The state of one lookup. */
 class Search {
   readonly additionals: Answer[] = [];
   turnCount = 1;
   readonly #names: Names;
   readonly #zone: string;
   readonly #turn: number;
-  /** Names whose addresses are among the additional records. */
+  /** Names whose addresses are already in the additional section. */
   readonly #explained: Set<string> = new Set();
 
   constructor(names: Names, zone: string, turn: number) {
@@ -133,7 +133,7 @@ class Search {
     this.#turn = turn;
   }
 
-  /** Whether there is anything at a name, or below it. */
+  /** Returns true if a name exists: it has entries or descendants, or is the zone's apex. */
   isThere(name: string): boolean {
     return name === this.#zone || this.#nodes(name).length > 0;
   }
@@ -167,7 +167,7 @@ class Search {
     }
   }
 
-  /** Addresses of one family; without any, one of the names, and what that leads to. */
+  /** Returns the addresses of one family or, if there are none, a CNAME and its addresses. */
   #addresses(name: string, family: number, chain: readonly string[]): Answer[] {
     const entries = this.#entries(name);
     const type = family === 4 ? 'A' : 'AAAA';
@@ -185,7 +185,7 @@ class Search {
     const target = alias.host.toLowerCase();
     const isOurs = zoneOf(this.#names, target) !== undefined;
     const behind = isOurs ? this.#addresses(target, family, known) : [];
-    // A name of ours that leads nowhere is none.
+    // Omit a CNAME whose target is in a served zone but has no address.
     return isOurs && behind.length === 0 ? [] : [nameRecord('CNAME', name, alias), ...behind];
   }
 
@@ -222,7 +222,7 @@ class Search {
     });
   }
 
-  /** Who answers for the zone: as SkyDNS has it below `ns.dns`, else this node. */
+  /** Returns the zone's NS records: the entries under `ns.dns` as in SkyDNS, or this node. */
   #servers(): Answer[] {
     const { self } = this.#names;
     const given = this.#entries(`ns.dns.${this.#zone}`).filter(({ family }) => family !== 0);
@@ -237,7 +237,7 @@ class Search {
     }));
   }
 
-  /** Adds the addresses of what a record points to. */
+  /** Adds the addresses of a record's target to the additional section. */
   #explain({ host, family, target, ttlSeconds: ttl }: Entry): void {
     const what = family === 0 ? target : `${target} ${host}`;
     if (this.#explained.has(what)) return;
@@ -251,7 +251,7 @@ class Search {
     this.additionals.push(...this.#addresses(name, 4, []), ...this.#addresses(name, 6, []));
   }
 
-  /** Entries at a name itself that are names. */
+  /** Returns the entries at exactly this name whose host is a name, not an IP address. */
   #namesAt(name: string): Entry[] {
     const nodes = this.#nodes(name);
     return entriesOf(nodes, false, DNS_ENTRIES_MAX).filter(
@@ -259,7 +259,7 @@ class Search {
     );
   }
 
-  /** What a name stands for, in the order of this turn. */
+  /** Returns the entries that match a name, rotated for round-robin. */
   #entries(name: string): readonly Entry[] {
     const isDeep = !isWithin(name, DNS_DOMAIN);
     const apex = isDeep && name === this.#zone ? this.#nodes(`apex.dns.${name}`) : [];
@@ -282,8 +282,8 @@ class Search {
 }
 
 /**
- * Entries that are answered together: of the first one's group, or of none (SkyDNS). It is the
- * highest in the tree.
+ * Applies SkyDNS grouping: keeps ungrouped entries and those in the group of the first entry, which
+ * is the highest in the tree.
  */
 function groupOf(entries: Entry[]): Entry[] {
   const group = entries[0]?.group ?? '';
@@ -291,7 +291,7 @@ function groupOf(entries: Entry[]): Entry[] {
   return entries.filter((entry) => entry.group === '' || entry.group === group);
 }
 
-/** `_web._tcp.service.kvorum` is the service `web`, `_web._v2` those of the tag `v2` (RFC 2782). */
+/** Converts an RFC 2782 name: `_web._tcp` is the service `web`, and `_web._v2` its tag `v2`. */
 function plainName(name: string): string {
   const [, service, tag, rest] = /^_([^.]+)\._([^.]+)\.(service\..+)$/.exec(name) ?? [];
   if (service === undefined) return name;
@@ -302,7 +302,7 @@ function nameRecord(type: 'CNAME' | 'PTR', name: string, { host, ttlSeconds }: E
   return { type, name, ttl: ttlSeconds, data: host };
 }
 
-/** All that is said to who asks for everything: little (RFC 8482). */
+/** Returns the minimal response to an ANY query (RFC 8482). */
 function anyRecord(name: string): Answer {
   return { type: 'HINFO', name, ttl: DNS_TTL_SECONDS, data: { cpu: 'RFC8482', os: '' } };
 }

@@ -1,10 +1,10 @@
 /**
- * Messages of DNS: the question that a query has, and an answer that fits. Pure.
+ * Pure functions that parse DNS queries and encode responses within the client's size limit.
  *
  *   id u16 | flags u16 | counts 4 x u16 | question | answers | authorities | additional records
  *
- * The question goes back byte by byte, so that who hid chance in its letters finds it. Records are
- * dns-packet's; a name that was written before is a pointer to it (RFC 1035 4.1.4).
+ * The question is echoed byte for byte, so that resolvers that randomize letter case can match it.
+ * dns-packet encodes the records. Repeated names become compression pointers (RFC 1035 4.1.4).
  */
 
 import { type Answer, encode } from 'dns-packet';
@@ -13,34 +13,34 @@ import { type Found, Rcode } from './look-up.ts';
 
 const HEADER_BYTES = 12;
 
-/** Type and class behind the name of a question. */
+/** Size of the type and class after a question's name. */
 const QUESTION_TAIL_BYTES = 4;
 
 const LABEL_BYTES_MAX = 63;
 const NAME_BYTES_MAX = 255;
 const CLASS_IN = 1;
 
-/** Highest offset that a pointer can say, and how it is marked. */
+/** The largest offset that a compression pointer can hold, and the bits that mark a pointer. */
 const POINTER_MAX = 0x3fff;
 const POINTER = 0xc000;
 
-/** Bits of the flags. */
+/** Header flag bits. */
 const Flag = {
   Response: 0x8000,
   Opcode: 0x7800,
   Authoritative: 0x0400,
   Truncated: 0x0200,
-  /** Of the query, and given back: recursion desired, checking disabled. */
+  /** Flags copied from the query to the response: recursion desired and checking disabled. */
   Kept: 0x0110,
 } as const;
 
-/** What a record has between its name and its data: type, class, TTL, length. */
+/** Size of the fields between a record's name and its data: type, class, TTL and length. */
 const RECORD_TAIL_BYTES = 10;
 
-/** EDNS is a record of this type, at the root (RFC 6891 6.1.2). */
+/** The type of the EDNS OPT record, whose name is the root (RFC 6891 6.1.2). */
 const OPTION_TYPE = 41;
 
-/** Types that there is something to say to, as dns-packet calls them. */
+/** The supported query types, with dns-packet's names. */
 const TYPES: ReadonlyMap<number, string> = new Map([
   ...([
     [1, 'A'],
@@ -60,35 +60,35 @@ const TYPES: ReadonlyMap<number, string> = new Map([
   ] as const),
 ]);
 
-/** What a client says about itself by EDNS. */
+/** The client's EDNS parameters. */
 type Edns = { readonly version: number; readonly isLarge: boolean; readonly isDnssec: boolean };
 
-/** A query that was read. */
+/** A parsed query. */
 export type Query = {
-  /** Why it gets no answer but that; Ok as a rule. */
+  /** Ok for a valid query; otherwise the error to respond with. */
   readonly rcode: Rcode;
-  /** Where the question ends; the end of the header when it cannot be read. */
+  /** Offset of the end of the question, or of the header if the question is unreadable. */
   readonly questionEnd: number;
   /** Undefined without EDNS. */
   readonly edns: Edns | undefined;
-  /** Bytes of an answer that the client takes. */
+  /** Maximum response size that the client accepts. */
   readonly sizeMax: number;
 };
 
-/** A question. */
+/** The question of a query. */
 export type Question = {
-  /** In small letters, without the dot at the end. */
+  /** In lower case, without the trailing dot. */
   readonly name: string;
-  /** One of TYPES; empty for any other. */
+  /** A name from TYPES, or empty for any other type. */
   readonly type: string;
 };
 
 /**
- * Reads a query, but for its question. Record by record it gets shorter, so that no count in its
- * header, however high, costs more than its bytes.
+ * Parses a query without decoding its question. Every record consumes input, so the work is bounded
+ * by the message's size, whatever counts its header claims.
  *
- * @param isTcp whether it came on a connection
- * @returns undefined for what no answer may go to: it might go round for ever
+ * @param isTcp whether the query arrived over TCP
+ * @returns undefined if the message must be ignored, because responding could cause a loop
  */
 export function readQuery(bytes: Buffer, isTcp: boolean): Query | undefined {
   if (bytes.length < HEADER_BYTES) return undefined;
@@ -112,7 +112,7 @@ export function readQuery(bytes: Buffer, isTcp: boolean): Query | undefined {
   };
 }
 
-/** Walks the records behind the question for what EDNS says. */
+/** Scans the records after the question for the EDNS OPT record. */
 function readEdns(bytes: Buffer, questionEnd: number): Edns | undefined | 'malformed' {
   let edns: Edns | undefined;
   let at = questionEnd;
@@ -134,7 +134,10 @@ function readEdns(bytes: Buffer, questionEnd: number): Edns | undefined | 'malfo
   return edns;
 }
 
-/** Where a name ends; 0 when it does not. The first one has no pointer: nothing is before it. */
+/**
+ * Returns the offset after a name, or 0 if it is malformed. The first name cannot contain a
+ * pointer, since no name precedes it.
+ */
 function skipName(bytes: Buffer, start: number): number {
   let at = start;
   for (;;) {
@@ -146,16 +149,16 @@ function skipName(bytes: Buffer, start: number): number {
   }
 }
 
-/** Room for a key: a question, and a byte for what the client takes. */
+/** Scratch buffer for a cache key: the question and one byte for the client's capabilities. */
 const keyBytes: Buffer = Buffer.alloc(NAME_BYTES_MAX + QUESTION_TAIL_BYTES + LABEL_BYTES_MAX + 1);
 
-/** All that the records of an answer depend on: equal for queries that differ in id and letters. */
+/** Returns a query's cache key: all that determines its records, ignoring ID and letter case. */
 export function keyOf(bytes: Buffer, { questionEnd, edns, sizeMax }: Query): string {
   const typeAt = questionEnd - QUESTION_TAIL_BYTES;
   let size = 0;
   for (let at = HEADER_BYTES; at < questionEnd; at += 1) {
     const byte = bytes[at]!;
-    // Lengths of labels are below all letters.
+    // Label lengths (at most 63) are below 'A', so lowercasing cannot change them.
     const isCapital = at < typeAt && byte >= 0x41 && byte <= 0x5a;
     keyBytes[size] = isCapital ? byte | 0x20 : byte;
     size += 1;
@@ -166,12 +169,12 @@ export function keyOf(bytes: Buffer, { questionEnd, edns, sizeMax }: Query): str
   return keyBytes.toString('latin1', 0, size + 1);
 }
 
-/** Reads the question of a query that has one. */
+/** Decodes the question of a valid query. */
 export function readQuestion(bytes: Buffer, { questionEnd }: Query): Question {
   const labels: string[] = [];
   for (let at = HEADER_BYTES; bytes[at] !== 0; ) {
     const end = at + 1 + bytes[at]!;
-    // A dot within a label would make it two.
+    // Replace dots within a label, which would otherwise split it in two.
     labels.push(bytes.toString('latin1', at + 1, end).replaceAll('.', '\\'));
     at = end;
   }
@@ -180,10 +183,10 @@ export function readQuestion(bytes: Buffer, { questionEnd }: Query): Question {
 }
 
 /**
- * Writes an answer: as much as the client takes, marked when that is not all. Additional records
- * that do not fit are left out (RFC 2181 9).
+ * Encodes a response within the client's size limit, and sets the truncated flag if any answer does
+ * not fit. Additional records that do not fit are dropped silently (RFC 2181 9).
  *
- * @param name of the question, for records to point to
+ * @param name the question's name, for compression pointers
  */
 export function writeAnswer(bytes: Buffer, query: Query, name: string, found: Found): Buffer {
   const { questionEnd, edns, sizeMax } = query;
@@ -223,7 +226,7 @@ export function writeAnswer(bytes: Buffer, query: Query, name: string, found: Fo
   return answer;
 }
 
-/** An answer that was given before, for another query of the same key. */
+/** Adapts a cached response to another query with the same cache key. */
 export function answerAgain(answer: Buffer, bytes: Buffer, questionEnd: number): Buffer {
   const again = Buffer.allocUnsafe(answer.length);
   answer.copy(again, questionEnd, questionEnd);
@@ -233,7 +236,7 @@ export function answerAgain(answer: Buffer, bytes: Buffer, questionEnd: number):
   return again;
 }
 
-/** The answer to who has to ask again by TCP. */
+/** Returns an empty truncated response, which makes the client retry over TCP. */
 export function comeByTcp(bytes: Buffer, questionEnd: number): Buffer {
   const answer = Buffer.from(bytes.subarray(0, questionEnd));
   writeHead(answer, bytes, Flag.Truncated | Flag.Authoritative);
@@ -247,9 +250,9 @@ function writeHead(answer: Buffer, query: Buffer, flags: number): void {
 }
 
 /**
- * A record as it stands at an offset.
+ * Encodes a record that will be placed at `offset`, compressing its name.
  *
- * @param offsets of names that were written; those of this record are added
+ * @param offsets the offsets of names already written; this record's names are added
  */
 function writeRecord(record: Answer, offsets: Map<string, number>, offset: number): Buffer {
   const whole = encode({ answers: [record] }).subarray(HEADER_BYTES);
@@ -268,7 +271,7 @@ function writeRecord(record: Answer, offsets: Map<string, number>, offset: numbe
   return written;
 }
 
-/** The name that a record ends with, if others may point to it. */
+/** Returns the name at the end of a record's data, which later records can point to, or ''. */
 function targetOf(record: Answer): string {
   if (record.type === 'SRV') return record.data.target;
   if (record.type === 'MX') return record.data.exchange;

@@ -1,29 +1,29 @@
 /**
- * What is registered, by name: a tree of labels from the root on, so that what lies below a name is
- * found, and a name that has nothing itself but names below it is there (RFC 8020).
+ * The registered DNS entries, as a tree of labels from the root. The tree supports subtree lookups,
+ * and makes a name that has only descendants exist (an empty non-terminal, RFC 8020).
  *
- * Bounded: DNS_KEYS_MAX keys, DNS_TABLE_BYTES_MAX bytes. What does not fit is left out.
+ * Limits: DNS_KEYS_MAX keys and DNS_TABLE_BYTES_MAX bytes. Keys that do not fit are dropped.
  */
 
 import { DNS_KEYS_MAX, DNS_TABLE_BYTES_MAX, DNS_VISITS_MAX } from '../../../include/dns.ts';
 import type { Entry, Placed } from './entries.ts';
 
-/** What a label of a question matches any other by (SkyDNS). */
+/** Query labels that match any label, as in SkyDNS. */
 const ANY_LABELS = ['*', 'any'];
 
-/** Part of the table that is taken while there is room again for what was left out. */
+/** Fraction of the limits at or below which the table has space to reload dropped keys. */
 const ROOMY_PART = 7 / 8;
 
-/** A name. */
+/** A name in the tree. */
 export type NameNode = {
   below: Map<string, NameNode> | undefined;
-  /** By the keys that register them. */
+  /** The name's entries, by the store key that registered each. */
   entries: Map<string, Entry> | undefined;
 };
 
 type Source = { readonly places: readonly Placed[]; readonly sizeBytes: number };
 
-/** The names. */
+/** The table of DNS names. */
 export class NameTable {
   readonly #root: NameNode = emptyNode();
   readonly #sources: Map<string, Source> = new Map();
@@ -35,21 +35,21 @@ export class NameTable {
     this.#onChange = onChange;
   }
 
-  /** How many keys it has. */
+  /** Number of keys in the table. */
   get count(): number {
     return this.#sources.size;
   }
 
-  /** Whether there is room for a good deal more. */
+  /** Whether the table has enough free space to reload dropped keys. */
   get isRoomy(): boolean {
     const isFew = this.#sources.size <= DNS_KEYS_MAX * ROOMY_PART;
     return isFew && this.#sizeBytes <= DNS_TABLE_BYTES_MAX * ROOMY_PART;
   }
 
   /**
-   * Takes what a key registers, in place of what it did before; nothing takes it out.
+   * Replaces the entries that a key registers. An empty `places` removes the key.
    *
-   * @returns false when it is left out, since the table is full
+   * @returns false if the key is dropped because the table is full
    */
   set(key: string, places: readonly Placed[], sizeBytes: number): boolean {
     const before = this.#sources.get(key);
@@ -63,7 +63,7 @@ export class NameTable {
     return !isLeftOut;
   }
 
-  /** Takes out the keys that begin with a prefix and are not among those that are there. */
+  /** Removes the keys under `prefix` that are not in `there`. */
   keepOnly(prefix: string, there: ReadonlySet<string>): void {
     for (const key of this.#sources.keys()) {
       if (key.startsWith(prefix) && !there.has(key)) this.set(key, [], 0);
@@ -71,10 +71,10 @@ export class NameTable {
   }
 
   /**
-   * The node of a name; undefined when there is none. Where a name is missing, `*` beside it stands
-   * for it and all below it (RFC 4592).
+   * Returns the tree node for a name, or undefined if there is none. A `*` wildcard matches a
+   * missing sibling and everything below it (RFC 4592).
    *
-   * @param labels from the root on
+   * @param labels in order from the root
    */
   find(labels: readonly string[]): NameNode | undefined {
     let node = this.#root;
@@ -86,7 +86,7 @@ export class NameTable {
     return node;
   }
 
-  /** The nodes of a name in which `*` and `any` stand for any label. */
+  /** Returns the tree nodes that match a name, where `*` and `any` match any label. */
   match(labels: readonly string[]): NameNode[] {
     if (!labels.some(isAnyLabel)) {
       const node = this.find(labels);
@@ -121,7 +121,7 @@ export class NameTable {
     }
   }
 
-  /** Takes a key out, and names that are empty without it. */
+  /** Removes a key and prunes the names that become empty. */
   #take(key: string, source: Source): void {
     this.#sources.delete(key);
     this.#sizeBytes -= source.sizeBytes;
@@ -133,7 +133,7 @@ export class NameTable {
         if (next === undefined) break;
         path.push(next);
       }
-      if (path.length <= labels.length) continue; // a name that the key had twice
+      if (path.length <= labels.length) continue; // the key listed this name twice
       path.at(-1)?.entries?.delete(key);
       for (let depth = labels.length; depth > 0 && isEmpty(path[depth]!); depth -= 1) {
         path[depth - 1]!.below?.delete(labels[depth - 1]!);
@@ -142,7 +142,7 @@ export class NameTable {
   }
 }
 
-/** Entries at nodes, and below them if that is wanted, the highest first; at most so many. */
+/** Collects up to `countMax` entries of `nodes` and, if `isDeep`, below them, breadth first. */
 export function entriesOf(nodes: readonly NameNode[], isDeep: boolean, countMax: number): Entry[] {
   const found = new Set<Entry>();
   const waiting = [...nodes];
@@ -156,12 +156,12 @@ export function entriesOf(nodes: readonly NameNode[], isDeep: boolean, countMax:
   return [...found];
 }
 
-/** The labels of a name from the root on. */
+/** Returns a name's labels in order from the root. */
 export function labelsOf(name: string): string[] {
   return name.split('.').reverse();
 }
 
-/** Adds names to a list that is to have so many at most. */
+/** Appends child nodes to `nodes` until it has `countMax` elements. */
 function pushSome(
   nodes: NameNode[],
   below: ReadonlyMap<string, NameNode> | undefined,

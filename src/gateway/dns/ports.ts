@@ -1,6 +1,7 @@
 /**
- * The port of DNS: one number, by UDP and by TCP. What floods it costs this thread alone: datagrams
- * that cannot be answered at once are dropped, connections are few, and none waits for long.
+ * The DNS listener: UDP and TCP on one port number. A flood affects only this thread: datagrams
+ * that cannot be answered immediately are dropped, and TCP connections are limited in number and
+ * idle time.
  */
 
 import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
@@ -19,37 +20,37 @@ import type { Clock } from '../../clock.ts';
 import { ConnectionQuota } from '../../rpc/connections/quota.ts';
 import type { Responder } from './responder.ts';
 
-/** Bytes before a message on a connection: its length. */
+/** Size of the length prefix of a message over TCP. */
 const LENGTH_BYTES = 2;
 
-/** Bytes that the system keeps of datagrams which wait to be read: a burst of some thousand. */
+/** The kernel's UDP receive buffer, sized for a burst of a few thousand queries. */
 const RECEIVE_BUFFER_BYTES = 1024 * 1024;
 
-/** Answers that wait for the network; further ones are dropped. */
+/** Maximum number of queued UDP responses. Further queries are dropped. */
 const UNSENT_MAX = 1_000;
 
-/** Times that a free port is looked for which is free for both. */
+/** Attempts to find an ephemeral port that is free for both TCP and UDP. */
 const TRIES = 20;
 
-/** Where DNS listens. */
+/** The address on which the DNS server listens. */
 export type DnsPlace = {
-  /** A name or an IP address. */
+  /** A host name or an IP address. */
   readonly host: string;
-  /** 0 for any that is free. */
+  /** 0 for any free port. */
   readonly port: number;
 };
 
 /** An open port. */
 export type DnsPort = { readonly port: number; readonly close: () => Promise<void> };
 
-/** What answers, and what it is served with. */
+/** Dependencies of the DNS listener. */
 export type PortOptions = {
   readonly responder: Pick<Responder, 'answerDatagram' | 'answerStream'>;
   readonly clock: Clock;
   readonly log: Log;
 };
 
-/** Opens the port. Rejects with why it cannot be opened. */
+/** Opens the port for TCP and UDP. Rejects with the cause if it cannot be opened. */
 export async function openPort(place: DnsPlace, options: PortOptions): Promise<DnsPort> {
   const connections = new Connections(options);
   for (let tries = 1; ; tries += 1) {
@@ -76,7 +77,10 @@ export async function openPort(place: DnsPlace, options: PortOptions): Promise<D
   }
 }
 
-/** @param place with an address: what a name stands for by UDP might be another than by TCP */
+/**
+ * Opens the UDP socket. `host` must be an IP address, since a name could resolve differently for
+ * UDP and TCP.
+ */
 async function openDatagrams(
   { host, port }: DnsPlace,
   { responder, log }: PortOptions,
@@ -85,7 +89,7 @@ async function openDatagrams(
   const socket = createSocket({
     type: `udp${family}`,
     recvBufferSize: RECEIVE_BUFFER_BYTES,
-    // All that is sent to are addresses: to look them up would cost a sixth of an answer.
+    // Destinations are always IP addresses. A lookup would take a sixth of a response's cost.
     lookup: (address, _options, callback) => callback(null, address, family),
   });
   const listening = once(socket, 'listening');
@@ -96,7 +100,7 @@ async function openDatagrams(
   });
   socket.on('error', (error) => log.warn('DNS datagram failed', { reason: error.message }));
   socket.on('message', (query, { address, port }) => {
-    // Nothing can be sent to port 0: it was forged.
+    // Source port 0 is spoofed, and nothing can be sent to it.
     if (port === 0 || socket.getSendQueueCount() > UNSENT_MAX) return;
     const answer = responder.answerDatagram(query, address);
     if (answer !== undefined) socket.send(answer, port, address);
@@ -111,16 +115,16 @@ function boundTo(server: Server): DnsPlace {
   return { host: bound.address, port: bound.port };
 }
 
-/** One connection. */
+/** A TCP connection. */
 type Connection = {
   readonly socket: Socket;
-  /** What has come of a message that is not whole. */
+  /** Received bytes that have not been processed yet. */
   rest: Buffer;
-  /** When its last whole query came. */
+  /** When the last complete query arrived. */
   askedMs: number;
 };
 
-/** The connections. */
+/** Manages the DNS server's TCP connections. */
 class Connections {
   readonly #options: PortOptions;
   readonly #open: Set<Connection> = new Set();
@@ -161,7 +165,7 @@ class Connections {
     for (const { socket } of this.#open) socket.destroy();
   }
 
-  /** Answers the whole messages, for as long as the answers are read. */
+  /** Answers complete queries, and pauses if the client is not reading the responses. */
   #read(connection: Connection, chunk: Buffer): void {
     const { socket } = connection;
     const { clock, responder } = this.#options;
@@ -183,7 +187,7 @@ class Connections {
       socket.write(withLength(answer));
       at = end;
     }
-    // A copy: a small rest would keep the whole chunk.
+    // Copy the remainder, since a view would pin the whole chunk.
     connection.rest = Buffer.from(bytes.subarray(at));
   }
 

@@ -1,10 +1,10 @@
 /**
- * Bytes in, bytes out: answers to queries, kept ready until something registered changes.
+ * Turns query bytes into response bytes. Responses are cached until the name table changes.
  *
- *   query --read--> question --ready?--> answer of this turn --address may have it?--> out
- *                       '--no: look up, write--^                  '--no: come by TCP--> out
+ *   query --parse--> question --cached?--> next ordering --within rate limit?--> send
+ *                       '--no: look up, encode--^              '--no: truncate--> send
  *
- * An answer of several records is given in up to DNS_TURNS_MAX orders, one after the other.
+ * A response with several records rotates through up to DNS_TURNS_MAX orderings (round-robin).
  */
 
 import {
@@ -24,24 +24,24 @@ import {
   writeAnswer,
 } from './message.ts';
 
-/** What an answer that is ready takes besides its bytes, about. */
+/** Approximate memory overhead per cached response. */
 const READY_BYTES = 500;
 
-/** Places of the table of networks: several may share one. */
+/** Number of rate-limit buckets. Several networks can share one. */
 const NETWORKS_MAX = 4_096;
 
-/** Answers to one question that are ready. */
+/** The cached responses to one question. */
 type Ready = {
-  /** By turn. */
+  /** Indexed by round-robin ordering (`turn`). */
   readonly answers: Buffer[];
   turnCount: number;
   turn: number;
 };
 
-/** What a responder is made from. */
+/** Dependencies of a responder. */
 export type ResponderOptions = {
   readonly names: Names;
-  /** Whether what is known is new enough to be told. */
+  /** Returns whether the name table is recent enough to serve. */
   readonly isFresh: () => boolean;
   readonly clock: Pick<Clock, 'nowMs'>;
 };
@@ -51,7 +51,7 @@ export class Responder {
   readonly #options: ResponderOptions;
   readonly #ready: Map<string, Ready> = new Map();
   #readyBytes = 0;
-  /** Bytes of large answers that networks were sent by UDP in this second. */
+  /** Bytes of large UDP responses sent to each network bucket in the current second. */
   readonly #sentBytes: Uint32Array = new Uint32Array(NETWORKS_MAX);
   #second = 0;
 
@@ -59,17 +59,17 @@ export class Responder {
     this.#options = options;
   }
 
-  /** Makes all answers anew: something has changed. */
+  /** Clears the response cache after a change. */
   forget(): void {
     this.#ready.clear();
     this.#readyBytes = 0;
   }
 
   /**
-   * Answers a query that came by UDP.
+   * Answers a UDP query.
    *
-   * @param address of who sent it, if it is not forged
-   * @returns undefined for what is not answered
+   * @param address the source address, which may be spoofed
+   * @returns undefined if the message gets no response
    */
   answerDatagram(bytes: Buffer, address: string): Buffer | undefined {
     const query = readQuery(bytes, false);
@@ -79,7 +79,7 @@ export class Responder {
     return mayGo ? answer : comeByTcp(bytes, query.questionEnd);
   }
 
-  /** Answers a query that came on a connection; undefined for what is not answered. */
+  /** Answers a TCP query. Returns undefined if the message gets no response. */
   answerStream(bytes: Buffer): Buffer | undefined {
     const query = readQuery(bytes, true);
     return query && this.#answer(bytes, query);
@@ -114,7 +114,7 @@ export class Responder {
     this.#ready.set(question, ready);
   }
 
-  /** Whether a network may be sent a large answer by UDP. */
+  /** Charges a large UDP response to its network's rate limit. Returns false if over it. */
   #mayHave(address: string, sizeBytes: number): boolean {
     const second = Math.floor(this.#options.clock.nowMs() / 1_000);
     if (second !== this.#second) this.#sentBytes.fill(0);
@@ -131,7 +131,7 @@ function refusal(rcode: Rcode): Found {
   return { rcode, answers: [], authorities: [], additionals: [], turnCount: 1 };
 }
 
-/** The place of an address' network: a /24, or about a /56. */
+/** Returns the bucket of an address's network: a /24 for IPv4, or roughly a /56 for IPv6. */
 function placeOf(address: string): number {
   const isV4 = address.includes('.');
   const network = isV4 ? address.slice(0, address.lastIndexOf('.')) : address.slice(0, 17);
