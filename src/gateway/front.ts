@@ -1,9 +1,9 @@
 /**
- * The connections of a gateway, by the protocols they speak.
+ * Accepts a gateway's connections and dispatches each by protocol.
  *
- * The first bytes of a connection tell what it is: HTTP/2 begins with its preface, a native client
- * with HELLO, all else is HTTP/1.1. On HTTP/2 the content type tells gRPC from the JSON gateway.
- * Where TLS is spoken a door (src/tls/door.ts) finds out first who has come.
+ * The first bytes identify the protocol: HTTP/2 starts with its preface, a native client with
+ * HELLO, and anything else is HTTP/1.1. On HTTP/2, the content type distinguishes gRPC from the
+ * JSON gateway. On a TLS port, the TLS acceptor (src/tls/door.ts) completes the handshake first.
  */
 
 import type { Socket } from 'node:net';
@@ -42,39 +42,39 @@ import { PREFACE } from './http2/frames.ts';
 import { KeepAlive } from './http2/keep-alive.ts';
 import type { Http2Stream } from './http2/stream.ts';
 
-/** Milliseconds a new connection has to say what it is. */
+/** Time a new connection has to send the bytes that identify its protocol. */
 const FIRST_BYTES_MS = 60_000;
 
-/** Milliseconds requests under way have to be answered when the gateway stops. */
+/** Grace period for in-flight requests when the gateway stops. */
 const STOP_MS = 2_000;
 
-/** Protocols to choose from in a handshake of TLS: gRPC wants the first. */
+/** Protocols offered in TLS ALPN. gRPC requires the first. */
 const APPLICATION_PROTOCOLS = ['h2', 'http/1.1'];
 
-/** What connections are served with. */
+/** Settings and dependencies for serving connections. */
 export type FrontOptions = {
   readonly clock: Clock;
   readonly log: Log;
-  /** The side of clients is this one's. */
+  /** The node's TLS settings. Only the client-facing part applies here. */
   readonly tls?: TlsNodeSettings | undefined;
   readonly node: NodeClient;
   readonly methods: Methods;
   readonly pages: Pages;
-  /** What it claims to be. */
+  /** The etcd release that the gateway reports. */
   readonly release: EtcdRelease;
   readonly traffic: ClientTraffic;
-  /** Who may ask over HTTP; OPEN_ACCESS when left out. */
+  /** HTTP access rules. Defaults to OPEN_ACCESS. */
   readonly access?: AccessRules | undefined;
-  /** What answers below `/v2`; left out where there is no v2. */
+  /** Handler for paths under `/v2`. Omitted if the v2 API is disabled. */
   readonly v2?: HttpServerOptions['v2'];
-  /** Threads among which what clients may leave unfinished or unread is divided. */
+  /** Number of threads that split the budgets for partial requests and unread responses. */
   readonly threadCount: number;
 };
 
-/** What is asked for so often, and waited for by so many, that its requests cost the least. */
+/** The path served by the HTTP/1.1 fast path, because it gets many requests and long polls. */
 const PLAIN_TARGET = '/v2/keys';
 
-/** The connections of a gateway. */
+/** Owns a gateway's client connections. */
 export class Front {
   readonly #options: FrontOptions;
   readonly #http1: Http1Server;
@@ -111,12 +111,12 @@ export class Front {
     this.#door = this.#createDoor();
   }
 
-  /** Takes a connection. @param isSecure whether its port speaks TLS */
+  /** Accepts a connection. @param isSecure whether its port uses TLS */
   readonly accept = (socket: Socket, isSecure: boolean): void => {
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     const refusal = this.#options.traffic.add(socket);
     if (refusal !== undefined) {
-      // What it speaks is not known yet, so there is nothing that it could be told.
+      // The protocol is not known yet, so the gateway cannot send an error.
       this.#refusals.add(refusal, remoteOf(socket));
       socket.on('error', () => undefined).resetAndDestroy();
       return;
@@ -125,7 +125,7 @@ export class Front {
     else this.#listen(socket);
   };
 
-  /** Answers what is under way, for a while, and closes all connections. */
+  /** Gives in-flight requests up to STOP_MS to finish, then closes all connections. */
   async close(): Promise<void> {
     this.#door?.close();
     this.#keepAlive.close();
@@ -181,7 +181,7 @@ export class Front {
     const isMissingTls = !isSecure && !isPlainAllowed;
     const error = isMissingTls ? new KvorumError(ErrorCode.TlsExpected) : refusal;
     if (error === undefined) {
-      // One that need not be shown says nothing about who may ask: etcd does not look at it either.
+      // As in etcd, an optional client certificate does not authenticate the client.
       const isProof = this.#options.tls?.client?.clientCertificates === ClientCertificates.Demanded;
       this.#listen(stream, isProof ? certificate?.commonName : undefined);
       return;
@@ -190,7 +190,7 @@ export class Front {
     turnAway(stream, error, this.#options.clock);
   }
 
-  /** Waits for the first bytes of a connection. @param user whom its certificate names */
+  /** Waits for a connection's first bytes. @param user the client certificate's common name */
   #listen(socket: Socket, user?: string): void {
     socket.on('error', () => undefined); // 'close' follows
     const timer = this.#options.clock.after(FIRST_BYTES_MS, () => socket.destroy());

@@ -1,7 +1,6 @@
 /**
- * A gateway: ports that speak etcd's protocols, in front of one node. A port may be there for
- * metrics and health alone. Several threads may each run one, and be one to their clients
- * (threads/).
+ * The gateway serves etcd's protocols in front of one node. A port can be restricted to metrics and
+ * health. Several threads can each run a gateway and appear as one to clients (see threads/).
  */
 
 import { createServer } from 'node:net';
@@ -41,42 +40,42 @@ import { addMaintenance } from './v3/maintenance.ts';
 import { addReflection } from './v3/reflection.ts';
 import { addWatch, type WatchStreams } from './v3/watch.ts';
 
-/** What a gateway is made from. */
+/** Options for starting a gateway. */
 export type GatewayOptions = NodeClientOptions & {
-  /** At least one. */
+  /** Addresses to listen on; at least one. */
   readonly listens: readonly ListenPlace[];
-  /** Who it is among the threads that are the gateway of its node; the only one when left out. */
+  /** This thread's position among the node's gateway threads. Defaults to a single thread. */
   readonly place?: ThreadPlace | undefined;
   readonly log: Log;
-  /** GATEWAY_CONNECTIONS_MAX and GATEWAY_CONNECTIONS_PER_ADDRESS_MAX when left out. */
+  /** Defaults to GATEWAY_CONNECTIONS_MAX and GATEWAY_CONNECTIONS_PER_ADDRESS_MAX. */
   readonly connectionsMax?: ConnectionsMax;
-  /** How many rounds hashes of passwords take, as a power of two; BCRYPT_COST as a rule. */
+  /** bcrypt cost (log2 of the number of rounds). Defaults to BCRYPT_COST. */
   readonly bcryptCost?: number | undefined;
-  /** Whether etcd's v2 API is served as well; false when left out. */
+  /** Whether to serve etcd's v2 API as well. Defaults to false. */
   readonly hasV2?: boolean | undefined;
-  /** What it claims to be; ETCD_VERSION when left out. */
+  /** The etcd release that the gateway reports. Defaults to ETCD_VERSION. */
   readonly release?: EtcdRelease | undefined;
-  /** Milliseconds without a leader before its node asks for an election; ELECTION_MS as a rule. */
+  /** The node's election timeout. Defaults to ELECTION_MS. */
   readonly electionMs?: number;
-  /** Whether it serves the pages at /ui/. */
+  /** Whether to serve the web UI at /ui/. */
   readonly hasUi?: boolean | undefined;
-  /** Who may ask over HTTP; OPEN_ACCESS when left out. */
+  /** HTTP access rules. Defaults to OPEN_ACCESS. */
   readonly access?: AccessRules | undefined;
-  /** Tells of calls; nobody is told when left out. */
+  /** Exports a trace span per sampled call. Tracing is off if omitted. */
   readonly tracer?: Tracer | undefined;
-  /** Breaks the cluster from those pages: for a development cluster only. */
+  /** Lets the web UI inject faults. For development clusters only. */
   readonly faults?: FaultSwitch | undefined;
 };
 
 /** A running gateway. */
 export type Gateway = {
-  /** Of each place. */
+  /** The bound port of each entry in `listens`. */
   readonly ports: readonly number[];
-  /** Answers what is under way, for a while, and closes everything. */
+  /** Gives in-flight requests a grace period, then closes everything. */
   readonly stop: () => Promise<void>;
 };
 
-/** Starts a gateway. Rejects when its port cannot be opened. */
+/** Starts a gateway. Rejects if one of its ports cannot be opened. */
 export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const node = new NodeClient(options);
   const sight = new LeaderSight(node, options.electionMs);
@@ -117,7 +116,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     node.close();
     throw error;
   });
-  const tell = place.number === 0 ? log.info : log.debug; // the first one speaks for all
+  const tell = place.number === 0 ? log.info : log.debug; // avoids one line per thread
   for (const [slot, { host, isShared = false }] of options.listens.entries()) {
     const path = unixPath(host);
     const where = path === undefined ? { address: host, port: ports[slot] } : { path };
