@@ -1,8 +1,8 @@
-/** What of a password can be judged without its hash. */
+/** Password validation that does not need the hash. */
 
 import { ErrorCode, KvorumError, PASSWORD_BYTES_MAX } from '../../include/rpc.ts';
 
-/** @throws KvorumError PasswordTooLong */
+/** Checks a password's length. @throws KvorumError PasswordTooLong */
 export function checkPassword(password: string): void {
   const bytes = Buffer.byteLength(password);
   if (bytes <= PASSWORD_BYTES_MAX) return;

@@ -1,4 +1,4 @@
-/** The body of the thread that makes and checks hashes of passwords (passwords.ts). */
+/** The worker thread that hashes and verifies passwords for passwords.ts. */
 
 import { readlinkSync } from 'node:fs';
 import { setPriority } from 'node:os';
@@ -6,18 +6,18 @@ import { basename } from 'node:path';
 import { parentPort } from 'node:worker_threads';
 import { compareSync, genSaltSync, hashSync } from 'bcryptjs';
 
-/** A password to be hashed, or to be compared with a hash. */
+/** A job: hash a password, or compare it with a hash. */
 export type PasswordOrder =
   | { readonly password: string; readonly cost: number }
   | { readonly password: string; readonly hash: string };
 
-/** What an order came to: a hash, or whether it is one of the password. */
+/** A job's result: the hash, or whether the password matches. */
 export type PasswordAnswer = { readonly number: number; readonly answer: string | boolean };
 
-/** About a tenth of a busy processor is left to it. */
+/** The thread's nice value. It leaves the thread about a tenth of a busy CPU. */
 const LOW_PRIORITY = 10;
 
-/** The variant that etcd writes. For what is hashed here all variants are the same. */
+/** The bcrypt variant that etcd writes. All variants agree on the passwords hashed here. */
 const PREFIX = '$2a$';
 
 stepBack();
@@ -38,11 +38,11 @@ function carryOut(order: PasswordOrder): string | boolean {
   }
 }
 
-/** Linux knows threads as processes: this one by the name that it has for itself. */
+/** Lowers this thread's priority. Linux accepts a thread ID in place of a process ID. */
 function stepBack(): void {
   try {
     setPriority(Number(basename(readlinkSync('/proc/thread-self'))), LOW_PRIORITY);
   } catch {
-    // It works all the same, beside the others.
+    // Hashing still works at normal priority.
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Hashes of passwords, as etcd has them (bcrypt, `$2a$`): made and checked in a thread of its own,
- * since each takes some 60 ms of a processor on purpose.
+ * Creates and verifies etcd-compatible password hashes (bcrypt, `$2a$`) in a worker thread, because
+ * each deliberately takes about 60 ms of CPU time.
  *
- * The thread starts with the first one, steps back behind everything else the machine has to do,
- * and does not keep the process alive. It ends when nothing was asked of it for IDLE_MS.
+ * The thread starts on first use, runs at low priority, and does not keep the process alive while
+ * idle. It exits after IDLE_MS without a job.
  */
 
 import type { Worker } from 'node:worker_threads';
@@ -12,14 +12,14 @@ import { startThread } from '../thread.ts';
 import { checkPassword } from './check-password.ts';
 import type { PasswordAnswer, PasswordOrder } from './password-thread.ts';
 
-/** How many rounds a hash takes, as a power of two (etcd --bcrypt-cost). */
+/** Default bcrypt cost: log2 of the number of rounds (etcd's --bcrypt-cost). */
 export const BCRYPT_COST = 10;
 
-/** The least and the most that bcrypt knows. */
+/** The range of costs that bcrypt supports. */
 export const BCRYPT_COST_MIN = 4;
 export const BCRYPT_COST_MAX = 31;
 
-/** Milliseconds without an order after which the thread ends. */
+/** Idle time after which the thread exits. */
 const IDLE_MS = 10_000;
 
 type Waiting = {
@@ -27,34 +27,34 @@ type Waiting = {
   readonly reject: (error: Error) => void;
 };
 
-/** Makes and checks hashes. */
+/** Hashes and verifies passwords. */
 export class Passwords {
   #worker: Worker | undefined;
   #number = 0;
   readonly #waiting: Map<number, Waiting> = new Map();
   #idleTimer: NodeJS.Timeout | undefined;
 
-  /** Orders that are not answered yet. */
+  /** Number of pending jobs. */
   get waitingCount(): number {
     return this.#waiting.size;
   }
 
   /**
-   * The hash of a password.
+   * Returns the bcrypt hash of a password.
    *
-   * @throws KvorumError PasswordTooLong (as rejection): it is not cut in silence
+   * @throws KvorumError PasswordTooLong (as a rejection), instead of silently truncating it
    */
   async hash(password: string, cost: number = BCRYPT_COST): Promise<string> {
     checkPassword(password);
     return String(await this.#ask({ password, cost }));
   }
 
-  /** Whether a hash is one of a password; of what is no hash at all it is not. */
+  /** Returns true if the password matches the hash. A malformed hash never matches. */
   async isRight(password: string, hash: string): Promise<boolean> {
     return (await this.#ask({ password, hash })) === true;
   }
 
-  /** Ends the thread; what waits is rejected. */
+  /** Stops the thread and rejects pending jobs. */
   async close(): Promise<void> {
     clearTimeout(this.#idleTimer);
     const worker = this.#worker;
@@ -69,7 +69,7 @@ export class Passwords {
     const number = this.#number;
     return new Promise((resolve, reject) => {
       this.#waiting.set(number, { resolve, reject });
-      // Whoever waits for an answer waits for the thread.
+      // Keep the process alive while a job is pending.
       worker.ref();
       worker.postMessage({ number, order });
     });
