@@ -1,6 +1,6 @@
 /**
- * `kvorum dev --tls`: an authority that stays, so that clients believe it after the next start too,
- * and certificates that each start makes anew, so that they never end and name every address.
+ * Certificates for `kvorum dev --tls`. The CA is kept, so clients still trust it after a restart.
+ * The certificates are reissued on every start, so they do not expire and cover every address.
  */
 
 import { join } from 'node:path';
@@ -12,20 +12,20 @@ import type { Terminal } from '../terminal/terminal.ts';
 import { AUTHORITY, certificatePath, isTaken, keyPath } from './files.ts';
 import { initAuthority, issueCertificates } from './issue.ts';
 
-/** The names of the files: one certificate does for all nodes of a process. */
+/** Base names of the files. All nodes of the process share one certificate. */
 const NODES = 'dev';
 const CLIENT = 'client';
 
-/** What nodes with TLS are started with, and who asks them. */
+/** TLS flags for the development nodes and for their clients. */
 export type OwnCertificates = {
   readonly flags: Readonly<Record<string, string>>;
-  /** Flags of a client, each behind a space. */
+  /** Flags for a client, each preceded by a space. */
   readonly proof: string;
 };
 
 /**
- * Makes what nodes with TLS need, in `certs` of the data directory; a client's certificate, too, if
- * one is demanded.
+ * Creates the CA and the node certificate in the data directory's `certs` folder. Also issues a
+ * client certificate if `--client-cert-auth` is set.
  *
  * @throws CommandError, NodeFault
  */

@@ -1,8 +1,8 @@
 /**
- * The directory of `kvorum cert`: NAME.crt and NAME.key, `ca` among them.
+ * The certificate directory of `kvorum cert`: NAME.crt and NAME.key, with `ca` for the CA.
  *
- * Keys are for their owner's eyes only, and so is the directory that is made for them. A file is
- * there whole or not at all; who reads while it is replaced sees the old one or the new one.
+ * Only the owner can read the keys and a directory created for them. Files are replaced atomically:
+ * a concurrent reader sees either the old or the new content.
  */
 
 import { createPrivateKey } from 'node:crypto';
@@ -21,10 +21,10 @@ import type { CertificateFacts, CertificatePair } from '../../../include/certifi
 import { describeCertificate, findAuthorityFault } from '../../tls/certificates/describe.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 
-/** The name of the authority's files. */
+/** Base name of the CA's files. */
 export const AUTHORITY = 'ca';
 
-/** Bits of a directory with keys, of a key, and of a certificate, which anybody may read. */
+/** File modes. The directory and the keys are private; certificates are world-readable. */
 const DIRECTORY_MODE = 0o700;
 const KEY_MODE = 0o600;
 const CERTIFICATE_MODE = 0o644;
@@ -32,29 +32,29 @@ const CERTIFICATE_MODE = 0o644;
 /** Private keys, and those that a crash left half written, as .gitignore patterns. */
 const KEY_PATTERNS = ['/*.key', '/*.key.new'];
 
-/** The file of a certificate. */
+/** Returns the path of the named certificate. */
 export function certificatePath(directory: string, name: string): string {
   return join(directory, `${name}.crt`);
 }
 
-/** The file of a key. */
+/** Returns the path of the named private key. */
 export function keyPath(directory: string, name: string): string {
   return join(directory, `${name}.key`);
 }
 
-/** Whether a certificate or a key of that name is there. */
+/** Returns true if a certificate or key with this name exists. */
 export function isTaken(directory: string, name: string): boolean {
   return existsSync(certificatePath(directory, name)) || existsSync(keyPath(directory, name));
 }
 
-/** The names of all certificates, the authority first. @throws CommandError */
+/** Returns the names of all certificates, the CA first. @throws CommandError */
 export function listNames(directory: string): string[] {
   const files = attempt(directory, 'read', () => readdirSync(directory));
   const names = files.filter((file) => file.endsWith('.crt')).map((file) => file.slice(0, -4));
   return names.sort((a, b) => Number(b === AUTHORITY) - Number(a === AUTHORITY) || compare(a, b));
 }
 
-/** As people count: node-9 comes before node-10. */
+/** Natural sort order: node-9 comes before node-10. */
 const { compare } = new Intl.Collator('en', { numeric: true });
 
 /** Reads a certificate and its key. @throws CommandError */
@@ -71,7 +71,7 @@ export function readPair(directory: string, name: string): CertificatePair {
   return { certificate, key };
 }
 
-/** Reads the authority, which must be able to sign. @throws CommandError */
+/** Reads the CA and checks that it can sign. @throws CommandError */
 export function readAuthority(directory: string, nowMs: number): CertificatePair {
   if (!isTaken(directory, AUTHORITY)) {
     const remedy = `make one with \`kvorum cert init --dir ${directory}\``;
@@ -83,7 +83,7 @@ export function readAuthority(directory: string, nowMs: number): CertificatePair
   throw badFile(`${certificatePath(directory, AUTHORITY)} ${fault}`);
 }
 
-/** What a certificate says. @param path where it was read. @throws CommandError */
+/** Parses a PEM certificate. `path` is for the error message. @throws CommandError */
 export function describeFile(path: string, certificate: string): CertificateFacts {
   try {
     return describeCertificate(certificate);
@@ -105,7 +105,7 @@ export function writePair(directory: string, name: string, pair: CertificatePair
   writeCertificate(directory, name, pair.certificate);
 }
 
-/** Writes a certificate whose key is there. @throws CommandError */
+/** Writes a certificate for an existing key. @throws CommandError */
 export function writeCertificate(directory: string, name: string, certificate: string): void {
   replaceFile(certificatePath(directory, name), certificate, CERTIFICATE_MODE);
 }
@@ -124,7 +124,7 @@ function ignoreKeysInGit(directory: string): void {
 function replaceFile(path: string, text: string, mode: number): void {
   const written = `${path}.new`;
   attempt(path, 'written', () => {
-    // One that a crash left would keep its own mode.
+    // Remove a temporary file left by a crash, which would keep its old mode.
     rmSync(written, { force: true });
     writeFileSync(written, text, { mode, flag: 'wx', flush: true });
     renameSync(written, path);

@@ -1,4 +1,4 @@
-/** `kvorum cert init` and `kvorum cert issue`: new certificates with new keys. */
+/** `kvorum cert init` and `kvorum cert issue`: create certificates with new keys. */
 
 import { isIP } from 'node:net';
 import {
@@ -25,7 +25,7 @@ import {
   writePair,
 } from './files.ts';
 
-/** Where every node is reached from its own machine. */
+/** Loopback names that every node certificate includes. */
 const OWN_HOSTS = ['localhost', '127.0.0.1', '::1'];
 
 /** The flags of `cert init`. */
@@ -48,7 +48,7 @@ export type IssueOptions = {
   readonly validity: Validity;
 };
 
-/** Makes an authority. @throws CommandError */
+/** Creates a CA. @throws CommandError */
 export async function initAuthority(terminal: Terminal, options: InitOptions): Promise<void> {
   const { dir, name, validity } = options;
   refuseName('name', name);
@@ -62,8 +62,8 @@ export async function initAuthority(terminal: Terminal, options: InitOptions): P
 }
 
 /**
- * Makes certificates. Those that are there and say what is asked for stay; nothing is written when
- * one is there that does not.
+ * Issues certificates. Unless `force` is set, existing certificates that match the request are
+ * kept, and nothing is written if an existing one does not match.
  *
  * @throws CommandError, NodeFault
  */
@@ -86,14 +86,14 @@ export async function issueCertificates(terminal: Terminal, options: IssueOption
   }
 }
 
-/** One line about a certificate that was written. */
+/** Prints one line that describes a newly written certificate. */
 export function tell(terminal: Terminal, path: string, facts: CertificateFacts): void {
   const { commonName, hosts, endsAtMs } = facts;
   const whom = hosts.length === 0 ? commonName : `${commonName} at ${hosts.join(', ')}`;
   terminal.write(`${path}: ${whom}, until ${new Date(endsAtMs).toISOString().slice(0, 10)}\n`);
 }
 
-/** Whose certificates are asked for; their common names are those of their files. */
+/** Builds the certificate requests from the flags. Each common name is also the file name. */
 function readRequests(terminal: Terminal, options: IssueOptions): CertificateRequest[] {
   const { client, server, id, conf, hosts = '' } = options;
   if (client !== undefined) {
@@ -123,7 +123,7 @@ function readRequests(terminal: Terminal, options: IssueOptions): CertificateReq
   return nodes.map((node) => request(`node-${node.id}`, [node.address]));
 }
 
-/** A name that is a file's too. @throws CommandError */
+/** Checks that a common name is usable as a file name, and returns it. @throws CommandError */
 function fileName(flag: string, name: string): string {
   refuseName(flag, name);
   if (name !== AUTHORITY && !/^node-\d+$|^[.-]|[/\\]/.test(name)) return name;
@@ -131,7 +131,7 @@ function fileName(flag: string, name: string): string {
   return refuseArguments(`--${flag} "${name}": ${expected}`);
 }
 
-/** As certificates have it: no final dot, and one spelling of each address. */
+/** Normalises a host for a certificate: lower case, no trailing dot, canonical IPv6. */
 function plainHost(host: string): string {
   if (isIP(host) === 6) return new URL(`http://[${host}]`).hostname.slice(1, -1);
   return host.replace(/\.$/, '').toLowerCase();
@@ -142,7 +142,11 @@ function refuseName(flag: string, name: string): void {
   refuseArguments(`--${flag}: expected 1 to ${COMMON_NAME_CHARACTERS_MAX} characters`);
 }
 
-/** Whether a certificate is there that does what is asked for. @throws CommandError: it does not */
+/**
+ * Returns true if a certificate that satisfies the request already exists.
+ *
+ * @throws CommandError if one exists but does not satisfy it
+ */
 function isThere(
   dir: string,
   { commonName, hosts, usages }: CertificateRequest,

@@ -1,4 +1,4 @@
-/** `kvorum cert renew`: the same names and keys, with a later end. */
+/** `kvorum cert renew`: reissues certificates with the same names and keys and a later expiry. */
 
 import {
   AUTHORITY_DAYS,
@@ -22,16 +22,16 @@ import { tell } from './issue.ts';
 /** The flags of `cert renew`. */
 export type RenewOptions = {
   readonly dir: string;
-  /** Names of files; all but the authority when there are none. */
+  /** Base names of the certificates. If empty, all but the CA are renewed. */
   readonly names: readonly string[];
   readonly due: boolean;
-  /** What is usual when left out. */
+  /** Validity in days. Undefined selects the default for each kind of certificate. */
   readonly days: number | undefined;
   readonly nowMs: number;
 };
 
 /**
- * Renews certificates. Their keys are not needed, and may be elsewhere.
+ * Renews certificates. Their private keys are not needed and may be stored elsewhere.
  *
  * @throws CommandError
  */
@@ -40,7 +40,7 @@ export async function renewCertificates(terminal: Terminal, options: RenewOption
   const authority = readAuthority(dir, nowMs);
   const names =
     options.names.length > 0 ? options.names : listNames(dir).filter((name) => name !== AUTHORITY);
-  // All are read before the first one is written.
+  // Read all certificates before writing any.
   const old = names.map((name) => {
     const path = certificatePath(dir, name);
     const certificate = readText(path);

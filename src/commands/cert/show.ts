@@ -1,4 +1,4 @@
-/** `kvorum cert show`: what certificates say, whoever made them. */
+/** `kvorum cert show`: prints the details of certificates from any issuer. */
 
 import { type CertificateRow, printCertificates } from '../../client/terminal/certificate-table.ts';
 import { daysLeft } from '../../tls/certificates/describe.ts';
@@ -7,13 +7,13 @@ import { type Format, textFormat } from '../line/settings.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { certificatePath, describeFile, listNames, readText } from './files.ts';
 
-/** One certificate of a file that may hold several: a chain, or authorities that are trusted. */
+/** Matches each certificate in a PEM file, which may hold a chain or a CA bundle. */
 const BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /**
  * Prints certificates.
  *
- * @param files those of the directory when there are none
+ * @param files the files to show; if empty, all certificates in `directory`
  * @throws CommandError
  */
 export function showCertificates(
