@@ -1,36 +1,36 @@
-/** A load of puts, each measured: so many at a time, as many as are due. */
+/** Load generator for `kvorum check`: sends paced, concurrent puts and measures their latency. */
 
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../../include/client.ts';
 
-/** What is put, and how much of it at a time. */
+/** The size, concurrency and pace of the puts. */
 export type PutLoad = {
-  /** What random keys begin with. */
+  /** Prefix of the random keys. */
   readonly prefix: string;
-  /** Behind the prefix. */
+  /** Number of random bytes after the prefix. */
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** Most puts under way. */
+  /** Maximum number of puts in flight. */
   readonly atOnce: number;
-  /** How many puts ought to have begun by now, told how many have; undefined ends the load. */
+  /** Given the puts started so far, returns how many should have started, or undefined to stop. */
   readonly due: (begun: number) => number | undefined;
   readonly signal: AbortSignal;
 };
 
-/** What came of a load. */
+/** Throughput, latency and failures of a finished load. */
 export type PutTimes = {
   readonly perSecond: number;
   readonly slowestSeconds: number;
   readonly deviationSeconds: number;
-  /** How many puts failed, by why. */
+  /** Number of failed puts by error message. */
   readonly failures: ReadonlyMap<string, number>;
 };
 
-/** Between two looks at how many are due. */
+/** Interval between calls to `due`, in milliseconds. */
 const LOOK_MS = 5;
 
-/** Puts all that becomes due. */
+/** Sends puts as they become due until the load ends, and returns the measurements. */
 export async function putAll(client: Client, load: PutLoad): Promise<PutTimes> {
   const { prefix, keyBytes, valueBytes, atOnce, due, signal } = load;
   const value = Buffer.alloc(valueBytes);
