@@ -1,4 +1,4 @@
-/** A question to a registry, or to whoever else speaks HTTP. */
+/** A minimal HTTP client for discovery registries and other HTTP servers. */
 
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -7,19 +7,19 @@ import { text } from 'node:stream/consumers';
 import { assert } from '../../assert.ts';
 import { REGISTRY_TIMEOUT_MS, RegistryTrouble } from './registry.ts';
 
-/** Most bytes of an answer: far above what the largest cluster has to say of its members. */
+/** Maximum response size, far above the member list of the largest cluster. */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
-/** For a registry that speaks TLS: whom to believe, and what to show. */
+/** TLS files for a registry: the CA to trust and the client certificate. */
 export type RegistryFiles = {
   readonly caFile?: string | undefined;
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
-  /** Believe any registry. */
+  /** Skips verification of the registry's certificate. */
   readonly skipVerify?: boolean;
 };
 
-/** What is asked. */
+/** An HTTP request. */
 export type RegistryQuestion = {
   readonly method: 'GET' | 'PUT' | 'POST';
   readonly url: string;
@@ -27,25 +27,29 @@ export type RegistryQuestion = {
   readonly body?: string;
   readonly files?: RegistryFiles;
   readonly timeoutMs?: number;
-  /** Keeps connections for the next question; left out, each has one of its own. */
+  /** Agent for connection reuse. Without one, each request opens its own connection. */
   readonly agent?: Agent | undefined;
-  /** What errors call who is asked; `the registry` when left out. */
+  /** Name of the server in error messages. Defaults to `the registry`. */
   readonly who?: string;
 };
 
-/** What came back, whatever its status below 500. */
+/** An HTTP response. `askRegistry` returns only those with a status below 500. */
 export type RegistryReply = {
   readonly status: number;
   readonly headers: IncomingMessage['headers'];
   readonly text: string;
 };
 
-/** An answer has more than ANSWER_BYTES_MAX: asking again does not help, asking for less may. */
+/** A response exceeded ANSWER_BYTES_MAX. A retry will not help, but a smaller request may. */
 export class AnswerTooLong extends Error {
   override readonly name = 'AnswerTooLong';
 }
 
-/** Asks. @throws RegistryTrouble when nobody answers, or the registry cannot serve now */
+/**
+ * Sends a request and reads the response.
+ *
+ * @throws RegistryTrouble if the server is unreachable or returns a 5xx status
+ */
 export async function askRegistry(question: RegistryQuestion): Promise<RegistryReply> {
   try {
     const signal = AbortSignal.timeout(question.timeoutMs ?? REGISTRY_TIMEOUT_MS);
@@ -58,7 +62,7 @@ export async function askRegistry(question: RegistryQuestion): Promise<RegistryR
   }
 }
 
-/** What is thrown when who was asked does not serve. */
+/** Builds the retryable error for a server that is unavailable. */
 export function troubleWith(
   { url, who = 'the registry' }: Pick<RegistryQuestion, 'url' | 'who'>,
   cause: unknown,
@@ -67,7 +71,7 @@ export function troubleWith(
   return new RegistryTrouble(`${who} at ${new URL(url).origin}: ${why}`, { cause });
 }
 
-/** Asks, and leaves the answer to be read. */
+/** Sends a request and returns the response with its body unread. */
 export async function openAnswer(
   question: RegistryQuestion,
   signal: AbortSignal,
@@ -90,7 +94,7 @@ export async function openAnswer(
   return response;
 }
 
-/** Reads an answer to its end. */
+/** Reads a response body to its end. */
 export async function readReply(response: IncomingMessage): Promise<RegistryReply> {
   let bytes = 0;
   response.on('data', (chunk: Buffer) => {

@@ -1,18 +1,18 @@
-/** Nodes that SRV records of DNS name for clients of etcd: `etcdctl --discovery-srv`. */
+/** Client endpoint discovery through DNS SRV records: `etcdctl --discovery-srv`. */
 
 import { resolveSrv } from 'node:dns/promises';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 
-/** Looks records up; the system's servers are asked as a rule. */
+/** Resolves SRV records. The default is the system resolver. */
 type Resolve = (
   name: string,
 ) => Promise<readonly { readonly name: string; readonly port: number }[]>;
 
 /**
- * Finds the endpoints of a domain: those that speak TLS, or if there are none the others.
+ * Looks up a domain's client endpoints: the TLS ones or, if there are none, the plaintext ones.
  *
- * @param service tells clusters of one domain apart; empty for none
+ * @param service distinguishes clusters within one domain; may be empty
  * @throws CommandError
  */
 export async function findClientEndpoints(

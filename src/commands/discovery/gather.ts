@@ -1,10 +1,10 @@
 /**
- * How a new cluster gathers in a registry, by etcd's rules: each member registers and waits until
- * there are as many as expected, and the first that many are the cluster. Errors begin with etcd's
- * words.
+ * Bootstraps a cluster through a discovery registry, using etcd's protocol. Each member registers
+ * and waits until the expected number N have registered. The first N form the cluster. Error
+ * messages start with etcd's wording.
  *
- * A member that is started again while others are awaited goes on waiting. Once all are there it
- * may have voted, and what it promised is in its data directory: without that it is refused.
+ * A member that restarts during discovery resumes waiting. Once all have registered it may have
+ * voted, and that state is in its data directory: without the directory it is rejected.
  */
 
 import { createHash } from 'node:crypto';
@@ -16,24 +16,24 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 import type { NewMember } from './new-cluster.ts';
 import { type Registration, type Registry, RegistryTrouble } from './registry.ts';
 
-/** Seconds until a registry that did not answer is asked again: twice as many each time. */
+/** Cap on the exponential backoff between retries to an unavailable registry, in seconds. */
 const RETRY_SECONDS_MAX = 64;
 
-/** Who registers. */
+/** The member that registers. */
 export type Registrant = {
   readonly name: string;
-  /** Where the others reach it: `http://host:port`, at least one. */
+  /** Peer URLs in the form `http://host:port`; at least one. */
   readonly urls: readonly string[];
 };
 
-/** Whom it is told to that is waited, and how. */
+/** How to report progress and how to sleep between retries. */
 export type Patience = {
-  /** Takes lines about what is waited for. */
+  /** Receives progress lines. */
   readonly write: (text: string) => void;
   readonly pause?: (ms: number) => Promise<unknown>;
 };
 
-/** The id that a member registers with (etcd). */
+/** Computes a member's registration id as etcd does. */
 export function registrationId(urls: readonly string[], token: string): string {
   const hash = createHash('sha1').update([...urls].sort().join('') + token);
   return hash.digest().readBigUInt64BE(0).toString(16);
@@ -42,8 +42,8 @@ export function registrationId(urls: readonly string[], token: string): string {
 /**
  * Registers a member and waits for the others.
  *
- * @returns all members, first come first
- * @throws CommandError when the cluster is full, or cannot be
+ * @returns all members in registration order
+ * @throws CommandError if the cluster is full or the registry's contents are invalid
  */
 export async function gather(
   registry: Registry,
@@ -75,7 +75,7 @@ export async function gather(
   }
 }
 
-/** Asks until there is an answer: a registry may start later than who registers. */
+/** Retries with backoff until the registry responds; it may start later than the members. */
 async function askOn<T>(
   ask: () => Promise<T>,
   tell: (text: string) => void,
@@ -103,7 +103,11 @@ function readSize(text: string | undefined): number {
   throw refusal(`size key is bad: "${text}" is not a number from 1 to ${NODES_MAX}`);
 }
 
-/** Whether a member is among those that are awaited. @throws CommandError when it has no place */
+/**
+ * Returns true if the member has already registered.
+ *
+ * @throws CommandError if the cluster is full or the member's id or name is taken
+ */
 function isRegistered(before: readonly Registration[], own: Registration, size: number): boolean {
   const there = before.find(({ id }) => id === own.id);
   if (there !== undefined && there.value !== own.value) {
@@ -126,7 +130,7 @@ function readCluster(chosen: readonly Registration[]): readonly NewMember[] {
   throw refusal(`found duplicate name: ${valuesOf(chosen)}`);
 }
 
-/** Of a member with several URLs the first counts. */
+/** Parses a registration. If the member has several URLs, the first is used. */
 function readMember(value: string): NewMember {
   const [, name = '', url = ''] = /^([^=]+)=([^,]+)/.exec(value) ?? [];
   try {
@@ -134,7 +138,7 @@ function readMember(value: string): NewMember {
     const isNamed = name !== '' && Buffer.byteLength(name) <= MEMBER_NAME_BYTES_MAX;
     if (isNamed && isAddress(address)) return { name, address, port };
   } catch {
-    // It is no endpoint either.
+    // Not a valid endpoint: fall through to the error below.
   }
   throw refusal(`invalid URL: a member has registered as "${value}", not NAME=http://host:port`);
 }

@@ -1,6 +1,6 @@
 /**
- * The v3 API by JSON over HTTP, as etcd and kvorum have it: numbers are text, bytes base64, zeros
- * left out.
+ * Client for the v3 JSON gateway of etcd and kvorum. In its encoding, numbers are strings, bytes
+ * are base64 and zero values are omitted.
  */
 
 import type { Agent, IncomingMessage } from 'node:http';
@@ -16,25 +16,25 @@ import {
 } from './ask-registry.ts';
 import { RegistryTrouble } from './registry.ts';
 
-/** Milliseconds of silence after which a machine that is gone is told from one that is silent. */
+/** Idle time before TCP keepalive probes, which tell a dead host from a quiet one. */
 const KEEP_ALIVE_MS = 10_000;
 
-/** How it is reached. */
+/** Connection options for a JSON gateway. */
 export type JsonGatewayOptions = {
-  /** `http://host:port` each: one is asked for as long as it serves. */
+  /** Origins in the form `http://host:port`. Each is used until it fails. */
   readonly origins: readonly string[];
   readonly files?: RegistryFiles;
   readonly login?: { readonly user: string; readonly password: string } | undefined;
   readonly timeoutMs?: number;
-  /** Keeps connections for the next question. */
+  /** Agent for connection reuse. */
   readonly agent?: Agent;
-  /** What errors call it; `the registry` when left out. */
+  /** Name of the server in error messages. Defaults to `the registry`. */
   readonly who?: string;
 };
 
 /**
- * Asks. What may pass by itself rejects with RegistryTrouble: the next question then goes to the
- * next origin, and whoever asked decides whether to ask again.
+ * Sends requests to a JSON gateway. A transient failure rejects with RegistryTrouble, and the next
+ * request goes to the next origin. The caller decides whether to retry.
  */
 export class JsonGateway {
   readonly #options: JsonGatewayOptions;
@@ -45,7 +45,7 @@ export class JsonGateway {
     this.#options = options;
   }
 
-  /** Asks one question. @throws CommandError when it is refused */
+  /** Sends a unary request. @throws CommandError if the server rejects it */
   ask(path: string, body: object): Promise<unknown> {
     return this.#trying(async () => {
       const question = await this.#questionOf(path, body);
@@ -53,7 +53,7 @@ export class JsonGateway {
     });
   }
 
-  /** Asks for an answer that goes on: a line of JSON each time there is something to tell. */
+  /** Opens a streaming response, which carries one line of JSON per message. */
   open(path: string, body: object, signal: AbortSignal): Promise<IncomingMessage> {
     return this.#trying(async () => {
       const question = await this.#questionOf(path, body);
@@ -74,13 +74,13 @@ export class JsonGateway {
     try {
       return await attempt();
     } catch (cause) {
-      // Of several that fail at once only one moves on.
+      // Advance from the saved slot, so that concurrent failures skip only one origin.
       if (cause instanceof RegistryTrouble) this.#slot = slot + 1;
       throw cause;
     }
   }
 
-  /** With a token where there is a user. */
+  /** Builds a request. If a user is configured and has no token yet, authenticates first. */
   async #questionOf(path: string, body: object): Promise<RegistryQuestion> {
     const { login } = this.#options;
     if (login !== undefined && this.#bearer === undefined) {
@@ -105,13 +105,13 @@ export class JsonGateway {
     };
   }
 
-  /** The text of an answer. */
+  /** Returns the body of a successful response, or throws. */
   #accepted({ status, text }: RegistryReply): string {
     if (status === 200) return text;
     const { origins, who = 'the registry' } = this.#options;
     const what = `${who} at ${origins}: ${status} ${text.trim()}`;
     if (status === 401 && this.#bearer !== undefined) {
-      // A token ends; the user may still be welcome.
+      // The token may have expired. Drop it so that a retry authenticates again.
       this.#bearer = undefined;
       throw new RegistryTrouble(what);
     }

@@ -1,17 +1,17 @@
-/** A registry of v3 keys, asked by the JSON gateway, which etcd has too. */
+/** A discovery registry in v3 keys, accessed through the JSON gateway of etcd or kvorum. */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { JsonGateway, type JsonGatewayOptions } from './json-gateway.ts';
 import { LOOK_MS, type Registry, RegistryTrouble } from './registry.ts';
 
-/** How such a registry is reached. */
+/** Connection options and key prefix of a JSON registry. */
 export type JsonRegistryOptions = JsonGatewayOptions & {
-  /** Of its keys, with a slash at its end. */
+  /** Key prefix, including the trailing slash. */
   readonly root: string;
   readonly token: string;
 };
 
-/** What the JSON gateway answers to a range; numbers are text, bytes base64, zeros left out. */
+/** A JSON range response. Numbers are strings, bytes are base64 and zero values are omitted. */
 type JsonRange = {
   readonly kvs?: readonly {
     readonly key: string;
@@ -23,7 +23,7 @@ type JsonRange = {
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const plain = (encoded: string): string => Buffer.from(encoded, 'base64').toString();
 
-/** Opens the registry. */
+/** Opens a registry through the JSON gateway. */
 export function openJsonRegistry(options: JsonRegistryOptions): Registry {
   const { root, token } = options;
   const ask = createAsker(options);
@@ -41,7 +41,7 @@ export function openJsonRegistry(options: JsonRegistryOptions): Registry {
       return pair === undefined ? undefined : plain(pair.value ?? '');
     },
     members: async () => {
-      // The character behind '/' ends the range.
+      // '0' is the character after '/', so it ends the prefix range.
       const kvs = [...(await range('members/', 'members0'))];
       kvs.sort((a, b) => Number(a.create_revision) - Number(b.create_revision));
       return kvs.map(({ key, value = '' }) => {
@@ -60,7 +60,7 @@ export function openJsonRegistry(options: JsonRegistryOptions): Registry {
   };
 }
 
-/** Asks one origin after the other: what a registry is told may be said twice. */
+/** Returns a request function that tries each origin. Registry requests are idempotent. */
 function createAsker(options: JsonRegistryOptions) {
   const gateway = new JsonGateway(options);
   return async (path: string, body: object): Promise<unknown> => {

@@ -1,4 +1,4 @@
-/** A registry of v3 keys, asked in kvorum's own protocol. */
+/** A discovery registry in v3 keys, accessed through kvorum's native protocol. */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { ERRORS, KvorumError, Retry } from '../../../include/rpc.ts';
@@ -9,7 +9,7 @@ import { CLIENT_FLAGS } from '../../tls/server-side.ts';
 import type { RegistryFiles } from './ask-registry.ts';
 import { LOOK_MS, REGISTRY_TIMEOUT_MS, type Registry, RegistryTrouble } from './registry.ts';
 
-/** Opens the registry. @param root of its keys, with a slash at its end */
+/** Opens a registry over the native protocol. `root` is its key prefix, with a trailing slash. */
 export function openNativeRegistry(
   endpoint: string,
   root: string,

@@ -1,6 +1,6 @@
 /**
- * A cluster as its members know it before it is born. They are numbered by their names, so that all
- * come to the same numbers whatever order they know the others in.
+ * Builds the initial configuration of a new cluster. Node ids are assigned in name order, so all
+ * members compute the same ids regardless of the order in which they learned of each other.
  */
 
 import { createHash } from 'node:crypto';
@@ -10,10 +10,10 @@ import type { ClusterConfig } from '../../../include/node.ts';
 export type NewMember = { readonly name: string; readonly address: string; readonly port: number };
 
 /**
- * The cluster of these members.
+ * Builds the cluster configuration for these members.
  *
- * @param token tells clusters with the same members apart
- * @param path where the members are from, for messages
+ * @param token distinguishes clusters that have the same members
+ * @param path the source of the member list, for error messages
  */
 export function newClusterOf(
   members: readonly NewMember[],

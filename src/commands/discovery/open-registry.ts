@@ -1,4 +1,4 @@
-/** The registry that a URL names. */
+/** Selects the discovery registry implementation for a URL. */
 
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { RegistryFiles } from './ask-registry.ts';
@@ -7,18 +7,19 @@ import { openNativeRegistry } from './native-registry.ts';
 import type { Registry } from './registry.ts';
 import { openV2Registry } from './v2-registry.ts';
 
-/** Where etcd, and kvorum, keep v3 keys of registries. */
+/** Key prefix of v3 discovery registries in both etcd and kvorum. */
 const PREFIX = '/_etcd/registry';
 
-/** The prefix of a token's v3 keys. */
+/** Returns the v3 key prefix for a discovery token. */
 export function registryRoot(token: string): string {
   return `${PREFIX}/${token}/`;
 }
 
 /**
- * Opens a registry: `kvorum://host:port/TOKEN` is asked in kvorum's own protocol, by TLS if there
- * are files for that, `http://host:port/TOKEN` by the JSON gateway, `http://host:port/v2/keys/…` by
- * v2 keys.
+ * Opens the registry at a URL:
+ * - `kvorum://host:port/TOKEN` uses the native protocol, with TLS if TLS files are given.
+ * - `http://host:port/TOKEN` uses the JSON gateway.
+ * - `http://host:port/v2/keys/…` uses the v2 API.
  *
  * @throws CommandError
  */

@@ -1,7 +1,7 @@
 /**
- * A registry: where the members of a new cluster meet, each told nothing but where that is. It says
- * how many there will be, and what each has registered: `NAME=URL`, with several URLs
- * `NAME=URL,NAME=URL` (etcd).
+ * A discovery registry lets the members of a new cluster find each other knowing only its address.
+ * It stores the expected cluster size and each member's registration: `NAME=URL`, or
+ * `NAME=URL,NAME=URL` for several URLs, as in etcd.
  *
  *   v2 keys, below the URL of the token       v3 keys, below /_etcd/registry/TOKEN/
  *   _config/size                              _config/size
@@ -10,33 +10,33 @@
 
 /** A member that has registered. */
 export type Registration = {
-  /** Made of its URLs and the token (etcd): who starts again comes with the same. */
+  /** Derived from the member's URLs and the token, as in etcd, so it survives a restart. */
   readonly id: string;
   readonly value: string;
 };
 
-/** The registry of one new cluster. What may pass by itself rejects with RegistryTrouble. */
+/** The discovery registry of one new cluster. Transient failures reject with RegistryTrouble. */
 export type Registry = {
-  /** What tells this cluster from others that are collected there. */
+  /** Distinguishes this cluster from others in the same registry. */
   readonly token: string;
-  /** How many members there are to be, as somebody wrote it; undefined when nobody did. */
+  /** Returns the expected cluster size as unparsed text, or undefined if it is not set. */
   readonly size: () => Promise<string | undefined>;
-  /** Who has registered, first come first. */
+  /** Returns the registered members in registration order. */
   readonly members: () => Promise<readonly Registration[]>;
-  /** Registers a member unless its id is there. */
+  /** Registers a member unless its id is already registered. */
   readonly register: (member: Registration) => Promise<void>;
-  /** Resolves when `members` may have more to tell than it had last. */
+  /** Resolves when the member list may have changed since the last call to `members`. */
   readonly news: () => Promise<void>;
   readonly close: () => Promise<void>;
 };
 
-/** The registry cannot be reached, or has no leader: it is worth asking again. */
+/** A retryable error: the registry is unreachable or has no leader. */
 export class RegistryTrouble extends Error {
   override readonly name = 'RegistryTrouble';
 }
 
-/** Milliseconds that a registry has to answer. */
+/** Timeout of a registry request, in milliseconds. */
 export const REGISTRY_TIMEOUT_MS = 10_000;
 
-/** Milliseconds between two looks at who has registered, where news cannot be waited for. */
+/** Polling interval for the member list when it cannot be watched, in milliseconds. */
 export const LOOK_MS = 300;

@@ -1,28 +1,28 @@
-/** Members of a new cluster that SRV records of DNS name. */
+/** Discovers the members of a new cluster through DNS SRV records. */
 
 import { lookup, Resolver } from 'node:dns/promises';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { NewMember } from './new-cluster.ts';
 
-/** The members that DNS names, called by their places; and which of them this node is. */
+/** The members found in DNS, each named `host:port`, and which of them is this node. */
 export type NamedMembers = {
   readonly members: readonly NewMember[];
   readonly self: NewMember;
 };
 
-/** Where they are looked for. */
+/** An SRV query. */
 export type SrvQuestion = {
-  /** `_kvorum._tcp.example.com`. */
+  /** Record name, such as `_kvorum._tcp.example.com`. */
   readonly name: string;
-  /** `address:port` of the server to ask; undefined for those of the system. */
+  /** DNS server as `address:port`; undefined uses the system's servers. */
   readonly server: string | undefined;
 };
 
 /**
- * Looks the members up.
+ * Looks up the members in DNS.
  *
- * @param own where this node is reached: the record that has it, or its address, is its own
+ * @param own this node's peer address; its record is found by host name or by resolved IP
  * @throws CommandError
  */
 export async function findNamedMembers(

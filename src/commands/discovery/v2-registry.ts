@@ -1,11 +1,11 @@
-/** A registry of v2 keys, as `--discovery URL` of etcd names one: a directory by its URL. */
+/** A discovery registry in a v2 directory, as named by etcd's `--discovery URL`. */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { askRegistry, type RegistryFiles, type RegistryReply } from './ask-registry.ts';
 import { LOOK_MS, type Registry } from './registry.ts';
 
-/** Milliseconds that news are waited for before the members are looked at again. */
+/** Long-poll timeout, after which the member list is read again, in milliseconds. */
 const NEWS_MS = 60_000;
 
 /** Error codes of v2. */
@@ -19,13 +19,13 @@ type Node = {
   readonly nodes?: readonly Node[];
 };
 
-/** What an etcd answers to a question about v2 keys. */
+/** A response of etcd's v2 keys API. */
 type Answer = { readonly errorCode?: number; readonly message?: string; readonly node?: Node };
 
-/** Opens the registry. @param url of the directory, which is the token as well (etcd) */
+/** Opens a v2 registry. `url` names the directory and, as in etcd, also serves as the token. */
 export function openV2Registry(url: string, files: RegistryFiles = {}): Registry {
   const root = url.replace(/\/+$/, '');
-  /** What `members` has seen. */
+  /** The etcd index at the last call to `members`. */
   let index = 0;
   const timeoutMs = NEWS_MS;
   const get = (path: string) => askRegistry({ method: 'GET', url: `${root}${path}`, files });
@@ -61,7 +61,7 @@ export function openV2Registry(url: string, files: RegistryFiles = {}): Registry
       const question = `?wait=true&recursive=true&waitIndex=${index + 1}`;
       const asked = askRegistry({ method: 'GET', url: `${root}${question}`, files, timeoutMs });
       const reply = await asked.catch(() => undefined);
-      // The members are looked at in any case, but not without a pause.
+      // The caller rereads the members either way; pause after a failure to avoid a busy loop.
       if (reply?.status !== 200) await pause(LOOK_MS);
     },
     close: async () => {},
