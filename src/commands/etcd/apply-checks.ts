@@ -23,7 +23,7 @@ export function isBlockedByAlarm(alarms: readonly EtcdAlarm[], command: Command)
   });
 }
 
-/** Whether etcd permits the request, given the users and roles that the store has now. */
+/** Returns true if etcd permits the request, given the store's current users and roles. */
 export function isAuthorized(store: Store, principal: Principal, command: Command): boolean {
   const { auth } = store;
   const { isEnabled, revision } = auth.status();

@@ -44,7 +44,7 @@ const NESTED_KEYS: ReadonlyMap<string, string> = new Map([
 /** Accepted but without effect: only a peer's certificate is checked against its address. */
 const WITHOUT_EFFECT = 'client-transport-security.skip-client-san-verification';
 
-/** Most levels of nested maps. etcd's file has four; the limit ends a circular YAML alias. */
+/** Maximum nesting depth. etcd's file has four levels; the limit stops a circular YAML alias. */
 const DEPTH_MAX = 8;
 
 /**
@@ -86,14 +86,14 @@ function* flatten(map: YamlMap, path: readonly string[] = []): Generator<[string
   }
 }
 
-/** The name that a key's flag would have. There may be no such flag. */
+/** Returns the flag name that corresponds to a key. The flag may not exist. */
 function flagOf(key: string): string {
   const [section = '', ...inner] = key.split('.');
   const prefix = SECTIONS.get(section);
   return NESTED_KEYS.get(key) ?? (prefix === undefined ? key : `${prefix}${inner.join('.')}`);
 }
 
-/** Flag values are split at commas and trimmed, which must not let a different name in. */
+/** Rejects names that would change when the flag value is split at commas and trimmed. */
 function checkNames(setting: string, names: readonly unknown[]): void {
   for (const name of names) {
     if (typeof name !== 'object' && /^(?!\s)[^,]+(?<!\s)$/.test(String(name))) continue;

@@ -1,6 +1,6 @@
 /**
- * etcd's flags about where the members of a new cluster find each other: `--discovery` (v2 keys),
- * `--discovery-token` and `--discovery-endpoints` (v3 keys, as of 3.6), `--discovery-srv` (DNS).
+ * Parses etcd's cluster discovery flags: `--discovery` (v2 keys), `--discovery-token` and
+ * `--discovery-endpoints` (v3 keys, since 3.6), and `--discovery-srv` (DNS).
  */
 
 import { parseGoDuration } from '../../client/terminal/go-duration.ts';
@@ -11,7 +11,7 @@ import { verifying } from './urls.ts';
 /** Reads a flag, or its default. */
 type Option = (name: string) => string;
 
-/** Where the others are to be found. */
+/** The discovery method and its settings. */
 export type EtcdDiscovery =
   | { readonly kind: 'v2'; readonly url: string }
   | {
@@ -29,10 +29,14 @@ export type EtcdDiscovery =
       readonly server: string | undefined;
     };
 
-/** Flags of which one at most says who the members of a new cluster are. */
+/** Mutually exclusive flags that define the members of a new cluster. */
 const WAYS = ['initial-cluster', 'discovery', 'discovery-endpoints', 'discovery-srv'];
 
-/** Reads the flags; undefined when none asks for it. @throws CommandError with etcd's words */
+/**
+ * Reads the discovery flags. Returns undefined if discovery is not requested.
+ *
+ * @throws CommandError with etcd's wording
+ */
 export function readDiscovery(option: Option): EtcdDiscovery | undefined {
   const given = WAYS.filter((name) => option(name) !== '');
   if (given.length > 1) {

@@ -1,4 +1,4 @@
-/** A member of a new cluster that is told where to find the others, by etcd's flags. */
+/** Runs cluster discovery for a new member that was started with etcd's flags. */
 
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import { gather } from '../discovery/gather.ts';

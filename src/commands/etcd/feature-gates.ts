@@ -1,13 +1,13 @@
 /**
- * Switches that etcd has gathered in one flag since 3.6: `--feature-gates=Name=true,Name=false`.
- * All of them are known, so that a script for etcd starts kvorum; two have an effect here.
+ * Parses etcd's `--feature-gates=Name=true,Name=false` (since 3.6). All of etcd's gates are
+ * accepted, so that existing scripts work, but only two have an effect in kvorum.
  */
 
 import { parseBoolean } from '../line/flag-values.ts';
 import type { GivenFlags } from './go-flags.ts';
 import { optionOf, refusal } from './options.ts';
 
-/** The gates of etcd 3.6 and 3.7, and which flag of before 3.6 says the same. */
+/** The gates of etcd 3.6 and 3.7, each with its equivalent pre-3.6 flag if kvorum uses one. */
 const GATES: ReadonlyMap<string, string | undefined> = new Map([
   ['InitialCorruptCheck', 'experimental-initial-corrupt-check'],
   ['CompactHashCheck', 'experimental-compact-hash-check-enabled'],
@@ -20,7 +20,7 @@ const GATES: ReadonlyMap<string, string | undefined> = new Map([
   ['PriorityRequest', undefined],
 ]);
 
-/** Reads which of the gates are open that the older flags know too. @throws CommandError */
+/** Returns the enabled gates. `--feature-gates` overrides pre-3.6 flags. @throws CommandError */
 export function readFeatureGates(given: GivenFlags): ReadonlySet<string> {
   const open = new Set<string>();
   for (const [gate, older] of GATES) {

@@ -1,32 +1,34 @@
 /**
- * etcd's server flags, of releases 3.4 to 3.7: what each takes, and what becomes of it here.
+ * The server flags of etcd 3.4 to 3.7, with their types and how kvorum treats them.
  *
- * Used flags mean what they mean for etcd. Ignored ones are about what kvorum does by itself, or
- * does not have: a value other than the default is warned about. Refused ones would make somebody
- * believe in a protection, or a cluster, that is not there.
+ * - Used flags have the same meaning as in etcd.
+ * - Ignored flags configure something that kvorum handles itself or does not have. A non-default
+ *   value logs a warning.
+ * - Refused flags would make the operator rely on a protection or a cluster that does not exist. A
+ *   non-default value stops the start-up.
  */
 
 import { AUDIT_FILE_BYTES, AUDIT_FILES } from '../../../include/node.ts';
 import { COLLECTOR_ADDRESS } from '../../../include/tracing.ts';
 import { LIMIT_FLAGS } from '../server/limit-flags.ts';
 
-/** What a flag takes; a list may be given several times. */
+/** The type of a flag's value. A list flag may be repeated. */
 export type FlagKind = 'string' | 'list' | 'boolean' | 'integer' | 'duration';
 
-/** What becomes of a flag. */
+/** How kvorum treats an etcd flag. */
 export type FlagFate = 'used' | 'ignored' | 'refused';
 
 /** A flag of etcd. */
 export type EtcdFlag = {
   readonly kind: FlagKind;
-  /** As text; what is not given has this value. */
+  /** Default value, as text. */
   readonly initial: string;
   readonly fate: FlagFate;
-  /** For help: what it is for. Of one that is not used: why. */
+  /** Help text: the flag's purpose or, if it is not used, the reason. */
   readonly text: string;
 };
 
-/** Makes flags of a kind and a default, each by its name and text. */
+/** Defines flags of one kind and fate from rows of name, default and help text. */
 function flags(
   kind: FlagKind,
   fate: FlagFate,
@@ -35,7 +37,7 @@ function flags(
   return rows.map(([name, initial, text]) => [name, { kind, initial, fate, text }]);
 }
 
-/** Flags of one fate and one reason: names with their defaults. */
+/** Defines flags that share a kind, fate and reason, from a map of names to defaults. */
 function alike(
   kind: FlagKind,
   fate: FlagFate,
@@ -119,7 +121,7 @@ const USED: [string, EtcdFlag][] = [
   ]),
 ];
 
-/** How much is taken of whom, and who is waited for how long. */
+/** Limits and timeouts. */
 const LIMITED: [string, EtcdFlag][] = [
   ...Object.entries(LIMIT_FLAGS).map(([name, { kind, initial, text }]): [string, EtcdFlag] => {
     return [name, { kind, initial, fate: 'used', text }];
@@ -130,7 +132,7 @@ const LIMITED: [string, EtcdFlag][] = [
   ]),
 ];
 
-/** Who is told of requests. */
+/** Distributed tracing. */
 const TRACED: [string, EtcdFlag][] = [
   ...flags('boolean', 'used', [
     ['enable-distributed-tracing', 'false', 'tell a collector of requests, by OpenTelemetry'],
@@ -145,13 +147,13 @@ const TRACED: [string, EtcdFlag][] = [
   ]),
 ];
 
-/** The same, as 3.5 calls them. */
+/** The tracing flags under their etcd 3.5 names. */
 const TRACED_BEFORE: [string, EtcdFlag][] = TRACED.map(([name, flag]) => [
   `experimental-${name}`,
   { ...flag, text: `--${name}, as 3.5 calls it` },
 ]);
 
-/** TLS of clients and of peers, and what both share. */
+/** TLS for clients and peers, and settings common to both. */
 const TLS: [string, EtcdFlag][] = [
   ...flags('string', 'used', [
     ['cert-file', '', 'the certificate to show to clients'],
@@ -194,7 +196,7 @@ const TLS: [string, EtcdFlag][] = [
   ]),
 ];
 
-/** How the members of a new cluster find each other. */
+/** Cluster discovery. */
 const DISCOVERY: [string, EtcdFlag][] = [
   ...flags('string', 'used', [
     ['discovery', '', 'URL of v2 keys where the members of a new cluster meet, with its token'],
@@ -227,7 +229,7 @@ const REFUSED: [string, EtcdFlag][] = [
   ...alike('string', 'refused', 'kvorum is no proxy', { proxy: 'off' }),
 ];
 
-/** About what kvorum does in its own way, by the reason that is logged. */
+/** Flags without effect in kvorum, grouped by the reason that is logged. */
 const IGNORED: [string, EtcdFlag][] = [
   ...alike('string', 'ignored', 'kvorum keeps its log in the data directory', { 'wal-dir': '' }),
   ...alike('integer', 'ignored', 'kvorum keeps the files that it needs', {
@@ -295,7 +297,7 @@ const IGNORED: [string, EtcdFlag][] = [
   ...alike('boolean', 'ignored', 'give --log-level=debug', { debug: 'false' }),
 ];
 
-/** The flags by name. */
+/** All etcd server flags, by name. */
 export const ETCD_FLAGS: ReadonlyMap<string, EtcdFlag> = new Map([
   ...USED,
   ...LIMITED,

@@ -1,6 +1,6 @@
 /**
- * A command line as Go's flag package reads it: `-name value`, `--name=value`, a boolean without a
- * value is true. Its words for what is wrong, and its exit code.
+ * Parses a command line like Go's flag package: `-name value` or `--name=value`, and a boolean
+ * without a value is true. Error messages and the exit code also match Go's.
  */
 
 import { parseGoDuration } from '../../client/terminal/go-duration.ts';
@@ -9,16 +9,16 @@ import { parseBoolean, parseInteger } from '../line/flag-values.ts';
 import { nearWord } from '../line/near-word.ts';
 import type { EtcdFlag, FlagKind } from './flags.ts';
 
-/** Exit code for a command line that cannot be read. */
+/** Exit code for an invalid command line. */
 const EXIT_USAGE = 2;
 
-/** What is given of flags, by name. */
+/** The values of the flags that were set, by name. */
 export type GivenFlags = ReadonlyMap<string, string>;
 
 /**
- * Reads a command line.
+ * Parses a command line.
  *
- * @returns what is given, and the first word that is no flag: reading ends there
+ * @returns the flags that were set, and the first non-flag argument, at which parsing stops
  * @throws CommandError
  */
 export function parseGoFlags(
@@ -54,7 +54,7 @@ export function parseGoFlags(
   return { given, rest: undefined };
 }
 
-/** Whether a value is one that the flag takes; returns it. @throws CommandError */
+/** Validates a value against the flag's type and returns it. @throws CommandError */
 export function checkValue(name: string, kind: FlagKind, value: string): string {
   try {
     if (kind === 'boolean') parseBoolean(value);

@@ -1,4 +1,4 @@
-/** Where the log of `kvorum etcd` goes, and in which form. */
+/** Parses the logging flags of `kvorum etcd`: level, output, format and rotation. */
 
 import { LOG_LEVELS, type LogLevel } from '../../../include/log.ts';
 import { parseBoolean } from '../line/flag-values.ts';
@@ -7,22 +7,22 @@ import type { GivenFlags } from './go-flags.ts';
 import { optionOf } from './options.ts';
 import { verifying } from './urls.ts';
 
-/** Levels of etcd that kvorum has no lines for: nothing but errors is told. */
+/** etcd log levels that kvorum does not have. They map to `error`. */
 const FATAL_LEVELS = ['panic', 'fatal', 'dpanic'];
 
 const BYTES_PER_MB = 1024 * 1024;
 
-/** What the flags say of the log. */
+/** Logging settings from etcd's flags. */
 export type EtcdLogPlan = {
   readonly logLevel: LogLevel;
   /** `stderr`, `stdout` or a file. */
   readonly logOutput: string;
-  /** Undefined: lines for people on a terminal, JSON otherwise. */
+  /** Undefined selects human-readable lines on a TTY and JSON otherwise. */
   readonly logFormat: 'json' | 'console' | undefined;
   readonly logRotation: LogRotation | undefined;
 };
 
-/** Reads them. @throws CommandError */
+/** Reads the logging flags. @throws CommandError */
 export function readEtcdLog(given: GivenFlags): EtcdLogPlan {
   const logOutput = readOutput(optionOf(given, 'log-outputs'));
   return {
@@ -52,7 +52,10 @@ function readFormat(text: string | undefined): EtcdLogPlan['logFormat'] {
   throw verifying(`--log-format "${text}": expected json or console`);
 }
 
-/** The members of etcd's JSON: maxsize in MB, maxage in days, maxbackups; 0 is no bound. */
+/**
+ * Reads etcd's log rotation JSON. `maxsize` is in MB, and 0 means 100. `maxage` is in days. A
+ * `maxage` or `maxbackups` of 0 means no limit.
+ */
 function readRotation(given: GivenFlags, output: string): LogRotation | undefined {
   if (!parseBoolean(optionOf(given, 'enable-log-rotation'))) return undefined;
   if (output === 'stderr' || output === 'stdout') {
@@ -73,7 +76,7 @@ function parseRotation(text: string): Readonly<Record<string, unknown>> {
     const parsed: unknown = JSON.parse(text);
     if (typeof parsed === 'object' && parsed !== null) return { ...parsed };
   } catch {
-    // told below
+    // Reported below.
   }
   const example = '{"maxsize": 100, "maxage": 0, "maxbackups": 0}';
   throw verifying(`--log-rotation-config-json ${text} is no JSON: expected ${example}`);

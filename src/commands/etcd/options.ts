@@ -1,6 +1,6 @@
 /**
- * What etcd is told, from wherever it may be told: the command line, the environment (`--data-dir`
- * is ETCD_DATA_DIR), or a file of YAML, which takes the place of both.
+ * Collects etcd's settings from the command line and the environment (`--data-dir` is
+ * ETCD_DATA_DIR), or from a YAML config file, which replaces both.
  */
 
 import { parseGoDuration } from '../../client/terminal/go-duration.ts';
@@ -16,16 +16,16 @@ const PREFIX = 'ETCD_';
 /** Variables that Kubernetes and Docker set for a service with a name such as `etcd-tls`. */
 const SERVICE_LINK = /_(?:SERVICE_HOST$|PORT(?:_|$))/;
 
-/** What is given, and what was odd about it. */
+/** The flags that were set, and warnings about them. */
 export type EtcdOptions = {
   readonly given: GivenFlags;
   readonly warnings: readonly string[];
 };
 
 /**
- * Reads what etcd is told.
+ * Reads etcd's settings from flags and environment variables, or from the config file.
  *
- * @throws CommandError with etcd's words
+ * @throws CommandError with etcd's wording
  */
 export async function readOptions(
   args: readonly string[],
@@ -41,12 +41,12 @@ export async function readOptions(
   return { given: all, warnings: [...warnings, ...judge(all)] };
 }
 
-/** The value of a flag: what is given, or its default. */
+/** Returns a flag's value, or its default if it was not set. */
 export function optionOf(given: Pick<GivenFlags, 'get'>, name: string): string {
   return given.get(name) ?? ETCD_FLAGS.get(name)?.initial ?? '';
 }
 
-/** Adds the environment to the command line. */
+/** Merges ETCD_* environment variables into the command-line flags. */
 function readEnvironment(
   given: GivenFlags,
   environment: Readonly<Record<string, string | undefined>>,
@@ -94,7 +94,7 @@ function flagNameOf(variable: string): string {
   return variable.slice(PREFIX.length).toLowerCase().replaceAll('_', '-');
 }
 
-/** What is said of flags that are not used as etcd uses them. @throws CommandError */
+/** Returns warnings for ignored flags. @throws CommandError if a refused flag is set */
 function judge(given: GivenFlags): string[] {
   const warnings: string[] = [];
   for (const [name, value] of given) {
@@ -113,7 +113,7 @@ function isSame(kind: string, value: string, initial: string): boolean {
   return value === initial;
 }
 
-/** Refuses to start. */
+/** Builds the error that stops the start-up. */
 export function refusal(text: string): CommandError {
   return new CommandError(ExitCode.Error, text);
 }

@@ -1,8 +1,8 @@
 /**
- * What a node is started with when it was told as etcd is told.
+ * Converts etcd's flags into the settings that a node starts with.
  *
- * A directory that has run is that member again: then the flags about the initial cluster do not
- * count (etcd).
+ * As in etcd, an existing data directory determines the member's identity, and the initial-cluster
+ * flags are then ignored.
  */
 
 import type { AccessRules, EtcdRelease } from '../../../include/gateway.ts';
@@ -49,43 +49,43 @@ import {
   verifying,
 } from './urls.ts';
 
-/** Least milliseconds between two notes of progress of a quiet watch (etcd). */
+/** Minimum interval between watch progress notifications, in milliseconds, as in etcd. */
 const PROGRESS_MS_MIN = 100;
 
-/** What etcd's flags say. */
+/** Node settings derived from etcd's flags. */
 export type EtcdPlan = EtcdLogPlan & {
   readonly name: string;
   readonly dataDir: string;
   readonly listenPeers: Place;
   readonly listenClients: readonly Place[];
-  /** Where the pages for people are served besides. */
+  /** Additional listen address for the web UI. */
   readonly uiPlace: Place | undefined;
-  /** Threads that serve clients; undefined where the cores decide. */
+  /** Number of threads that serve clients; undefined derives it from the core count. */
   readonly gatewayThreads: number | undefined;
-  /** Where metrics and health are served besides. */
+  /** Additional listen addresses for metrics and health checks. */
   readonly listenMetrics: readonly Place[];
   readonly tls: EtcdTls;
-  /** Where the others reach this member, and clients do. The first of `peers` is the one used. */
+  /** Advertised peer URL: the first of `peers`. `client` is the advertised client URL. */
   readonly peer: Place;
   readonly peers: readonly Place[];
   readonly client: Place;
-  /** Of the initial cluster. */
+  /** Members of the initial cluster. */
   readonly members: readonly InitialMember[];
   readonly token: string;
-  /** Where the members of the initial cluster are found, if the flags do not say them. */
+  /** How to discover the initial members if the flags do not list them. */
   readonly discovery: EtcdDiscovery | undefined;
-  /** Whether the cluster is there, and has this member. */
+  /** True for `--initial-cluster-state existing`: this member was added to a running cluster. */
   readonly isExisting: boolean;
   readonly forcesNewCluster: boolean;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly reads: ReadMode;
   readonly bcryptCost: number;
-  /** Whether clients are served etcd's v2 API. */
+  /** Whether the client ports also serve etcd's v2 API. */
   readonly hasV2: boolean;
-  /** What the client port claims to be. */
+  /** The etcd version that the client ports report. */
   readonly release: EtcdRelease;
-  /** How it knows its clients. */
+  /** Client authentication settings. */
   readonly gate: GateOptions;
   readonly logKept: { readonly entriesMax: number; readonly bytesMax: number };
   readonly watchProgressMs: number;
@@ -95,18 +95,18 @@ export type EtcdPlan = EtcdLogPlan & {
   readonly limits: Limits;
   readonly tracing: Tracing | undefined;
   readonly access: AccessRules;
-  /** Whether there are pages for people. */
+  /** Whether the web UI is served. */
   readonly hasUi: boolean;
   readonly dns: DnsSettings | undefined;
-  /** Whether a write is acknowledged before it is on the disk. */
+  /** Whether writes are acknowledged without fsync. */
   readonly isUnsafe: boolean;
   readonly warnings: readonly string[];
 };
 
-/** What of them says who the members of a new cluster are. */
+/** The settings that define the members of a new cluster. */
 export type InitialPlan = Pick<EtcdPlan, 'name' | 'peer' | 'members' | 'token'>;
 
-/** Reads those flags. @param option the value of a flag, or its default */
+/** Reads the initial-cluster flags. `option` returns a flag's value or its default. */
 export function readInitialPlan(option: (name: string) => string): InitialPlan {
   const name = option('name');
   const peers = readUrls('initial-advertise-peer-urls', option('initial-advertise-peer-urls'));
@@ -119,7 +119,7 @@ export function readInitialPlan(option: (name: string) => string): InitialPlan {
   };
 }
 
-/** Reads the flags. @throws CommandError with etcd's words */
+/** Builds the node settings from etcd's flags. @throws CommandError with etcd's wording */
 export function readPlan(given: GivenFlags): EtcdPlan {
   const option = (name: string): string => optionOf(given, name);
   const name = option('name');
@@ -177,7 +177,7 @@ export function readPlan(given: GivenFlags): EtcdPlan {
   };
 }
 
-/** The cluster that the flags describe, and who of it this member is. @throws CommandError */
+/** Returns the initial cluster configuration and this member's entry. @throws CommandError */
 export function initialCluster(plan: InitialPlan): { cluster: ClusterConfig; self: NodeConfig } {
   const { name, token, peer } = plan;
   const own = plan.members.find((member) => member.name === name);
@@ -196,18 +196,18 @@ export function initialCluster(plan: InitialPlan): { cluster: ClusterConfig; sel
   return { cluster, self: cluster.nodes.find((node) => node.name === name)! };
 }
 
-/** Where the others of the initial cluster are: who wants to join asks them. */
+/** Returns the peer URLs of the other initial members, which a joining member contacts. */
 export function otherPlaces({ members, name }: EtcdPlan): string[] {
   const others = members.filter((member) => member.name !== name);
   return others.flatMap(({ places }) => places.map((place) => formatUrl(place)));
 }
 
-/** A place as the node knows it. */
+/** Converts a parsed URL to the node's address type. */
 export function memberPlace({ host, port }: Place): MemberPlace {
   return { address: host, port };
 }
 
-/** Where to listen besides, if anywhere. */
+/** Reads an optional flag with additional listen URLs. */
 function readMorePlaces(name: string, option: (name: string) => string): Place[] {
   const text = option(name);
   return text === '' ? [] : readListenUrls(name, text);
@@ -240,7 +240,7 @@ function readUpkeep(given: GivenFlags, option: (name: string) => string): Upkeep
   };
 }
 
-/** etcd looks for members that differ on three occasions; here they share one clock. */
+/** Returns the corruption check interval: the shortest of etcd's three checks that is enabled. */
 function readCorruptCheck(given: GivenFlags): number {
   const gates = readFeatureGates(given);
   const times = [Math.max(0, readNewest(given, 'corrupt-check-time').ms)];
@@ -263,7 +263,7 @@ function readNewest(given: GivenFlags, newer: string): { name: string; text: str
   return { name, text, ms: parseGoDuration(text) };
 }
 
-/** What is given of a flag, by its name since 3.6 or by the one before. */
+/** Returns a lookup that tries a flag's 3.6 name, then its older `experimental-` name. */
 function givenOrOlder(given: GivenFlags): (name: string) => string | undefined {
   return (name) => given.get(name) ?? given.get(`experimental-${name}`);
 }
@@ -274,7 +274,7 @@ function readEntries(text: string): number {
   throw verifying(`--snapshot-count must be >0 (set to ${text})`);
 }
 
-/** A member of kvorum has one place: what etcd could do with several is said. */
+/** Warns about URLs that go unused, because a kvorum member has a single address. */
 function placeWarnings(
   listenPeers: readonly Place[],
   peers: readonly Place[],

@@ -1,6 +1,6 @@
 /**
- * What an entry of etcd's log does, as a command of kvorum's (etcdserverpb.InternalRaftRequest):
- * beside who asked, one field of it is there, which says what.
+ * Decodes entries of etcd's Raft log (etcdserverpb.InternalRaftRequest) into kvorum commands.
+ * Besides its id and header, a request has exactly one field set, which selects the operation.
  */
 
 import type { EtcdAlarm } from '../../../include/etcd-files.ts';
@@ -35,10 +35,10 @@ const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$
 /** Requests that do not change the store: v2, reads, alarms, logins, members, versions. */
 const WITHOUT_EFFECT = [2, 3, 10, 1012, 1013, 1102, 1106, 1107, 1202, 1300, 1301, 1302];
 
-/** Seconds that etcd gives a lease at the least, with its default times. */
+/** etcd's minimum lease TTL with its default timeouts, in seconds. */
 const LEASE_SECONDS_MIN = 2;
 
-/** What is done to a store. */
+/** A command that changes the store. */
 export type Change = Command | Extract<InternalCommand, { type: typeof FrameType.LeaseCheckpoint }>;
 
 /** The user in a request's header. Without authentication the name is empty and the revision 0. */
@@ -51,10 +51,15 @@ export type Principal = {
 /** A request that activates or deactivates an alarm. */
 export type AlarmChange = EtcdAlarm & { readonly isActive: boolean };
 
-/** Makes the hash of a password: before 3.5 the log has them as they were typed. */
+/** Hashes a password. Before 3.5, etcd logged passwords in plaintext. */
 type Hash = (password: string) => Promise<string>;
 
-/** Reads an entry. @returns undefined when it changes nothing @throws KvorumError FrameMalformed */
+/**
+ * Decodes a log entry into a command.
+ *
+ * @returns undefined if the entry does not change the store
+ * @throws KvorumError FrameMalformed
+ */
 export async function changeOf(data: Buffer, hash: Hash): Promise<Change | undefined> {
   try {
     return await readChange(data, hash);
@@ -166,7 +171,7 @@ async function authChange(field: number, read: Read, hash: Hash): Promise<AuthRe
   };
   switch (field) {
     case 1000:
-      // The cluster draws a secret of its own when somebody leads it.
+      // A placeholder: the cluster generates its own secret once it has a leader.
       return { action: AuthAction.Enable, secret: Buffer.alloc(CLUSTER_SECRET_BYTES) };
     case 1011:
       return { action: AuthAction.Disable };

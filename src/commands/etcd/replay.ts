@@ -18,7 +18,7 @@ import { Passwords } from '../../passwords/passwords.ts';
 import { isAuthorized, isBlockedByAlarm } from './apply-checks.ts';
 import { alarmChangeOf, type Change, changeOf, principalOf } from './raft-request.ts';
 
-/** The type of an entry that is a request; others change the members. */
+/** The entry type of normal requests. Other types are membership changes. */
 const REQUEST = 0;
 
 /** The WAL holds whatever etcd accepted, under limits that are not known here. */
@@ -129,7 +129,7 @@ function unusable(index: number, code: ErrorCode): Error {
   return damaged(`entry ${index} of its log: ${ERRORS.get(code)?.text}`);
 }
 
-/** The store is the caller's: it is neither closed here nor replaced. */
+/** Wraps the caller's map as a StoreHome, which neither closes nor replaces it. */
 function homeOf(map: ByteMap, path: string): StoreHome {
   const never = (): Promise<never> => Promise.reject(new Error('nobody sends it a snapshot'));
   return {

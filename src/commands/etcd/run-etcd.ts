@@ -1,7 +1,4 @@
-/**
- * A node started as etcd is started. What it logs goes to the error output unless it is told
- * otherwise, as with etcd.
- */
+/** Runs a node that was started with etcd's flags. Like etcd, it logs to stderr by default. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,10 +17,10 @@ import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import { type EtcdPlan, initialCluster, memberPlace, otherPlaces } from './plan.ts';
 import { choosePort, reachable, verifying } from './urls.ts';
 
-/** What etcd keeps its data in, within its data directory. */
+/** etcd's subdirectory of the data directory. */
 const ETCD_MEMBER_DIRECTORY = 'member';
 
-/** What kvorum keeps its data in, within one that etcd has used. */
+/** kvorum's subdirectory of a data directory that etcd has used. */
 const OWN_DIRECTORY = 'kvorum';
 
 const UNSAFE = '--unsafe-no-fsync';
@@ -91,7 +88,7 @@ async function makeTls(plan: EtcdPlan): Promise<TlsNodeSettings | undefined> {
   return withSelfSigned(plan);
 }
 
-/** Who this member is. @throws CommandError, NodeFault, KvorumError */
+/** Determines this member's id and cluster. @throws CommandError, NodeFault, KvorumError */
 async function findSelf(
   plan: EtcdPlan,
   tls: TlsNodeSettings | undefined,
@@ -131,7 +128,7 @@ async function findSelf(
   return joinCluster(joining, dataDir);
 }
 
-/** Where etcd has been, kvorum lies beside it, and begins with what was there. */
+/** If etcd has used the data directory, imports its data once and runs in a subdirectory. */
 async function besideEtcd(plan: EtcdPlan, terminal: Terminal): Promise<EtcdPlan> {
   const { dataDir } = plan;
   if (readIdentity(dataDir) !== undefined) return plan;
@@ -147,7 +144,7 @@ async function besideEtcd(plan: EtcdPlan, terminal: Terminal): Promise<EtcdPlan>
   return { ...plan, dataDir: own, forcesNewCluster: isTakenOver && plan.forcesNewCluster };
 }
 
-/** As etcd's members, it tells its name and its client's port at each start. */
+/** Describes the name and client port to publish. Like etcd, a member does so on each start. */
 function publication(plan: EtcdPlan, id: NodeId, node: OwnNode): Publication {
   const { name, client } = plan;
   return {

@@ -10,15 +10,15 @@ const SECURITY_TERMS =
   /tls|ssl|cert|crl|cipher|secur|trust|allowed|whitelist|cors|auth|crypt|jwt|audit|\b(?:ca|cn)\b/;
 
 /**
- * Whether a name contains a security term, or is a misspelling of a flag that does.
+ * Returns true if a name contains a security term, or is a misspelling of a flag that does.
  *
- * @param name in lower case, with dashes; a nested key of the config file with its path
+ * @param name in lower case, with dashes; a nested key of the config file includes its path
  */
 export function isSecuritySetting(name: string): boolean {
   return [name, nearWord(name, ETCD_FLAGS.keys()) ?? ''].some((each) => SECURITY_TERMS.test(each));
 }
 
-/** The error text for an unknown security setting. @param setting as the user wrote it */
+/** Returns the error text for an unknown security setting, quoted as the user wrote it. */
 export function unknownSecuritySetting(setting: string): string {
   const remedy = "correct or remove it (see 'kvorum etcd --help')";
   return `unknown security setting ${setting}: kvorum cannot enforce it; ${remedy}`;

@@ -1,6 +1,6 @@
 /**
- * Certificates that a member makes for itself (--auto-tls, --peer-auto-tls): they hide what travels
- * and tell nobody apart. They lie in its data directory, where the next start finds them.
+ * Self-signed certificates for `--auto-tls` and `--peer-auto-tls`. They encrypt traffic but
+ * authenticate no one. They are stored in the data directory and reused on the next start.
  */
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import type { EtcdPlan } from './plan.ts';
 
 const YEAR_DAYS = 365;
 
-/** Makes what is missing. Returns the settings with the files in them. */
+/** Creates missing or expired certificates. Returns the TLS settings with their paths. */
 export async function withSelfSigned(plan: EtcdPlan): Promise<TlsNodeSettings | undefined> {
   const { settings, selfSigned } = plan.tls;
   if (settings === undefined || selfSigned.length === 0) return settings;

@@ -1,16 +1,16 @@
 /**
- * The data directory of an etcd that was stopped, taken over: what its database has, and what its
- * log has beyond that. etcd's files stay as they are; kvorum's lie beside them:
+ * Imports the data directory of a stopped etcd: its database plus the WAL entries that follow it.
+ * etcd's files are not modified, and kvorum's are stored next to them:
  *
- *   member/          etcd's
- *   kvorum/          the data directory of the node
- *   kvorum/origin    which state of etcd's database it was made of
+ *   member/          etcd's files
+ *   kvorum/          the node's data directory
+ *   kvorum/origin    the state of etcd's database that was imported
  *
- * So etcd can be started there again. If it was, a node that went on from its own state would lose
- * what was written to etcd meanwhile: then somebody has to say which of the two counts.
+ * etcd can therefore be started there again. If that happens, continuing from kvorum's state would
+ * lose the writes made to etcd meanwhile, so the operator must choose which state to keep.
  *
- * The only member of a cluster has all that was acknowledged in its log. One of several may lack
- * some of it, and is not believed.
+ * The WAL of a single-member cluster holds every acknowledged write. A member of a larger cluster
+ * may lack some, so it is rejected unless `--force-new-cluster` is set.
  */
 
 import { createHash } from 'node:crypto';
@@ -43,7 +43,7 @@ const SEGMENT_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;
 const CORRUPT_WARNING =
   'Warning: etcd had an active CORRUPT alarm, which is not carried over. Verify the data.\n';
 
-/** What a database says before anything of it is taken. */
+/** Metadata read from etcd's database before the import. */
 type Look = {
   readonly meta: EtcdMeta;
   readonly memberCount: number;
@@ -52,10 +52,10 @@ type Look = {
 };
 
 /**
- * Makes the data directory of a node from that of etcd.
+ * Creates a node's data directory from etcd's.
  *
- * @param own where to
- * @throws CommandError: why that cannot be done, and what can
+ * @param own the directory to create
+ * @throws CommandError with the reason and an alternative if the import is not possible
  */
 export async function takeOver(plan: EtcdPlan, own: string, terminal: Terminal): Promise<void> {
   const { dataDir, forcesNewCluster } = plan;
@@ -71,7 +71,7 @@ export async function takeOver(plan: EtcdPlan, own: string, terminal: Terminal):
       );
     }
     const log = await readLog(join(dataDir, 'member', 'wal'), meta.consistentIndex);
-    // Alone it has a majority, whatever it knows to be committed.
+    // A sole member is its own quorum, so entries past its commit index are applied too.
     const entries = entriesBehind(
       log,
       meta.consistentIndex,
@@ -105,7 +105,7 @@ export async function takeOver(plan: EtcdPlan, own: string, terminal: Terminal):
   }
 }
 
-/** Refuses to go on when etcd has written since. @throws CommandError */
+/** Refuses to start if etcd has written to its database since the import. @throws CommandError */
 export async function checkOrigin(dataDir: string, own: string): Promise<void> {
   const path = databaseOf(dataDir);
   if (!existsSync(path)) return;
@@ -150,7 +150,7 @@ async function readLog(directory: string, after: number): Promise<EtcdLog> {
   return log;
 }
 
-/** What a store lacks that has all up to an entry. */
+/** Returns the log entries after `index`, up to and including `to`. */
 function entriesBehind(log: EtcdLog, index: number, to = log.lastIndex): LoggedEntry[] {
   const entries: LoggedEntry[] = [];
   for (let next = index + 1; next <= to; next += 1) {
@@ -161,7 +161,7 @@ function entriesBehind(log: EtcdLog, index: number, to = log.lastIndex): LoggedE
   return entries;
 }
 
-/** etcd locks its database while it runs, as the kernel tells. */
+/** Throws if etcd is running, which shows as a lock on its database in /proc/locks. */
 function refuseRunning(path: string): void {
   if (!existsSync(path)) throw refusal(`there is no ${path}: is it another directory of etcd's?`);
   const { ino, dev } = statSync(path);

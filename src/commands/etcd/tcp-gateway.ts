@@ -1,10 +1,9 @@
 /**
- * `kvorum etcd gateway start`: passes connections on to the members of a cluster, so that clients
- * on a machine need to know one place that never changes. It looks at nothing that it passes: TLS
- * ends at the member.
+ * `kvorum etcd gateway start`: a TCP proxy to the cluster's members, which gives local clients one
+ * stable address. It does not inspect traffic, and TLS terminates at the member.
  *
- * Members take turns. One that cannot be reached is left out until its retry is due, unless none is
- * left; a connection that no member takes is closed.
+ * Members are chosen round-robin. An unreachable member is skipped until its retry delay has
+ * passed, unless no other is left. A connection that no member accepts is closed.
  */
 
 import { createServer, type Socket } from 'node:net';
@@ -20,20 +19,20 @@ import type { EtcdFlag } from './flags.ts';
 import { parseGoFlags } from './go-flags.ts';
 import { refusal } from './options.ts';
 
-/** Its flags, with etcd's defaults. */
+/** The gateway's flags, with etcd's defaults. */
 const FLAGS: ReadonlyMap<string, EtcdFlag> = new Map([
   ['endpoints', flag('string', '127.0.0.1:2379', 'members to pass connections on to')],
   ['listen-addr', flag('string', '127.0.0.1:23790', 'where clients connect to')],
   ['retry-delay', flag('duration', '1m0s', 'how long one that fails is left out')],
 ]);
 
-/** Milliseconds a member has to take a connection (etcd waits for the system's own limit). */
+/** Timeout for connecting to a member, in milliseconds. etcd relies on the OS timeout. */
 const DIAL_MS = 5_000;
 
-/** A place that connections are passed on to. */
+/** A backend member and the time of its last failed connection attempt. */
 type Remote = { readonly place: Endpoint; failedMs: number };
 
-/** What the words behind `kvorum etcd gateway` ask for. */
+/** The parsed arguments of `kvorum etcd gateway`. */
 export type TcpGatewayPlan = {
   readonly remotes: readonly Endpoint[];
   readonly listen: Endpoint;
@@ -44,7 +43,7 @@ function flag(kind: EtcdFlag['kind'], initial: string, text: string): EtcdFlag {
   return { kind, initial, fate: 'used', text };
 }
 
-/** Reads them. @throws CommandError */
+/** Parses the arguments of `kvorum etcd gateway`. @throws CommandError */
 export function readTcpGateway([word, ...args]: readonly string[]): TcpGatewayPlan {
   if (word !== 'start') throw refusal('usage: kvorum etcd gateway start --endpoints=HOST:PORT,...');
   const { given, rest } = parseGoFlags(args, FLAGS);
@@ -57,7 +56,7 @@ export function readTcpGateway([word, ...args]: readonly string[]): TcpGatewayPl
   };
 }
 
-/** Runs it until a signal ends it. @throws CommandError */
+/** Runs the TCP gateway until a signal stops it. @throws CommandError */
 export async function runTcpGateway(
   args: readonly string[],
   context: CommandContext,
@@ -72,7 +71,7 @@ export async function runTcpGateway(
   });
 }
 
-/** Serves; resolves when it listens. Rejects when its port cannot be opened. */
+/** Starts the TCP gateway. Resolves once it listens; rejects if the port cannot be opened. */
 export async function startTcpGateway(
   { remotes: places, listen, retryMs }: TcpGatewayPlan,
   clock: Pick<Clock, 'nowMs' | 'after'>,
@@ -80,7 +79,7 @@ export async function startTcpGateway(
   const remotes = places.map((place): Remote => ({ place, failedMs: Number.NEGATIVE_INFINITY }));
   const clients = new Set<Socket>();
   let turn = 0;
-  /** Those to try for a connection, the best first. */
+  /** Returns the members in the order to try: round-robin, with recently failed ones last. */
   const choose = (): Remote[] => {
     turn += 1;
     const inTurn = remotes.map((_, slot) => remotes[(slot + turn) % remotes.length]!);
@@ -124,7 +123,7 @@ export async function startTcpGateway(
   return { stop };
 }
 
-/** Each end hears what the other says, and ends with it. */
+/** Pipes data in both directions and closes each side when the other closes. */
 function join(client: Socket, member: Duplex): void {
   member.on('error', () => client.destroy()).on('close', () => client.destroy());
   client.on('close', () => member.destroy());

@@ -1,4 +1,4 @@
-/** etcd's flags about TLS: what a node makes of them, by the schemes of what it listens at. */
+/** Converts etcd's TLS flags into node settings. The listen URLs' schemes decide if TLS is used. */
 
 import {
   ClientCertificates,
@@ -14,17 +14,17 @@ import { formatUrl, type Place, verifying } from './urls.ts';
 /** Reads a flag, or its default. */
 type Option = (name: string) => string;
 
-/** TLS as it was asked for. */
+/** TLS settings derived from etcd's flags. */
 export type EtcdTls = {
   /** Undefined when no URL is `https://`. */
   readonly settings: TlsNodeSettings | undefined;
-  /** Sides whose certificate is to be made at the start. */
+  /** The sides that need a self-signed certificate at start-up. */
   readonly selfSigned: readonly ('client' | 'peer')[];
   readonly selfSignedYears: number;
   readonly warnings: readonly string[];
 };
 
-/** Reads the flags. @param listenClients with the places for metrics @throws CommandError */
+/** Reads the TLS flags. `listenClients` includes the metrics listeners. @throws CommandError */
 export function readEtcdTls(
   option: Option,
   listenClients: readonly Place[],
@@ -66,14 +66,14 @@ export function readEtcdTls(
   return { settings, selfSigned, selfSignedYears, warnings };
 }
 
-/** Why client certificates are not verified; undefined if they are. */
+/** Returns why client certificates are not verified, or undefined if they are. */
 function whyClientsUnverified(client: TlsServerSettings | undefined): string | undefined {
   if (client === undefined) return 'no client URL uses https';
   if (client.clientCertificates === ClientCertificates.Demanded) return undefined;
   return 'without --trusted-ca-file, clients are not asked for a certificate';
 }
 
-/** Why peer certificates are not verified; undefined if they are. */
+/** Returns why peer certificates are not verified, or undefined if they are. */
 function whyPeersUnverified(peer: TlsPeerSettings | undefined): string | undefined {
   if (peer === undefined) return 'no peer URL uses https';
   return peer.skipVerify === true ? '--peer-auto-tls does not verify certificates' : undefined;
@@ -97,7 +97,7 @@ function checkUnverified(option: Option, side: 'client' | 'peer', why: string): 
   return [...switches, ...files].map((name) => `--${name} has no effect: ${why}`);
 }
 
-/** As with etcd, who names a CA for clients wants to see their certificates. */
+/** Builds the client-side TLS settings. As in etcd, setting a trusted CA turns on mTLS. */
 function clientSide(option: Option, protocol: TlsProtocol): TlsServerSettings {
   const isDemanded = option('trusted-ca-file') !== '' || parseBoolean(option('client-cert-auth'));
   return {

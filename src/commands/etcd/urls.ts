@@ -1,6 +1,6 @@
 /**
- * The URLs of etcd's flags: `http://host:port`, comma separated, and what they name; `https` is
- * TLS. What a node listens at may be a port that it is to choose (0), or a socket: `unix://PATH`.
+ * Parses the comma-separated `http://host:port` URLs of etcd's flags; `https` means TLS. A listen
+ * URL may also have port 0, which picks a free port, or be a Unix socket: `unix://PATH`.
  */
 
 import { once } from 'node:events';
@@ -11,16 +11,16 @@ import { isAddress } from '../../node/peers/nodes-conf.ts';
 import { unixAddress, unixPath } from '../../rpc/connections/unix-path.ts';
 import { refusal } from './options.ts';
 
-/** A socket in the file system: all behind the slashes is its path, as with etcd. */
+/** A Unix socket URL. As in etcd, everything after the slashes is the path. */
 const UNIX_URL = /^unix(s?):\/\/(.+)$/;
 
-/** A place that a URL names. */
+/** The address in a parsed URL. */
 export type Place = {
   /** A name or an IP address, without brackets; `unix:PATH` for a socket. */
   readonly host: string;
-  /** 0 for a socket, and for a port that is to be chosen. */
+  /** 0 for a Unix socket, or to pick a free port. */
   readonly port: number;
-  /** By TLS. */
+  /** Set if the URL uses TLS. */
   readonly isSecure?: true;
 };
 
@@ -38,7 +38,7 @@ function splitUrls(flag: string, text: string): string[] {
   return urls.map((url) => url.trim());
 }
 
-/** Reads URLs to listen at: addresses of this machine, or sockets in it. @throws CommandError */
+/** Parses listen URLs, which must be IP addresses, localhost or sockets. @throws CommandError */
 export function readListenUrls(flag: string, text: string): Place[] {
   return splitUrls(flag, text).map((url) => {
     const [, secure, path] = UNIX_URL.exec(url) ?? [];
@@ -51,7 +51,7 @@ export function readListenUrls(flag: string, text: string): Place[] {
   });
 }
 
-/** A place with a port that is free, if it is to be chosen: whoever dials it must know it. */
+/** Replaces port 0 with a free port, because those who dial the listener need to know it. */
 export async function choosePort(place: Place): Promise<Place> {
   const { host, port } = place;
   if (port !== 0 || unixPath(host) !== undefined) return place;
@@ -63,13 +63,13 @@ export async function choosePort(place: Place): Promise<Place> {
   return { ...place, port: chosen };
 }
 
-/** Where this machine reaches what listens at a place. */
+/** Returns the endpoint for reaching a listener locally: a wildcard address becomes loopback. */
 export function reachable({ host, port }: Place): string {
   const own = host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;
   return formatEndpoint(own, port);
 }
 
-/** Reads `name=url,name=url`; a name with several URLs comes several times. @throws CommandError */
+/** Parses `name=url,name=url`. A name is repeated for each of its URLs. @throws CommandError */
 export function readInitialCluster(text: string): InitialMember[] {
   const members = new Map<string, Place[]>();
   for (const word of text.split(',').filter((each) => each.trim() !== '')) {
@@ -88,14 +88,14 @@ export function readInitialCluster(text: string): InitialMember[] {
   return [...members].map(([name, places]) => ({ name, places }));
 }
 
-/** Writes a place as a URL. */
+/** Formats an address as a URL. */
 export function formatUrl({ host, port, isSecure }: Place): string {
   const endpoint = formatEndpoint(host, port);
   if (unixPath(host) === undefined) return `${isSecure === true ? 'https' : 'http'}://${endpoint}`;
   return isSecure === true ? endpoint.replace('unix:', 'unixs:') : endpoint;
 }
 
-/** @param portMin 0 where a port may be left to the machine */
+/** Parses one URL. `portMin` is 0 if the OS may pick the port. */
 function readUrl(flag: string, text: string, portMin: number): Place {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const port = /:(\d{1,5})\/?$/.exec(text)?.[1];
@@ -115,7 +115,7 @@ function secureIf(isSecure: boolean): { readonly isSecure?: true } {
   return isSecure ? { isSecure } : {};
 }
 
-/** etcd's words for flags that make no sense. */
+/** Builds an invalid-flags error with etcd's wording. */
 export function verifying(text: string): Error {
   return refusal(`error verifying flags, ${text}. See 'kvorum etcd --help'`);
 }
