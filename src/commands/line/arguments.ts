@@ -1,40 +1,41 @@
 /**
- * The arguments of a command besides its flags, as text: yargs' own positionals would refuse values
- * that start with a dash even behind `--`, and count them with other words than etcdctl's.
+ * Reads a command's positional arguments as strings. yargs' own positionals reject values that
+ * start with a dash even after `--`, and their count errors differ from etcdctl's.
  */
 
 import { refuseArguments } from './errors.ts';
 
-/** What yargs parsed: `_` holds the command's words, then the arguments before `--`. */
+/** yargs' result: `_` holds the command and subcommand names, then the arguments before `--`. */
 export type ParsedArguments = {
   readonly _: readonly (string | number)[];
   readonly '--'?: unknown;
 };
 
 /**
- * The arguments behind the command's words, on both sides of `--`.
+ * Returns the arguments after the command name, from both sides of `--`.
  *
- * @param wordCount how many words name the command: 2 for `endpoint status`
+ * @param wordCount number of words in the command name: 2 for `endpoint status`
  */
 export function commandArguments(argv: ParsedArguments, wordCount = 1): string[] {
   return [...argumentsBefore(argv, wordCount), ...(argumentsBehind(argv) ?? [])];
 }
 
-/** The arguments behind the command's words and before `--`. */
+/** Returns the arguments between the command name and `--`. */
 export function argumentsBefore(argv: ParsedArguments, wordCount = 1): string[] {
   return argv._.slice(wordCount).map(String);
 }
 
-/** The arguments behind `--`; undefined when there is no `--`. */
+/** Returns the arguments after `--`, or undefined if there is no `--`. */
 export function argumentsBehind(argv: ParsedArguments): string[] | undefined {
   const behind = argv['--'];
   return Array.isArray(behind) ? behind.map(String) : undefined;
 }
 
 /**
- * Refuses arguments where there are none: `serve my.conf` would start another cluster than meant.
+ * Rejects positional arguments for a command that takes none. If they were ignored, `serve my.conf`
+ * would start a different cluster than intended.
  *
- * @param wordCount as of `commandArguments`
+ * @param wordCount number of words in the command name
  * @throws CommandError
  */
 export function refuseWords(argv: ParsedArguments, wordCount = 1): void {

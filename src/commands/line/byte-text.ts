@@ -1,14 +1,14 @@
 /**
- * Bytes carried as text where only text fits, such as the words of a command line. Bytes that are
- * not UTF-8 become lone surrogates, U+DC80 to U+DCFF, which no UTF-8 decodes to: so nothing is
- * lost and nothing is mistaken (Python's surrogateescape, PEP 383).
+ * Encodes arbitrary bytes in strings, such as command-line arguments. Bytes that are not valid
+ * UTF-8 become lone surrogates, U+DC80 to U+DCFF. No UTF-8 decodes to those, so the encoding is
+ * lossless and unambiguous (Python's surrogateescape, PEP 383).
  */
 
 import { isUtf8 } from 'node:buffer';
 
 const SURROGATE_BASE = 0xdc00;
 
-/** Carries bytes as text. */
+/** Encodes bytes as a string, with surrogate escapes if they are not valid UTF-8. */
 export function bytesToText(bytes: Buffer): string {
   if (isUtf8(bytes)) return bytes.toString();
   let text = '';
@@ -18,7 +18,7 @@ export function bytesToText(bytes: Buffer): string {
   return text;
 }
 
-/** The bytes that text carries; text of other origin is taken as UTF-8. */
+/** Reverses `bytesToText`. Ordinary strings are encoded as UTF-8. */
 export function textToBytes(text: string): Buffer {
   if (text.isWellFormed()) return Buffer.from(text);
   const parts: Buffer[] = [];

@@ -2,7 +2,7 @@
 
 import { refuseArguments } from './errors.ts';
 
-/** Watches of the old cluster's revisions must not go on as if the new one had never lost any. */
+/** Requires both flags or neither, so old watches cannot resume as if no revision was lost. */
 export function checkBump(bumpRevision: number, marksCompacted: boolean): void {
   if (bumpRevision < 0) refuseArguments('--bump-revision is how many revisions to add, 0 or more');
   if (bumpRevision > 0 && !marksCompacted) {

@@ -1,6 +1,7 @@
 /**
- * What a command runs in: a terminal, and clients that outlive it, so that the lines of a shell
- * share connections. One context a process or shell.
+ * The context that commands run in: a terminal and a cache of clients, which lets the lines of a
+ * shell share connections. There is one context per process or shell. Also defines the data and
+ * messages for a server's worker threads.
  */
 
 import type { Worker } from 'node:worker_threads';
@@ -37,138 +38,138 @@ import type { Interrupts } from './interrupts.ts';
 import { readSettings, type Settings } from './settings.ts';
 import { TLS_FILE_FLAGS } from './tls-flags.ts';
 
-/** What a worker thread that runs a node is given. */
+/** Start-up data for a worker thread that runs a node. */
 export type NodeWorkerData = {
   readonly kind: 'node';
   readonly id: NodeId;
-  /** What its log is to look like: a worker thread does not know the terminal. */
+  /** Log format. The parent chooses it, because a worker thread cannot inspect the terminal. */
   readonly logStyle: LogStyle;
   readonly cluster: ClusterConfig;
   /** The flags of the command that started it. */
   readonly argv: Readonly<Record<string, unknown>>;
-  /** What its gateway says first. */
+  /** Secret that the node's gateway presents when it connects. */
   readonly secret: string;
-  /** One number, shared: while it is 1, a thread that is told to freeze does nothing. */
+  /** A shared flag. After a `freeze` order, the thread blocks while the flag is 1. */
   readonly frozen: SharedArrayBuffer;
 };
 
-/** What a worker thread that runs a gateway is given. */
+/** Start-up data for a worker thread that runs a gateway. */
 export type GatewayWorkerData = {
   readonly kind: 'gateway';
-  /** Its node. */
+  /** Id of the gateway's node. */
   readonly id: NodeId;
   readonly clusterId: bigint;
   readonly listens: readonly ListenPlace[];
-  /** Threads that are to serve there; as many as the cores are good for when left out. */
+  /** Number of gateway threads. Defaults to a number based on the core count. */
   readonly threadCount?: number | undefined;
-  /** Who this one is among them; the only one when left out. */
+  /** This thread's position among the gateway threads. Omitted if it is the only one. */
   readonly place?: ThreadPlace;
-  /** Where its node listens, `host:port`. */
+  /** The node's listen address, `host:port`. */
   readonly endpoint: string;
-  /** Plain when left out. */
+  /** TLS settings. Plaintext if omitted. */
   readonly tls?: TlsNodeSettings | undefined;
-  /** What the node knows it by. */
+  /** Secret that authenticates the gateway to its node. */
   readonly secret?: string | undefined;
-  /** Where its node says that its state has changed; unknown when left out. */
+  /** Shared memory in which the node signals state changes, if available. */
   readonly mark?: MarkMemory | undefined;
-  /** What it has as a rule when left out. */
+  /** Connection limits. The defaults apply if omitted. */
   readonly connectionsMax?: ConnectionsMax;
   readonly electionMs?: number;
   readonly limits?: Limits | undefined;
-  /** Who may ask over HTTP; all when left out. */
+  /** HTTP access rules. All requests are allowed if omitted. */
   readonly access?: AccessRules | undefined;
-  /** Nobody is told of requests when left out. */
+  /** Tracing settings. Tracing is off if omitted. */
   readonly tracing?: Tracing | undefined;
   readonly bcryptCost?: number | undefined;
-  /** Whether it serves the pages at /ui/; not when left out. */
+  /** Whether to serve the web UI at /ui/. Defaults to false. */
   readonly hasUi?: boolean | undefined;
-  /** Whether etcd's v2 API is served as well; false when left out. */
+  /** Whether to also serve etcd's v2 API. Defaults to false. */
   readonly hasV2?: boolean | undefined;
-  /** The release of etcd that it claims to be; as a rule ETCD_VERSION. */
+  /** The etcd version to report. Defaults to ETCD_VERSION. */
   readonly release?: EtcdRelease | undefined;
-  /** Whether it says where its clients come from: for the audit log. */
+  /** Whether to forward client addresses to the node, for the audit log. */
   readonly tellsOrigins?: boolean;
-  /** Whether its pages can break the cluster: one of `kvorum dev`. */
+  /** Whether the web UI can inject faults into the cluster, as under `kvorum dev`. */
   readonly canBreak?: boolean;
 };
 
-/** What a worker thread that answers DNS is given. */
+/** Start-up data for a worker thread that serves DNS. */
 export type DnsWorkerData = Pick<
   GatewayWorkerData,
   'id' | 'clusterId' | 'endpoint' | 'tls' | 'secret'
 > & {
   readonly kind: 'dns';
   readonly place: DnsPlace;
-  /** Domains of keys in SkyDNS' form; all that there are when empty. */
+  /** Zones served from keys in SkyDNS format. If empty, all zones are served. */
   readonly zones: readonly string[];
-  /** Milliseconds that names are told without a majority. */
+  /** How long stale records are served without a quorum, in milliseconds. */
   readonly staleMs: number;
 };
 
-/** What a worker thread in front of a node is given. */
+/** Start-up data for a front-end thread of a node: a gateway or the DNS server. */
 export type FrontWorkerData = GatewayWorkerData | DnsWorkerData;
 
-/** What a worker thread is given. */
+/** Start-up data for any worker thread. */
 export type WorkerData = NodeWorkerData | FrontWorkerData;
 
-/** A worker thread that runs a node says so when the node has started. */
+/** Sent by a node's worker thread once the node has started. */
 export const StartedMessage = 'started';
 
-/** Tells a thread in front of a node that it can be asked: it may open its port. */
+/** Tells a front-end thread that its node is ready, so it may open its port. */
 export const OpenMessage = 'open';
 
-/** Tells a worker thread to stop what it runs and end. */
+/** Tells a worker thread to shut down. */
 export const StopMessage = 'stop';
 
-/** Asks a node to serve whoever has the first end of a connection within the process. */
+/** Asks a node to accept an in-process connection, whose first end the client holds. */
 export type ConnectMessage = { readonly kind: 'connect'; readonly memory: PairMemory };
 
-/** What a node's thread is told besides. */
+/** Other messages to a node's worker thread. */
 export type NodeOrder =
   | ConnectMessage
-  /** Sleeps until its shared number is 0. */
+  /** Blocks the thread until the shared `frozen` flag is 0. */
   | { readonly kind: 'freeze' }
-  /** Speaks to all other members but these. */
+  /** Partitions the node from the listed members only. */
   | { readonly kind: 'cut'; readonly off: readonly NodeId[] }
-  /** Writes a key, if it leads. */
+  /** Writes a key if the node is the leader. */
   | { readonly kind: 'write'; readonly key: string };
 
 /** Starts a worker thread of a server. */
 export type StartWorker = (data: WorkerData) => Worker;
 
-/** What a command runs in. */
+/** The terminal, clients and hooks that a command runs with. */
 export type CommandContext = {
   readonly terminal: Terminal;
   /** Runs a command line within this context; never rejects. */
   readonly run: (args: readonly string[], context: CommandContext) => Promise<ExitCode>;
-  /** The clients made so far, by what they were made from. */
+  /** Open clients, keyed by their settings. */
   readonly clients: Map<string, Client>;
-  /** Absent where an interrupt is a signal to the process. */
+  /** Source of interrupts in a shell. If absent, interrupts are process signals. */
   readonly interrupts?: Interrupts;
-  /** Absent in a shell, whose lines start no servers. */
+  /** Absent in a shell, which cannot start servers. */
   readonly startWorker?: StartWorker;
   /** True under `kvorum etcdctl` and `etcdutl`, which read boolean flags as Go programs do. */
   readonly isEtcdctl?: boolean;
 };
 
-/** A command's flags, the cluster they point to and the format they ask for. */
+/** A command's global settings, with the client and printer that they select. */
 export type Invocation = {
   readonly settings: Settings;
   readonly client: Client;
   readonly printer: Printer;
   readonly scheme: MemberScheme;
-  /** How pairs are printed unless the command has flags for it. */
+  /** Default style for printing pairs. A command's own flags may override it. */
   readonly style: PairStyle;
 };
 
 /**
- * Reads the global flags of a command and makes what they ask for. Asks for the password of the
- * user if that is not given.
+ * Reads a command's global flags and creates its client and printer. Prompts for the user's
+ * password if it was not given.
  *
- * @param answer what the command prints by the printer; undefined when it prints by itself
- * @param target `node` for a command about one particular node, or about none: it never turns to
- *   the other members when the default endpoint is down
- * @throws CommandError, KvorumError for flags that make no sense, before any node is asked
+ * @param answer the response type that the command gives the printer; undefined if it prints itself
+ * @param target `node` for a command about one particular node, or about none: it never falls back
+ *   to other members when the default endpoint is down
+ * @throws CommandError, KvorumError for invalid flags, before any request is sent
  */
 export async function openInvocation(
   context: CommandContext,
@@ -194,7 +195,7 @@ export async function openInvocation(
   };
 }
 
-/** Asks for the password of the user, if there is one and it is not given. */
+/** Prompts for the password if a user is set but neither a password nor a token is. */
 export async function completeLogin(
   { terminal }: CommandContext,
   settings: Settings,
@@ -206,7 +207,7 @@ export async function completeLogin(
   return { ...settings, login: { ...login, password: await askPassword(terminal) } };
 }
 
-/** A client of these endpoints: a new one, or that of an earlier command with the same settings. */
+/** Returns a client for the endpoints, reusing an earlier one that has the same settings. */
 export function openClient(
   context: CommandContext,
   settings: Settings,
@@ -237,7 +238,7 @@ export function openClient(
   return client;
 }
 
-/** A token says enough. */
+/** Returns the client's credentials. A token takes precedence over user and password. */
 function credentialsOf({
   login,
   token,
@@ -269,7 +270,7 @@ async function createPrinter(terminal: Terminal, settings: Settings): Promise<Pr
   }
 }
 
-/** What `--verbose` says of an event; nothing of connections that work. */
+/** Formats a client event for `--verbose`. Successful connections are not reported. */
 function describeEvent(event: ClientEvent): string | undefined {
   switch (event.kind) {
     case 'redirect': {

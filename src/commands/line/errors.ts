@@ -1,19 +1,19 @@
-/** How a command fails: a text for the error output and etcdctl's exit code for it. */
+/** Command errors: each has a message for stderr and etcdctl's exit code. */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 
 /** The process's exit codes (etcdctl's). */
 export const ExitCode = {
   Success: 0,
-  /** A refusal or failure of a node, an unknown command or flag, an unhealthy endpoint. */
+  /** A node rejected or failed the request, an unknown command or flag, an unhealthy endpoint. */
   Error: 1,
-  /** No node could be reached, or none takes the user's password. */
+  /** No node could be reached, or authentication failed. */
   BadConnection: 2,
-  /** A txn script, or the lines of `watch -i`, that cannot be understood. */
+  /** A txn script or a line of `watch -i` cannot be parsed. */
   BadInput: 3,
   /** A valid flag with a value that is not supported. */
   BadFeature: 4,
-  /** A node ended the command before its time: what a watch waits for is compacted. */
+  /** The server ended the command early, for example because a watch's revision was compacted. */
   Interrupted: 5,
   /** A file cannot be read. */
   BadFile: 6,
@@ -25,7 +25,7 @@ export const ExitCode = {
 /** An exit code: one of the above, or that of a command run by `lock`. */
 export type ExitCode = number;
 
-/** A command failed: prints `Error: <text>` and exits with the code. */
+/** A command failure. The CLI prints `Error: <text>` and exits with `exitCode`. */
 export class CommandError extends Error {
   override readonly name = 'CommandError';
   readonly exitCode: ExitCode;
@@ -36,20 +36,20 @@ export class CommandError extends Error {
   }
 }
 
-/** A command failed and has said so already: only the exit code is left. */
+/** A failure that the command has already printed. It only carries the exit code. */
 export class ReportedFailure extends CommandError {
   constructor(exitCode: ExitCode) {
     super(exitCode, 'reported already');
   }
 }
 
-/** A word of a command line that nobody knows: a flag, without its dashes, or a command. */
+/** An unknown flag, without its dashes, or an unknown command. */
 export type UnknownWord =
   | { readonly kind: 'flag'; readonly word: string }
-  /** `behind` is the command that it stands behind; empty behind `kvorum` itself. */
+  /** `behind` is the parent command; empty for a top-level command. */
   | { readonly kind: 'command'; readonly word: string; readonly behind: string };
 
-/** A command line that cannot be understood: prints what may be meant and where help is, too. */
+/** An invalid command line. It is printed with a suggestion and a pointer to the help. */
 export class UsageError extends CommandError {
   readonly unknown: UnknownWord | undefined;
 
@@ -59,18 +59,18 @@ export class UsageError extends CommandError {
   }
 }
 
-/** Refuses the number of arguments, or a combination of them. */
+/** Throws the error for a wrong number or combination of arguments. */
 export function refuseArguments(text: string): never {
   throw new CommandError(ExitCode.BadArguments, text);
 }
 
-/** Fails as a connection that failed would, whatever the reason: etcdctl does so for leases. */
+/** Rethrows any KvorumError with the BadConnection exit code, as etcdctl does for leases. */
 export function failAsConnection(error: unknown): never {
   if (!(error instanceof KvorumError)) throw error;
   throw new CommandError(ExitCode.BadConnection, error.message);
 }
 
-/** Those of errors that are more than a refusal. */
+/** Errors that have a more specific exit code than ExitCode.Error. */
 const EXIT_CODES: ReadonlyMap<ErrorCode, ExitCode> = new Map([
   [ErrorCode.Unreachable, ExitCode.BadConnection],
   [ErrorCode.AuthFailed, ExitCode.BadConnection],
@@ -78,7 +78,7 @@ const EXIT_CODES: ReadonlyMap<ErrorCode, ExitCode> = new Map([
   [ErrorCode.BadEndpoint, ExitCode.BadArguments],
 ]);
 
-/** The exit code that a failure of a command ends the process with. */
+/** Returns the process exit code for a command's failure. */
 export function exitCodeOf(failure: unknown): ExitCode {
   if (failure instanceof CommandError) return failure.exitCode;
   if (failure instanceof KvorumError) {

@@ -1,18 +1,18 @@
 /**
- * Cuts a line of a txn script or of `watch -i` into words, as etcdctl does: blanks between words,
- * `"..."` with Go's escapes, `'...'` verbatim, anything else up to the next blank.
+ * Splits a line of a txn script or of `watch -i` into words, as etcdctl does. Whitespace separates
+ * words, `"..."` supports Go's escapes, and `'...'` is verbatim.
  */
 
 import { goUnquote } from '../../client/terminal/go-unquote.ts';
 import { bytesToText } from './byte-text.ts';
 
-/** The words of a line, or, in words, what was expected in it. */
+/** The words of a line or, on a syntax error, a description of what was expected. */
 export type LineWords = { readonly words: readonly string[] } | { readonly expected: string };
 
 /**
- * Cuts a line into words.
+ * Splits a line into words.
  *
- * @returns words that carry bytes (byte-text.ts)
+ * @returns words in which non-UTF-8 bytes are escaped (byte-text.ts)
  */
 export function cutLineWords(line: string): LineWords {
   const words: string[] = [];

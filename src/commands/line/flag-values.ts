@@ -1,6 +1,6 @@
 /**
- * The values of flags and arguments, read as strictly as etcdctl reads them and refused with its
- * words. yargs is told that every such flag is a string: its own numbers turn `x` into NaN and lose
+ * Parses flag and argument values as strictly as etcdctl, with the same error messages. All such
+ * flags are declared to yargs as strings, because its number parsing turns `x` into NaN and loses
  * digits.
  */
 
@@ -10,12 +10,12 @@ import { refuseArguments, UsageError } from './errors.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** A yargs `coerce` for an integer flag. Integers beyond 2^53 are refused: kvorum has none. */
+/** Returns a yargs `coerce` for an integer flag. kvorum has no values over 2^53; they fail. */
 export function integerFlag(name: string): (text: string) => number {
   return (text) => readFlag(name, text, () => parseInteger(text));
 }
 
-/** Likewise, for what cannot be less than nothing. */
+/** Returns a yargs `coerce` for a non-negative integer flag. */
 export function sizeFlag(name: string): (text: string) => number {
   return (text) =>
     readFlag(name, text, () => {
@@ -25,12 +25,12 @@ export function sizeFlag(name: string): (text: string) => number {
     });
 }
 
-/** A yargs `coerce` for a duration flag such as `5s`; milliseconds. */
+/** Returns a yargs `coerce` that converts a duration such as `5s` to milliseconds. */
 export function durationFlag(name: string): (text: string) => number {
   return (text) => readFlag(name, text, () => parseGoDuration(text));
 }
 
-/** A yargs `coerce` for a boolean flag, given as `--flag`, `--flag=true` or by the environment. */
+/** Parses a boolean from a flag or an environment variable, like Go's strconv.ParseBool. */
 export function parseBoolean(text: string): boolean {
   if (['1', 't', 'T', 'TRUE', 'true', 'True'].includes(text)) return true;
   if (['0', 'f', 'F', 'FALSE', 'false', 'False'].includes(text)) return false;
@@ -47,12 +47,14 @@ export function parseInteger(text: string): number {
   return Number.isSafeInteger(value) ? value : refuse('value out of range');
 }
 
-/** Reads the lease id of a flag: hex, below 2^63. */
+/** Parses a lease id given in a flag: hex, below 2^63. */
 export function parseLeaseId(text: string): bigint {
   return parseLease(text, 'bad lease ID');
 }
 
-/** Reads the lease id of an argument: likewise, with etcdctl's other words. */
+/**
+ * Parses a lease id given as an argument: hex, below 2^63. etcdctl words this error differently.
+ */
 export function parseLeaseArgument(text: string): bigint {
   return parseLease(text, 'bad lease ID arg');
 }
@@ -76,7 +78,7 @@ export function parseNodeId(text: string): number {
   return id <= NODE_ID_MAX ? id : refuse('value out of range');
 }
 
-/** Reads a value; what it cannot be is refused with the name of the flag. */
+/** Runs `parse` and converts its failure into a UsageError that names the flag. */
 export function readFlag<T>(name: string, text: string, parse: () => T): T {
   try {
     return parse();

@@ -1,14 +1,14 @@
-/** Commands within a command: the lines of a txn script and of `watch -i`. */
+/** Parses nested commands: the lines of a txn script and of `watch -i`. */
 
 import yargs from 'yargs';
 import { bindSwitches, isValued, PARSER_CONFIGURATION } from './parser-configuration.ts';
 import type { Flags } from './settings.ts';
 
 /**
- * Reads the words of a command within a command: its own flags only, no global ones.
+ * Parses a nested command. It accepts only its own flags, not the global ones.
  *
- * @param isEtcdctl whether boolean flags are read as etcdctl reads them
- * @throws Error with yargs' words for a flag that it does not have
+ * @param isEtcdctl whether boolean flags are parsed as etcdctl parses them
+ * @throws Error with yargs' message for an unknown flag
  */
 export function parseInnerCommand<T extends Flags>(
   words: readonly string[],

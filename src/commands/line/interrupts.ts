@@ -1,25 +1,25 @@
 /**
- * How a command that runs until it is told to end is told: by Ctrl-C in a shell, by a signal to the
- * process otherwise.
+ * Interrupt handling for long-running commands. An interrupt is Ctrl-C inside `kvorum shell`, and a
+ * process signal otherwise.
  */
 
 import { ReportedFailure } from './errors.ts';
 
-/** Exit code of what Ctrl-C has ended (128 + SIGINT), as a shell reports it. */
+/** Exit code after Ctrl-C (128 + SIGINT), as a shell reports it. */
 export const EXIT_INTERRUPTED = 130;
 
-/** What a command knows of interrupts. */
+/** The part of a command's context that supplies interrupts. */
 type Interruptible = { readonly interrupts?: Interrupts };
 
-/** Where interrupts come from. */
+/** A source of interrupts. */
 export type Interrupts = {
-  /** Calls `told` at each interrupt; returns how to stop that. */
+  /** Calls `told` on each interrupt. Returns a function that removes the listener. */
   readonly listen: (told: () => void) => () => void;
 };
 
-/** Interrupts that somebody raises. */
+/** A source of interrupts that its owner triggers by calling `raise`. */
 export type RaisedInterrupts = Interrupts & {
-  /** Interrupts whoever listens; returns whether somebody does. */
+  /** Notifies all listeners. Returns true if there were any. */
   readonly raise: () => boolean;
 };
 
@@ -32,7 +32,7 @@ const PROCESS_INTERRUPTS: Interrupts = {
   },
 };
 
-/** Ctrl-C of a terminal reaches a process started there as well, which then decides. */
+/** Reports only SIGTERM. The terminal also sends Ctrl-C to the child, which handles it. */
 const PROCESS_TERMINATIONS: Interrupts = {
   listen: (told) => {
     const ignore = (): void => {};
@@ -41,7 +41,7 @@ const PROCESS_TERMINATIONS: Interrupts = {
   },
 };
 
-/** Makes interrupts that somebody raises. */
+/** Creates a source of interrupts that is triggered by calling `raise`. */
 export function createInterrupts(): RaisedInterrupts {
   const listeners = new Set<() => void>();
   return {
@@ -58,8 +58,8 @@ export function createInterrupts(): RaisedInterrupts {
 }
 
 /**
- * Runs what has nothing to put in order at its end: as a process of its own, a signal simply ends
- * it, as it ends etcdctl; in a shell, `signal` aborts.
+ * Runs a task that needs no cleanup. In a standalone process, a signal kills it, as it does
+ * etcdctl. In a shell, `signal` aborts.
  */
 export function untilInterrupted<T>(
   context: Interruptible,
@@ -70,8 +70,8 @@ export function untilInterrupted<T>(
 }
 
 /**
- * Runs what must put something in order at its end: `signal` aborts at the first interrupt. A
- * second one ends the process.
+ * Runs a task that needs cleanup. `signal` aborts on the first interrupt, and a second one kills
+ * the process.
  */
 export function releasingWhenInterrupted<T>(
   context: Interruptible,
@@ -81,8 +81,8 @@ export function releasingWhenInterrupted<T>(
 }
 
 /**
- * Runs what has started a process of the user's: `signal` aborts when that one has to be ended. In
- * a shell that is any interrupt; else SIGTERM, since Ctrl-C reaches it by itself.
+ * Runs a task that starts a child process. `signal` aborts when the child must be stopped: on any
+ * interrupt in a shell, and otherwise only on SIGTERM, since Ctrl-C reaches the child directly.
  */
 export function whileChildRuns<T>(
   context: Interruptible,

@@ -11,10 +11,10 @@ export const SPAN_FLAGS = {
 } as const;
 
 /**
- * Reads which keys are meant.
+ * Parses the key or key range that a command operates on.
  *
- * @param args the command's arguments, at least the key; text that carries bytes
- * @throws CommandError with etcdctl's texts
+ * @param args the command's arguments, at least the key, in the encoding of byte-text.ts
+ * @throws CommandError with etcdctl's wording
  */
 export function readKeySpan(
   args: readonly string[],

@@ -1,12 +1,12 @@
-/** The word that was meant by one that is mistyped. */
+/** "Did you mean" suggestions for mistyped words. */
 
-/** Most mistakes in a word: with more of them it is another one. */
+/** Maximum edit distance for a suggestion. */
 const MISTAKES_MAX = 2;
 
-/** Letters of a word for each mistake that it may have. */
+/** One edit is allowed per this many letters of the word. */
 const LETTERS_PER_MISTAKE = 3;
 
-/** The nearest of some words; undefined when none is near. */
+/** Returns the known word that is closest to `word`, or undefined if none is close enough. */
 export function nearWord(word: string, known: Iterable<string>): string | undefined {
   let fewest = Math.min(MISTAKES_MAX, Math.floor(word.length / LETTERS_PER_MISTAKE));
   let near: string | undefined;
@@ -19,7 +19,7 @@ export function nearWord(word: string, known: Iterable<string>): string | undefi
   return near;
 }
 
-/** Letters left out, added, changed, or swapped with the next one: the distance of Damerau. */
+/** Returns the Damerau-Levenshtein distance: insertions, deletions, changes and adjacent swaps. */
 function countMistakes(one: string, other: string): number {
   let twoBefore: number[] = [];
   let before = Array.from({ length: other.length + 1 }, (_, count) => count);

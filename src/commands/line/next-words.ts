@@ -1,6 +1,6 @@
 /**
- * Which words may come next on a command line: what Tab offers, in `kvorum shell` and in the shells
- * that `kvorum completion` has a script for.
+ * Computes Tab completions for commands and flags, for `kvorum shell` and for the scripts of
+ * `kvorum completion`.
  */
 
 import { isValued } from './parser-configuration.ts';
@@ -8,21 +8,21 @@ import { type Flags, GLOBAL_FLAGS } from './settings.ts';
 
 const NO_FLAGS: Flags = {};
 
-/** Commands by their words, with their own flags. */
+/** Maps each command name, such as `lease grant`, to its own flags. */
 export type CommandWords = ReadonlyMap<string, Flags>;
 
-/** The commands that a shell runs, and all that the program has. */
+/** Command tables: those available in `kvorum shell`, and all of the program's. */
 export type KnownWords = {
   readonly shell: CommandWords;
   readonly program: CommandWords;
 };
 
 /**
- * Completes the last word of a line: to commands, or to flags when it starts with a dash. A flag's
- * value is not completed, nor what stands behind `--`.
+ * Completes the last word of a line to a command or, if it starts with a dash, to a flag. Flag
+ * values and arguments after `--` are not completed.
  *
- * @param words the line's words; the last one is empty behind a blank
- * @returns every word that fits, ascending
+ * @param words the line's words; the last is empty if the line ends with a space
+ * @returns all matching candidates, sorted
  */
 export function completeWords(words: readonly string[], commands: CommandWords): string[] {
   const last = words.at(-1) ?? '';
@@ -35,7 +35,7 @@ export function completeWords(words: readonly string[], commands: CommandWords):
   return candidates.filter((word) => word.startsWith(last)).sort();
 }
 
-/** The words before `--` that are neither flags nor values of flags. */
+/** Returns the words before `--` that are neither flags nor flag values. */
 export function plainWords(words: readonly string[], commands: CommandWords): string[] {
   const end = words.includes('--') ? words.indexOf('--') : words.length;
   return words
@@ -43,20 +43,20 @@ export function plainWords(words: readonly string[], commands: CommandWords): st
     .filter((word, place) => !word.startsWith('-') && !takesValue(words[place - 1], commands));
 }
 
-/** Whether a word is a flag, by its name or its letter, whose value is the next word. */
+/** Returns true if `word` is a long or short flag of any command that takes a separate value. */
 export function takesValue(word: string | undefined, commands: CommandWords): boolean {
   if (word === undefined || !word.startsWith('-')) return false;
   return [GLOBAL_FLAGS, ...commands.values()].some((flags) => isValued(word, flags));
 }
 
-/** The flags of the longest command that the words begin with, and the global ones. */
+/** Returns the flags of the longest command that `words` start with, plus the global flags. */
 export function flagsBehind(words: readonly string[], commands: CommandWords): string[] {
   const [first = '', second = ''] = words;
   const own = commands.get(`${first} ${second}`) ?? commands.get(first) ?? NO_FLAGS;
   return [...Object.keys(own), ...Object.keys(GLOBAL_FLAGS)].map((flag) => `--${flag}`);
 }
 
-/** The command words that may follow. */
+/** Returns the command or subcommand names that can follow `words`. */
 export function commandsBehind(words: readonly string[], commands: CommandWords): string[] {
   if (words[0] === 'help') return commandsBehind(words.slice(1), commands);
   const found = new Set<string>();

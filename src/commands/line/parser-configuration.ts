@@ -1,8 +1,8 @@
-/** How yargs reads every command line, and commands within a command (inner-command.ts). */
+/** yargs settings for all command lines, including nested commands (inner-command.ts). */
 
 import type { Flags } from './settings.ts';
 
-/** Nothing is guessed: numbers stay text, `--no-x` is a flag of its own, `--` is remembered. */
+/** Turns off guessing: numbers stay strings, `--no-x` is its own flag, and `--` is preserved. */
 export const PARSER_CONFIGURATION = {
   'parse-numbers': false,
   'parse-positional-numbers': false,
@@ -12,7 +12,7 @@ export const PARSER_CONFIGURATION = {
   'populate--': true,
 } as const;
 
-/** Whether a word is a switch, and the next one looks like its value to yargs. */
+/** Returns true if the word at `place` is a flag without `=` followed by `true` or `false`. */
 export function isSwitchGuess(words: readonly string[], place: number): boolean {
   const word = words[place] ?? '';
   const isBare = /^-.*[^-]/.test(word) && !word.includes('=');
@@ -38,7 +38,7 @@ export function bindSwitches(
   });
 }
 
-/** Whether a word is a flag, by its name or its letter, whose value is the next word. */
+/** Returns true if `word` is the long or short form of one of `flags` that takes a value. */
 export function isValued(word: string, flags: Flags): boolean {
   return Object.entries(flags).some(
     ([name, { type, alias }]) =>

@@ -1,10 +1,10 @@
-/** First words of a command line that is not read as those of all other commands are. */
+/** Names of the commands that bypass normal argument parsing. */
 
-/** The command that completion scripts ask: prints a candidate a line. Not in the help. */
+/** Hidden command that completion scripts call. It prints one candidate per line. */
 export const COMPLETE_WORD = '__complete';
 
-/** The command whose flags are etcd's. */
+/** The command that takes etcd's server flags. */
 export const ETCD_WORD = 'etcd';
 
-/** Commands that are read as etcd's clients are. */
+/** The commands that take etcdctl's and etcdutl's arguments. */
 export const ETCDCTL_WORDS: readonly string[] = ['etcdctl', 'etcdutl'];

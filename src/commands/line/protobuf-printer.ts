@@ -1,6 +1,6 @@
 /**
- * `-w protobuf`: the bytes of the message that etcd answers, of what concerns keys. It is loaded
- * for that format alone.
+ * `-w protobuf`: prints key-value responses as etcd's binary protobuf messages. This module is
+ * loaded only for that format.
  *
  * Source: etcdctl's protobuf format.
  */
@@ -26,7 +26,7 @@ import {
   txnResponse,
 } from '../../gateway/v3/kv-responses.ts';
 
-/** Makes the printer of the format. */
+/** Creates the protobuf printer. */
 export function createProtobufPrinter(write: (bytes: Buffer) => void): Printer {
   const print = <T>(type: MessageType<T>, message: T): void => {
     write(Buffer.from(encodeBorrowed(type, message)));

@@ -1,24 +1,24 @@
 /**
- * Passwords as a terminal asks for them: what is typed is not shown. From a pipe a line is read,
- * and what stands behind it is left to the command.
+ * Password prompts. On a TTY, the input is not echoed. From a pipe, one line is read and the rest
+ * is left for the command.
  */
 
 import type { Readable } from 'node:stream';
 import { isScreen, type Terminal } from '../terminal/terminal.ts';
 import { CommandError, refuseArguments } from './errors.ts';
 
-/** Most bytes of a line of a pipe: a password has 72. */
+/** Maximum length of a line read from a pipe. A password has at most 72 bytes. */
 const LINE_BYTES_MAX = 4_096;
 
 /** Exit code of a process that Ctrl-C ended (128 + SIGINT). */
 const EXIT_INTERRUPTED = 130;
 
-/** Asks who logs in for his password. */
+/** Prompts for the login password. */
 export async function askPassword(terminal: Terminal): Promise<string> {
   return ask(terminal, 'Password: ');
 }
 
-/** Asks for the new password of a user, twice. @throws CommandError with etcdctl's texts */
+/** Prompts twice for a user's new password. @throws CommandError with etcdctl's wording */
 export async function askNewPassword(terminal: Terminal, user: string): Promise<string> {
   const first = await ask(terminal, `Password of ${user}: `);
   if (first === '') refuseArguments('empty password');
@@ -27,14 +27,14 @@ export async function askNewPassword(terminal: Terminal, user: string): Promise<
   return first;
 }
 
-/** Reads a new password from the input, without a word. @throws CommandError */
+/** Reads a new password from stdin without a prompt. @throws CommandError */
 export async function readPassword(terminal: Terminal): Promise<string> {
   const password = await readSecret(terminal);
   if (password === '') refuseArguments('empty password');
   return password;
 }
 
-/** The error output is where a question is seen though the output goes to a file. */
+/** Prompts on stderr, so that the prompt is visible when stdout is redirected. */
 async function ask(terminal: Terminal, question: string): Promise<string> {
   terminal.writeError(question);
   try {
@@ -50,7 +50,7 @@ async function readSecret({ input, hiddenLine }: Terminal): Promise<string> {
   return isScreen(input) ? readHidden(input) : readLine(input);
 }
 
-/** A line that is typed, edited like any other, and never shown. */
+/** Reads a line from a TTY, with line editing but without echo. */
 async function readHidden(input: Readable): Promise<string> {
   const { createInterface } = await import('node:readline');
   const reader = createInterface({ input, terminal: true, historySize: 0 });
@@ -67,7 +67,7 @@ async function readHidden(input: Readable): Promise<string> {
   });
 }
 
-/** The first line of a pipe; the rest is put back. */
+/** Reads the first line of a pipe and pushes the remaining bytes back. */
 async function readLine(input: Readable): Promise<string> {
   let line = Buffer.alloc(0);
   while (line.length <= LINE_BYTES_MAX) {
@@ -82,7 +82,7 @@ async function readLine(input: Readable): Promise<string> {
   return line.toString().replace(/\r$/, '');
 }
 
-/** What has come, or comes next; undefined behind the end. */
+/** Resolves with the next chunk of input, or undefined at its end. */
 function nextChunk(input: Readable): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     const take = (): void => {

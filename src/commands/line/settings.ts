@@ -1,6 +1,6 @@
 /**
- * The flags that every command has, and the environment behind them: `--command-timeout` is also
- * KVORUM_COMMAND_TIMEOUT. A flag wins over the environment.
+ * The global flags and their environment variables: `--command-timeout` is also
+ * KVORUM_COMMAND_TIMEOUT. A flag overrides the environment.
  */
 
 import type { Options } from 'yargs';
@@ -18,12 +18,12 @@ export type Flags = { readonly [name: string]: Options };
 /** The file, in the working directory, that lists a cluster's initial members. */
 export const NODES_CONF_DEFAULT = 'nodes.conf';
 
-/** How answers are printed. */
+/** The output formats. */
 export const FORMATS = ['simple', 'json', 'fields', 'table', 'protobuf'] as const;
 /** One of FORMATS. */
 export type Format = (typeof FORMATS)[number];
 
-/** What is printed by itself, and no message of etcd's. @throws CommandError for protobuf */
+/** Validates the format for output that has no etcd message. @throws CommandError for protobuf */
 export function textFormat(format: Format): Exclude<Format, 'protobuf'> {
   if (format !== 'protobuf') return format;
   throw new CommandError(ExitCode.BadFeature, 'protobuf not supported as output format');
@@ -88,7 +88,7 @@ export const GLOBAL_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** What the global flags and the environment say. */
+/** Settings from the global flags and the environment. */
 export type Settings = {
   readonly endpoints: readonly string[];
   /** True if neither a flag nor a variable gives the endpoints. */
@@ -98,23 +98,23 @@ export type Settings = {
   readonly dialTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly requestBytesMax: number;
-  /** Undefined when no flag asks for it. */
+  /** Undefined if no flag enables TLS. */
   readonly tls: TlsClientSettings | undefined;
   readonly verbose: boolean;
-  /** Who asks; undefined when it is nobody. */
+  /** The user to authenticate as; undefined for anonymous access. */
   readonly login: Login | undefined;
-  /** The same by a token; undefined when there is none. */
+  /** Auth token to use instead of a login, if any. */
   readonly token: string | undefined;
 };
 
-/** A user and his password, which is to be asked for when it is undefined. */
+/** A user name and password. If the password is undefined, the user is prompted for it. */
 export type Login = { readonly user: string; readonly password: string | undefined };
 
 /**
  * Reads the global flags.
  *
  * @param argv what yargs parsed
- * @throws CommandError for a value that makes no sense
+ * @throws CommandError for an invalid value
  */
 export function readSettings(
   argv: Readonly<Record<string, unknown>>,
@@ -159,10 +159,10 @@ export function readSettings(
   };
 }
 
-/** Variables of etcdctl that mean the same here: users are those that etcd's clients log in as. */
+/** etcdctl's login variables, which also apply here because both APIs share the same users. */
 const ETCDCTL = { user: 'ETCDCTL_USER', password: 'ETCDCTL_PASSWORD' } as const;
 
-/** A user's name is cut at its colon only where the password stands nowhere else (etcdctl). */
+/** Reads the login. Like etcdctl, splits `name:password` only if no other password is given. */
 export function readLogin(
   argv: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,
@@ -172,7 +172,7 @@ export function readLogin(
     environment[environmentName(name)] || environment[ETCDCTL[name]] || '';
   const given = flag('user') || variable('user');
   const colon = given.indexOf(':');
-  // What a flag says of both is not mixed with a variable.
+  // `--user name:password` overrides a password in the environment.
   const isWhole = flag('user') !== '' && colon >= 0;
   const password = flag('password') || (isWhole ? '' : variable('password'));
   const [user, behind] =
@@ -182,15 +182,15 @@ export function readLogin(
   return user === '' ? undefined : { user, password: behind };
 }
 
-/** The environment variable behind a global flag. */
+/** Returns the name of the environment variable for a flag. */
 export function environmentName(flag: string): string {
   return `KVORUM_${flag.toUpperCase().replaceAll('-', '_')}`;
 }
 
-/** The variables that say who asks, to commands that run within this one. */
+/** Returns the environment variables that pass a login to nested commands. */
 export function loginVariables(login: Login | undefined): Readonly<Record<string, string>> {
   const { user = '', password = '' } = login ?? {};
-  // Together where that can be read back, so that another user does not get this one's password.
+  // Use `user:password` if unambiguous, so that another --user does not inherit the password.
   const isOne = password !== '' && !user.includes(':');
   return {
     [environmentName('user')]: isOne ? `${user}:${password}` : user,

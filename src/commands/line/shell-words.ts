@@ -1,10 +1,8 @@
-/**
- * Cuts a line into words as a shell does: blanks between words, quotes and backslashes within them.
- */
+/** Splits a line into words as a Unix shell does, with quotes and backslash escapes. */
 
 import { UsageError } from './errors.ts';
 
-/** The words of a line, and whether a blank behind them has ended the last one. */
+/** The words of a line, and whether whitespace follows the last one. */
 export type Words = { readonly words: readonly string[]; readonly endsWithBlank: boolean };
 
 const ESCAPES: ReadonlyMap<string, string> = new Map([
@@ -16,10 +14,11 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Cuts a line into words. `'...'` is verbatim, `"..."` knows `\n`, `\t`, `\r`, `\"` and `\\`, a
- * backslash outside quotes keeps the next character; `#` at the start of a word ends the line.
+ * Splits a line into words. `'...'` is verbatim, and `"..."` supports `\n`, `\t`, `\r`, `\"` and
+ * `\\`. Outside quotes, a backslash escapes the next character, and `#` at the start of a word
+ * begins a comment.
  *
- * @throws UsageError for a quote that is not closed
+ * @throws UsageError for an unclosed quote
  */
 export function cutWords(line: string): Words {
   const words: string[] = [];

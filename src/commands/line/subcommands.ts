@@ -1,13 +1,13 @@
-/** Commands that are nothing without one of their own: `lease`, `member`. */
+/** Errors for commands that require a subcommand, such as `lease` and `member`. */
 
 import { commandArguments, type ParsedArguments } from './arguments.ts';
 import { CommandError, ExitCode, UsageError } from './errors.ts';
 
 /**
- * Refuses what none of a command's own commands took.
+ * Throws the error for a missing or unknown subcommand.
  *
- * @param command its word
- * @param own the words of its commands, in the order of the help
+ * @param command the parent command's name
+ * @param own its subcommands, in the order of the help text
  */
 export function refuseSubcommand(
   argv: ParsedArguments,
@@ -20,7 +20,7 @@ export function refuseSubcommand(
   throw new CommandError(ExitCode.Error, `${command} needs a command: ${words}`);
 }
 
-/** A word that is no command. @param behind the command that it stands behind, or none */
+/** Builds the error for an unknown command. `behind` is its parent command, if any. */
 export function unknownCommand(word: string, behind = ''): UsageError {
   const whole = behind === '' ? 'kvorum' : `kvorum ${behind}`;
   const text = `unknown command ${JSON.stringify(word)} for "${whole}"`;

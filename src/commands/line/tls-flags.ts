@@ -1,11 +1,11 @@
-/** The flags of a client about TLS: etcdctl's, also by its variables (ETCDCTL_CACERT). */
+/** The client's TLS flags. They match etcdctl's and accept its variables (ETCDCTL_CACERT). */
 
 import type { Options } from 'yargs';
 import type { TlsClientSettings } from '../../../include/tls.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
 import { parseBoolean, readFlag } from './flag-values.ts';
 
-/** The flags; every command has them. */
+/** The TLS flags, which every command accepts. */
 export const TLS_FLAGS = {
   cacert: {
     type: 'string',
@@ -22,7 +22,7 @@ export const TLS_FLAGS = {
   },
 } as const satisfies Readonly<Record<string, Options>>;
 
-/** What errors call the files. */
+/** Flag names that error messages use for the TLS files. */
 export const TLS_FILE_FLAGS: FileSettings = {
   certFile: '--cert',
   keyFile: '--key',
@@ -31,9 +31,9 @@ export const TLS_FILE_FLAGS: FileSettings = {
 };
 
 /**
- * Reads the flags; undefined when none asks for TLS, which endpoints still may.
+ * Reads the TLS flags. Returns undefined if none enables TLS; an endpoint's scheme still can.
  *
- * @param given the value of a flag, as text or yargs's own, or its variable's
+ * @param given returns a flag's value, as a string or a yargs boolean, or its variable's value
  * @throws UsageError
  */
 export function readTls(
