@@ -1,10 +1,10 @@
-/** Two things at once, that end together. */
+/** Runs a task together with a background task that ends when it does. */
 
 /**
- * Does something while something else goes on beside it: that is told to end when the first is
- * done, and waited for. Fails as soon as either does.
+ * Runs `work` concurrently with `background`. When `work` finishes, aborts `background` and waits
+ * for it. Rejects if either fails.
  *
- * @param background ends when its signal aborts, whose reason it may reject with
+ * @param background must end when its signal aborts; it may reject with the abort reason
  */
 export async function beside<T>(
   outer: AbortSignal,

@@ -1,27 +1,27 @@
 /**
- * Whether two clusters have the same keys at one revision: every key, value, version, revision and
- * lease, page by page.
+ * Compares two clusters at one revision, page by page: every key with its value, version, revisions
+ * and lease.
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
 import { goQuote } from '../../client/terminal/go-quote.ts';
 import { FIRST_KEY, keyBehind, type Side } from './side.ts';
 
-/** Differences that are told; then it ends. */
+/** The comparison stops after this many differences. */
 export const DIFFERENCES_MAX = 10;
 
-/** What comparing came to. */
+/** The result of a comparison. */
 export type Comparison = {
   /** Keys of the source that were compared. */
   readonly keyCount: number;
-  /** The first of them, a line each; none when both are equal. */
+  /** The first differences, one line each. Empty if the clusters are equal. */
   readonly differences: readonly string[];
 };
 
-/** Reads a page, with patience. */
+/** Reads a page of pairs, retrying transient failures. */
 export type ReadPage = Side['readPage'];
 
-/** Compares. @param onKeys told now and then how many keys were compared */
+/** Compares both clusters at `revision`. Calls `onKeys` periodically with the keys compared. */
 export async function compareSides(
   source: ReadPage,
   destination: ReadPage,
@@ -51,13 +51,13 @@ export async function compareSides(
   return { keyCount, differences };
 }
 
-/** Below 0: the first comes first. What is behind the end comes last. */
+/** Compares two pairs by key. Undefined, meaning the end of the keys, sorts last. */
 function orderOf(ours: KeyValue | undefined, theirs: KeyValue | undefined): number {
   if (ours === undefined) return 1;
   return theirs === undefined ? -1 : Buffer.compare(ours.key, theirs.key);
 }
 
-/** What is different of a key; undefined when nothing is. */
+/** Describes how a key differs between the clusters, or returns undefined if it does not. */
 function differenceOf(
   ours: KeyValue | undefined,
   theirs: KeyValue | undefined,
@@ -75,13 +75,13 @@ function differenceOf(
 
 const FACTS = ['createRevision', 'modRevision', 'version', 'lease'] as const;
 
-/** A walk through all pairs. */
+/** A cursor over all pairs at one revision. */
 class Walk {
   readonly #read: ReadPage;
   readonly #revision: number;
   #kvs: readonly KeyValue[] = [];
   #slot = 0;
-  /** Where the next page starts; undefined behind the last. */
+  /** Start key of the next page; undefined after the last page. */
   #start: Buffer | undefined = FIRST_KEY;
 
   constructor(read: ReadPage, revision: number) {
@@ -89,12 +89,12 @@ class Walk {
     this.#revision = revision;
   }
 
-  /** The pair it stands on; undefined at the end. */
+  /** The current pair; undefined at the end. */
   get pair(): KeyValue | undefined {
     return this.#kvs[this.#slot];
   }
 
-  /** Whether a page has to be read before it goes on. */
+  /** Whether the next page must be read before the cursor can continue. */
   get isSpent(): boolean {
     return this.#slot === this.#kvs.length && this.#start !== undefined;
   }

@@ -1,4 +1,4 @@
-/** etcd as a side of a migration, by its JSON gateway, which every release from 3.4 on has. */
+/** The etcd side of a migration. It uses the JSON gateway, which all releases since 3.4 have. */
 
 import { WatchError } from '../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
@@ -8,19 +8,19 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 import { readFileLines } from '../transfer/file-lines.ts';
 import { FIRST_KEY, keyBehind, type Side, type SidePage, type Tie, type Write } from './side.ts';
 
-/** Bytes of a page that are asked for, as far as the page before tells how large pairs are. */
+/** Target page size in bytes. The pair limit is estimated from the previous page. */
 const PAGE_BYTES = 1024 * 1024;
 
-/** Most pairs of a page; the first has a tenth. */
+/** Maximum number of pairs per page. The first page requests a tenth of this. */
 const PAGE_PAIRS_MAX = 1_000;
 
 /**
- * Most bytes of one message of a watch: etcd cuts them at its largest request, and has to let a
- * single pair through.
+ * Maximum size of one watch message. etcd fragments responses at its request size limit, but a
+ * fragment always holds at least one whole pair.
  */
 const LINE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** A pair as it is told; zeros are left out. */
+/** A pair in the JSON encoding, which omits zero values. */
 type JsonPair = {
   readonly key: string;
   readonly value?: string;
@@ -54,10 +54,10 @@ type JsonWatch = {
 const base64 = (bytes: Buffer): string => bytes.toString('base64');
 const bytesOf = (text = ''): Buffer => Buffer.from(text, 'base64');
 
-/** The whole of the keys. */
+/** The range that covers all keys. */
 const ALL = { key: base64(FIRST_KEY), range_end: base64(FIRST_KEY) };
 
-/** Makes the side of an etcd. */
+/** Creates the migration side for an etcd cluster. */
 export function createEtcdSide(options: JsonGatewayOptions): Side {
   const gateway = new JsonGateway(options);
   const range = async (body: object) => (await gateway.ask('/v3/kv/range', body)) as JsonRange;
@@ -69,7 +69,7 @@ export function createEtcdSide(options: JsonGatewayOptions): Side {
       const told = (await gateway.ask('/v3/kv/txn', body)) as JsonTxn;
       return { isMade: told.succeeded === true, revision: revisionOf(told) };
     },
-    writesAtOnce: 1, // each request by HTTP has a way of its own
+    writesAtOnce: 1, // concurrent HTTP requests may be reordered
     countKeys: async (first, last) => {
       const span = { key: base64(first), range_end: base64(keyBehind(last)) };
       return Number((await range({ ...span, count_only: true })).count ?? 0);
@@ -106,7 +106,7 @@ function leasesOf(gateway: JsonGateway) {
   };
 }
 
-/** Pages of about PAGE_BYTES: etcd counts pairs only, so the last page tells how many those are. */
+/** Reads pages of about PAGE_BYTES. etcd limits only the count, which adapts after each page. */
 function createPageReader(range: (body: object) => Promise<JsonRange>): Side['readPage'] {
   let limit = PAGE_PAIRS_MAX / 10;
   const read = async (start: Buffer, revision: number): Promise<SidePage> => {
@@ -147,7 +147,7 @@ async function* follow(
     if (error !== undefined) throw trouble(error.message);
     if (result.canceled === true) throw endOf(result);
     events = events.concat((result.events ?? []).map(eventOf));
-    // The last revision of a fragment may go on in the next.
+    // A fragment's last revision may continue in the next fragment.
     const open = result.fragment === true ? events.at(-1)?.kv.modRevision : undefined;
     const isWhole = ({ kv }: WatchEvent): boolean => kv.modRevision !== open;
     const whole = events.filter(isWhole);
@@ -156,7 +156,7 @@ async function* follow(
   }
 }
 
-/** Why etcd has ended a watch. */
+/** Converts etcd's watch cancellation into an error. */
 function endOf({ compact_revision, cancel_reason }: NonNullable<JsonWatch['result']>): Error {
   if (compact_revision !== undefined) return new WatchError(Number(compact_revision));
   return new CommandError(ExitCode.Error, `etcd has ended the watch: ${cancel_reason}`);
@@ -189,7 +189,7 @@ function compareOf({ key, operator, modRevision }: Tie): object {
   return { key: base64(key), ...facts };
 }
 
-/** An operation of a transaction. */
+/** Encodes a write as a transaction operation. */
 function requestOf(write: Write): object {
   switch (write.kind) {
     case 'put': {

@@ -1,14 +1,14 @@
-/** kvorum as a side of a migration, by its own client. */
+/** The kvorum side of a migration, using the native client. */
 
 import { type Client, type Operation, PAGE_BYTES } from '../../../include/client.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import { whenAborted } from '../line/interrupts.ts';
 import { FIRST_KEY, keyBehind, type Side, type Write } from './side.ts';
 
-/** They share a sync of the log: more than this adds little. */
+/** Concurrent writes share one WAL fsync. Going beyond this many gains little. */
 const WRITES_AT_ONCE = 64;
 
-/** Makes the side of a client, which stays its owner's. */
+/** Creates the migration side for a kvorum client. The caller still owns the client. */
 export function createKvorumSide(client: Client): Side {
   return {
     revision: async () => (await client.range(FIRST_KEY, { countOnly: true })).revision,

@@ -1,20 +1,20 @@
-/** How far a destination is behind its source. */
+/** Tracks the replication lag of a migration's destination. */
 
-/** Looks that are remembered; of older ones every second is forgotten. */
+/** Maximum number of samples. Beyond it, every other sample is dropped. */
 const LOOKS_MAX = 1_000;
 
-/** The source at some time. */
+/** A sample of the source's revision. */
 type Look = { readonly revision: number; readonly atMs: number };
 
-/** Remembers when the source had which revision. */
+/** Estimates replication lag from samples of the source's revision. */
 export class Lag {
-  /** Revisions that the destination has not yet. */
+  /** Number of revisions that the destination lacks. */
   revisionCount = 0;
-  /** Since when the source has the first of them, about. */
+  /** Approximate age of the oldest revision that the destination lacks. */
   seconds = 0;
   #looks: Look[] = [];
 
-  /** Told of both now and then. */
+  /** Records the current revisions of the source and the destination. Called periodically. */
   look(sourceRevision: number, revision: number): void {
     const atMs = performance.now();
     this.revisionCount = Math.max(0, sourceRevision - revision);
@@ -26,7 +26,7 @@ export class Lag {
   }
 }
 
-/** `12 revisions behind, 3 s`, or that it is not. */
+/** Formats the destination's revision and lag for the progress line. */
 export function lagText({ revisionCount, seconds }: Lag, revision: number): string {
   if (revisionCount === 0) return `at revision ${revision}, as the source`;
   return `at revision ${revision}, ${revisionCount} behind the source, ${Math.round(seconds)} s`;

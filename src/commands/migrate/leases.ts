@@ -1,36 +1,36 @@
 /**
- * The leases of a migration: those of the source are at the destination under the same ids.
+ * Mirrors the source's leases to the destination under the same ids.
  *
- * A lease that ran out at the destination would delete keys there, in a revision that the source
- * never had. So each is renewed for as long as the source has it, or its keys are still to be
- * deleted as they were at the source; then it is revoked, which changes nothing any more.
+ * A lease that expired at the destination would delete keys in a revision that the source never
+ * had. Each lease is therefore renewed while the source has it, and until the deletion of its keys
+ * has been replayed. Only then is it revoked, which no longer changes any key.
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { mayPass } from '../transfer/persist.ts';
 import type { Side } from './side.ts';
 
-/** Milliseconds between two looks at what is to be renewed. */
+/** Interval between checks for leases that are due for renewal, in milliseconds. */
 const RENEW_LOOK_MS = 250;
 
-/** Milliseconds between two comparisons of the leases of both. */
+/** Interval between comparisons of the two clusters' leases, in milliseconds. */
 const COMPARE_MS = 5_000;
 
-/** Renewals and questions about leases that are under way at once. */
+/** Maximum number of lease requests in flight. */
 const ASKED_MAX = 32;
 
-/** Seconds of a lease that the source has not any more, but whose keys are yet to be written. */
+/** TTL for a lease that is gone at the source but whose keys have yet to be replayed. */
 const ENDED_TTL_SECONDS = 60;
 
 /** A lease at the destination. */
 type HeldLease = {
-  /** When it is to be renewed, by `performance.now()`. */
+  /** Time of the next renewal, on the `performance.now()` clock. */
   dueMs: number;
-  /** The last revision that was to put keys on it. */
+  /** The latest revision that attaches keys to the lease. */
   neededRevision: number;
 };
 
-/** Keeps the leases of the destination. */
+/** Grants, renews and revokes the destination's leases to match the source's. */
 export class LeaseMirror {
   readonly #source: Side;
   readonly #destination: Side;
@@ -43,7 +43,7 @@ export class LeaseMirror {
     this.#destination = destination;
   }
 
-  /** Has leases at the destination, for keys that a revision is to put on them. */
+  /** Ensures that the leases exist at the destination before `revision` attaches keys to them. */
   async need(ids: readonly bigint[], revision: number): Promise<void> {
     for (const id of ids) {
       if (!this.#held.has(id)) await this.#adopt(id);
@@ -52,18 +52,18 @@ export class LeaseMirror {
     }
   }
 
-  /** Renews and compares until `signal` aborts. @param written the destination's revision */
+  /** Renews and reconciles leases until aborted. `written` returns the destination's revision. */
   async keep(signal: AbortSignal, written: () => number): Promise<void> {
-    // On their own: renewals must not wait for a source that does not serve.
+    // Separate loops, so that an unavailable source does not delay renewals.
     await Promise.all([
       again(signal, RENEW_LOOK_MS, () => this.#renewDue()),
       again(signal, COMPARE_MS, () => this.compare(written())),
     ]);
   }
 
-  /** Makes the leases of both the same, but for those that still have keys. */
+  /** Reconciles the destination's leases with the source's, keeping any that still have keys. */
   async compare(writtenRevision: number): Promise<void> {
-    // What is at the destination first: of a restored snapshot all are to be renewed soon.
+    // Start with the destination: all leases of a restored snapshot need renewing soon.
     const there = await this.#destination.leases();
     await inTurns(there, async (id) => this.#held.has(id) || this.#adopt(id));
     const here = new Set(await this.#source.leases());
@@ -84,7 +84,7 @@ export class LeaseMirror {
     });
   }
 
-  /** Renews a lease of the destination, or grants it there; once at a time. */
+  /** Renews or grants a lease at the destination. Concurrent calls share one attempt. */
   #adopt(id: bigint): Promise<void> {
     const adopting = this.#adopting.get(id) ?? this.#adoptAlone(id);
     this.#adopting.set(id, adopting);
@@ -101,27 +101,27 @@ export class LeaseMirror {
     this.#held.set(id, { dueMs: dueAfter(ttlSeconds), neededRevision: 0 });
   }
 
-  /** Revokes a lease that the source seems to have no more, unless it has keys or is to have. */
+  /** Revokes a lease that the source no longer lists, unless it has keys or is about to. */
   async #drop(id: bigint, held: HeldLease, writtenRevision: number): Promise<void> {
     const { neededRevision } = held;
     if (neededRevision > writtenRevision) return;
     const there = await this.#destination.findLease(id);
     if (there?.hasKeys === true || (await this.#source.findLease(id)) !== undefined) return;
-    if (held.neededRevision !== neededRevision || this.#held.get(id) !== held) return; // by now
+    if (held.neededRevision !== neededRevision || this.#held.get(id) !== held) return; // outdated
     this.#held.delete(id);
     if (there === undefined) return;
     const revoking = this.#destination.revokeLease(id);
-    this.#revoking = revoking.catch(() => {}); // told to who revokes
+    this.#revoking = revoking.catch(() => {}); // only the caller sees a failure
     await revoking;
   }
 }
 
-/** A third of its time leaves room for two that fail. */
+/** Returns the next renewal time: after a third of the TTL, which allows for two failures. */
 function dueAfter(ttlSeconds: number): number {
   return performance.now() + (ttlSeconds * 1_000) / 3;
 }
 
-/** Does something again and again until `signal` aborts, whatever may pass. */
+/** Repeats an action until `signal` aborts, ignoring transient errors. */
 async function again(
   signal: AbortSignal,
   pauseMs: number,
@@ -131,13 +131,13 @@ async function again(
     try {
       await act();
     } catch (error) {
-      if (!mayPass(error)) throw error; // who writes tells of the others
+      if (!mayPass(error)) throw error; // the write path reports transient errors
     }
-    await wait(pauseMs, undefined, { signal }).catch(() => {}); // looked at above
+    await wait(pauseMs, undefined, { signal }).catch(() => {}); // the loop handles abort
   }
 }
 
-/** Does something with each, ASKED_MAX at once. */
+/** Calls `act` for every item, in concurrent batches of ASKED_MAX. */
 async function inTurns<T>(items: readonly T[], act: (item: T) => Promise<unknown>): Promise<void> {
   for (let start = 0; start < items.length; start += ASKED_MAX) {
     await Promise.all(items.slice(start, start + ASKED_MAX).map(act));

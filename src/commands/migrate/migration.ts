@@ -1,8 +1,8 @@
 /**
- * A migration: the destination, which began as a restored snapshot of the source, gets each later
- * revision of it as a revision of its own. Nobody else writes there; so keys, versions and
- * revisions come out the same by themselves, and a revision that has another number than it should
- * tells at once that somebody does.
+ * Replicates a source cluster into a destination that was restored from its snapshot. Each later
+ * revision of the source is replayed as exactly one revision. As long as no other client writes to
+ * the destination, keys, versions and revisions come out identical. An unexpected revision number
+ * immediately reveals another writer.
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
@@ -21,22 +21,22 @@ import {
 } from './revision-writer.ts';
 import type { Side } from './side.ts';
 
-/** Milliseconds between two looks at the revision of the source; while it is awaited, fewer. */
+/** Polling intervals for progress, in milliseconds: while following, and during the cutover. */
 const LOOK_MS = 1_000;
 const AWAIT_MS = 50;
 
-/** What a migration is made from. */
+/** The clusters and callbacks of a migration. */
 export type MigrationOptions = {
   readonly source: Side;
   readonly destination: Side;
   readonly leases: LeaseMirror;
-  /** Told once of a trouble that is waited out, and of its end. */
+  /** Called once when a transient failure starts, and once when it ends. */
   readonly onTrouble: (text: string) => void;
-  /** Told now and then how far the destination is behind. */
+  /** Called periodically with the destination's lag. */
   readonly onLag: (lag: Lag) => void;
 };
 
-/** A migration at work. */
+/** Replays the source's revisions at the destination. */
 export class Migration {
   readonly #options: MigrationOptions;
   readonly #writer: RevisionWriter;
@@ -47,20 +47,20 @@ export class Migration {
     this.#writer = new RevisionWriter(options.destination);
   }
 
-  /** What the destination has. */
+  /** The destination's current revision. */
   get revision(): number {
     return this.#writer.revision;
   }
 
-  /** Finds out where the destination stands. Comes first. */
+  /** Reads and validates the destination's revision. Must be called before `follow`. */
   async begin(signal: AbortSignal): Promise<void> {
     await this.#persist('destination', signal, () => this.#writer.look());
     checkOrder(await this.#persist('source', signal, (side) => side.revision()), this.revision);
   }
 
   /**
-   * Follows the source. Once `switching` aborts, resolves when the destination has the revision
-   * that the source had then.
+   * Replicates the source. After `switching` aborts, resolves once the destination has reached the
+   * revision that the source had at that point.
    */
   async follow(switching: AbortSignal, signal: AbortSignal): Promise<void> {
     await beside(
@@ -80,13 +80,13 @@ export class Migration {
         if (isLast && this.revision >= target) return;
         const awaited = isLast ? signal : AbortSignal.any([signal, switching]);
         const pause = wait(isLast ? AWAIT_MS : LOOK_MS, undefined, { signal: awaited });
-        await pause.catch(() => {}); // looked at here
+        await pause.catch(() => {}); // the next line checks for abort
         signal.throwIfAborted();
       } while (isLast);
     }
   }
 
-  /** Writes what the source tells, from the destination's revision on, until `signal` aborts. */
+  /** Watches the source from the destination's revision and replays changes until aborted. */
   async #replayAll(signal: AbortSignal): Promise<void> {
     for (;;) {
       try {
@@ -103,7 +103,7 @@ export class Migration {
         }
         if (!mayPass(error)) throw error;
       }
-      // The watch has ended: begun again once the source serves.
+      // The watch has ended. Restart it once the source is available.
       await this.#persist('source', signal, (side) => side.revision());
     }
   }
@@ -136,7 +136,7 @@ export class Migration {
   }
 }
 
-/** Refuses a destination that is beyond its source: it did not come from there, or alone. */
+/** Throws if the destination is ahead: it has another origin or another writer. */
 export function checkOrder(sourceRevision: number, revision: number): void {
   if (revision <= sourceRevision) return;
   throw cannotFollow(`the destination has revision ${revision}, the source only ${sourceRevision}`);

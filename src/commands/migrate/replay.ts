@@ -1,25 +1,25 @@
 /**
- * The transaction that makes a revision again: the same keys, changed in the same order.
+ * Builds the transaction that reproduces a revision: the same keys, changed in the same order.
  *
- * A transaction takes TXN_OPS_MAX operations, and a revision may have more: a whole range was
- * deleted, a lease has ended, or transactions lay within another. Neighbours that are deleted are
- * one deletion of a range, where nothing else is between them; and transactions within one have
- * room for the rest.
+ * A transaction allows TXN_OPS_MAX operations, but a revision can have more events, after a range
+ * deletion, a lease expiry or a nested transaction. Deletions of adjacent keys are merged into
+ * range deletions, and if there are still too many writes, they go into nested transactions.
  */
 
 import { EventKind, NO_RANGE_END, TXN_OPS_MAX, type WatchEvent } from '../../../include/kvstore.ts';
 import { keyBehind, type Side, type Write } from './side.ts';
 
-/** Operations of each transaction within one: what those around it leave over (TXN_OPS_MAX). */
+/** Operations per nested transaction. Half of TXN_OPS_MAX is left for the enclosing one. */
 const GROUP_WRITES_MAX = TXN_OPS_MAX / 2;
 
-/** Most writes of one revision, once neighbours are one. */
+/** Maximum number of writes for one revision, after adjacent deletions are merged. */
 export const REPLAY_WRITES_MAX: number = GROUP_WRITES_MAX * GROUP_WRITES_MAX;
 
 /**
- * Makes the writes of a revision. The destination must be as the source was just before it.
+ * Returns the writes that reproduce a revision. The destination must be in the state that the
+ * source had just before that revision.
  *
- * @returns undefined when they are too many
+ * @returns undefined if there are too many writes
  */
 export async function replayOf(
   events: readonly WatchEvent[],
@@ -27,7 +27,7 @@ export async function replayOf(
 ): Promise<readonly Write[] | undefined> {
   if (events.length <= TXN_OPS_MAX) return events.map(writeOf);
   const puts = events.filter(({ kind }) => kind === EventKind.Put).map(({ kv }) => kv.key);
-  /** Whether nothing is between two keys but so many that are deleted. */
+  /** Returns true if the range holds only the `count` deleted keys and no key that is put. */
   const isAll = async (first: Buffer, last: Buffer, count: number): Promise<boolean> => {
     const isBetween = (key: Buffer): boolean =>
       Buffer.compare(first, key) <= 0 && Buffer.compare(key, last) <= 0;
@@ -51,7 +51,7 @@ function writeOf({ kind, kv }: WatchEvent): Write {
   return { kind: 'delete', key: kv.key, rangeEnd: NO_RANGE_END };
 }
 
-/** Cuts events into single puts, and runs of deletions in key order. */
+/** Splits events into single puts and runs of deletions in ascending key order. */
 function runsOf(events: readonly WatchEvent[]): WatchEvent[][] {
   const runs: WatchEvent[][] = [];
   let last: WatchEvent | undefined;
@@ -67,7 +67,7 @@ function runsOf(events: readonly WatchEvent[]): WatchEvent[][] {
   return runs;
 }
 
-/** As few writes as delete these keys and no others: halves of a run, until nothing is between. */
+/** Merges a run of deletions into ranges, halving it until no range contains other keys. */
 async function joinDeletions(
   run: readonly WatchEvent[],
   isAll: (first: Buffer, last: Buffer, count: number) => Promise<boolean>,

@@ -1,10 +1,10 @@
 /**
- * Makes revisions at the destination as the source had them.
+ * Writes the source's revisions to the destination.
  *
- * Several are under way at once where they are taken in the order in which they were sent. Each is
- * tied to the one before it: its transaction does nothing unless the last key written there has
- * that revision. And it does nothing when it was made already, so that what may or may not have
- * taken effect can be sent again.
+ * Writes are pipelined if the destination applies them in the order sent. Each transaction is
+ * guarded by comparisons ("ties"). It does nothing unless the last key of the preceding revision
+ * has that mod revision. It also does nothing if it was already applied, so a write with an unknown
+ * outcome can safely be retried.
  */
 
 import { EventKind, TXN_OPS_MAX, type WatchEvent } from '../../../include/kvstore.ts';
@@ -12,47 +12,47 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 import { REPLAY_WRITES_MAX, replayOf } from './replay.ts';
 import type { Side, Tie, Write } from './side.ts';
 
-/** Bytes of keys and values that are under way at once, unless a single revision has more. */
+/** Maximum bytes of keys and values in flight, unless a single revision is larger. */
 const TOGETHER_BYTES_MAX = 1024 * 1024;
 
 /** All events of one revision. */
 export type Revision = readonly WatchEvent[];
 
-/** The way out where a destination cannot become the source's equal by following it. */
+/** The remedy when the destination can no longer converge with the source. */
 const REMEDY = 'restore a new snapshot of the source, and follow from there';
 
-/** What cannot be followed, and the remedy. */
+/** Builds the error for a migration that cannot continue, including the remedy. */
 export function cannotFollow(why: string): CommandError {
   return new CommandError(ExitCode.Error, `${why}: ${REMEDY}`);
 }
 
-/** Somebody else writes to the destination, or a lease has run out there. */
+/** Builds the error for an unexpected revision: another writer, or an expired lease. */
 export function foreignWrite(expected: number, found: number): CommandError {
   const what = `the destination has revision ${found} where ${expected} should be`;
   return cannotFollow(`${what}, so somebody else writes there`);
 }
 
-/** Writes revisions. */
+/** Writes revisions to the destination in order, each exactly once. */
 export class RevisionWriter {
-  /** What the destination has. */
+  /** The destination's last known revision. */
   revision = 0;
   readonly #side: Side;
-  /** Whether it may have more. */
+  /** True if the destination may be ahead of `revision`. */
   #isUnsure = true;
 
   constructor(side: Side) {
     this.#side = side;
   }
 
-  /** Finds out what the destination has, unless that is known. */
+  /** Reads the destination's revision unless it is already known. */
   async look(): Promise<void> {
     if (this.#isUnsure) this.revision = await this.#side.revision();
     this.#isUnsure = false;
   }
 
   /**
-   * Makes the first of these revisions that the destination has not, and maybe some behind it.
-   * After a failure it is called again with the same.
+   * Writes the first of these revisions that the destination lacks, and possibly some after it.
+   * After a failure, the caller retries with the same revisions.
    */
   async write(revisions: readonly Revision[]): Promise<void> {
     await this.look();
@@ -68,7 +68,7 @@ export class RevisionWriter {
     for (const result of results) {
       if (result.status === 'rejected') throw result.reason;
       const { isMade, revision } = result.value;
-      if (!isMade) return; // not in its place: looked at before the next
+      if (!isMade) return; // a guard failed; the next call rereads the revision
       if (revision !== this.revision + 1) throw foreignWrite(this.revision + 1, revision);
       this.revision = revision;
     }
@@ -83,18 +83,18 @@ export class RevisionWriter {
   }
 }
 
-/** The number of a revision. */
+/** Returns the revision number of a group of events. */
 export function numberOf(events: Revision): number {
   return events[0]?.kv.modRevision ?? 0;
 }
 
-/** How many of the first revisions can be under way at once. */
+/** Returns how many of the leading revisions can be in flight together. */
 function countTogether(revisions: readonly Revision[], countMax: number): number {
   let bytes = 0;
   for (const [slot, events] of revisions.entries()) {
     for (const { kv } of events) bytes += kv.key.length + kv.value.length;
     if (slot === 0) continue;
-    // A deletion leaves nothing to be tied to; many changes are looked at as what is there.
+    // A deletion leaves no key to guard on, and a large revision depends on the current keys.
     const before = revisions[slot - 1];
     const canBeTied = before?.at(-1)?.kind === EventKind.Put && before.length <= TXN_OPS_MAX;
     const isFull = slot >= countMax || bytes > TOGETHER_BYTES_MAX || events.length > TXN_OPS_MAX;
@@ -103,7 +103,7 @@ function countTogether(revisions: readonly Revision[], countMax: number): number
   return revisions.length;
 }
 
-/** What must hold so that a revision is made once, and behind the one before it. */
+/** Returns the guards that apply a revision only once and only after its predecessor. */
 function tiesOf(events: Revision, before: Revision | undefined): readonly Tie[] {
   const ties: Tie[] = [];
   const [first, last] = [events[0], before?.at(-1)];

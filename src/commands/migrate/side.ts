@@ -1,74 +1,74 @@
 /**
- * One of the two clusters of a migration: the one that is read, or the one that becomes its equal.
- * What may pass by itself rejects as `persist` (transfer/persist.ts) expects it.
+ * The interface to either cluster of a migration, source or destination. Transient failures reject
+ * in the way that `persist` (transfer/persist.ts) expects.
  */
 
 import type { KeyValue, WatchEvent } from '../../../include/kvstore.ts';
 
-/** A change of keys; a group of them is a transaction within another. */
+/** A write operation. A group is a nested transaction. */
 export type Write =
   | { readonly kind: 'put'; readonly pair: KeyValue }
   /** `rangeEnd` is as in include/key-values.ts. */
   | { readonly kind: 'delete'; readonly key: Buffer; readonly rangeEnd: Buffer }
   | { readonly kind: 'group'; readonly writes: readonly Write[] };
 
-/** What must hold of a key for a transaction to take effect; an absent one has revision 0. */
+/** A transaction guard on a key's mod revision, which is 0 for an absent key. */
 export type Tie = {
   readonly key: Buffer;
   readonly operator: '<' | '=' | '>';
   readonly modRevision: number;
 };
 
-/** What a transaction came to. */
+/** The result of a transaction. */
 export type Made = {
-  /** Whether all ties held. */
+  /** Whether all guards held. */
   readonly isMade: boolean;
   readonly revision: number;
 };
 
-/** Some pairs in key order, and whether there are more behind them. */
+/** A page of pairs in key order, and whether more follow. */
 export type SidePage = { readonly kvs: readonly KeyValue[]; readonly more: boolean };
 
-/** How a lease is. */
+/** The state of a lease. */
 export type SideLease = {
-  /** As granted. */
+  /** The granted TTL. */
   readonly ttlSeconds: number;
   readonly hasKeys: boolean;
 };
 
-/** A cluster. */
+/** The operations that a migration needs from a cluster. */
 export type Side = {
-  /** Its revision now. */
+  /** Returns the current revision. */
   readonly revision: () => Promise<number>;
   /**
-   * Every change from a revision on, whole revisions at a time, until `signal` aborts. Fails with
-   * Compacted (include/client-data.ts: WatchError) when that revision is not there any more.
+   * Streams all changes from a revision on, in whole revisions, until `signal` aborts. Fails with
+   * Compacted (WatchError in include/client-data.ts) if that revision has been compacted.
    */
   readonly changes: (
     startRevision: number,
     signal: AbortSignal,
   ) => AsyncIterable<readonly WatchEvent[]>;
-  /** Makes one revision, if all ties hold. */
+  /** Applies the writes as one revision if all guards hold. */
   readonly write: (writes: readonly Write[], ties?: readonly Tie[]) => Promise<Made>;
-  /** Writes that may be under way at once, and are taken in their order as a rule. */
+  /** Maximum number of writes in flight. They are normally applied in the order sent. */
   readonly writesAtOnce: number;
-  /** How many keys there are from one to another, both included. */
+  /** Counts the keys from `first` to `last`, inclusive. */
   readonly countKeys: (first: Buffer, last: Buffer) => Promise<number>;
-  /** Pairs from a key on, as of a revision. */
+  /** Reads a page of pairs from `start` on, at the given revision. */
   readonly readPage: (start: Buffer, revision: number) => Promise<SidePage>;
   readonly leases: () => Promise<readonly bigint[]>;
-  /** Undefined when it is gone. */
+  /** Returns a lease's state, or undefined if it does not exist. */
   readonly findLease: (id: bigint) => Promise<SideLease | undefined>;
   readonly grantLease: (id: bigint, ttlSeconds: number) => Promise<void>;
-  /** Gives it its whole time again; returns that in seconds, 0 when it is gone. */
+  /** Renews a lease. Returns its TTL in seconds, or 0 if it does not exist. */
   readonly renewLease: (id: bigint) => Promise<number>;
   readonly revokeLease: (id: bigint) => Promise<void>;
 };
 
-/** The smallest key there is; also, as the end of a range: all keys behind its start. */
+/** The smallest possible key. As a range end, it means all keys from the start on. */
 export const FIRST_KEY: Buffer = Buffer.from([0]);
 
-/** The key behind a key. */
+/** Returns the key that immediately follows `key` in sort order. */
 export function keyBehind(key: Buffer): Buffer {
   return Buffer.concat([key, FIRST_KEY]);
 }

@@ -1,4 +1,4 @@
-/** A migration from its start to the proof that both are equal, and what a terminal sees of it. */
+/** Runs a migration from its start to the final comparison, and reports its progress. */
 
 import { ProgressLine } from '../terminal/progress-line.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -10,18 +10,18 @@ import { LeaseMirror } from './leases.ts';
 import { checkOrder, Migration } from './migration.ts';
 import type { Side } from './side.ts';
 
-/** Milliseconds between two lines where nothing can be drawn over. */
+/** Interval between progress lines when stderr is not a TTY, in milliseconds. */
 const REPORT_MS = 30_000;
 
-/** What it came to. */
+/** The result of a migration or a verification. */
 export type Outcome = Comparison & {
-  /** What was compared. */
+  /** The revision that was compared. */
   readonly revision: number;
-  /** Where the source was after that. */
+  /** The source's revision after the comparison. */
   readonly sourceRevision: number;
 };
 
-/** Moves a cluster. */
+/** Migrates one cluster to another and verifies the result. */
 export class Takeover {
   readonly #terminal: Terminal;
   readonly #source: Side;
@@ -37,8 +37,8 @@ export class Takeover {
   }
 
   /**
-   * Follows until `switching` aborts, goes on to the source's last revision, and compares. Rejects
-   * with the reason of `signal` when that aborts.
+   * Replicates until `switching` aborts, catches up to the source's last revision, and compares the
+   * clusters. If `signal` aborts, rejects with its reason.
    */
   async run(switching: AbortSignal, signal: AbortSignal): Promise<Outcome> {
     const leases = new LeaseMirror(this.#source, this.#destination);
@@ -60,7 +60,7 @@ export class Takeover {
     ).finally(() => this.#line.clear());
   }
 
-  /** Compares only. */
+  /** Compares the clusters at the destination's revision without replicating. */
   async verify(signal: AbortSignal): Promise<Outcome> {
     const revision = await this.#destination.revision();
     checkOrder(await this.#source.revision(), revision);
@@ -90,7 +90,7 @@ export class Takeover {
     this.#say(lagText(lag, revision));
   }
 
-  /** Draws a line, or writes one now and then. */
+  /** Redraws the progress line on a TTY, and otherwise prints it every REPORT_MS. */
   #say(text: string): void {
     const nowMs = performance.now();
     if (!this.#line.isOnScreen && nowMs - this.#saidMs < REPORT_MS) return;
