@@ -1,4 +1,4 @@
-/** A deletion as its words say it: of `kvorum del`, and of a transaction. */
+/** Parses a delete operation, for `kvorum del` and for transactions. */
 
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { DeleteOptions } from '../../../include/client.ts';
@@ -6,7 +6,7 @@ import { refuseArguments } from '../line/errors.ts';
 import { readKeySpan, SPAN_FLAGS } from '../line/key-arguments.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** Its flags. */
+/** Flags of a delete operation. */
 export const DEL_FLAGS = {
   ...SPAN_FLAGS,
   'prev-kv': { type: 'boolean', describe: 'print the deleted pairs' },
@@ -15,7 +15,7 @@ export const DEL_FLAGS = {
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof DEL_FLAGS>>;
 
-/** What is to be deleted. */
+/** Parses the key and options of a delete operation. */
 export function readDeletion(
   args: readonly string[],
   argv: Argv,

@@ -1,4 +1,4 @@
-/** A put as its words say it: of `kvorum put`, and of a transaction. */
+/** Parses a put operation, for `kvorum put` and for transactions. */
 
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { PutOptions } from '../../../include/client.ts';
@@ -7,7 +7,7 @@ import { refuseArguments } from '../line/errors.ts';
 import { parseLeaseId } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** Its flags. */
+/** Flags of a put operation. */
 export const PUT_FLAGS = {
   lease: { type: 'string', requiresArg: true, describe: 'lease id (hex) to hang the key on' },
   'prev-kv': { type: 'boolean', describe: 'print the pair as it was before' },
@@ -15,12 +15,12 @@ export const PUT_FLAGS = {
   'ignore-lease': { type: 'boolean', describe: 'keep the current lease' },
 } as const satisfies Flags;
 
-/** What is said of a put without a value where none can be read. */
+/** Error message for a put whose value is neither given nor readable from stdin. */
 export const VALUE_NEEDED = 'put command needs 1 argument and input from stdin or 2 arguments';
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof PUT_FLAGS>>;
 
-/** What is to be put; no value when it is left out and needed. */
+/** Parses a put operation. `value` is undefined if one is required but was omitted. */
 export function readPut(
   args: readonly string[],
   argv: Argv,

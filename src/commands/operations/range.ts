@@ -1,4 +1,4 @@
-/** A range as its words say it: of `kvorum get`, and of a transaction. */
+/** Parses a range read, for `kvorum get` and for transactions. */
 
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { RangeOptions } from '../../../include/client.ts';
@@ -8,7 +8,7 @@ import { integerFlag } from '../line/flag-values.ts';
 import { readKeySpan, SPAN_FLAGS } from '../line/key-arguments.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** Its flags. */
+/** Flags of a range read. */
 export const GET_FLAGS = {
   ...SPAN_FLAGS,
   consistency: { type: 'string', requiresArg: true, describe: 'l linearizable, s serializable' },
@@ -29,7 +29,7 @@ export const GET_FLAGS = {
   'max-create-rev': { type: 'string', requiresArg: true, describe: 'most revision of creation' },
 } as const satisfies Flags;
 
-/** What its flags came to. */
+/** The parsed values of GET_FLAGS. */
 export type RangeFlags = ArgumentsCamelCase<InferredOptionTypes<typeof GET_FLAGS>>;
 
 const ORDERS: ReadonlyMap<string, SortOrder> = new Map([
@@ -47,7 +47,7 @@ const TARGETS: ReadonlyMap<string, SortTarget> = new Map([
   ['VERSION', SortTarget.Version],
 ]);
 
-/** What is to be read. */
+/** Parses the key and options of a range read. */
 export function readRange(
   args: readonly string[],
   argv: RangeFlags,
@@ -79,7 +79,7 @@ function readOptions(argv: RangeFlags): RangeOptions {
   };
 }
 
-/** Whether the read is serializable. */
+/** Parses `--consistency`. Returns true for a serializable read. */
 function readConsistency(text: string): boolean {
   if (text === 'l') return false;
   if (text === 's') return true;
