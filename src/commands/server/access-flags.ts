@@ -1,9 +1,9 @@
-/** Who may ask the client port over HTTP, as flags say it: for `kvorum serve` and `kvorum etcd`. */
+/** CORS and host allowlist flags of the client port, for `kvorum serve` and `kvorum etcd`. */
 
 import { type AccessRules, OPEN_ACCESS } from '../../../include/gateway.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** The flags of a node. */
+/** The HTTP access flags. */
 export const ACCESS_FLAGS = {
   cors: {
     type: 'string',
@@ -19,7 +19,7 @@ export const ACCESS_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Reads them. @param flag what is given; undefined or empty allows all */
+/** Reads the HTTP access flags. An unset or empty flag allows everything. */
 export function readAccess(
   flag: (name: string) => string | undefined,
   hasJson = true,

@@ -1,4 +1,4 @@
-/** The audit log of a node, as flags say it: kvorum's own, also for who is started as etcd is. */
+/** Audit log flags. They are a kvorum extension that `kvorum etcd` also accepts. */
 
 import { basename, dirname, join } from 'node:path';
 import {
@@ -11,10 +11,10 @@ import {
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** Least bytes of a file: it has room for some lines. */
+/** Minimum file size limit, enough for a few lines. */
 const FILE_BYTES_MIN = 10_000;
 
-/** The flags of a node. */
+/** The audit log flags. */
 export const AUDIT_FLAGS = {
   'audit-log': {
     type: 'string',
@@ -41,7 +41,7 @@ export const AUDIT_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Reads the flags; undefined when there is no audit log. @throws CommandError */
+/** Reads the audit log flags. Returns undefined if the log is off. @throws CommandError */
 export function readAudit(
   flag: (name: keyof typeof AUDIT_FLAGS) => string | undefined,
 ): AuditSettings | undefined {
@@ -56,7 +56,7 @@ export function readAudit(
   return path === undefined ? undefined : { path, level, fileBytesMax, filesMax };
 }
 
-/** That of one node of several in one process: each has a file of its own. */
+/** Returns audit settings with a per-node file name, for several nodes in one process. */
 export function auditOfNode(settings: AuditSettings, id: NodeId): AuditSettings {
   const { path } = settings;
   return { ...settings, path: join(dirname(path), `node-${id}-${basename(path)}`) };

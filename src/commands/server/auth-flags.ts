@@ -1,4 +1,4 @@
-/** Flags about users: how they log in. */
+/** Authentication flags: password hashing and tokens. */
 
 import type { GateOptions } from '../../node/clients/gate.ts';
 import { TOKEN_TTL_MS } from '../../node/identity/token-clock.ts';
@@ -7,7 +7,7 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 import { readAuthToken } from './auth-token.ts';
 
-/** Flags that serve and dev share. */
+/** Authentication flags of `kvorum serve` and `kvorum dev`. */
 export const AUTH_FLAGS = {
   'bcrypt-cost': {
     type: 'string',
@@ -29,14 +29,14 @@ export const AUTH_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Reads how a node knows its clients. @throws CommandError, NodeFault */
+/** Reads the client authentication settings. @throws CommandError, NodeFault */
 export function readGate(flag: (name: keyof typeof AUTH_FLAGS) => string | undefined): GateOptions {
   const jwt = readAuthToken(flag('auth-token'));
   const bcryptCost = readBcryptCost(flag('bcrypt-cost'));
   return { tokenTtlMs: readTokenTtlMs(flag('auth-token-ttl')), jwt, bcryptCost };
 }
 
-/** Reads the cost of hashes. @throws CommandError */
+/** Parses `--bcrypt-cost`. @throws CommandError */
 export function readBcryptCost(text: string | undefined): number {
   if (text === undefined) return BCRYPT_COST;
   const cost = /^\d{1,2}$/.test(text) ? Number(text) : 0;
@@ -45,7 +45,7 @@ export function readBcryptCost(text: string | undefined): number {
   throw new CommandError(ExitCode.Error, `--bcrypt-cost "${text}": expected ${expected}`);
 }
 
-/** Reads how long tokens live, in seconds. @throws CommandError */
+/** Parses `--auth-token-ttl`, given in seconds, into milliseconds. @throws CommandError */
 export function readTokenTtlMs(text: string | undefined): number {
   if (text === undefined) return TOKEN_TTL_MS;
   const seconds = /^\d{1,9}$/.test(text) ? Number(text) : 0;

@@ -1,5 +1,5 @@
 /**
- * What tokens are, as etcd's flag says it: `simple`, which the store keeps, or
+ * Parses etcd's `--auth-token` flag: `simple` for tokens kept in the store, or
  * `jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=10m`.
  */
 
@@ -7,15 +7,15 @@ import { parseGoDuration } from '../../client/terminal/go-duration.ts';
 import { Jwt, readKeyFile } from '../../node/identity/jwt.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 
-/** How long a JWT is good for where the flag does not say it (etcd). */
+/** Default JWT lifetime, as in etcd. */
 const TTL_DEFAULT = '5m';
 
-/** Least milliseconds: a JWT ends with a whole second. */
+/** Minimum JWT lifetime, because JWT expiry times are whole seconds. */
 const TTL_MS_MIN = 1_000;
 
 const FIELDS = ['pub-key', 'priv-key', 'sign-method', 'ttl'];
 
-/** Reads the flag; undefined for tokens that the store keeps. @throws CommandError, NodeFault */
+/** Parses `--auth-token`. Returns undefined for simple tokens. @throws CommandError, NodeFault */
 export function readAuthToken(text = 'simple'): Jwt | undefined {
   if (text === 'simple') return undefined;
   const [kind, ...pairs] = text.split(',');
@@ -46,7 +46,7 @@ function readTtlMs(text: string): number {
   try {
     ttlMs = parseGoDuration(text);
   } catch {
-    // Told below, with what is too short.
+    // Reported below, with the same message as a TTL that is too short.
   }
   if (ttlMs >= TTL_MS_MIN) return ttlMs;
   throw refusal(`ttl "${text}": expected a duration from 1s on, such as 10m`);

@@ -30,7 +30,7 @@ import { openPortTls } from '../../tls/member-tls.ts';
 const WAIT_MS = PEER_SILENCE_MAX_MS + 2 * RECONNECT_MAX_MS;
 
 /**
- * Listens until a peer says HELLO.
+ * Listens until a peer sends HELLO.
  *
  * @returns that HELLO, or undefined if no peer dials within a few seconds
  * @throws KvorumError BadEndpoint, BadCredentials (as rejection)

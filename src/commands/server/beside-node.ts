@@ -1,7 +1,7 @@
 /**
- * The body of a thread that serves in front of a node (run-gateway.ts): from when the parent says
- * open until it says stop. What it logs, its node's log writes; its node it reaches by memory that
- * both threads share.
+ * Main loop of a node's front-end thread (run-gateway.ts), which serves between the parent's open
+ * and stop messages. The thread logs through its node's log and connects to the node through shared
+ * memory.
  */
 
 import type { Duplex } from 'node:stream';
@@ -12,19 +12,19 @@ import { OpenMessage } from '../line/context.ts';
 import { Ballast, tuneHeap } from './heap.ts';
 import type { ThreadMessage } from './run-gateway.ts';
 
-/** What the parent lends. */
+/** Services that the parent thread provides. */
 export type BesideNode = {
   readonly log: Log;
   /** Connects to the node. */
   readonly openOwn: () => Duplex;
 };
 
-/** Runs what `start` starts. */
+/** Calls `start` on the parent's open message, and stops the result on the next message. */
 export async function serveBesideNode(
   start: (lent: BesideNode) => Promise<{ readonly stop: () => Promise<void> }>,
 ): Promise<void> {
   const log = createThreadLog();
-  // What is said while this thread loads waits until it is listened to.
+  // Messages sent while this thread loads are queued until it listens.
   if ((await nextMessage()) !== OpenMessage) return;
   const started = await start({ log, openOwn });
   tuneHeap(Ballast.BesideNode);
@@ -37,7 +37,7 @@ function nextMessage(): Promise<unknown> {
   return new Promise((resolve) => parentPort?.once('message', resolve));
 }
 
-/** A log whose lines its node's log writes. */
+/** Creates a log that forwards events to the parent, which writes them to the node's log. */
 function createThreadLog(): Log {
   const tell =
     (level: keyof Log): LogEvent =>

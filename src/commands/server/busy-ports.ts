@@ -1,11 +1,11 @@
-/** Ports that somebody else has: told before anything is started that would have to be stopped. */
+/** Detects ports that are in use before the server starts anything. */
 
 import { checkPlace, type ListenPlace } from '../../gateway/connections/listen.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 
 /**
- * Looks whether a gateway can have its ports, before anything is started that would have to be
- * stopped again, or added to a cluster.
+ * Checks that the gateway's ports are free. Called before anything is started that would have to be
+ * stopped again, and before a member is added to a cluster.
  *
  * @throws CommandError
  */

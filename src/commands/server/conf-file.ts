@@ -69,7 +69,7 @@ export function singleNode(
   return { cluster, self: cluster.nodes[0]! };
 }
 
-/** A broken link counts as a file: reading it then reports the error. */
+/** Returns true if a nodes.conf is named or exists. A broken link counts, so reading it fails. */
 function hasConf(flag: Flag): boolean {
   if (flag('conf') !== undefined) return true;
   return lstatSync(NODES_CONF_DEFAULT, { throwIfNoEntry: false }) !== undefined;

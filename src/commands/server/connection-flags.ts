@@ -1,6 +1,6 @@
 /**
- * How many clients a node holds, as flags say it: on its own port and on the etcd-compatible one,
- * in all and from one address.
+ * Connection limit flags, total and per address, for a node's native port and its etcd-compatible
+ * port.
  */
 
 import {
@@ -12,10 +12,10 @@ import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** Most that a flag takes: the files that Linux lets a process open, unless it is tuned. */
+/** Upper bound for these flags: Linux's default ceiling on open files per process. */
 const COUNT_MAX = 1_048_576;
 
-/** The flags of a node. */
+/** The connection limit flags. */
 export const CONNECTION_FLAGS = {
   'connections-max': {
     type: 'string',
@@ -43,13 +43,13 @@ export const CONNECTION_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Reads the flags of the node's own port. @throws CommandError */
+/** Reads the connection limits of the native port. @throws CommandError */
 export function readConnections(flag: (name: string) => string | undefined): ConnectionsMax {
   const initial = { inAll: CONNECTIONS_MAX, perAddress: CONNECTIONS_PER_ADDRESS_MAX };
   return readMax(flag, 'connections', initial);
 }
 
-/** Reads the flags of the etcd-compatible port. @throws CommandError */
+/** Reads the connection limits of the etcd-compatible port. @throws CommandError */
 export function readClientPortConnections(
   flag: (name: string) => string | undefined,
 ): ConnectionsMax {
@@ -58,7 +58,7 @@ export function readClientPortConnections(
   return readMax(flag, 'client-port-connections', { inAll, perAddress });
 }
 
-/** Fewer in all than from one address by default are fewer from one address too. */
+/** Reads one port's limits. The default per-address limit is capped at the total limit. */
 function readMax(
   flag: (name: string) => string | undefined,
   what: string,

@@ -1,29 +1,29 @@
-/** What is broken of a development cluster, and how: its main thread breaks it. */
+/** Fault injection for a development cluster. It runs on the main thread. */
 
 import type { NodeId } from '../../../include/node.ts';
 import type { Fault, FaultsView } from '../../../include/raft-view.ts';
 import type { FaultSwitch } from '../../gateway/ui/faults-page.ts';
 import type { NodeOrder } from '../line/context.ts';
 
-/** A member that can be broken. */
+/** A member into which faults can be injected. */
 export type BreakableMember = {
   readonly id: NodeId;
-  /** What it is cut off from it is told again when it is restarted. */
+  /** Sends an order to the member. A partition order is sent again after a restart. */
   readonly tell: (order: NodeOrder) => void;
-  /** Ends its thread; resolves when it has ended. Nothing if it has. */
+  /** Stops the member's thread and resolves when it has exited. A no-op if already stopped. */
   readonly kill: () => Promise<void>;
-  /** Starts it again; resolves when it has started. Nothing if it runs. */
+  /** Restarts the member and resolves when it has started. A no-op if it is running. */
   readonly restart: () => Promise<void>;
   readonly freeze: () => void;
   readonly thaw: () => void;
 };
 
-/** Breaks members. */
+/** Injects faults into members and tracks which faults are active. */
 export class Faults implements FaultSwitch {
   readonly #members: readonly BreakableMember[];
   readonly #frozen: Set<NodeId> = new Set();
   readonly #killed: Set<NodeId> = new Set();
-  /** Links by name, the lower id first. */
+  /** Partitioned links, keyed by the two node ids with the lower one first. */
   readonly #cut: Map<string, readonly [NodeId, NodeId]> = new Map();
 
   constructor(members: readonly BreakableMember[]) {
@@ -36,7 +36,7 @@ export class Faults implements FaultSwitch {
     cut: [...this.#cut.values()],
   });
 
-  /** Members are told in one go: what one is told first has happened when it hears the next. */
+  /** Sends all orders without waiting in between. Each member handles its orders in sequence. */
   readonly run = async (faults: readonly Fault[]): Promise<void> => {
     await Promise.all(faults.map((fault) => this.#do(fault)));
   };
@@ -56,7 +56,7 @@ export class Faults implements FaultSwitch {
     const { id } = member;
     switch (fault.kind) {
       case 'freeze':
-        // One that was killed has no thread that could sleep.
+        // A killed member has no thread to freeze.
         if (this.#killed.has(id)) return undefined;
         this.#frozen.add(id);
         member.freeze();

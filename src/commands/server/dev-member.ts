@@ -1,7 +1,7 @@
 /**
- * One node of a development cluster, as the main thread has it: the node's thread, and in front of
- * it the gateway's and that for DNS. A node that was killed can be started again; what is in front
- * of it stays meanwhile, so that its pages still show what the others do.
+ * The main thread's handle on one node of a development cluster: the node's thread and its gateway
+ * and DNS threads. A killed node can be restarted. Its front-end threads keep running meanwhile, so
+ * its web UI still shows the other nodes.
  */
 
 import type { Worker } from 'node:worker_threads';
@@ -24,7 +24,7 @@ import { createServerLog } from './log.ts';
 import type { ConnectToNode, FrontThread } from './run-gateway.ts';
 import { createFront, dnsOf, gatewayOf } from './run-server.ts';
 
-/** A node, and what serves in front of it. */
+/** A node and its front-end threads. */
 export type DevMember = BreakableMember & {
   readonly stop: () => void;
   /** Whether node and gateway have started. */
@@ -33,7 +33,7 @@ export type DevMember = BreakableMember & {
   readonly ended: Promise<number>;
 };
 
-/** Starts all; the port of the gateway opens when the node has started. */
+/** Starts a member's threads. The gateway opens its port once the node has started. */
 export function startMember(
   data: NodeWorkerData,
   settings: ServerSettings,
@@ -81,8 +81,8 @@ export function startMember(
 }
 
 /**
- * Starts DNS, which the first node has. Where nobody has asked for it, it does without when its
- * port is taken: by another cluster like this one, for instance.
+ * Starts DNS on the first node only. Unless DNS was explicitly requested, a port that is in use (by
+ * another development cluster, for example) is not an error.
  */
 async function startDns(
   { id, address, port }: NodeConfig,
@@ -101,18 +101,18 @@ async function startDns(
   return { ...front, open, stop: () => front.stop() };
 }
 
-/** The thread of a node, and those that follow it when it was killed. */
+/** A node's worker thread, which is replaced when the node is killed and restarted. */
 class NodeThread {
   readonly #data: NodeWorkerData;
   readonly #startWorker: StartWorker;
   readonly #writeError: (text: string) => void;
   readonly #frozen: Int32Array;
   #worker: Worker;
-  /** Whether the one that runs now has started. */
+  /** Resolves to whether the current thread started successfully. */
   started: Promise<boolean>;
   #ended: Promise<number>;
   #cut: NodeOrder = { kind: 'cut', off: [] };
-  /** Of what is in front of the node. */
+  /** In-process connections from the front-end threads. */
   readonly #connections: ThreadConnections = new ThreadConnections(End.Second);
   #hasEnded = false;
   #isKilled = false;
@@ -127,7 +127,7 @@ class NodeThread {
     [this.#worker, this.started, this.#ended] = this.#start();
   }
 
-  /** Resolves with the exit code when it has ended, and nobody can start it again. */
+  /** Resolves with the exit code once the node has exited and can no longer be restarted. */
   async run(): Promise<number> {
     for (;;) {
       const code = await this.#ended;

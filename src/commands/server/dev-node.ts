@@ -1,6 +1,6 @@
 /**
- * The body of a node's thread in a development cluster. It runs until the parent says stop, and
- * does what else it is told: to freeze, to be cut off from others, to write.
+ * Main loop of a node's thread in a development cluster. It runs until the parent stops it, and
+ * carries out fault-injection orders: freeze, partition and write.
  */
 
 import { join } from 'node:path';
@@ -27,7 +27,7 @@ import { Ballast, tuneHeap } from './heap.ts';
 import { createServerLog } from './log.ts';
 import { openNode } from './run-server.ts';
 
-/** Runs one node. It says when it has started. */
+/** Runs one node and notifies the parent thread once it has started. */
 export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
   const settings = readServerSettings(data.argv, process.env, data.cluster);
   const log = createServerLog(data.id, settings.logLevel, data.logStyle);
@@ -49,19 +49,19 @@ export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
   tuneHeap(Ballast.Node);
   parentPort?.postMessage(StartedMessage);
   await stopped;
-  // All nodes stop together, or it is to look like a crash: there is nobody to hand leadership to.
+  // No leadership transfer: either all nodes are stopping, or this simulates a crash.
   await node.stop({ handsOver: false });
   parentPort?.close();
 }
 
-/** Serves who is in front of the node; until that has started, nobody is served. */
+/** Accepts a front-end thread's connection, or closes it if the node has not started yet. */
 function connect(node: Node | undefined, memory: PairMemory): void {
   const end = openEnd(memory, End.Second);
   if (node === undefined) end.destroy();
   else node.adopt(end, 'this process');
 }
 
-/** Proposes a write as its client would, once: nobody waits for the answer, or tries again. */
+/** Proposes one write as a client would, but ignores the response and does not retry. */
 function write({ member }: Node, key: string): void {
   const ignore = (): void => undefined;
   const asker: Asker = {
@@ -79,7 +79,7 @@ function write({ member }: Node, key: string): void {
   requestWrite(member, asker, 0, encodeCommand(command), command);
 }
 
-/** The way to other members, which can be cut. */
+/** A dialer for peer connections that can simulate network partitions. */
 class BreakableWay {
   readonly #nodes: readonly NodeConfig[];
   readonly #streams: Map<Duplex, NodeId | undefined> = new Map();
@@ -98,7 +98,7 @@ class BreakableWay {
     return stream;
   };
 
-  /** Cuts the way to these, and to no others. */
+  /** Partitions this node from exactly these members. */
   cut(off: readonly NodeId[]): void {
     this.#off = off;
     for (const [stream, to] of this.#streams) {
@@ -107,7 +107,7 @@ class BreakableWay {
   }
 }
 
-/** A way that leads nowhere. */
+/** Returns a stream that fails immediately. */
 function openNothing(): Duplex {
   const stream = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
   setImmediate(() => stream.destroy(new Error('the link is cut')));

@@ -1,6 +1,6 @@
 /**
- * How the pages of a development cluster reach what breaks it: gateways' threads ask, the main one
- * does it. All threads of the process hear each other on one channel.
+ * Connects the web UI of a development cluster to its fault injector. Gateway threads send requests
+ * and the main thread executes them, over one BroadcastChannel that all threads share.
  */
 
 import { BroadcastChannel, threadId } from 'node:worker_threads';
@@ -9,15 +9,15 @@ import type { FaultSwitch } from '../../gateway/ui/faults-page.ts';
 
 const CHANNEL = 'kvorum dev';
 
-/** What is said there. */
+/** Messages on the channel. */
 type Said =
-  /** By a gateway: do this; of no faults, only say what is broken. */
+  /** From a gateway: inject these faults. An empty list only requests the current state. */
   | { readonly kind: 'do'; readonly thread: number; readonly id: number; readonly faults: Fault[] }
-  /** By the main thread: it is done. */
+  /** From the main thread: the request has completed. */
   | { readonly kind: 'done'; readonly thread: number; readonly id: number }
   | { readonly kind: 'broken'; readonly view: FaultsView };
 
-/** A gateway's end. */
+/** Opens a gateway's end of the fault-injection channel. */
 export function openSwitch(): FaultSwitch {
   const channel = openChannel();
   const waiting = new Map<number, () => void>();
@@ -40,7 +40,7 @@ export function openSwitch(): FaultSwitch {
   return { view: () => view, run };
 }
 
-/** The main thread's end. @returns what closes it */
+/** Serves fault requests on the main thread. Returns a function that closes the channel. */
 export function serveSwitch({ view, run }: FaultSwitch): () => void {
   const channel = openChannel();
   const say = (said: Said): void => channel.postMessage(said);
@@ -55,7 +55,7 @@ export function serveSwitch({ view, run }: FaultSwitch): () => void {
   return () => channel.close();
 }
 
-/** It keeps no thread alive. */
+/** Opens the channel unreferenced, so that it does not keep the thread alive. */
 function openChannel(): BroadcastChannel {
   const channel = new BroadcastChannel(CHANNEL);
   channel.unref();

@@ -1,8 +1,7 @@
 /**
- * A new cluster whose members find each other: by SRV records of DNS, or in a registry that
- * collects them until it has as many as expected. All come to the same list, in the same order,
- * which is what nodes.conf is elsewhere. A directory that has run is that member again, without
- * asking anybody.
+ * Cluster discovery for `kvorum serve`, through DNS SRV records or a registry that waits for the
+ * expected number of members. All members arrive at the same ordered list, which takes the place of
+ * nodes.conf. A node with an existing data directory keeps its identity and skips discovery.
  */
 
 import type { ClusterConfig } from '../../../include/node.ts';
@@ -16,7 +15,7 @@ import type { Terminal } from '../terminal/terminal.ts';
 import { type FlagReader, readPort } from './flags.ts';
 import type { Joined } from './join.ts';
 
-/** Flags of a node that finds the others. */
+/** The cluster discovery flags. */
 export const DISCOVERY_FLAGS = {
   discovery: {
     type: 'string',
@@ -37,10 +36,14 @@ export const DISCOVERY_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** This node, before it knows the others. */
+/** This node's name and address, before discovery assigns it an id. */
 type Self = NewMember & { readonly clientPort: number | undefined };
 
-/** Finds the cluster; undefined without the flags. @throws CommandError, NodeFault, KvorumError */
+/**
+ * Discovers the cluster. Returns undefined if no discovery flag is set.
+ *
+ * @throws CommandError, NodeFault, KvorumError
+ */
 export async function discoverCluster(
   flag: FlagReader,
   dataDir: string,

@@ -1,4 +1,4 @@
-/** DNS of a node, as flags say it: kvorum's own, also for who is started as etcd is. */
+/** DNS server flags. They are a kvorum extension that `kvorum etcd` also accepts. */
 
 import type { Options } from 'yargs';
 import { DNS_DEV_PORT, DNS_STALE_MS } from '../../../include/dns.ts';
@@ -8,13 +8,13 @@ import type { DnsPlace } from '../../gateway/dns/ports.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** What --listen-dns says where there is to be none. */
+/** The value of --listen-dns that disables DNS. */
 const NONE = 'none';
 
-/** Where `kvorum dev` has it when nothing else is said. */
+/** Default DNS listen address of `kvorum dev`. */
 const DEV_PLACE: DnsPlace = { host: '127.0.0.1', port: DNS_DEV_PORT };
 
-/** The flags of a node. */
+/** The DNS flags. */
 export const DNS_FLAGS = {
   'listen-dns': {
     type: 'string',
@@ -36,25 +36,25 @@ export const DNS_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** What a development cluster has by itself. */
+/** `--listen-dns` for `kvorum dev`, where DNS is on by default. */
 export const DEV_DNS_FLAG = {
   ...DNS_FLAGS['listen-dns'],
   defaultDescription: formatEndpoint(DEV_PLACE.host, DEV_PLACE.port),
 } as const satisfies Options;
 
-/** Where there is DNS, and how. */
+/** Settings of the DNS server. */
 export type DnsSettings = {
   readonly place: DnsPlace;
   readonly zones: readonly string[];
   readonly staleMs: number;
-  /** Whether somebody asked for it: then a node does not run without. */
+  /** True if DNS was explicitly requested. The node then does not run without it. */
   readonly isAskedFor: boolean;
 };
 
 /**
- * Reads the flags; undefined where there is no DNS.
+ * Reads the DNS flags. Returns undefined if DNS is off.
  *
- * @param isDev whether a development cluster asks, which has it by itself
+ * @param isDev true for a development cluster, where DNS is on by default
  * @throws CommandError, KvorumError
  */
 export function readDns(
@@ -84,7 +84,7 @@ function readStale(text: string | undefined): number {
     const staleMs = parseGoDuration(text);
     if (staleMs >= 0) return staleMs;
   } catch {
-    // Told below.
+    // Reported below.
   }
   const why = `--dns-stale "${text}": expected a duration such as 30s or 5m`;
   throw new CommandError(ExitCode.Error, why);

@@ -1,4 +1,4 @@
-/** The body of the thread that answers DNS. */
+/** Entry point of the DNS thread. */
 
 import { workerData } from 'node:worker_threads';
 import { createSystemClock } from '../../clock.ts';

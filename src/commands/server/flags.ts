@@ -1,7 +1,7 @@
 /**
- * The flags of a server, and the environment behind them: `--data-dir` is also KVORUM_DATA_DIR. A
- * flag wins over the environment. Whatever is wrong ends the command with a line that says what to
- * give.
+ * The server flags and their environment variables: `--data-dir` is also KVORUM_DATA_DIR. A flag
+ * overrides the environment. An invalid value ends the command with a message that states what is
+ * expected.
  */
 
 import type { AccessRules, EtcdRelease } from '../../../include/gateway.ts';
@@ -138,7 +138,7 @@ export const SERVER_FLAGS = {
   ...AUDIT_FLAGS,
 } as const satisfies Flags;
 
-/** What a server is started with. */
+/** A server's settings, read from its flags. */
 export type ServerSettings = {
   readonly cluster: ClusterConfig;
   readonly dataDir: string;
@@ -147,45 +147,45 @@ export type ServerSettings = {
   readonly electionMs: number;
   readonly reads: ReadMode;
   readonly logKept: LogKept;
-  /** Milliseconds from which on a request is logged with its parts. */
+  /** Requests that take at least this long are logged with a breakdown, in milliseconds. */
   readonly slowRequestMs: number;
   readonly upkeep: Upkeep;
   /** Undefined when there is no audit log. */
   readonly audit: AuditSettings | undefined;
   readonly limits: Limits;
   readonly access: AccessRules;
-  /** Undefined when nobody is told of requests. */
+  /** Undefined if tracing is off. */
   readonly tracing: Tracing | undefined;
-  /** Of native clients. */
+  /** Connection limits for native clients. */
   readonly connectionsMax: ConnectionsMax;
-  /** Of the etcd-compatible port. */
+  /** Connection limits of the etcd-compatible port. */
   readonly clientPortConnectionsMax: ConnectionsMax;
-  /** Undefined for none. */
+  /** Undefined for plaintext. */
   readonly tls: TlsNodeSettings | undefined;
-  /** Where metrics and health are served besides. */
+  /** Additional listen addresses for metrics and health checks. */
   readonly metricsPlaces: readonly ListenPlace[];
-  /** Where the client port is served besides, for the pages. */
+  /** Additional listen address of the client port, for the web UI. */
   readonly uiPlace: ListenPlace | undefined;
-  /** Threads that serve the client port; undefined where the cores decide. */
+  /** Number of threads that serve the client port; undefined derives it from the core count. */
   readonly gatewayThreads: number | undefined;
-  /** Whether the client port serves pages for people. */
+  /** Whether the client port serves the web UI. */
   readonly hasUi: boolean;
   /** Whether the client port serves etcd's v2 API. */
   readonly hasV2: boolean;
-  /** What the client port claims to be. */
+  /** The etcd version that the client port reports. */
   readonly release: EtcdRelease;
-  /** Undefined for none. */
+  /** Undefined if DNS is off. */
   readonly dns: DnsSettings | undefined;
-  /** How many rounds hashes of passwords take, as a power of two. */
+  /** bcrypt cost for password hashes: the base-2 logarithm of the number of rounds. */
   readonly bcryptCost: number;
-  /** How it knows its clients. */
+  /** Client authentication settings. */
   readonly gate: GateOptions;
 };
 
-/** Reads a flag or the variable behind it; undefined when neither is given. */
+/** Returns the value of a flag or its environment variable, or undefined if neither is set. */
 export type FlagReader = (name: string) => string | undefined;
 
-/** Makes the way to read flags. */
+/** Creates a FlagReader over parsed arguments and an environment. */
 export function flagReader(
   argv: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,
@@ -193,7 +193,7 @@ export function flagReader(
   return (name) => serverFlag(name, argv, environment);
 }
 
-/** Reads a flag or the variable behind it; undefined when neither is given. */
+/** Returns the value of a flag or its environment variable, or undefined if neither is set. */
 export function serverFlag(
   name: string,
   argv: Readonly<Record<string, unknown>>,
@@ -205,10 +205,10 @@ export function serverFlag(
 }
 
 /**
- * Reads the flags of a server, and the nodes.conf they name.
+ * Reads the server flags and the nodes.conf that they name.
  *
- * @param cluster what the node was told about its cluster otherwise: nodes.conf is not read then
- * @throws CommandError, NodeFault: what is wrong and what is expected
+ * @param cluster a configuration from another source; if given, nodes.conf is not read
+ * @throws CommandError, NodeFault stating what is wrong and what is expected
  */
 export function readServerSettings(
   argv: Readonly<Record<string, unknown>>,
@@ -269,7 +269,7 @@ function readMetricsPlaces(text = ''): ListenPlace[] {
   });
 }
 
-/** @throws KvorumError BadEndpoint */
+/** Parses `--listen-ui`. Returns undefined if it is not set. @throws KvorumError BadEndpoint */
 export function readUiPlace(
   text: string | undefined,
 ): { readonly host: string; readonly port: number } | undefined {
@@ -278,7 +278,7 @@ export function readUiPlace(
   return { host, port };
 }
 
-/** Whether a switch is on, by its flag or its variable. */
+/** Returns true if a boolean flag or its environment variable is true. */
 export function readSwitch(
   argv: Readonly<Record<string, unknown>>,
   flag: FlagReader,
@@ -287,7 +287,7 @@ export function readSwitch(
   return argv[name] === true || flag(name) === 'true';
 }
 
-/** Where log and store are kept. */
+/** Returns the data directory, which holds the WAL and the store. */
 export function readDataDir(flag: FlagReader): string {
   return flag('data-dir') ?? 'data';
 }
@@ -328,7 +328,7 @@ export function readReads(text: string): ReadMode {
   throw refusal(`--reads "${text}": expected ${READ_MODES.join(' or ')}`);
 }
 
-/** Refuses times that do not fit each other. @throws CommandError */
+/** Validates the election timeout against the heartbeat and its maximum. @throws CommandError */
 export function checkTimes(heartbeatMs: number, electionMs: number): void {
   if (electionMs < HEARTBEATS_PER_ELECTION_MIN * heartbeatMs) {
     const least = HEARTBEATS_PER_ELECTION_MIN * heartbeatMs;

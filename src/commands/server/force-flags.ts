@@ -8,7 +8,7 @@ import { type FlagReader, readSwitch } from './flags.ts';
 /** The largest bump. Revisions must stay below 2^53, also after many bumps. */
 const BUMP_MAX = 100_000_000_000_000;
 
-/** Reads the flags. @throws CommandError */
+/** Reads `--force-new-cluster` and the revision bump flags. @throws CommandError */
 export function readForceFlags(
   argv: Readonly<Record<string, unknown>>,
   flag: FlagReader,

@@ -1,4 +1,4 @@
-/** The body of a gateway's thread. */
+/** Entry point of a gateway thread. */
 
 import { workerData } from 'node:worker_threads';
 import { createSystemClock } from '../../clock.ts';

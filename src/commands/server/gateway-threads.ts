@@ -1,11 +1,11 @@
 /**
- * The threads of a node's gateway. They listen at the same ports, and the system spreads the
- * connections that come among them (SO_REUSEPORT). The first one has besides what only one can
- * have: sockets in the file system, ports for metrics, and those whose number the system chooses.
+ * Runs a node's gateway on several threads. They listen on the same ports, and the kernel
+ * distributes connections among them (SO_REUSEPORT). The first thread also owns the listeners that
+ * cannot be shared: Unix sockets, metrics ports and OS-assigned ports.
  *
- * Another process of the same user could listen there in the same way, and get a part of the
- * connections. So each port is opened for a moment without sharing it, just before the threads do:
- * whoever has it by then is told of as if there were one thread.
+ * Another process of the same user could share a port in the same way and receive some of the
+ * connections. Each port is therefore briefly bound exclusively just before the threads bind it, so
+ * a port in use is reported just as it would be with one thread.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -19,7 +19,7 @@ import type { GatewayWorkerData, StartWorker } from '../line/context.ts';
 import { refuseBusyPorts } from './busy-ports.ts';
 import { type ConnectToNode, type FrontThread, startFrontThread } from './run-gateway.ts';
 
-/** Starts the threads of a gateway: as many as `data.threadCount`, or as the cores are good for. */
+/** Starts a gateway's threads: `data.threadCount`, or a number based on the core count. */
 export async function startGatewayThreads(
   startWorker: StartWorker,
   data: GatewayWorkerData,
@@ -38,7 +38,7 @@ export async function startGatewayThreads(
   return {
     open: async () => {
       await refuseBusyPorts(busy);
-      // The first one says that the gateway has started.
+      // Open the first thread last, because it reports that the gateway has started.
       for (const thread of threads.toReversed()) await thread.open();
     },
     stop: async () => {
@@ -48,8 +48,8 @@ export async function startGatewayThreads(
 }
 
 /**
- * How many threads so many cores are good for. A node answers some three times as many reads as one
- * of them can bring it (docs/PERFORMANCE.md), and needs cores for itself.
+ * Returns the default number of gateway threads for a core count. A node can serve about three
+ * times as many reads as one thread can forward (docs/PERFORMANCE.md), and needs cores itself.
  */
 export function threadsFor(coreCount: number): number {
   if (coreCount < 4) return 1;
@@ -76,7 +76,7 @@ async function countThreads(
   return 1;
 }
 
-/** Whether two can listen at one port. A Node that does not know how leaves the wish unheard. */
+/** Tests whether two sockets can share a port. Older Node versions ignore the option. */
 async function canShare(host: string): Promise<boolean> {
   const [one, other] = [createServer(), createServer()];
   try {

@@ -1,21 +1,22 @@
 /**
- * How V8 keeps the heap of a thread that serves.
+ * Tunes V8's garbage collector for server threads.
  *
- * - The part where new objects are made would grow to 128 MiB. A node makes little that lives on,
- *   so an eighth of that is collected as cheaply, and by one thread: others take longer to wake.
- *   That size can be set at a start only: the binary has NODE_FLAGS built in. To stop its growth
- *   later would stop that of all threads, and a gateway with a small one costs twice as much.
- * - Buffers count for nothing there: those of lists would gather until the whole heap is marked.
- *   New objects are collected whenever there are YOUNG_BYTES_MAX of new buffers, too.
- * - Once many requests were under way at a collection, their objects would be made among the old
- *   ones for good (pretenuring), and keep all they point at until the heap is marked. None is.
- * - Whenever buffers have taken some more memory, most of it garbage in a moment, the whole heap
- *   would be marked, in steps of 5 to 10 ms. They count like other objects instead.
- * - The heap would grow to four times what lives before it is marked, and what buffers took once
- *   the process keeps. It grows by GROWTH_PERCENT.
- * - Where little lives, that share is used up at once. A ballast, which counts and is never
- *   touched, so that it takes no memory, adds a fixed amount to it. The garbage that it allows does
- *   take memory, so it shrinks with the cgroup's limit.
+ * - The young generation would grow to 128 MiB. Few of a node's objects survive, so an eighth of
+ *   that is as cheap to collect, and on one thread, because waking helpers takes longer. The size
+ *   can only be set at start-up, so the binary has NODE_FLAGS built in. Stopping its growth later
+ *   would affect all threads, and a gateway with a small young generation costs twice as much.
+ * - Buffers do not count towards the young generation, so those of list responses would pile up
+ *   until a full GC. A scavenge therefore also runs after YOUNG_BYTES_MAX of new buffers.
+ * - After a collection with many requests in flight, V8 would permanently allocate their objects in
+ *   the old generation (pretenuring), where they retain everything they reference until a full GC.
+ *   Pretenuring is disabled.
+ * - Growth in buffer memory, mostly short-lived, would trigger a full GC in marking steps of 5 to
+ *   10 ms. Buffers are counted like other objects instead.
+ * - The heap would grow to four times its live size before a full GC, and the process never returns
+ *   memory that buffers once used. Growth is limited to GROWTH_PERCENT.
+ * - With a small live heap, that percentage is used up at once. A ballast adds a fixed amount: it
+ *   counts as live but is never touched, so it uses no physical memory. The garbage that it allows
+ *   does use memory, so the ballast shrinks with the cgroup's limit.
  */
 
 import { PerformanceObserver } from 'node:perf_hooks';
@@ -24,36 +25,36 @@ import { memoryBudget } from '../../memory.ts';
 
 const MIB = 1024 * 1024;
 
-/** Bytes of ballast. In a node's thread the log weighs as well; in those beside it nothing does. */
+/** Ballast sizes in bytes. A node's thread needs less, as its Raft log also counts as live. */
 export const Ballast = { Node: 32 * MIB, BesideNode: 160 * MIB } as const;
 /** One of the values of Ballast. */
 export type Ballast = (typeof Ballast)[keyof typeof Ballast];
 
 const GROWTH_PERCENT = 35;
 
-/** Bytes of the young generation at most, both halves of it. */
+/** Maximum size of the young generation in bytes, counting both semi-spaces. */
 export const YOUNG_BYTES_MAX = 16 * MIB;
 
-/** What Node is to be started with. */
+/** Flags that Node.js must be started with. */
 export const NODE_FLAGS: readonly string[] = [`--max-semi-space-size=${YOUNG_BYTES_MAX / 2 / MIB}`];
 
-/** V8 lets new buffers take four times this. In a thread that runs it changes nothing else. */
+/** V8 allows new buffers four times this size. In a running thread it has no other effect. */
 const SCAVENGER_MIB = YOUNG_BYTES_MAX / 4 / MIB;
 
-/** A thread has work once its young generation has so many bytes, or was collected so often. */
+/** A thread counts as busy once its young generation reaches this size, or after this many GCs. */
 const YOUNG_BYTES_AT_WORK = 8 * MIB;
 const COLLECTIONS_AT_WORK = 50;
 
-/** Whether V8 can count buffers like other objects: an older one complains on the terminal. */
+/** Whether V8 can count buffers like other objects. Older versions print an error for the flag. */
 const KNOWS_BUFFERS = Number.parseInt(process.versions.node, 10) >= 24;
 
 const kept: { ballast?: ArrayBuffer } = {};
 
 /**
- * Sets what can be set, once the thread has work.
+ * Sets the V8 flags that can change at run time, once the thread is busy.
  *
- * Not before: what V8 has compiled earlier, Node's own code and that of the binary, is good for the
- * flags that it was compiled under. A thread that starts later compiles anew.
+ * Setting them earlier would invalidate the cached compiled code of Node.js and of the binary,
+ * which is only valid for the flags it was compiled with. Threads started later would recompile.
  */
 export function tuneHeap(ballast: Ballast): void {
   settleGlobals();
@@ -73,14 +74,14 @@ export function tuneHeap(ballast: Ballast): void {
   observer.observe({ entryTypes: ['gc'] });
 }
 
-/** Bytes of both halves of the young generation, whether the empty one takes memory or not. */
+/** Returns the size of both semi-spaces in bytes, whether or not the empty one uses memory. */
 function youngBytes(): number {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
   if (young === undefined) return YOUNG_BYTES_MAX;
   return 2 * MIB * Math.round((young.space_used_size + young.space_available_size) / MIB);
 }
 
-/** Node has these as getters: a call wherever they are named, past which nothing is compiled. */
+/** Replaces Node's getters for these globals with values. A getter call blocks optimisation. */
 function settleGlobals(): void {
   for (const name of ['Buffer', 'performance'] as const) {
     Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });

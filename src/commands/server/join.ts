@@ -1,10 +1,10 @@
 /**
- * Joining a cluster that is there, with `serve --join`: an empty directory gets its member id from
- * the cluster, one that has run is that member again without asking anybody.
+ * Joins an existing cluster with `serve --join`. A node with an empty data directory gets its
+ * member id from the cluster. A node with existing data keeps its identity and contacts no one.
  *
- * A member that was added before (`member add`) is found by its place; else it is added now. If it
- * has run already, it has lost its directory and rejoins without a vote. Once it runs it names
- * itself, as etcd's members do: a member without a name has not been started yet.
+ * A member that was added with `member add` is found by its address; otherwise it is added now. If
+ * it has run before, it has lost its directory and rejoins without a vote. Once running, it
+ * publishes its name, as etcd's members do: a member without a name has never started.
  *
  * With authentication enabled, only root adds members. A joining server can then look up its own
  * member and nothing else (src/node/clients/joiner.ts).
@@ -55,34 +55,34 @@ export const JOIN_FLAGS = {
   learner: { type: 'boolean', describe: 'with --join: receive the log, but never vote' },
 } as const satisfies Flags;
 
-/** What a node that joins was told by its flags. */
+/** Settings from the flags of a joining node. */
 export type JoinSettings = {
   readonly endpoints: readonly string[];
   readonly place: MemberPlace;
-  /** Where it listens, if that is not `place`. */
+  /** The listen address, if it differs from the advertised `place`. */
   readonly listen?: MemberPlace;
   readonly clientPort: number | undefined;
   readonly name: string | undefined;
   readonly isLearner: boolean;
   readonly credentials: MemberCredentials;
-  /** Whether the cluster must know the member already: it is not added then. */
+  /** If true, the cluster must already know the member, and it is not added automatically. */
   readonly isAdded?: boolean;
 };
 
-/** Who a node is that joined. */
+/** The identity of a node that has joined a cluster. */
 export type Joined = {
   readonly id: NodeId;
   readonly cluster: ClusterConfig;
-  /** This node as a line of nodes.conf would have it, for its gateway. */
+  /** This node's entry as it would appear in nodes.conf, for its gateway. */
   readonly self: NodeConfig;
   /** The member has run, but not in this directory. */
   readonly hasRunBefore?: boolean;
 };
 
-/** Milliseconds until a member that could not be named tries again. */
+/** Delay before a failed attempt to publish the member's name is retried, in milliseconds. */
 const PUBLISH_AGAIN_MS = 1_000;
 
-/** Reads the flags; undefined without --join. @throws CommandError, KvorumError BadEndpoint */
+/** Reads the join flags; undefined without --join. @throws CommandError, KvorumError BadEndpoint */
 export function readJoinSettings(
   argv: Readonly<Record<string, unknown>>,
   flag: FlagReader,
@@ -103,7 +103,7 @@ export function readJoinSettings(
   return { endpoints: join.split(','), place, clientPort, name, isLearner, credentials };
 }
 
-/** Finds out who this node is, and adds it to the cluster if need be. @throws KvorumError */
+/** Determines this node's identity, adding it to the cluster if needed. @throws KvorumError */
 export async function joinCluster(settings: JoinSettings, dataDir: string): Promise<Joined> {
   const known = readIdentity(dataDir);
   if (known !== undefined) {
@@ -155,7 +155,7 @@ async function listAsJoiner({
   }
 }
 
-/** The members dial this address if one of them is there and has lost its directory. */
+/** Waits for a peer to dial this address, as peers do if a member here has lost its directory. */
 async function rejoinUnlisted(settings: JoinSettings): Promise<Joined> {
   const { place, listen = place, credentials } = settings;
   const hello = await awaitPeer(listen, credentials.tls);
@@ -180,7 +180,7 @@ function joinedAs(id: NodeId, clusterId: bigint, settings: JoinSettings): Joined
   };
 }
 
-/** Tells the cluster that this member was started, by its name; tries until it is told. */
+/** Publishes this member's name, which marks it as started. Retries until it succeeds. */
 export async function nameMember(
   { id }: Joined,
   settings: JoinSettings,
@@ -210,16 +210,16 @@ export async function showProgress(
   await client.close();
 }
 
-/** What a member tells of itself. */
+/** Attributes that a member publishes about itself. */
 export type Publication = {
   readonly node: OwnNode;
   readonly id: NodeId;
   readonly facts: MemberUpdate;
-  /** Whether that is news. */
+  /** Returns true if the member's current record needs the update. */
   readonly isDue: (own: Member) => boolean;
 };
 
-/** Tells the cluster about this member, where that is due; tries until it is told. */
+/** Publishes the member's attributes if they need updating. Retries until done or stopped. */
 export async function publishMember(
   { node, id, facts, isDue }: Publication,
   log: Log,

@@ -1,13 +1,13 @@
 /**
- * What a node remembers of its log, over its restarts: the file `events` in its data directory, an
- * event a line as JSON.
+ * Persists a node's recent log events across restarts, as JSON lines in the file `events` in its
+ * data directory.
  *
- * It is written whole, KEPT_AFTER_MS after something was logged, in the thread pool: a disk that
- * hangs delays nobody. Only `close` writes synchronously; it also runs when the process
- * exits, so that a fatal error is kept. The file is never synced, so a power failure loses the
- * newest events.
+ * The whole file is rewritten KEPT_AFTER_MS after an event is logged. The write runs in the thread
+ * pool, so a hung disk blocks nothing. Only `close` writes synchronously; it also runs when the
+ * process exits, so that a fatal error is kept. The file is never synced, so a power failure loses
+ * the newest events.
  *
- * Limit: KEPT_BYTES_MAX; beyond it the oldest events are left out.
+ * Limit: KEPT_BYTES_MAX; beyond it the oldest events are dropped.
  */
 
 import { writeFileSync } from 'node:fs';
@@ -17,23 +17,23 @@ import { LOG_LEVELS, type LoggedEvent, type LogLevel } from '../../../include/lo
 import type { Clock, Timer } from '../../clock.ts';
 import type { LogTail } from '../../node/member/log-tail.ts';
 
-/** Milliseconds in which events gather for one write. */
+/** How long events are batched before a write, in milliseconds. */
 const KEPT_AFTER_MS = 1_000;
 
-/** Bytes of the file. */
+/** Maximum size of the file, in bytes. */
 export const KEPT_BYTES_MAX = 256 * 1024;
 
-/** Slow requests name keys. */
+/** The file is private, because slow-request events contain keys. */
 const FILE = { mode: 0o600 };
 
-/** Keeps the events of one node. */
+/** Persists the recent log events of one node. */
 export class KeptEvents {
   readonly #path: string;
   readonly #tail: LogTail;
   readonly #clock: Pick<Clock, 'after'>;
-  /** Runs out, or has and is written for, when there is something to write. */
+  /** Set while a write is scheduled or in progress. */
   #timer: Timer | undefined;
-  /** Whether something came since the last write began. */
+  /** Whether an event was logged since the last write began. */
   #isBehind = false;
 
   private constructor(path: string, tail: LogTail, clock: Pick<Clock, 'after'>) {
@@ -42,27 +42,27 @@ export class KeptEvents {
     this.#clock = clock;
   }
 
-  /** Has a node remember what it knew before. */
+  /** Loads the events of earlier runs into `tail`. */
   static async open(
     dataDir: string,
     tail: LogTail,
     clock: Pick<Clock, 'after'>,
   ): Promise<KeptEvents> {
     const path = join(dataDir, 'events');
-    // There is none at the first start. One that cannot be read is made anew.
+    // The file is missing on the first start. An unreadable file is replaced later.
     const text = await readFile(path, 'utf8').catch(() => '');
     tail.restore(text.slice(-KEPT_BYTES_MAX).split('\n').flatMap(readEvent));
     return new KeptEvents(path, tail, clock);
   }
 
-  /** Keeps what is remembered from now on. Called once the directory is this node's. */
+  /** Starts persisting events. Called once the node owns the data directory. */
   begin(): void {
     this.#tail.onNoted = this.#noted;
     process.on('exit', this.close);
     this.#noted('info');
   }
 
-  /** Writes what is not written yet, and keeps nothing more. */
+  /** Writes the events synchronously and stops persisting. */
   readonly close = (): void => {
     process.off('exit', this.close);
     this.#tail.onNoted = undefined;
@@ -81,10 +81,10 @@ export class KeptEvents {
     this.#isBehind = false;
     try {
       await writeFile(draft, this.#text(), FILE);
-      // Another one, or none, when newer ones were written meanwhile.
+      // If the timer has changed, a newer version was written meanwhile.
       if (this.#timer === timer) await rename(draft, this.#path);
     } catch {
-      // A disk that is full or broken is told of by those who cannot do without it.
+      // Components that depend on the disk report that it is full or broken.
     }
     if (this.#timer !== timer) return;
     this.#timer = undefined;
@@ -97,7 +97,7 @@ export class KeptEvents {
     try {
       writeFileSync(this.#path, this.#text(), FILE);
     } catch {
-      // As above.
+      // Components that depend on the disk report that it is full or broken.
     }
   }
 
@@ -112,7 +112,7 @@ export class KeptEvents {
   }
 }
 
-/** The event of a line; none where the file was cut off or damaged. */
+/** Parses one line into an event. Returns none if the line is truncated or corrupt. */
 function readEvent(line: string): readonly LoggedEvent[] {
   try {
     const { atMs, level, event, fields } = JSON.parse(line) as Partial<LoggedEvent>;

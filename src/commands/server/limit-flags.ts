@@ -1,6 +1,6 @@
 /**
- * How much a node takes, and how long it waits for whom, as flags say it: the same for `kvorum
- * serve` and `kvorum etcd`, by etcd's names.
+ * Flags for a node's limits and timeouts. `kvorum serve` and `kvorum etcd` share them, under etcd's
+ * names.
  */
 
 import {
@@ -14,26 +14,26 @@ import { parseGoDuration } from '../../client/terminal/go-duration.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** A peer says something so often; one sign of life may be late. */
+/** Minimum peer timeout: two ping intervals, which tolerates one late ping. */
 const PEER_MS_MIN = 2 * PING_INTERVAL_MS;
 
 /** Rejects a number that was meant as megabytes. */
 const MEMORY_LIMIT_BYTES_MIN = 64 * 1024 * 1024;
 
-/** What a flag is about, what it takes, and what is said of it. */
+/** A flag's target limit, type, valid range and help text. */
 type LimitFlag = {
   readonly limit: keyof Limits;
   readonly kind: 'integer' | 'duration';
   readonly least: number;
   readonly most: number;
-  /** The default, in words. */
+  /** The default value, as text. */
   readonly initial: string;
   readonly text: string;
 };
 
 const NO_END = Number.MAX_SAFE_INTEGER;
 
-/** The flags by name. */
+/** The limit flags by name. */
 export const LIMIT_FLAGS: Readonly<Record<string, LimitFlag>> = {
   'max-request-bytes': {
     ...{ limit: 'requestBytesMax', kind: 'integer', least: 1, most: REQUEST_BYTES_CEILING },
@@ -92,7 +92,7 @@ export const LIMIT_FLAGS: Readonly<Record<string, LimitFlag>> = {
   },
 };
 
-/** The same for the command line of `kvorum serve`. */
+/** LIMIT_FLAGS as yargs options, for `kvorum serve`. */
 export const LIMIT_SERVER_FLAGS: Flags = Object.fromEntries(
   Object.entries(LIMIT_FLAGS).map(([name, { text, initial }]) => [
     name,
@@ -106,9 +106,9 @@ export const LIMIT_SERVER_FLAGS: Flags = Object.fromEntries(
 );
 
 /**
- * Reads them.
+ * Reads the limit flags.
  *
- * @param flag what is given; undefined or empty for what is not
+ * @param flag returns a flag's value; undefined or empty if it is not set
  * @throws CommandError
  */
 export function readLimits(flag: (name: string) => string | undefined): Limits {

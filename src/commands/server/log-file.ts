@@ -1,9 +1,9 @@
 /**
- * A log in a file that others rename and cut: `reopen` starts it anew under its name. Told to, it
- * puts itself aside when it is full, and removes what is too old or too many of those.
+ * A log file that supports external rotation through `reopen`. Optionally it rotates itself when
+ * full, and deletes rotated files by age or count.
  *
- * Lines are written at once, in the thread that logs. A line that cannot be written is dropped and
- * counted: a full disk of logs must not stop a node whose data is on another.
+ * Lines are written synchronously on the logging thread. A line that cannot be written is dropped
+ * and counted: a full log disk must not stop a node whose data is on another disk.
  */
 
 import {
@@ -21,17 +21,17 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 
 const DAY_MS = 24 * 3_600_000;
 
-/** When a file was put aside, within its name: `kvorum-2026-12-23T01-30-00.000.log`. */
+/** The timestamp in a rotated file's name: `kvorum-2026-12-23T01-30-00.000.log`. */
 const ASIDE_TIME = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/;
 
-/** When a log begins a new file, and which of the old ones stay; 0 days or files: all. */
+/** Rotation size and retention. A `daysMax` or `filesMax` of 0 means no limit. */
 export type LogRotation = {
   readonly bytesMax: number;
   readonly daysMax: number;
   readonly filesMax: number;
 };
 
-/** A file that lines are added to. */
+/** An append-only log file. */
 export class LogFile {
   readonly path: string;
   readonly #rotation: LogRotation | undefined;
@@ -39,7 +39,7 @@ export class LogFile {
   #sizeBytes = 0;
   #droppedLines = 0;
 
-  /** @throws CommandError when the file cannot be opened */
+  /** Opens the file for appending. @throws CommandError if it cannot be opened */
   constructor(path: string, rotation?: LogRotation) {
     this.path = path;
     this.#rotation = rotation;
@@ -52,7 +52,7 @@ export class LogFile {
     }
   }
 
-  /** Adds a line, its line feed included. */
+  /** Appends a line, which must include its line feed. */
   write(line: string): void {
     const bytes = Buffer.from(line);
     let offset = 0;
@@ -64,7 +64,7 @@ export class LogFile {
       this.#sizeBytes += bytes.length;
       while (offset < bytes.length) offset += writeSync(this.#descriptor, bytes, offset);
     } catch (cause) {
-      // The first one is said where somebody may still read it.
+      // Report the first dropped line on stderr, which may still be read.
       if (this.#droppedLines === 0) {
         const why = `cannot write to ${this.path} (${reasonOf(cause)})`;
         process.stderr.write(`${why}: lines are dropped until it is reopened or has space again\n`);
@@ -73,7 +73,7 @@ export class LogFile {
     }
   }
 
-  /** Begins a new file; goes on with this one if that fails, until it has grown as much again. */
+  /** Rotates the file. On failure, keeps using it and retries after another `bytesMax`. */
   #putAside(rotation: LogRotation, now: Date): void {
     this.#sizeBytes = 0;
     const { dir, name, ext } = parse(this.path);
@@ -91,7 +91,7 @@ export class LogFile {
     }
   }
 
-  /** Goes over to the file that has its name now, which is made if there is none. */
+  /** Switches to the file that is now at `path`, creating it if needed. */
   #openAgain(): void {
     const descriptor = openSync(this.path, 'a');
     closeSync(this.#descriptor);
@@ -99,7 +99,7 @@ export class LogFile {
     this.#sizeBytes = fstatSync(descriptor).size;
   }
 
-  /** Opens the file that has its name now; when that fails, goes on with the one it has. */
+  /** Reopens `path` after external rotation. On failure, keeps using the current file. */
   reopen(log: Log): void {
     try {
       this.#openAgain();
@@ -113,7 +113,7 @@ export class LogFile {
   }
 }
 
-/** What a log has put aside, the newest first. */
+/** Lists a log's rotated files, newest first. */
 function asideOf(path: string): { readonly path: string; readonly atMs: number }[] {
   const { dir, name: stem, ext } = parse(path);
   return readdirSync(dir === '' ? '.' : dir)

@@ -1,20 +1,20 @@
 /**
- * Events of servers as lines for people, several nodes in one terminal: when, which node (each in a
- * colour of its own), what. An event has the same words on every node, whatever the command; those
- * of the story that an operator follows (who is online, who votes for whom, who leads) fit 80
- * columns. What has no sentence here is told with its fields.
+ * Formats server events as human-readable lines: time, node and event. Each node has its own
+ * colour, so several can share a terminal. An event has the same wording on every node and under
+ * every command. The events that an operator follows (peer status, votes, leadership) fit in 80
+ * columns. An event without an entry in SENTENCES is printed with its fields.
  */
 
 import type { LogFields, LogLevel } from '../../../include/log.ts';
 import type { NodeId } from '../../../include/node.ts';
 
-/** Colours of nodes, as terminals number them; yellow and red are for what went wrong. */
+/** ANSI colour codes for nodes. Yellow and red are reserved for warnings and errors. */
 const NODE_COLOURS = [36, 35, 32, 34, 96, 95, 92, 94] as const;
 const DIM = 2;
 const YELLOW = 33;
 const RED = 31;
 
-/** What a line begins its event with, and its colour; nothing for what is in order. */
+/** Prefix and colour for each log level. Only warnings and errors have a prefix. */
 const MARKS: Readonly<Record<LogLevel, { readonly word: string; readonly colour: number }>> = {
   debug: { word: '', colour: DIM },
   info: { word: '', colour: 0 },
@@ -30,7 +30,7 @@ const inTerm: Sentence = ({ term }) => ` in term ${term}`;
 const vote: Sentence = ({ candidate, term, granted }) =>
   ` ${granted === true ? 'for' : 'refused to'} node ${candidate} in term ${term}`;
 
-/** What follows the event's own words. */
+/** Formatters for the text that follows an event's name. */
 export const SENTENCES: ReadonlyMap<string, Sentence> = new Map<string, Sentence>([
   ['node started', place],
   ['gateway started', place],
@@ -54,10 +54,10 @@ export const SENTENCES: ReadonlyMap<string, Sentence> = new Map<string, Sentence
   ['configuration', configuration],
 ]);
 
-/** Makes the line of an event, its line feed included. */
+/** Formats an event as a line, including its line feed. */
 export type LineFormat = (level: LogLevel, event: string, fields: LogFields, now: Date) => string;
 
-/** The lines of one node. */
+/** Creates the line formatter for one node. */
 export function createLineFormat(nodeId: NodeId, style: 'plain' | 'coloured'): LineFormat {
   const paint = (colour: number, text: string): string =>
     style === 'plain' || colour === 0 ? text : `\x1b[${colour}m${text}\x1b[0m`;
@@ -74,7 +74,7 @@ export function createLineFormat(nodeId: NodeId, style: 'plain' | 'coloured'): L
   };
 }
 
-/** Why, without the address that the peer's number stands for. */
+/** Formats the reason, without a leading peer address, which the node id already implies. */
 function reasonIn({ reason, address }: LogFields): string {
   if (typeof reason !== 'string') return '';
   const bare = reason.startsWith(`${address}`) ? reason.slice(`${address}`.length) : reason;
@@ -97,7 +97,7 @@ function fieldsOf(fields: LogFields): string {
     .join('');
 }
 
-/** What others sent cannot break the line or move the cursor. */
+/** Replaces control characters, so that remote input cannot break the line or move the cursor. */
 function oneLine(text: string): string {
   return text.replaceAll(/\p{Cc}/gu, ' ');
 }

@@ -1,8 +1,8 @@
 /**
- * Where a server's events go: lines for people on a terminal, one JSON object a line otherwise.
- * Which of the two is known where the terminal is, the process's main thread: others are told.
+ * Server logging: human-readable lines on a TTY, and one JSON object per line otherwise. The main
+ * thread, which has the terminal, chooses the style and passes it to the other threads.
  *
- * Lines are written at once, in the thread that logs: the last words of a node that dies are kept.
+ * Lines are written synchronously on the logging thread, so a crashing node's last lines are kept.
  */
 
 import pino, { type DestinationStream } from 'pino';
@@ -12,10 +12,10 @@ import { createLevelledLog, type LevelledLog } from '../../node/member/levelled-
 import type { LogStyle } from '../terminal/terminal.ts';
 import { createLineFormat } from './log-lines.ts';
 
-/** A file, or a stream of the process by its descriptor. */
+/** A log destination: a stream, or the descriptor of stdout or stderr. */
 export type LogPlace = DestinationStream | 1 | 2;
 
-/** Makes the log of one node. */
+/** Creates the log of one node. */
 export function createServerLog(
   nodeId: NodeId,
   level: LogLevel,

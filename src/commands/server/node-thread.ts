@@ -1,4 +1,4 @@
-/** The body of a node's thread: see dev-node.ts. */
+/** Entry point of a node's thread in a development cluster; see dev-node.ts. */
 
 import { workerData } from 'node:worker_threads';
 import type { NodeWorkerData } from '../line/context.ts';

@@ -1,10 +1,10 @@
-/** `--report-version`: the release of etcd that the client port claims to be. */
+/** `--report-version`: the etcd version that the client port reports. */
 
 import { ETCD_VERSION, type EtcdRelease, etcdRelease } from '../../../include/gateway.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** The flag, of serve and dev. */
+/** The `--report-version` flag of `kvorum serve` and `kvorum dev`. */
 export const REPORT_FLAGS = {
   'report-version': {
     type: 'string',
@@ -14,7 +14,7 @@ export const REPORT_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Reads it. @throws CommandError */
+/** Parses `--report-version`. @throws CommandError */
 export function readRelease(text: string = ETCD_VERSION): EtcdRelease {
   const release = etcdRelease(text);
   if (release !== undefined) return release;

@@ -1,6 +1,6 @@
 /**
- * A cluster in one process: each node a worker thread with its own event loop, directory and port,
- * as separate processes would have. A node that ends is reported; the others go on without it.
+ * Runs a cluster in one process. Each node is a worker thread with its own event loop, directory
+ * and port, like a separate process. If a node exits, that is reported and the others continue.
  */
 
 import { ENDPOINT_DEFAULT } from '../../../include/client.ts';
@@ -19,9 +19,9 @@ import { connectAsMember } from './member-client.ts';
 import { drawSecret } from './run-server.ts';
 
 /**
- * Runs all nodes until a signal stops them, or all have ended.
+ * Runs all nodes until a signal stops them or all have exited.
  *
- * @param proof flags that a client needs for TLS, each behind a space
+ * @param proof the TLS flags that a client needs, each preceded by a space
  */
 export async function runDev(
   argv: Readonly<Record<string, unknown>>,
@@ -63,7 +63,7 @@ export async function runDev(
   if (codes.every((code) => code !== 0)) throw new CommandError(ExitCode.Error, 'no node runs');
 }
 
-/** What to try next, for who looks on, once all nodes know a leader. */
+/** On a TTY, prints a first command to try once all nodes know a leader. */
 async function sayNext(
   { tls, hasUi, proof }: Pick<ServerSettings, 'tls' | 'hasUi'> & { readonly proof: string },
   running: readonly NodeConfig[],
@@ -77,11 +77,11 @@ async function sayNext(
     const client = connectAsMember({ endpoints }, { tls });
     const close = (): void => void client.close();
     stopping.addEventListener('abort', close);
-    // A read that a majority has confirmed; what is read does not matter.
+    // A linearizable read needs a quorum. The key does not matter.
     await client.get('a').finally(close);
   });
   if ((await Promise.allSettled(served)).some(({ status }) => status === 'rejected')) return;
-  // From sources the client is there once it is made.
+  // When running from source, the client binary must be built first.
   const program = process.argv[1]?.endsWith('.ts') ? 'make && target/kvorum' : 'kvorum';
   const endpoint = formatEndpoint(first.address, first.port);
   const flag = endpoint === ENDPOINT_DEFAULT ? '' : ` --endpoints ${endpoint}`;
@@ -90,13 +90,13 @@ async function sayNext(
   writeError(`${page}Ready. In another terminal: ${next}\n`);
 }
 
-/** Where a node's page of the live Raft is, as a line; nothing where it has no port for that. */
+/** Returns a line with the URL of the node's live Raft page, or '' if it has no client port. */
 function pageOf({ address, clientPort }: NodeConfig, scheme: string): string {
   if (!clientPort) return '';
   return `Raft at work: ${scheme}://${formatEndpoint(address, clientPort)}/ui/raft\n`;
 }
 
-/** What a worker can be given: flags are strings and booleans. */
+/** Returns the flags that can be passed to a worker: strings and booleans that are true. */
 function plainFlags(argv: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const isPlain = (value: unknown): boolean => typeof value === 'string' || value === true;
   return Object.fromEntries(Object.entries(argv).filter(([, value]) => isPlain(value)));

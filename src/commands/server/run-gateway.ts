@@ -1,8 +1,8 @@
 /**
- * What serves in front of a node, its gateway and DNS: a worker thread each, so that what clients
- * send can never delay a heartbeat.
+ * Supervises a node's front-end threads: the gateway and the DNS server. Each runs in its own
+ * worker thread, so that client traffic cannot delay a heartbeat.
  *
- * One that ends by a fault is reported and started again: the node goes on without it meanwhile.
+ * A thread that crashes is logged and restarted. The node keeps running meanwhile.
  */
 
 import type { Worker } from 'node:worker_threads';
@@ -18,14 +18,14 @@ import {
 } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 
-/** What is logged when one fails. */
+/** Log event for a crashed thread, by kind. */
 const FAILED = { dns: 'DNS failed', gateway: 'gateway failed' } as const;
 
-/** Milliseconds until one that has ended is started again; doubled each time in a row. */
+/** Restart delay in milliseconds. It doubles after each consecutive failure. */
 const RESTART_MIN_MS = 100;
 const RESTART_MAX_MS = 10_000;
 
-/** What the thread says. */
+/** Messages from a front-end thread to its parent. */
 export type ThreadMessage =
   | { readonly kind: 'started' }
   | ConnectMessage
@@ -36,25 +36,25 @@ export type ThreadMessage =
       readonly fields: LogFields;
     };
 
-/** A thread in front of a node. */
+/** A handle on a node's gateway or DNS thread. */
 export type FrontThread = {
   /**
-   * Lets it open its port, once its node can be asked; resolves when it serves.
+   * Tells the thread to open its port; call it once the node is ready. Resolves when it serves.
    *
-   * @throws CommandError when its port cannot be opened
+   * @throws CommandError if the port cannot be opened
    */
   readonly open: () => Promise<void>;
-  /** Closes its connections in order; resolves when the thread has ended. */
+  /** Closes the thread's connections gracefully. Resolves when the thread has exited. */
   readonly stop: () => Promise<void>;
 };
 
-/** What a gateway is started for. */
+/** Settings of a node's gateway. */
 export type GatewaySettings = Omit<GatewayWorkerData, 'kind'>;
 
-/** Has a node serve whoever is at the first end of a connection. */
+/** Hands an in-process connection to the node. The client holds its first end. */
 export type ConnectToNode = (memory: PairMemory) => void;
 
-/** Starts a thread in front of a node. It loads what it needs while the node starts. */
+/** Starts a front-end thread, which loads its modules while the node starts. */
 export function startFrontThread(
   startWorker: StartWorker,
   data: FrontWorkerData,
@@ -64,15 +64,15 @@ export function startFrontThread(
   return new Keeper(startWorker, data, log, connect);
 }
 
-/** A thread that runs, or has run. */
+/** One run of a worker thread. */
 type Thread = {
   readonly worker: Worker;
   readonly started: Promise<undefined>;
-  /** Resolves with why it ended; empty when it was told to. */
+  /** Resolves with the error message on exit; empty after a requested stop. */
   readonly ended: Promise<string>;
 };
 
-/** Keeps a thread running. */
+/** Runs a front-end thread and restarts it after a crash. */
 class Keeper implements FrontThread {
   readonly #startWorker: StartWorker;
   readonly #data: FrontWorkerData;

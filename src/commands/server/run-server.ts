@@ -1,9 +1,9 @@
 /**
- * One node in the foreground: SIGTERM and SIGINT stop it in order, SIGHUP reopens its log file, a
- * fault ends the process.
+ * Runs one node in the foreground. SIGTERM and SIGINT shut it down gracefully, SIGHUP reopens its
+ * log file, and a fatal error ends the process.
  *
- * Exit codes: 0 after an orderly stop, 1 when the node could not start or cannot go on, 7 when it
- * was removed from its cluster: starting it again would not help.
+ * Exit codes: 0 after a graceful shutdown; 1 if the node could not start or cannot continue; 7 if
+ * it was removed from its cluster, in which case a restart would not help.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -57,7 +57,7 @@ import { LogFile } from './log-file.ts';
 import type { ConnectToNode, FrontThread, GatewaySettings } from './run-gateway.ts';
 import { findServiceManager } from './service-manager.ts';
 
-/** How a node runs, besides who it is. */
+/** A node's settings, apart from its id. */
 export type NodeSettings = Pick<
   NodeOptions,
   | 'cluster'
@@ -79,23 +79,23 @@ export type NodeSettings = Pick<
 > &
   Pick<ServerSettings, 'heartbeatMs' | 'electionMs' | 'reads' | 'logKept' | 'upkeep'> &
   Partial<Pick<ServerSettings, 'audit'>> & {
-    /** Whether it answers before a write is on the disk, for tests; false when left out. */
+    /** Whether writes are acknowledged without fsync, for tests. Defaults to false. */
     readonly isUnsafe?: boolean;
   };
 
-/** What one node in the foreground is started with. */
+/** Everything needed to run one node in the foreground. */
 export type ServerStart = {
   readonly id: NodeId;
   readonly node: NodeSettings;
   readonly gateway: GatewaySettings | undefined;
   readonly dns: DnsWorkerData | undefined;
   readonly log: LevelledLog;
-  /** The file that the log goes to, if it does. */
+  /** The log file, if the log is written to one. */
   readonly logFile: LogFile | undefined;
   /**
-   * Called once node and gateway serve.
+   * Called once the node and its gateway are serving.
    * @param stopped aborts when they are about to stop
-   * @param openOwn connects to the node
+   * @param openOwn opens an in-process connection to the node
    */
   readonly onServing: (stopped: AbortSignal, openOwn: () => Duplex) => void;
 };
@@ -129,7 +129,7 @@ export async function serve(
   const log = createServerLog(id, settings.logLevel, style, logFile);
   const place = joined === undefined ? {} : { place: placeOf(joined.self) };
   const secret = drawSecret();
-  // What serves in front of a node that joined knows no other member than that.
+  // The front-end threads of a node that joined know only that member.
   const self = joined?.self ?? nodeOf(settings.cluster, id);
   const start: ServerStart = {
     id,
@@ -187,9 +187,9 @@ export async function runServer(
 ): Promise<void> {
   const { log, logFile, onServing } = start;
   process.on('uncaughtException', (cause) => endProcess(log, cause));
-  // A terminal that is closed ends what runs in it, by the same signal.
+  // On a TTY, SIGHUP means that the terminal was closed, and must still end the process.
   if (!isScreen(output)) process.on('SIGHUP', () => logFile?.reopen(log));
-  // Asked while the node starts, it stops in order too; asked again, it ends at once.
+  // A signal during start-up also stops the node gracefully; a repeated one ends it at once.
   const stopAsked = new Promise<void>((resolve) => {
     process.once('SIGTERM', resolve);
     process.once('SIGINT', resolve);
@@ -230,7 +230,7 @@ async function intoRestoredCluster(start: ServerStart, clusterId: bigint): Promi
   };
 }
 
-/** Starts a node and what serves in front of it side by side. Their ports open when its has. */
+/** Starts a node and its front-end threads in parallel. Their ports open after the node's. */
 async function openAll(
   { id, node: settings, gateway, dns, log }: ServerStart,
   startWorker: StartWorker | undefined,
@@ -256,7 +256,7 @@ async function openAll(
   }
 }
 
-/** The gateway that nodes.conf gives a node; undefined if it gives none. */
+/** Returns the settings of a node's gateway, or undefined if it has nothing to listen on. */
 export function gatewayOf(
   self: NodeConfig,
   settings: Pick<ServerSettings, 'cluster' | 'clientPortConnectionsMax' | 'electionMs'> &
@@ -305,7 +305,7 @@ export function gatewayOf(
   };
 }
 
-/** What the thread for DNS is given, if there is to be one. */
+/** Returns the DNS thread's start-up data, or undefined if DNS is off. */
 export function dnsOf(
   settings: DnsSettings | undefined,
   node: Pick<DnsWorkerData, 'id' | 'clusterId' | 'endpoint' | 'tls' | 'secret'>,
@@ -315,12 +315,12 @@ export function dnsOf(
   return { kind: 'dns', place, zones, staleMs, ...node };
 }
 
-/** What a node knows its gateway by. */
+/** Generates the random secret with which a gateway authenticates to its node. */
 export function drawSecret(): string {
   return randomBytes(24).toString('base64url');
 }
 
-/** Starts what serves in front of a node, if anything is to. */
+/** Starts the gateway or DNS thread for `data`. Returns undefined if there is none to start. */
 export async function createFront(
   data: FrontWorkerData | undefined,
   startWorker: StartWorker | undefined,
@@ -337,10 +337,10 @@ export async function createFront(
 }
 
 /**
- * Starts a node of this thread. When it cannot go on the process (in a worker: the thread) ends.
+ * Starts a node on this thread. A fatal error ends the process or, in a worker, the thread.
  *
- * @param replaced what of the machine is not the real one
- * @throws CommandError with what was wrong and what to do
+ * @param replaced substitutes for parts of the real machine, such as the dialer
+ * @throws CommandError stating the problem and the remedy
  */
 export async function openNode(
   id: NodeId,
@@ -348,7 +348,7 @@ export async function openNode(
   log: LevelledLog,
   replaced: Partial<NodeMachine> = {},
 ): Promise<Node> {
-  // Loaded here, while the gateway's thread loads what it needs.
+  // Imported here so that it loads in parallel with the gateway thread's modules.
   const { startNode } = await import('../../node/node.ts');
   const clock = createSystemClock();
   const onFatal = (cause: unknown): void => endProcess(log, cause);
@@ -363,7 +363,7 @@ export async function openNode(
     kept.begin();
     const stop: Node['stop'] = (how) => {
       const stopped = started.stop(how);
-      // While the directory is still this node's.
+      // Write the events while this node still owns the data directory.
       kept.close();
       return stopped;
     };

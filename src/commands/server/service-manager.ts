@@ -1,38 +1,38 @@
 /**
- * What systemd is told: that the node serves, that its event loop turns, that it stops. The states
- * are those of sd_notify(3); nothing is told where $NOTIFY_SOCKET is not set.
+ * systemd integration: sends the readiness, watchdog and stopping notifications of sd_notify(3).
+ * Nothing is sent if $NOTIFY_SOCKET is not set.
  *
- * The socket is one of datagrams, which Node cannot open, so that systemd's own `systemd-notify`
- * sends them. To start a process costs this one a copy of its page tables: its loop stands still
- * for 45 ms per GB it holds in memory (measured on Linux 6.18). So one shell is started before the
- * node opens, while it is small, and that shell starts `systemd-notify` for each line it reads. It
- * ends at the end of its input, however the node ends.
+ * The socket is a Unix datagram socket, which Node cannot open, so `systemd-notify` sends the
+ * messages. Forking copies this process's page tables, which stalls the event loop for 45 ms per GB
+ * of memory (measured on Linux 6.18). One shell is therefore started before the node opens, while
+ * the process is small, and it runs `systemd-notify` for each line that it reads. The shell exits
+ * at the end of its input, however the node ends.
  *
- * The unit needs NotifyAccess=all: it is not the main process that sends.
+ * The unit needs NotifyAccess=all, because the sender is not the main process.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Log } from '../../../include/log.ts';
 import type { Clock } from '../../clock.ts';
 
-/** Signals are for the node: the shell must live to tell that it stops. */
+/** The shell ignores signals, so that it survives to report that the node is stopping. */
 const TELL_EACH_LINE = `
   trap '' TERM INT HUP
   while read -r state; do systemd-notify "$state"; done
 `;
 
-/** Who started this process and waits to hear of it. */
+/** Notifications to the service manager that started this process. */
 export type ServiceManager = {
-  /** The node serves. From here on each turn of the watchdog is told as well. */
+  /** Reports that the node is serving, and starts the watchdog keep-alives. */
   readonly ready: () => void;
-  /** The node stops; the watchdog is fed until the process ends. */
+  /** Reports that the node is stopping. Watchdog keep-alives continue until the process exits. */
   readonly stopping: () => void;
 };
 
 /**
- * Finds the service manager. To be called before the process has grown.
+ * Connects to the service manager. Call it early, while the process is small.
  *
- * @returns undefined when there is none
+ * @returns undefined if there is none
  */
 export function findServiceManager(
   environment: Readonly<Record<string, string | undefined>>,
@@ -63,7 +63,7 @@ function tell(shell: ChildProcess, state: string): void {
   if (shell.stdin?.writable) shell.stdin.write(`${state}\n`);
 }
 
-/** How long systemd waits between two signs of life; undefined when it does not. */
+/** Returns systemd's watchdog timeout for this process, or undefined if there is none. */
 function readWatchdogMs(
   environment: Readonly<Record<string, string | undefined>>,
 ): number | undefined {

@@ -1,10 +1,10 @@
-/** How many threads serve a node's clients of etcd, as a flag says it. */
+/** `--gateway-threads`: the number of threads that serve a node's etcd clients. */
 
 import { GATEWAY_THREADS_MAX } from '../../../include/gateway.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** Flags that serve and dev share. */
+/** The `--gateway-threads` flag of `kvorum serve` and `kvorum dev`. */
 export const THREAD_FLAGS = {
   'gateway-threads': {
     type: 'string',
@@ -14,7 +14,7 @@ export const THREAD_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Reads the flag; undefined when it is not given. @throws CommandError */
+/** Parses `--gateway-threads`. Returns undefined if it is not set. @throws CommandError */
 export function readGatewayThreads(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const count = /^\d{1,2}$/.test(text) ? Number(text) : 0;

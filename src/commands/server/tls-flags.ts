@@ -1,4 +1,4 @@
-/** The flags of a server about TLS, by etcd's names as far as it has them. */
+/** The server's TLS flags, named as in etcd where etcd has an equivalent. */
 
 import type { Options } from 'yargs';
 import {
@@ -10,7 +10,7 @@ import {
 } from '../../../include/tls.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 
-/** The flags. */
+/** The TLS flags of `kvorum serve` and `kvorum dev`. */
 export const TLS_SERVER_FLAGS = {
   'cert-file': file('the certificate to show: TLS on all ports'),
   'key-file': file('its key'),
@@ -36,7 +36,7 @@ function file(describe: string) {
   return { type: 'string', requiresArg: true, describe } as const;
 }
 
-/** Reads the flags; undefined for no TLS. @throws CommandError */
+/** Reads the server's TLS flags. Returns undefined if TLS is off. @throws CommandError */
 export function readServerTls(
   flag: (name: string) => string | undefined,
   isOn: (name: string) => boolean,
@@ -69,14 +69,14 @@ export function readServerTls(
   return { client, peer, isPlainAllowed: isOn('tls-allow-plain') };
 }
 
-/** Reads a version by etcd's name; undefined for none. @throws CommandError */
+/** Parses a TLS version as etcd names it. Returns undefined if unset. @throws CommandError */
 export function readVersion(name: string, text: string | undefined): TlsVersion | undefined {
   if (text === undefined || text === '') return undefined;
   const version = TLS_VERSIONS.find((each) => each === text);
   return version ?? refuse(`--${name} "${text}": expected ${TLS_VERSIONS.join(' or ')}`);
 }
 
-/** Who asks for a part of TLS believes to have it. */
+/** Rejects TLS flags without --cert-file, since the operator would assume that TLS is on. */
 function refuseLost(
   flag: (name: string) => string | undefined,
   isOn: (name: string) => boolean,

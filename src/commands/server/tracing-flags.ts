@@ -1,14 +1,14 @@
-/** Who is told of requests, as flags say it: the same for `kvorum serve` and `kvorum etcd`. */
+/** OpenTelemetry tracing flags, shared by `kvorum serve` and `kvorum etcd`. */
 
 import { COLLECTOR_ADDRESS, SAMPLES_MAX, type Tracing } from '../../../include/tracing.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 
-/** The switch; what it needs follows. */
+/** The flag that enables tracing. */
 const SWITCH = 'enable-distributed-tracing';
 
-/** The flags of a node. */
+/** The tracing flags. */
 export const TRACING_FLAGS = {
   [SWITCH]: {
     type: 'boolean',
@@ -40,10 +40,10 @@ export const TRACING_FLAGS = {
 } as const satisfies Flags;
 
 /**
- * Reads them.
+ * Reads the tracing flags.
  *
- * @param flag what is given; undefined or empty for what is not
- * @returns undefined when nobody is to be told
+ * @param flag returns a flag's value; undefined or empty if it is not set
+ * @returns undefined if tracing is off
  * @throws CommandError, KvorumError BadEndpoint
  */
 export function readTracing(

@@ -1,4 +1,4 @@
-/** What a node does on its own account now and then, as flags say it: etcd's, with its rules. */
+/** Maintenance flags: quota, auto-compaction and integrity checks. Values follow etcd's rules. */
 
 import { QUOTA_BYTES, QUOTA_BYTES_MAX } from '../../../include/kvstore.ts';
 import type { AutoCompaction } from '../../../include/node.ts';
@@ -8,7 +8,7 @@ import type { Flags } from '../line/settings.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** The flags of a node. */
+/** The maintenance flags. */
 export const UPKEEP_FLAGS = {
   'quota-bytes': {
     type: 'string',
@@ -42,7 +42,7 @@ export const UPKEEP_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Reads a quota as etcd does: 0 is the default, below there is none but what a store can hold. */
+/** Parses a quota as etcd does: 0 is the default, and a negative value is the store's maximum. */
 export function readQuota(name: string, text: string): number {
   const quotaBytes = Number(text);
   if (!/^-?\d{1,15}$/.test(text) || quotaBytes > QUOTA_BYTES_MAX) {
@@ -52,7 +52,7 @@ export function readQuota(name: string, text: string): number {
   return quotaBytes === 0 ? QUOTA_BYTES : quotaBytes;
 }
 
-/** Reads how revisions are compacted; undefined: not at all. @throws CommandError */
+/** Parses the auto-compaction flags. Returns undefined if it is off. @throws CommandError */
 export function readAutoCompaction(mode: string, retention: string): AutoCompaction | undefined {
   if (mode !== 'periodic' && mode !== 'revision') {
     throw refusal(`--auto-compaction-mode "${mode}": expected periodic or revision`);
@@ -67,7 +67,7 @@ export function readAutoCompaction(mode: string, retention: string): AutoCompact
   return retentionMs === 0 ? undefined : { mode, retentionMs };
 }
 
-/** Reads how often stores are compared, or looked at, in milliseconds. @throws CommandError */
+/** Parses a corruption check or scrub interval into milliseconds. @throws CommandError */
 export function readCheckTime(name: string, text: string): number {
   return /^0+$/.test(text) ? 0 : readDuration(`--${name} "${text}"`, text);
 }
@@ -77,7 +77,7 @@ function readDuration(what: string, text: string): number {
     const milliseconds = parseGoDuration(text);
     if (milliseconds >= 0) return milliseconds;
   } catch {
-    // Told below.
+    // Reported below.
   }
   throw refusal(`${what}: expected a time such as 5m`);
 }
