@@ -1,4 +1,4 @@
-/** Whether a service is well: asked by HTTP, by a connection, or by a command. */
+/** Health checks for a service: by HTTP, by TCP connection or by shell command. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,20 +7,20 @@ import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { refuseArguments } from '../line/errors.ts';
 
 /**
- * Looks once; resolves with what is wrong, undefined when all is well. Rejects when `signal` aborts
- * before that is known.
+ * Runs one health check. Resolves with the failure reason, or undefined if the service is healthy.
+ * Rejects if `signal` aborts first.
  */
 export type Check = (signal: AbortSignal) => Promise<string | undefined>;
 
-/** What is asked for, as flags say it. */
+/** The health checks that the flags request. */
 export type CheckFlags = {
   readonly http?: string | undefined;
   readonly tcp?: string | undefined;
-  /** For the shell. */
+  /** A shell command. */
   readonly line?: string | undefined;
 };
 
-/** Makes the checks. @param port of the service */
+/** Creates the requested health checks. `port` is the service's port. */
 export function checksOf({ http, tcp, line }: CheckFlags, port: number): Check[] {
   return [
     ...(http === undefined ? [] : [httpCheck(http, port)]),
@@ -29,7 +29,7 @@ export function checksOf({ http, tcp, line }: CheckFlags, port: number): Check[]
   ];
 }
 
-/** The service answers GET with a status of 200 to 299. @param url or a path at its own port */
+/** Passes if a GET returns a 2xx status. `url` may be just a path on the service's port. */
 function httpCheck(url: string, port: number): Check {
   const whole = url.startsWith('/') ? `http://127.0.0.1:${port}${url}` : url;
   if (!URL.canParse(whole)) refuseArguments(`--check-http "${url}": expected a URL, or a path`);
@@ -41,7 +41,7 @@ function httpCheck(url: string, port: number): Check {
   };
 }
 
-/** It takes connections. @param place host:port, or a port of this machine */
+/** Passes if a TCP connection succeeds. `place` is host:port, or a local port. */
 function tcpCheck(place: string): Check {
   const { host, port, name } = parseEndpoint(/^\d+$/.test(place) ? `127.0.0.1:${place}` : place);
   return async (signal) => {
@@ -58,7 +58,7 @@ function tcpCheck(place: string): Check {
   };
 }
 
-/** A line for the shell exits with 0. */
+/** Passes if the shell command exits with 0. */
 function commandCheck(line: string): Check {
   return async (signal) => {
     const child = spawn('sh', ['-c', line], { stdio: 'ignore', signal });
@@ -67,7 +67,7 @@ function commandCheck(line: string): Check {
   };
 }
 
-/** Runs checks side by side. @returns what is wrong first; undefined when all is well */
+/** Runs the checks concurrently. Returns the first failure reason, or undefined if all pass. */
 export async function findTrouble(
   checks: readonly Check[],
   signal: AbortSignal,

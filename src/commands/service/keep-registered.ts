@@ -1,8 +1,8 @@
 /**
- * Keeps a service registered for as long as it is well.
+ * Keeps a service registered while it is healthy.
  *
- *   out --checks pass--> registered --they fail for deregisterAfterMs--> out
- *    ^                      '--its lease is lost--> out, and at the next look registered anew
+ *   unregistered --checks pass--> registered --checks fail for deregisterAfterMs--> unregistered
+ *                                     '--lease lost--> unregistered until the next passing check
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
@@ -11,31 +11,31 @@ import type { Registration, ServiceEndpoint } from '../../../include/recipes.ts'
 import { registerService } from '../../client/recipes/services.ts';
 import { type Check, findTrouble } from './checks.ts';
 
-/** Milliseconds between two looks at a service that was never well yet: it is starting. */
+/** Check interval while a starting service has not been healthy yet, in milliseconds. */
 const STARTING_MS = 200;
 
-/** Milliseconds that taking it out may hold up its end: its lease ends by itself. */
+/** Maximum wait for deregistration, in milliseconds. The lease expires on its own anyway. */
 const FAREWELL_MS = 2_000;
 
-/** What is kept registered, and how. */
+/** The service to register and its health checks. */
 export type KeepOptions = {
   readonly client: Client;
-  /** As people call it, and the name of the recipe. */
+  /** The service's name in messages. `name` is the full name given to `registerService`. */
   readonly title: string;
   readonly name: string;
   readonly endpoint: ServiceEndpoint;
   readonly ttlSeconds: number;
-  /** Without any it is well. */
+  /** Health checks. With none, the service counts as healthy. */
   readonly checks: readonly Check[];
-  /** Between two looks; also what a look may take. */
+  /** Interval between checks, which is also their timeout. */
   readonly intervalMs: number;
-  /** How long it may fail before it is taken out. */
+  /** How long checks may fail before the service is deregistered. */
   readonly deregisterAfterMs: number;
-  /** Told of each change, in a line. */
+  /** Receives one line for each state change. */
   readonly tell: (line: string) => void;
 };
 
-/** Keeps it registered until `signal` aborts; then it is taken out. */
+/** Keeps the service registered while healthy until `signal` aborts, then deregisters it. */
 export async function keepRegistered(options: KeepOptions, signal: AbortSignal): Promise<void> {
   const { title, endpoint, checks, intervalMs, deregisterAfterMs, tell } = options;
   let registration: Registration | undefined;
@@ -74,7 +74,7 @@ export async function keepRegistered(options: KeepOptions, signal: AbortSignal):
   if (registration !== undefined) await takeOut(registration);
 }
 
-/** Returns why it cannot be registered now. */
+/** Registers the service. Returns the registration, or the error message on failure. */
 async function register(options: KeepOptions): Promise<Registration | string> {
   const { client, name, endpoint, ttlSeconds } = options;
   try {
