@@ -1,11 +1,8 @@
-/**
- * The output of a shell's lines, which can be drawn over with a curtain: what is typed behind it,
- * such as a password, is not shown.
- */
+/** The shell's output stream, which can be muted so that input such as a password is not echoed. */
 
 import { Writable } from 'node:stream';
 
-/** An output that readline takes for a screen. */
+/** A stream that readline treats as a TTY. It discards output while `isDrawn` is set. */
 export class Curtain extends Writable {
   readonly #output: Writable;
   isDrawn = false;
@@ -16,7 +13,7 @@ export class Curtain extends Writable {
     output.on('resize', () => this.emit('resize'));
   }
 
-  /** As readline asks a screen for its width. */
+  /** The terminal width, which readline queries. */
   get columns(): number | undefined {
     return 'columns' in this.#output ? Number(this.#output.columns) : undefined;
   }
@@ -26,7 +23,7 @@ export class Curtain extends Writable {
     done();
   }
 
-  /** Runs what is not to be seen. */
+  /** Runs a task with the output muted. */
   async hide<T>(run: () => Promise<T>): Promise<T> {
     this.isDrawn = true;
     try {

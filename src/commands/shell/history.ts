@@ -1,15 +1,13 @@
-/**
- * The lines typed into the shell, kept from one shell to the next. Nothing fails for want of them.
- */
+/** Command history of `kvorum shell`, kept across runs. Read and write errors are ignored. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
-/** Most lines kept. */
+/** Maximum number of lines kept. */
 export const HISTORY_LINES_MAX = 1_000;
 
-/** Where the history lies: KVORUM_HISTORY, or a file in the home directory. */
+/** Returns the history file's path: KVORUM_HISTORY, or a file in the home directory. */
 export function historyPath(environment: Readonly<Record<string, string | undefined>>): string {
   return environment.KVORUM_HISTORY ?? join(homedir(), '.kvorum_history');
 }
@@ -27,7 +25,7 @@ export function loadHistory(path: string): string[] {
   }
 }
 
-/** Whether a line says a password: such a line is not remembered. */
+/** Returns true if a line appears to contain a password. Such lines are not saved. */
 export function isSecret(line: string): boolean {
   return /--(new-user-)?password\b|--user[= ]+\S*:|\buser +add +\S*:/.test(line);
 }
@@ -38,6 +36,6 @@ export function saveHistory(path: string, history: readonly string[]): void {
   try {
     writeFileSync(path, `${lines.join('\n')}\n`, { mode: 0o600 });
   } catch {
-    // A home directory that cannot be written to is no reason to complain at every exit.
+    // An unwritable home directory is not worth an error message on every save.
   }
 }

@@ -1,4 +1,4 @@
-/** What Tab offers in `kvorum shell`: commands, flags, and keys that are in the store. */
+/** Tab completion in `kvorum shell`: commands, flags and keys from the store. */
 
 import { isUtf8 } from 'node:buffer';
 import type { Client } from '../../../include/client.ts';
@@ -7,13 +7,13 @@ import { CommandError } from '../line/errors.ts';
 import { type CommandWords, completeWords, plainWords, takesValue } from '../line/next-words.ts';
 import { cutWords } from '../line/shell-words.ts';
 
-/** Most keys that one Tab offers: what a screen shows. */
+/** Maximum number of keys offered per Tab: about one screenful. */
 export const COMPLETED_KEYS_MAX = 100;
 
-/** A Tab that is not answered in this time offers nothing: who types does not wait. */
+/** Timeout of the key lookup. After it nothing is offered, so typing is not held up. */
 const COMPLETE_TIMEOUT_MS = 1_000;
 
-/** The commands whose arguments are keys, and how many of them are. */
+/** Commands that take keys, with the number of leading arguments that are keys. */
 const KEY_ARGUMENTS: ReadonlyMap<string, number> = new Map([
   ['put', 1],
   ['get', 2],
@@ -22,13 +22,13 @@ const KEY_ARGUMENTS: ReadonlyMap<string, number> = new Map([
   ['history', 1],
 ]);
 
-/** What readline asks of a completer: the candidates, and the text that they replace. */
+/** A readline completer's result: the candidates and the text that they replace. */
 export type Completion = [candidates: string[], replaced: string];
 
 /**
- * Completes the last word of a line. Never rejects: where nothing is found, nothing is offered.
+ * Completes the last word of a line. If the line is invalid or a lookup fails, offers nothing.
  *
- * @param commands what a line of the shell may begin with
+ * @param commands the commands available in the shell
  */
 export async function completeLine(
   line: string,
@@ -44,7 +44,7 @@ export async function completeLine(
       return [found.map((word) => `${word} `), last];
     }
     const typed = escapeWord(last);
-    // A word in quotes is left as it is: what is offered is written without.
+    // Do not complete a quoted word, because candidates are escaped instead of quoted.
     return line.endsWith(typed) ? [await completeKey(last, client), typed] : [[], line];
   } catch (failure) {
     if (!(failure instanceof CommandError)) throw failure;
@@ -57,18 +57,18 @@ function isKeyNext(before: readonly string[], last: string, commands: CommandWor
   const [command = ''] = plainWords(before, commands);
   const keysMax = KEY_ARGUMENTS.get(command);
   if (keysMax === undefined) return false;
-  // Its own flags alone: --prefix has a value in export and none in get.
+  // Use only this command's flags: --prefix takes a value in export but not in get.
   const own = new Map([[command, commands.get(command) ?? {}]]);
   if (takesValue(before.at(-1), own)) return false;
   return plainWords(before, own).length <= keysMax;
 }
 
-/** The keys that begin so, as they are typed. */
+/** Returns the keys that start with `start`, escaped for the command line. */
 async function completeKey(start: string, client: Client): Promise<string[]> {
   const keys = await findKeys(start, client);
   const found = keys.slice(0, COMPLETED_KEYS_MAX).filter(isTypeable);
   const candidates = found.map((key) => `${escapeWord(key.toString())} `);
-  // One that ends where the typed word does: readline goes no further than all candidates do.
+  // The list is truncated: add a candidate that keeps readline from extending the common prefix.
   if (keys.length > COMPLETED_KEYS_MAX) candidates.push(`${escapeWord(start)}…`);
   return candidates;
 }
@@ -85,16 +85,16 @@ async function findKeys(start: string, client: Client): Promise<readonly Buffer[
     });
     return kvs.map(({ key }) => key);
   } catch {
-    return []; // a command that runs says what is wrong
+    return []; // running a command will report the error
   }
 }
 
-/** Whether a key can be a word of a line: one that begins with a dash is taken for a flag. */
+/** Returns true if a key can be typed as an argument. A leading dash would make it a flag. */
 function isTypeable(key: Buffer): boolean {
   return isUtf8(key) && key[0] !== 0x2d && !/\p{Cc}/u.test(key.toString());
 }
 
-/** A word as it is typed outside of quotes; `cutWords` gives it back. */
+/** Escapes a word for use outside quotes. `cutWords` reverses it. */
 function escapeWord(word: string): string {
   return word.replace(/[\s'"\\]|^#/gu, '\\$&');
 }
