@@ -1,4 +1,4 @@
-/** A backup of etcd: its database, and the SHA-256 of it behind. */
+/** Reads an etcd snapshot: the bbolt database followed by its SHA-256. */
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -15,11 +15,11 @@ import type { OnRead, SnapshotSource } from './snapshot-source.ts';
 /** Bytes read at once. */
 const READ_BYTES = 1024 * 1024;
 
-/** A database ends with a page, and a checksum may follow. */
+/** The database is a multiple of this size, so a remainder reveals an appended checksum. */
 const SECTOR_BYTES = 512;
 const HASH_BYTES = 32;
 
-/** Checks a file. @throws KvorumError, and what the file system throws */
+/** Opens an etcd snapshot and verifies its checksum. @throws KvorumError, file system errors */
 export async function openEtcdSnapshot(
   path: string,
   onRead: OnRead,
@@ -43,17 +43,17 @@ export async function openEtcdSnapshot(
   return { sha256, fill: (tell) => (map, directory) => adoptFile(map, path, directory, tell) };
 }
 
-/** What a file holds, as etcdctl says it. */
+/** Returns the status of an etcd snapshot, as `etcdctl snapshot status` reports it. */
 export function surveyEtcdFile(path: string): Promise<SnapshotStatus> {
   return withFile(path, (file) => surveyDatabase(new BoltReader(file)));
 }
 
-/** The hash of the history of its keys up to a revision, as etcd's members compare it. */
+/** Computes etcd's HashKV of a snapshot's key history up to a revision. */
 export function hashEtcdFile(path: string, revision: number): Promise<EtcdHash> {
   return withFile(path, (file) => hashKv(() => new BoltReader(file), revision));
 }
 
-/** How long the database is, and the checksum behind it if there is one. */
+/** Returns the database size and the trailing checksum, if there is one. */
 function readHash({ sizeBytes, read }: ByteSource) {
   if (sizeBytes % SECTOR_BYTES !== HASH_BYTES) return { sizeBytes, expected: undefined };
   const databaseBytes = sizeBytes - HASH_BYTES;

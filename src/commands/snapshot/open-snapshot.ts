@@ -1,4 +1,4 @@
-/** A snapshot file, of kvorum or of etcd, checked before anything is done with it. */
+/** Opens and verifies a snapshot file in kvorum's or etcd's format. */
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -22,15 +22,15 @@ import type { OnRead, SnapshotSource } from './snapshot-source.ts';
 /** Bytes read at once. */
 const READ_BYTES = 1024 * 1024;
 
-/** Where bbolt, etcd's database, has its magic, and what it is. */
+/** Offset and value of the magic number of bbolt, etcd's database. */
 const BBOLT_MAGIC_OFFSET = 16;
 const BBOLT_MAGIC = 0xed0c_daed;
 
 /**
- * Opens a file to restore it.
+ * Opens and verifies a snapshot for a restore.
  *
- * @param skipsHash takes a database of etcd that has no checksum, as a copy of its file has none
- * @throws CommandError: the file, and what is wrong with it
+ * @param skipsHash accepts an etcd database without a checksum, such as a copy of its db file
+ * @throws CommandError naming the file and the problem
  */
 export function openSnapshot(
   path: string,
@@ -53,7 +53,7 @@ export function openSnapshot(
   });
 }
 
-/** Reads a file from end to end. @throws CommandError: the file, and what is wrong with it */
+/** Reads a whole snapshot and returns its status. @throws CommandError if the file is invalid */
 export function readSnapshotStatus(path: string): Promise<SnapshotStatus> {
   return naming(path, async () => {
     if (await isEtcdFile(path)) {
@@ -66,7 +66,7 @@ export function readSnapshotStatus(path: string): Promise<SnapshotStatus> {
   });
 }
 
-/** Hashes the history of keys in a file of etcd. @throws CommandError: what is wrong with it */
+/** Hashes the key history of an etcd snapshot. @throws CommandError if the file is invalid */
 export function readSnapshotHash(path: string, revision: number): Promise<EtcdHash> {
   return naming(path, async () => {
     if (!(await isEtcdFile(path))) {
@@ -77,7 +77,7 @@ export function readSnapshotHash(path: string, revision: number): Promise<EtcdHa
   });
 }
 
-/** Says which file it is that something is wrong with. */
+/** Runs `read` and rethrows file and format errors as a CommandError that names the file. */
 async function naming<T>(path: string, read: () => Promise<T>): Promise<T> {
   try {
     return await read();
@@ -116,7 +116,7 @@ async function checkSnapshot(path: string, onRead: OnRead) {
   return { sizeBytes, sha256, streamEnd, facts };
 }
 
-/** What the file says at its two ends. */
+/** Reads and validates the snapshot's header and trailer. */
 async function readEnds(path: string) {
   const file = await open(path, 'r');
   try {
@@ -139,7 +139,7 @@ async function readAt(file: FileHandle, offset: number, sizeBytes: number): Prom
   return buffer.subarray(0, bytesRead);
 }
 
-/** The bytes from `start` up to `end`. */
+/** Streams the file's bytes from `start` up to but excluding `end`. */
 function readPart(path: string, start: number, end: number): AsyncIterable<Buffer> {
   return createReadStream(path, { start, end: end - 1, highWaterMark: READ_BYTES });
 }

@@ -1,4 +1,4 @@
-/** `kvorum snapshot restore FILE`: the data directory of a member of a new cluster. */
+/** `kvorum snapshot restore FILE`: creates the data directory for a member of a new cluster. */
 
 import type { ClusterConfig, NodeConfig } from '../../../include/node.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
@@ -12,16 +12,16 @@ import { type FlagReader, flagReader, readDataDir, readNodeId } from '../server/
 import { ProgressLine, progressBar } from '../terminal/progress-line.ts';
 import { openSnapshot } from './open-snapshot.ts';
 
-/** The flags as yargs reads them. */
+/** The parsed flags of `snapshot restore`. */
 export type RestoreArguments = {
   readonly bumpRevision: number;
   readonly marksCompacted: boolean;
-  /** All of them. */
+  /** All flags, as yargs parsed them. */
   readonly argv: Readonly<Record<string, unknown>>;
 };
 
 /**
- * Restores a snapshot. Nothing is written before the file is known to be whole.
+ * Restores a snapshot. Nothing is written until the file has been verified.
  *
  * @throws CommandError, NodeFault, StoreError (as rejection)
  */

@@ -1,7 +1,7 @@
 /**
- * `kvorum snapshot save FILE`: the state of one node, as a file.
+ * `kvorum snapshot save FILE`: saves one node's state to a file.
  *
- * Written as FILE.part, synced, then renamed: under its own name there is a whole file or none.
+ * The data is written to FILE.part, synced and then renamed, so FILE is either complete or absent.
  */
 
 import { constants, type FileHandle, open, rename, rm } from 'node:fs/promises';
@@ -15,12 +15,13 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 import { releasingWhenInterrupted } from '../line/interrupts.ts';
 import { Progress, ProgressLine, progressBar } from '../terminal/progress-line.ts';
 
-/** The owner alone: a snapshot holds every value. */
+/** Owner-only access, because a snapshot holds every value. */
 const FILE_MODE = 0o600;
 
 /**
- * Saves a snapshot of the one node that the client has an endpoint of.
- * @param format whose file it is: kvorum's has all, etcd's what etcd knows
+ * Saves a snapshot of the node at the client's only endpoint.
+ *
+ * @param format kvorum's format holds everything; etcd's omits what etcd does not support
  */
 export async function saveSnapshot(
   context: CommandContext,

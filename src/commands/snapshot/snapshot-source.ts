@@ -1,13 +1,13 @@
-/** What a snapshot file is to who restores it, whoever has saved it. */
+/** The interface through which a restore reads a snapshot of either format. */
 
 import type { FillStore } from '../../kvstore/snapshots/restore.ts';
 
-/** Is told how many bytes of how many were read. */
+/** Progress callback: the bytes read so far and the total. */
 export type OnRead = (doneBytes: number, sizeBytes: number) => void;
 
-/** A snapshot that is whole. */
+/** A verified snapshot. */
 export type SnapshotSource = {
   readonly sha256: Buffer;
-  /** Reads it anew, into a store. */
+  /** Returns a function that reads the snapshot again and loads it into a store. */
   readonly fill: (onRead: OnRead) => FillStore;
 };
