@@ -1,7 +1,4 @@
-/**
- * The words of all commands, with their flags: what completion offers, and what a mistyped word is
- * held to.
- */
+/** The names and flags of all commands, for Tab completion and "did you mean" suggestions. */
 
 import { CERT_INIT_FLAGS, CERT_ISSUE_FLAGS, CERT_RENEW_FLAGS, CERT_SHOW_FLAGS } from '../cert.ts';
 import { CHECK_FLAGS, CHECK_PERF_FLAGS } from '../check.ts';
@@ -45,7 +42,7 @@ import { WATCH_FLAGS } from '../watch.ts';
 
 const NO_FLAGS: Flags = {};
 
-/** The commands that `kvorum shell` runs, and its own words. */
+/** The commands available in `kvorum shell`, including its built-ins. */
 export const SHELL_COMMANDS: CommandWords = new Map<string, Flags>([
   ['help', NO_FLAGS],
   ['exit', NO_FLAGS],
@@ -140,7 +137,7 @@ export const SHELL_COMMANDS: CommandWords = new Map<string, Flags>([
   ['version', NO_FLAGS],
 ]);
 
-/** The commands behind `kvorum`. */
+/** The commands of the `kvorum` program. */
 export const PROGRAM_COMMANDS: CommandWords = new Map([
   ...[...SHELL_COMMANDS].filter(([word]) => word !== 'exit'),
   ['shell', NO_FLAGS],
@@ -152,5 +149,5 @@ export const PROGRAM_COMMANDS: CommandWords = new Map([
   ...[...COMPLETION_SCRIPTS.keys()].map((shell) => [`completion ${shell}`, NO_FLAGS] as const),
 ]);
 
-/** Both, for who is to know them and lies below the commands. */
+/** Both tables, for modules that this file imports and that therefore cannot import it. */
 export const KNOWN_WORDS: KnownWords = { shell: SHELL_COMMANDS, program: PROGRAM_COMMANDS };

@@ -1,6 +1,6 @@
 /**
- * The commands of the program. A command line loads the commands that it names and no others: what
- * a start costs is mostly what it loads.
+ * The table of commands. Only the commands that a command line names are imported, because module
+ * loading dominates start-up time.
  */
 
 import type { Argv } from 'yargs';
@@ -10,7 +10,7 @@ import { ETCD_WORD } from '../line/program-words.ts';
 /** Loads a command and adds it to a parser. */
 type AddCommand = (parser: Argv, context: CommandContext) => Promise<Argv>;
 
-/** The commands by their words, in the order of the help. */
+/** Command loaders by name, in the order of the help text. */
 const COMMANDS: ReadonlyMap<string, AddCommand> = new Map([
   ['put', async (to, context) => to.command((await import('../put.ts')).putCommand(context))],
   ['get', async (to, context) => to.command((await import('../get.ts')).getCommand(context))],
@@ -130,12 +130,12 @@ const COMMANDS: ReadonlyMap<string, AddCommand> = new Map([
   ],
 ]);
 
-/** Other words for a command. */
+/** Alternative command names. */
 const ALIASES: ReadonlyMap<string, string> = new Map([['compact', 'compaction']]);
 
 /**
- * Adds the commands that a line names to a parser: every word that could be one counts, since only
- * the parser knows which is a flag's value. A line that names none is about all of them.
+ * Adds the commands that a line names to the parser. Any word may name one, since only the parser
+ * knows which words are flag values. If the line names none, all commands are added.
  */
 export async function addCommands(
   parser: Argv,

@@ -1,4 +1,4 @@
-/** What is said of a command line that cannot be understood: what was meant, and where help is. */
+/** Explains an invalid command line with a "did you mean" suggestion and a pointer to the help. */
 
 import type { UsageError } from '../line/errors.ts';
 import { nearWord } from '../line/near-word.ts';
@@ -6,12 +6,12 @@ import { commandsBehind, flagsBehind, plainWords } from '../line/next-words.ts';
 import { unknownCommand } from '../line/subcommands.ts';
 import { PROGRAM_COMMANDS } from './command-words.ts';
 
-/** The lines for the error output, each with its end. */
+/** Returns the text for stderr, including the final line feed. */
 export function explainUsage(failure: UsageError, line: readonly string[]): string {
   const plain = plainWords(line, PROGRAM_COMMANDS);
   const start = plain.findIndex((word) => PROGRAM_COMMANDS.has(word));
   const [first] = plain;
-  // The flags of a command that is not there are unknown as well.
+  // If the command is unknown, report that instead of its unknown flags.
   const isCause = failure.unknown?.kind === 'flag' && start < 0 && first !== undefined;
   const { message, unknown } = isCause ? unknownCommand(first) : failure;
 
