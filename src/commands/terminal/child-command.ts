@@ -1,31 +1,31 @@
-/** Runs a command of the user's: for each event of a watch, or while a lock is held. */
+/** Runs a user's command as a child process, such as for a watch event or while holding a lock. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import type { Terminal } from './terminal.ts';
 
-/** What is run, and where. */
+/** The command to run and its environment. */
 export type ChildOptions = {
   /** The program and its arguments. */
   readonly words: readonly string[];
   readonly terminal: Terminal;
-  /** Variables besides those of the terminal. */
+  /** Variables added to the terminal's environment. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Whether it may read the terminal's input. */
+  /** Whether the child may read the terminal's stdin. */
   readonly input: 'inherit' | 'ignore';
-  /** Ends it with SIGTERM when it aborts. */
+  /** On abort, the child is sent SIGTERM. */
   readonly signal?: AbortSignal;
-  /** Signals to this process that it is given. */
+  /** Signals that this process forwards to the child. */
   readonly passedOn?: readonly NodeJS.Signals[];
 };
 
-/** How a command failed, in Go's words, and its exit code as a shell reports it. */
+/** A child's failure in Go's wording, with the exit code that a shell would report. */
 export type ChildFailure = { readonly text: string; readonly exitCode: number };
 
 /** Exit code of a shell for a program that cannot be run. */
 const EXIT_NOT_RUN = 127;
 
-/** Runs a command to its end; undefined when it exits with 0. */
+/** Runs a command to completion. Returns its failure, or undefined if it exits with 0. */
 export async function runChild(options: ChildOptions): Promise<ChildFailure | undefined> {
   const { words, terminal, signal, passedOn = [] } = options;
   await terminal.drained();

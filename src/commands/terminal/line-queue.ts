@@ -1,23 +1,20 @@
-/**
- * Lines that have been read, for whoever waits for the next one. A wait that is given up takes no
- * line with it.
- */
+/** A queue of input lines with asynchronous consumers. An aborted wait does not consume a line. */
 
 import { Ring } from '../../ring.ts';
 
-/** How the source of lines is told to wait; a source that cannot does nothing. */
+/** Flow control for the source of lines. A source that cannot pause passes no-ops. */
 export type LineFlow = { readonly pause: () => void; readonly resume: () => void };
 
 type Waiter = (line: string | undefined) => void;
 
-/** Lines in order, one consumer a line. */
+/** Delivers lines in order, each to one consumer. */
 export class LineQueue {
   readonly #lines: Ring<string> = new Ring();
   #waiters: Waiter[] = [];
   #hasEnded = false;
   readonly #flow: LineFlow;
 
-  /** @param flow paused while nobody waits for a line */
+  /** @param flow paused while no consumer is waiting */
   constructor(flow: LineFlow) {
     this.#flow = flow;
   }
@@ -30,16 +27,16 @@ export class LineQueue {
     if (this.#waiters.length === 0) this.#flow.pause();
   }
 
-  /** There are no more lines. */
+  /** Marks the end of the input. */
   end(): void {
     this.#hasEnded = true;
     for (const waiter of this.#waiters.splice(0)) waiter(undefined);
   }
 
   /**
-   * Takes the next line; undefined behind the last.
+   * Takes the next line, or returns undefined at the end of the input.
    *
-   * @throws the reason of `signal` when that aborts first
+   * @throws the reason of `signal` if it aborts first
    */
   next(signal?: AbortSignal): Promise<string | undefined> {
     return new Promise((resolve, reject) => {

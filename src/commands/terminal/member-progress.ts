@@ -1,4 +1,4 @@
-/** Shows how far members are that were added, until they vote: a bar that is drawn in place. */
+/** Shows the catch-up progress of newly added members until they become voters. */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client, Member } from '../../../include/client.ts';
@@ -11,7 +11,7 @@ import type { Terminal } from './terminal.ts';
 
 const LOOK_MS = 200;
 
-/** Waits until those of `ids` that are to vote do, or are gone. */
+/** Waits until the members in `ids` that are to become voters are promoted or removed. */
 export async function awaitVoters(
   client: Client,
   terminal: Terminal,
@@ -23,7 +23,7 @@ export async function awaitVoters(
   line.end();
 }
 
-/** Shows on a screen how far this member is, until it votes, stops or the cluster is silent. */
+/** On a TTY, shows this member's progress until it votes, is stopped or a request fails. */
 export async function showOwnJoining(
   client: Client,
   terminal: Terminal,
@@ -58,7 +58,7 @@ async function showJoining(
   }
 }
 
-/** How far a member is, as its leader sees it. */
+/** Describes a member's catch-up progress as the leader sees it. */
 export function describe({ id }: Member, leader: StatusReply | undefined): string {
   const who = `member ${hexId(id)}`;
   const peer = leader?.peers.find((one) => one.id === id);
@@ -70,7 +70,7 @@ export function describe({ id }: Member, leader: StatusReply | undefined): strin
   return `${who}: ${Math.max(0, leader.lastIndex - peer.matchIndex)} entries behind`;
 }
 
-/** The status of the leader; undefined while there is none. */
+/** Returns the leader's status, or undefined if there is no reachable leader. */
 async function leaderStatus(
   client: Client,
   members: readonly Member[],

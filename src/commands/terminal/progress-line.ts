@@ -1,28 +1,28 @@
-/** How far something is that takes its time: one line, drawn in place. */
+/** Progress display for long operations: one line that is redrawn in place. */
 
 import { formatByteSize } from '../../client/terminal/byte-size.ts';
 import { isScreen, type Terminal } from './terminal.ts';
 
-/** With rate and time left behind it a line fits into 80 columns. */
+/** Width of the bar. With the rate and the time left, the line fits in 80 columns. */
 const BAR_COLUMNS = 20;
 
-/** Between two drawings of a bar: more are not seen. */
+/** Minimum interval between redraws, in milliseconds. Faster updates would not be visible. */
 const DRAW_MS = 100;
 
-/** Writes an amount of what is counted: bytes, keys. */
+/** Formats an amount with its unit, such as bytes or keys. */
 export type Unit = (amount: number) => string;
 
-/** Counts keys. */
+/** Formats a number of keys. */
 export const KEYS: Unit = (count) => `${count} keys`;
 
-/** `[####      ] 45 % of 27 MB`. @param size about; less than done counts as done */
+/** Formats a bar: `[####      ] 45 % of 27 MB`. `size` may be an estimate; 100 % is the cap. */
 export function progressBar(done: number, size: number, unit: Unit = formatByteSize): string {
   const part = Math.min(1, done / Math.max(1, size));
   const bar = '#'.repeat(Math.round(part * BAR_COLUMNS)).padEnd(BAR_COLUMNS);
   return `[${bar}] ${Math.floor(part * 100)} % of ${unit(size)}`;
 }
 
-/** `27 MB/s`, and with a size `, 8 s left`: as fast as since the start. */
+/** Formats the average rate, `27 MB/s`, followed by `, 8 s left` if `size` is known. */
 export function paceText(done: number, elapsedMs: number, unit: Unit, size?: number): string {
   const perSecond = (done * 1_000) / Math.max(1, elapsedMs);
   const rate = `${unit(Math.round(perSecond))}/s`;
@@ -36,10 +36,10 @@ function timeText(seconds: number): string {
   return `${Math.ceil(seconds / 3_600)} h`;
 }
 
-/** A line of the error output: drawn over on a screen, else told when it changes. */
+/** A status line on stderr. It is redrawn in place on a TTY, and otherwise printed on change. */
 export class ProgressLine {
   readonly #terminal: Terminal;
-  /** Whether it is drawn over: not in a pipe, where each change would be a line. */
+  /** Whether the line is redrawn in place. In a pipe, each change becomes a new line. */
   readonly isOnScreen: boolean;
   #shown = '';
 
@@ -48,7 +48,7 @@ export class ProgressLine {
     this.isOnScreen = isScreen(terminal.errorOutput);
   }
 
-  /** Shows a text in place of the one before; what else is written goes over it. */
+  /** Replaces the previous text. On a TTY, other output overwrites the line. */
   show(text: string): void {
     if (text === this.#shown) return;
     const blank = ' '.repeat(Math.max(0, this.#shown.length - text.length));
@@ -56,18 +56,18 @@ export class ProgressLine {
     this.#shown = text;
   }
 
-  /** Takes the line away, for what is written next. */
+  /** Erases the line before other output is written. */
   clear(): void {
     if (this.isOnScreen) this.show('');
   }
 
-  /** Leaves the line as it is. */
+  /** Ends the line and leaves its text visible. */
   end(): void {
     if (this.isOnScreen && this.#shown !== '') this.#terminal.writeError('\n');
   }
 }
 
-/** Drawn on a screen only: the bar of something under way, its rate and time left. */
+/** A progress bar with rate and time left. It is drawn only on a TTY. */
 export class Progress {
   readonly #line: ProgressLine;
   readonly #startMs = performance.now();
@@ -77,7 +77,7 @@ export class Progress {
     this.#line = line;
   }
 
-  /** Says how far it is. @param size what all is; undefined when that is not known: no bar then */
+  /** Updates the display. If the total `size` is undefined, shows a count instead of a bar. */
   show(done: number, size: number | undefined, unit: Unit): void {
     const nowMs = performance.now();
     const isDone = done === size;

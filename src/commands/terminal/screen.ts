@@ -1,6 +1,6 @@
 /**
- * A view that is drawn over itself: on a terminal's second screen, which gives back what was there
- * before when the view ends.
+ * A full-screen view that is redrawn in place. It uses the terminal's alternate screen, so the
+ * previous content returns when the view closes.
  */
 
 import type { Writable } from 'node:stream';
@@ -12,10 +12,10 @@ const HOME = '\x1b[H';
 const ERASE_LINE = '\x1b[K';
 const ERASE_BELOW = '\x1b[J';
 
-/** The height where a terminal does not tell its own. */
+/** Height to assume if the terminal does not report one. */
 const ROWS_DEFAULT = 24;
 
-/** The screen of a terminal, taken by a view until `close`. */
+/** Holds the terminal's alternate screen until `close` is called. */
 export class Screen {
   readonly #terminal: Terminal;
   #drawing: (columns: number) => string = () => '';
@@ -27,13 +27,13 @@ export class Screen {
     terminal.output.on('resize', this.#onResize);
   }
 
-  /** Shows what is drawn for a width in place of the text before: what of it fits. */
+  /** Replaces the view with the text that `drawing` renders for the width, clipped to fit. */
   show(drawing: (columns: number) => string): void {
     this.#drawing = drawing;
     this.#draw();
   }
 
-  /** Gives the terminal back as it was. */
+  /** Restores the terminal. */
   close(): void {
     this.#terminal.output.off('resize', this.#onResize);
     this.#terminal.write(LEAVE);

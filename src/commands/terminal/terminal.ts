@@ -1,8 +1,8 @@
 /**
- * What a command reads and writes: the process's own streams, or a shell's or test's.
+ * A command's input and output: the process's own streams, or those of a shell or a test.
  *
- * Output is gathered, so that a million lines are not a million system calls; whoever runs a
- * command flushes behind it.
+ * Output is buffered, so that a million lines do not cost a million system calls. The code that
+ * runs a command flushes afterwards.
  */
 
 import { once } from 'node:events';
@@ -11,35 +11,35 @@ import { LineQueue } from './line-queue.ts';
 
 /** The streams and environment of a command. */
 export type Terminal = {
-  /** Adds to the standard output. */
+  /** Appends to the stdout buffer. */
   readonly write: (chunk: string | Buffer) => void;
-  /** Adds to the error output, behind what was written so far. */
+  /** Flushes stdout, then writes to stderr. */
   readonly writeError: (chunk: string | Buffer) => void;
   readonly flush: () => void;
-  /** Flushes, and waits while the output takes no more: what streams calls it now and then. */
+  /** Flushes and waits for stdout to drain. Streaming commands call it for backpressure. */
   readonly drained: () => Promise<void>;
   /**
-   * The next line of the input, without its end; undefined behind the last. Rejects with the reason
-   * of `signal` when that aborts first.
+   * Returns the next input line without its terminator, or undefined at the end of the input.
+   * Rejects with the reason of `signal` if it aborts first.
    */
   readonly nextLine: (signal?: AbortSignal) => Promise<string | undefined>;
-  /** The standard input; undefined where a command may not read it (a line of a shell). */
+  /** stdin; undefined if the command may not read it, as inside `kvorum shell`. */
   readonly input: Readable | undefined;
-  /** In a shell: the next line, which is neither shown nor remembered; empty behind the last. */
+  /** In a shell, reads a line without echo or history. Returns '' at the end of the input. */
   readonly hiddenLine?: () => Promise<string>;
   readonly output: Writable;
   readonly errorOutput: Writable;
-  /** Columns of the screen, for help texts. */
+  /** Terminal width, for help texts. */
   readonly columns: number;
   readonly environment: Readonly<Record<string, string | undefined>>;
 };
 
-/** Whether what is written to a stream is seen on a terminal. Known in the main thread only. */
+/** Returns true if a stream is a TTY. Only the main thread can tell. */
 export function isScreen(stream: Readable | Writable): boolean {
   return 'isTTY' in stream && stream.isTTY === true;
 }
 
-/** Whether a stream shows colours: on a terminal that has them, unless NO_COLOR (no-color.org). */
+/** Returns true if a stream is a colour TTY and NO_COLOR (no-color.org) is not set. */
 export function hasColours(
   stream: Writable,
   environment: Readonly<Record<string, string | undefined>>,
@@ -48,22 +48,22 @@ export function hasColours(
   return isScreen(stream) && refusal === '' && name !== 'dumb';
 }
 
-/** What lines of a log look like. */
+/** The format of log lines. */
 export type LogStyle = 'json' | 'plain' | 'coloured';
 
-/** What lines of a log on a stream of the main thread are to look like. */
+/** Chooses the log format for a stream of the main thread. */
 export function logStyleOf(output: Writable, { environment }: Terminal): LogStyle {
   if (!isScreen(output)) return 'json';
   return hasColours(output, environment) ? 'coloured' : 'plain';
 }
 
-/** Columns where none are told. */
+/** Width to assume if the terminal does not report one. */
 export const COLUMNS_DEFAULT = 80;
 
-/** Gathered bytes at which they are written. */
+/** Buffered output is flushed when it reaches this size. */
 const GATHER_BYTES = 64 * 1024;
 
-/** Makes a terminal on three streams. */
+/** Creates a terminal from stdin, stdout and stderr streams. */
 export function createTerminal(
   streams: { input: Readable | undefined; output: Writable; errorOutput: Writable },
   environment: Readonly<Record<string, string | undefined>>,
@@ -106,7 +106,7 @@ export function createTerminal(
   };
 }
 
-/** The same terminal with other variables. Its input is opened when it is asked for, as before. */
+/** Returns the terminal with a different environment. Its input is still opened lazily. */
 export function withEnvironment(
   terminal: Terminal,
   environment: Terminal['environment'],
@@ -114,7 +114,7 @@ export function withEnvironment(
   return Object.create(terminal, { environment: { value: environment, enumerable: true } });
 }
 
-/** A terminal may not tell its size, or tell none. */
+/** Returns the terminal's width, or the default if it reports none or 0. */
 function columnsOf(output: Writable): number {
   const columns = 'columns' in output ? Number(output.columns) : 0;
   return columns > 0 ? columns : COLUMNS_DEFAULT;
