@@ -1,13 +1,13 @@
-/** The lines of a stream, one after the other, each of bounded length. */
+/** Splits a stream into lines of bounded length. */
 
 import type { Readable } from 'node:stream';
 
 const LINE_FEED = 0x0a;
 
 /**
- * Cuts a stream into lines, without their line feeds; the last one need not have any.
+ * Yields a stream's lines without their line feeds. The last line need not end with one.
  *
- * @throws Error for a line that is too long, with its number
+ * @throws Error with the line number if a line is too long
  */
 export async function* readFileLines(
   stream: Readable,

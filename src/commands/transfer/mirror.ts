@@ -1,10 +1,9 @@
 /**
- * A mirror: the keys of a prefix in one cluster, and every change of them, written to another.
+ * Copies the keys under a prefix from one cluster to another, then replicates their changes.
  *
- * Changes are written in order, whole revisions together as far as a transaction takes them, so the
- * destination is always what the source was at some revision, once the first copy is done. Every
- * write is the state a key shall have: writing it twice does no harm, so what may or may not have
- * taken effect is simply written again.
+ * Changes are written in order, and a revision stays in one transaction if it fits. After the
+ * initial copy, the destination therefore matches the source at some revision. Every write sets a
+ * key's final state and is idempotent, so a write with an unknown outcome is simply retried.
  */
 
 import type { Client, Operation } from '../../../include/client.ts';
@@ -13,30 +12,30 @@ import { whenAborted } from '../line/interrupts.ts';
 import { persist } from './persist.ts';
 import { BATCH_BYTES, WriteBatch } from './write-batch.ts';
 
-/** What a mirror is made from. */
+/** The clusters and settings of a mirror. */
 export type MirrorOptions = {
   readonly source: Client;
   readonly destination: Client;
-  /** Which keys; empty for all. */
+  /** Prefix of the keys to mirror; empty for all keys. */
   readonly prefix: Buffer;
-  /** What takes the place of `prefix` in the destination. */
+  /** Replaces `prefix` in the destination's keys. */
   readonly destinationPrefix: Buffer;
-  /** The first revision to follow, without a copy before; 0 for a copy and all that comes after. */
+  /** First revision to replicate, without an initial copy. 0 copies first, then replicates. */
   readonly startRevision: number;
-  /** Most writes of one transaction. */
+  /** Maximum number of writes per transaction. */
   readonly operationsMax: number;
-  /** Told once of a trouble that is waited out, and of its end. */
+  /** Called once when a transient failure starts, and once when it ends. */
   readonly onTrouble: (text: string) => void;
 };
 
-/** A write, and what it adds to a transaction. */
+/** A write operation and its size. */
 type Write = {
   readonly key: Buffer;
   readonly sizeBytes: number;
   readonly operation: Operation;
 };
 
-/** A mirror at work. */
+/** Mirrors keys from a source cluster to a destination cluster. */
 export class Mirror {
   /** Keys written and deleted so far. */
   writtenCount = 0;
@@ -48,7 +47,7 @@ export class Mirror {
     this.#batch = this.#newBatch();
   }
 
-  /** Mirrors until `signal` aborts, whose reason it rejects with, or a cluster refuses. */
+  /** Runs until `signal` aborts, rejecting with its reason, or until a permanent error. */
   async run(signal: AbortSignal): Promise<void> {
     const { startRevision } = this.#options;
     const start =
@@ -58,7 +57,7 @@ export class Mirror {
     await this.#follow(start, signal);
   }
 
-  /** Writes every pair; returns the revision they are of. */
+  /** Copies all pairs and returns the revision at which they were read. */
   async #copy(signal: AbortSignal): Promise<number> {
     const { source, prefix } = this.#options;
     let revision = 0;
@@ -87,7 +86,7 @@ export class Mirror {
     signal.throwIfAborted();
   }
 
-  /** Adds writes of one revision; as many transactions as it takes. */
+  /** Adds one revision's writes, splitting them across transactions only if they do not fit. */
   async #add(writes: readonly Write[], signal: AbortSignal): Promise<void> {
     if (!this.#batch.fits(writes)) await this.#send(signal);
     for (const write of writes) {
@@ -135,7 +134,7 @@ export class Mirror {
   }
 }
 
-/** Events, cut where their revision changes. */
+/** Groups events by revision. */
 export function wholeRevisions(events: readonly WatchEvent[]): WatchEvent[][] {
   const revisions: WatchEvent[][] = [];
   let last = 0;

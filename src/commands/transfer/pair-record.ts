@@ -1,11 +1,11 @@
 /**
- * A pair as a line of JSON: what `kvorum export` writes and `kvorum import` reads.
+ * The JSON line format that `kvorum export` writes and `kvorum import` reads.
  *
  *   {"key":"app/a","value":"10"}
  *   {"key":"bin","value":{"base64":"/wA="},"lease":"00000000000004d2","ttl":60}
  *
- * Bytes that are UTF-8 are a string, others an object with their base64. A pair that hangs on a
- * lease has its id in hex and the seconds it was granted for.
+ * Valid UTF-8 is written as a string, and other bytes as an object with their base64. A pair that
+ * is attached to a lease also has the lease's id in hex and its granted TTL in seconds.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -13,7 +13,7 @@ import type { KeyValue } from '../../../include/kvstore.ts';
 import { printJson } from '../../client/terminal/json.ts';
 import { leaseName } from '../../client/terminal/printer.ts';
 
-/** The lease a pair hangs on. */
+/** The lease that a pair is attached to. */
 export type RecordLease = { readonly id: bigint; readonly ttlSeconds: number };
 
 /** A pair, as it is exported. */
@@ -29,16 +29,16 @@ const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$
 
 const NAMES: readonly string[] = ['key', 'value', 'lease', 'ttl'];
 
-/** Writes a pair, with its line feed. */
+/** Formats a pair as a JSON line, including its line feed. */
 export function writeRecord({ key, value }: KeyValue, lease: RecordLease | undefined): string {
   const held = lease && { lease: leaseName(lease.id), ttl: lease.ttlSeconds };
   return `${printJson({ key: bytesJson(key), value: bytesJson(value), ...held })}\n`;
 }
 
 /**
- * Reads a line.
+ * Parses one JSON line.
  *
- * @throws Error that says what was expected
+ * @throws Error stating what was expected
  */
 export function readRecord(line: string): PairRecord {
   let found: unknown;

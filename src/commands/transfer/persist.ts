@@ -1,28 +1,28 @@
-/** Patience with a cluster that does not serve. */
+/** Retries operations while a cluster is unavailable. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { KvorumError, Retry } from '../../../include/errors.ts';
 import { RegistryTrouble } from '../discovery/registry.ts';
 
-/** Milliseconds between attempts while a cluster does not serve. */
+/** Delay between retries, in milliseconds. */
 const RETRY_PAUSE_MS = 500;
 
-/** Whom it is about, and who hears of it. */
+/** Options for `persist`. */
 export type Patience = {
-  /** What the cluster is called. */
+  /** The cluster's name in messages. */
   readonly who: string;
   readonly signal: AbortSignal;
-  /** Told once of a trouble that is waited out, and of its end. */
+  /** Called once when a transient failure starts, and once when it ends. */
   readonly onTrouble: (text: string) => void;
 };
 
-/** Whether a failure may pass by itself: of kvorum's client, or of another API by HTTP. */
+/** Returns true if an error from kvorum's client or from an HTTP API is transient. */
 export function mayPass(error: unknown): error is Error {
   if (error instanceof RegistryTrouble) return true;
   return error instanceof KvorumError && error.retry !== Retry.Never;
 }
 
-/** Does something, again and again while a cluster does not serve. */
+/** Runs `attempt`, retrying transient failures until it succeeds or `signal` aborts. */
 export async function persist<T>(
   { who, signal, onTrouble }: Patience,
   attempt: () => Promise<T>,
@@ -36,7 +36,7 @@ export async function persist<T>(
     } catch (error) {
       if (!mayPass(error)) throw error;
       if (failedCount === 0) onTrouble(`${who} does not serve: ${error.message}`);
-      await wait(RETRY_PAUSE_MS, undefined, { signal }).catch(() => {}); // looked at above
+      await wait(RETRY_PAUSE_MS, undefined, { signal }).catch(() => {}); // the loop handles abort
     }
   }
 }

@@ -1,11 +1,11 @@
-/** Writes gathered into one transaction: as many as fit, no key twice. */
+/** Batches writes into one transaction, up to a size limit and with no duplicate keys. */
 
 import type { Client, Operation } from '../../../include/client.ts';
 
-/** How much one transaction takes. */
+/** Limits of one transaction. */
 export type BatchLimits = { readonly operationsMax: number; readonly bytesMax: number };
 
-/** Bytes of keys and values of a batch, unless a single pair has more: requests have 1.5 MiB. */
+/** Maximum key and value bytes per batch, unless one pair is larger. Requests allow 1.5 MiB. */
 export const BATCH_BYTES = 512 * 1024;
 
 /** Writes for one transaction. */
@@ -20,12 +20,12 @@ export class WriteBatch {
     this.#limits = limits;
   }
 
-  /** How many writes it has. */
+  /** The number of writes in the batch. */
   get count(): number {
     return this.#operations.length;
   }
 
-  /** Whether all of these can join. An empty batch takes any single write. */
+  /** Returns true if all these writes can be added. An empty batch accepts any single write. */
   fits(writes: readonly { readonly key: Buffer; readonly sizeBytes: number }[]): boolean {
     if (this.count === 0 && writes.length === 1) return true;
     const sizeBytes = writes.reduce((sum, each) => sum + each.sizeBytes, this.#sizeBytes);
@@ -36,20 +36,20 @@ export class WriteBatch {
     );
   }
 
-  /** Adds a write. The key's bytes are kept. */
+  /** Adds a write. The batch retains the key's buffer. */
   add(key: Buffer, sizeBytes: number, operation: Operation): void {
     this.keys.add(keyName(key));
     this.#operations.push(operation);
     this.#sizeBytes += sizeBytes;
   }
 
-  /** Writes them all, in one revision. */
+  /** Commits the batch as one revision. */
   async write(client: Client): Promise<void> {
     await client.txn({ then: this.#operations });
   }
 }
 
-/** A key as an element of `keys`. */
+/** Converts a key to the string form used in `WriteBatch.keys`. */
 export function keyName(key: Buffer): string {
   return key.toString('latin1');
 }
