@@ -1,14 +1,14 @@
 /**
- * A compare of a txn script, `target("key") op "value"`: what of a key, how, with what.
+ * Parses a comparison of a txn script: `target("key") op "value"`.
  *
- * Source: etcdctl 3.4 txn; leases as in 3.5, in hex.
+ * Source: etcdctl 3.4 txn; lease ids are hex, as in 3.5.
  */
 
 import type { CompareOperator, Condition } from '../../../include/client.ts';
 import { goUnquote } from '../../client/terminal/go-unquote.ts';
 import { parseInteger, parseLeaseId } from '../line/flag-values.ts';
 
-/** What of a key is compared. */
+/** The attribute of a key that is compared. */
 type Target = 'modRevision' | 'createRevision' | 'version' | 'value' | 'lease';
 
 const TARGETS: ReadonlyMap<string, Target> = new Map([
@@ -25,17 +25,17 @@ const TARGETS: ReadonlyMap<string, Target> = new Map([
 
 const OPERATORS: readonly CompareOperator[] = ['=', '!=', '<', '>'];
 
-/** A compare, or what is wrong with it. */
+/** A parsed comparison or a syntax error. */
 export type ReadCompare = { readonly condition: Condition } | Complaint;
 
-/** What is wrong with a line. */
+/** A syntax error in a line of a txn script. */
 export type Complaint = {
-  /** etcdctl's words for it. */
+  /** etcdctl's error message. */
   readonly text: string;
   readonly expected: string;
 };
 
-/** Reads a compare. */
+/** Parses one comparison line. */
 export function readCompare(line: string): ReadCompare {
   const malformed = (expected: string): Complaint => ({
     text: `malformed comparison: ${line}`,
@@ -69,7 +69,7 @@ export function readCompare(line: string): ReadCompare {
   return { text: `invalid txn compare request: ${line}`, expected: found };
 }
 
-/** The operand; or, in words, what it should have been. */
+/** Parses the operand. On error, returns a description of what was expected. */
 function readOperand(target: Target, bytes: Buffer): Partial<Condition> | string {
   if (target === 'value') return { value: bytes };
   const text = bytes.toString();

@@ -1,5 +1,5 @@
 /**
- * An operation of a txn script: the line of a get, put or del command with its own flags.
+ * Parses an operation of a txn script: a get, put or del command line with its own flags.
  *
  * Source: etcdctl 3.4 txn.
  */
@@ -16,9 +16,9 @@ import { GET_FLAGS, readRange } from '../operations/range.ts';
 import type { Complaint } from './compare.ts';
 
 /**
- * Reads an operation.
+ * Parses one operation line.
  *
- * @throws CommandError of the command named, for arguments that it would refuse as well
+ * @throws CommandError for arguments that the standalone command would also reject
  */
 export function readOperation(
   line: string,
@@ -72,7 +72,7 @@ function operationOf(
   }
 }
 
-/** A flag is unknown or without its value. */
+/** A flag is unknown or lacks its value. */
 class FlagError extends CommandError {
   constructor(text: string) {
     super(ExitCode.BadInput, text);

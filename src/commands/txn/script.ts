@@ -1,7 +1,6 @@
 /**
- * A txn script: compares, a blank line, the operations of success, a blank line, those of failure,
- * a blank line. What is wrong in it is told in etcdctl's words, with the line's number and what was
- * expected there.
+ * Parses a txn script: comparisons, success operations and failure operations, each section ended
+ * by a blank line. Errors use etcdctl's wording and add the line number and what was expected.
  *
  * Source: etcdctl 3.4 txn.
  */
@@ -11,19 +10,19 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 import { type Complaint, readCompare } from './compare.ts';
 import { readOperation } from './operation.ts';
 
-/** Where a script comes from. */
+/** The input of a txn script and how to read it. */
 export type ScriptSource = {
-  /** The next line, without its end; undefined at the end of the input. */
+  /** Returns the next line without its terminator, or undefined at the end of the input. */
   readonly nextLine: () => Promise<string | undefined>;
   /** Whether boolean flags are read as etcdctl reads them; false if omitted. */
   readonly isEtcdctl?: boolean;
-  /** Told before each part what is to be typed; nobody when left out. */
+  /** Prints the prompt before each section. There are no prompts if omitted. */
   readonly prompt?: (text: string) => void;
-  /** What becomes of the lines behind one that is refused: skipped, where they would run alone. */
+  /** What to do with the lines after an invalid one. Use `skip` if they would run as commands. */
   readonly rest: 'leave' | 'skip';
 };
 
-/** Parts of a script, each ended by a blank line. */
+/** Number of sections in a script, each ended by a blank line. */
 const PART_COUNT = 3;
 
 /** Prompts, as etcdctl has them. */
@@ -34,9 +33,9 @@ const PROMPTS = {
 } as const;
 
 /**
- * Reads a transaction.
+ * Reads a transaction from a script.
  *
- * @throws CommandError BadInput; with the code of get, put or del for what these would refuse
+ * @throws CommandError BadInput, or the error of get, put or del for arguments that they reject
  */
 export async function readTransaction(source: ScriptSource): Promise<Transaction> {
   const { nextLine, prompt, rest, isEtcdctl = false } = source;
@@ -81,7 +80,7 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
   };
 }
 
-/** Reads to the end of so many parts. */
+/** Discards input until `count` sections have ended. */
 async function skipParts(nextLine: ScriptSource['nextLine'], count: number): Promise<void> {
   for (let left = count; left > 0; ) {
     const line = await nextLine();
@@ -97,7 +96,7 @@ function acceptLine<T>(line: string, lineNumber: number, read: (line: string) =>
   throw new CommandError(ExitCode.BadInput, why);
 }
 
-/** What a command refuses keeps its code and text, and says which line it is about. */
+/** Runs `read` and appends the line to a CommandError's message, keeping its exit code. */
 function explainRefusal<T>(line: string, lineNumber: number, read: () => T): T {
   try {
     return read();
