@@ -1,4 +1,4 @@
-/** What commands about the tree of v2 print: the three formats of v2's etcdctl, to the letter. */
+/** Prints v2 responses in exactly the three output formats of etcdctl v2. */
 
 import type { V2Event, V2Node } from '../../../include/kvstore.ts';
 import type { V2Reply } from '../../../include/rpc.ts';
@@ -6,18 +6,18 @@ import { type Json, printJson, showTime, unlessEmpty } from '../../client/termin
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
-/** Formats of an answer. */
+/** The output formats of the v2 commands. */
 export const V2_FORMATS = ['simple', 'extended', 'json'] as const;
 /** One of V2_FORMATS. */
 export type V2Format = (typeof V2_FORMATS)[number];
 
-/** An answer that has an event. */
+/** A v2 event with the index from its response. */
 export type V2Told = V2Event & { readonly index: number };
 
-/** Exit code for what the cluster has refused (v2's etcdctl). */
+/** Exit code for a request that the cluster rejected, as in etcdctl v2. */
 export const EXIT_REFUSED = 4;
 
-/** etcd's words for what the tree refuses. */
+/** etcd's messages for the v2 error codes. */
 const REFUSALS: ReadonlyMap<number, string> = new Map([
   [100, 'Key not found'],
   [101, 'Compare failed'],
@@ -30,19 +30,19 @@ const REFUSALS: ReadonlyMap<number, string> = new Map([
   [401, 'The event in requested index is outdated and cleared'],
 ]);
 
-/** Reads the format that is asked for. @throws CommandError */
+/** Parses the output format. @throws CommandError */
 export function readFormat(text: string): V2Format {
   const format = V2_FORMATS.find((each) => each === text);
   if (format !== undefined) return format;
   throw new CommandError(ExitCode.BadFeature, `Unsupported output format: ${text}`);
 }
 
-/** A complaint as v2's etcdctl writes it, with a blank more than others. */
+/** Builds an error in the style of etcdctl v2, which has an extra leading space. */
 export function complaint(text: string, exitCode: ExitCode = ExitCode.Error): CommandError {
   return new CommandError(exitCode, ` ${text}`);
 }
 
-/** The event of an answer. @throws CommandError for a refusal */
+/** Returns the event of a response. @throws CommandError if the response is an error */
 export function eventOf({ refusal, index, events }: V2Reply): V2Told {
   if (refusal !== undefined) {
     const { errorCode, cause } = refusal;
@@ -53,7 +53,7 @@ export function eventOf({ refusal, index, events }: V2Reply): V2Told {
   throw complaint('the node has answered with nothing', EXIT_REFUSED);
 }
 
-/** Prints an answer about a key. */
+/** Prints the response for a key. */
 export function printTold(write: Terminal['write'], format: V2Format, told: V2Told): void {
   const { action, node, prevNode, index, timeMs } = told;
   const isGone = action === 'delete';
@@ -80,7 +80,7 @@ export function printTold(write: Terminal['write'], format: V2Format, told: V2To
   print('', node.value);
 }
 
-/** Prints the names in a directory, and what is below them as far as it is told. */
+/** Prints the names in a directory, recursing as deep as the response goes. */
 export function printNames(
   write: Terminal['write'],
   node: V2Node,
@@ -97,7 +97,7 @@ export function printNames(
   }
 }
 
-/** A node as etcd's Go client writes it: not as the server does. */
+/** Converts a node to the JSON of etcd's Go client, which differs from the server's. */
 function nodeJson(node: V2Node, timeMs: number): Json {
   const { key, isDirectory, value = '', nodes = [], createdIndex, modifiedIndex } = node;
   return {

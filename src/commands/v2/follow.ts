@@ -1,4 +1,4 @@
-/** `kvorum v2 watch` and `exec-watch`: changes as they happen. */
+/** `kvorum v2 watch` and `exec-watch`: follow changes to v2 keys. */
 
 import type { CommandContext } from '../line/context.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
@@ -6,7 +6,7 @@ import { runChild } from '../terminal/child-command.ts';
 import { complaint, eventOf, printTold, type V2Told } from './answers.ts';
 import { numberOf, readKey, type V2Line } from './requests.ts';
 
-/** Prints the next change of a key, or all that come. @throws CommandError */
+/** Prints the next change of a key or, with --forever, every change. @throws CommandError */
 export async function watchKey(line: V2Line, context: CommandContext): Promise<void> {
   const { terminal, argv, format } = line;
   await untilInterrupted(context, async (signal) => {
@@ -43,7 +43,7 @@ export async function runForChanges(line: V2Line, context: CommandContext): Prom
   });
 }
 
-/** Each event in its turn, with what the node said of the tree when it told of it. */
+/** Yields a key's events in order, each with the index from its response. */
 async function* follow(line: V2Line, signal: AbortSignal): AsyncGenerator<V2Told> {
   const { client, argv } = line;
   const key = readKey(line);

@@ -1,4 +1,4 @@
-/** What each command about the tree of v2 asks for, and what it prints. */
+/** Sends the request for each one-shot v2 command and prints the response. */
 
 import type { Client } from '../../../include/client.ts';
 import type { V2Reply } from '../../../include/rpc.ts';
@@ -9,7 +9,7 @@ import type { Terminal } from '../terminal/terminal.ts';
 import { complaint, eventOf, printNames, printTold, type V2Format } from './answers.ts';
 import type { V2Command } from './words.ts';
 
-/** A command line about the tree. */
+/** A parsed v2 command line with its client and terminal. */
 export type V2Line = {
   readonly args: readonly string[];
   readonly argv: Readonly<Record<string, unknown>>;
@@ -18,10 +18,10 @@ export type V2Line = {
   readonly terminal: Terminal;
 };
 
-/** Those that ask once. */
+/** The v2 commands that send a single request. */
 export type V2Request = Exclude<V2Command, 'watch' | 'exec-watch'>;
 
-/** Runs a command that asks once. @throws CommandError */
+/** Runs a single-request v2 command. @throws CommandError */
 export async function runRequest(command: V2Request, line: V2Line): Promise<void> {
   const { terminal, format, argv } = line;
   const told = eventOf(await ask(command, line));
@@ -33,7 +33,7 @@ export async function runRequest(command: V2Request, line: V2Line): Promise<void
     terminal.writeError(`${node.key}: is a directory\n`);
     throw new ReportedFailure(ExitCode.Error);
   }
-  // Who makes or removes a directory in a script does not want to read about it.
+  // In the simple format, directory changes print nothing, which suits scripts.
   if (node.isDirectory && format === 'simple') return;
   printTold(terminal.write, format, told);
 }
@@ -73,14 +73,14 @@ async function ask(command: V2Request, line: V2Line): Promise<V2Reply> {
   }
 }
 
-/** The key of a line. @throws CommandError */
+/** Returns the key argument. @throws CommandError */
 export function readKey({ args }: Pick<V2Line, 'args'>): string {
   const [key = ''] = args;
   if (key !== '') return key;
   throw complaint('key required');
 }
 
-/** The value of a line, or of the input if that has one. */
+/** Returns the value argument or, if there is none, reads it from stdin. */
 async function readValue({ args, terminal }: V2Line): Promise<Buffer> {
   const [, value] = args;
   if (value !== undefined) return textToBytes(value);
@@ -91,7 +91,7 @@ async function readValue({ args, terminal }: V2Line): Promise<Buffer> {
   return read;
 }
 
-/** The number that a flag has; undefined for none, and for 0. */
+/** Returns a flag's integer value, or undefined if it is unset or not positive. */
 export function numberOf(flags: V2Line['argv'], name: string): number | undefined {
   const text = flags[name];
   const number = typeof text === 'string' ? integerFlag(name)(text) : 0;
@@ -103,7 +103,7 @@ function timeToLive(flags: V2Line['argv']): { readonly ttlSeconds?: number } {
   return ttlSeconds === undefined ? {} : { ttlSeconds };
 }
 
-/** What must have been there. @param prefix of the flags: `swap-with-value`, `with-value` */
+/** Reads the compare-and-swap conditions from `--swap-with-*` or `--with-*`, by `prefix`. */
 function swap(flags: V2Line['argv'], prefix: '' | 'swap-') {
   const value = flags[`${prefix}with-value`];
   const prevIndex = numberOf(flags, `${prefix}with-index`);

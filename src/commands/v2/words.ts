@@ -1,8 +1,8 @@
-/** The commands behind `kvorum v2`: their words, flags and help, those of v2's etcdctl. */
+/** The names, flags and help texts of the `kvorum v2` subcommands, which follow etcdctl v2. */
 
 import type { Flags } from '../line/settings.ts';
 
-/** For all of them. */
+/** Flags shared by all v2 subcommands. */
 export const V2_FLAGS = {
   output: {
     alias: 'o',
@@ -36,10 +36,10 @@ const WATCH = {
   recursive: { alias: 'r', type: 'boolean', describe: 'also what happens below it' },
 } as const satisfies Flags;
 
-/** A command's place in the help. */
+/** A v2 subcommand's usage, description and flags. */
 export type V2Word = { readonly usage: string; readonly describe: string; readonly flags: Flags };
 
-/** The commands by their words, in the order of the help. */
+/** The v2 subcommands by name, in the order of the help text. */
 export const V2_WORDS = {
   get: { usage: '<key>', describe: 'print the value of a key', flags: READ },
   set: {
@@ -112,5 +112,5 @@ export const V2_WORDS = {
     flags: WATCH,
   },
 } as const satisfies Readonly<Record<string, V2Word>>;
-/** A word of V2_WORDS. */
+/** The name of a v2 subcommand. */
 export type V2Command = keyof typeof V2_WORDS;
