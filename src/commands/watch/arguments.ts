@@ -1,5 +1,5 @@
 /**
- * What a watch command asks for: key, range end, a command behind `--`, flags.
+ * Parses the arguments of a watch: key, range end, flags and a command after `--`.
  *
  * Source: etcdctl 3.4 watch.
  */
@@ -20,7 +20,7 @@ export const WATCH_LINE_FLAGS = {
   'progress-notify': { type: 'boolean', describe: 'print a note now and then while all is quiet' },
 } as const satisfies Flags;
 
-/** What is to be watched. */
+/** A parsed watch request. */
 export type WatchWanted = {
   readonly key: Buffer;
   readonly options: WatchOptions;
@@ -31,11 +31,11 @@ export type WatchWanted = {
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof WATCH_LINE_FLAGS>>;
 
 /**
- * Reads what is to be watched.
+ * Parses a watch request.
  *
- * @param environment holds the key when no argument does: ETCDCTL_WATCH_KEY, or KVORUM_WATCH_KEY,
- *   and the range's end likewise
- * @throws CommandError with etcdctl's texts
+ * @param environment supplies the key if no argument does: ETCDCTL_WATCH_KEY or KVORUM_WATCH_KEY,
+ *   and likewise the range end
+ * @throws CommandError with etcdctl's wording
  */
 export function readWatch(
   argv: Argv,

@@ -1,6 +1,6 @@
 /**
- * `watch -i`: watches and requests for progress, line by line. A line that makes no sense is told
- * and skipped; the end of the input ends them all.
+ * `watch -i`: reads watch and progress requests line by line. An invalid line is reported and
+ * skipped. The end of the input closes all watches.
  *
  * Source: etcdctl 3.4 watch -i.
  */
@@ -13,7 +13,7 @@ import { parseInnerCommand } from '../line/inner-command.ts';
 import { readWatch, WATCH_LINE_FLAGS, type WatchWanted } from './arguments.ts';
 import { printWatch } from './print.ts';
 
-/** What a line asks for. */
+/** A parsed input line. */
 type LineRequest =
   | { readonly kind: 'watch'; readonly wanted: WatchWanted }
   | { readonly kind: 'progress' }
@@ -33,7 +33,7 @@ export async function watchLines(
     watchers.push(watcher);
     const printed = printWatch(context, invocation, watcher, command);
     printed.catch((error: unknown) => failed.abort(error));
-    await watcher.created.catch(() => {}); // printWatch is told of it as well
+    await watcher.created.catch(() => {}); // printWatch gets the same error
   };
 
   try {
@@ -53,9 +53,9 @@ export async function watchLines(
   }
 }
 
-/** The answers come in the flow of events. */
+/** Requests progress notifications, which arrive in each watcher's event stream. */
 function askProgress(watchers: readonly Watcher[]): void {
-  for (const watcher of watchers) watcher.progress().catch(() => {}); // its iteration is told
+  for (const watcher of watchers) watcher.progress().catch(() => {}); // reported by its iterator
 }
 
 function readLine(line: string, { terminal, isEtcdctl = false }: CommandContext): LineRequest {

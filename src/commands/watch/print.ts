@@ -1,4 +1,4 @@
-/** Prints what a watch tells, and runs a command for each event. */
+/** Prints a watch's responses and runs a command for each event. */
 
 import { WatchError, type Watcher } from '../../../include/client.ts';
 import { ERRORS, ErrorCode } from '../../../include/errors.ts';
@@ -9,14 +9,14 @@ import type { CommandContext, Invocation } from '../line/context.ts';
 import { ExitCode, ReportedFailure } from '../line/errors.ts';
 import { runChild } from '../terminal/child-command.ts';
 
-/** How a watch ended: by its user's wish, or by a node. */
+/** How a watch ended: closed by the user, or cancelled by the server. */
 export type WatchEnding = 'closed' | 'cancelled';
 
 /**
- * Prints what a watch tells until it ends.
+ * Prints a watch's responses until it ends.
  *
  * @param command run for each event; empty for none
- * @throws ReportedFailure when the command fails
+ * @throws ReportedFailure if the command fails
  */
 export async function printWatch(
   { terminal }: CommandContext,
