@@ -1,4 +1,4 @@
-/** `kvorum alarm list|disarm`: what is wrong with members, and that it was seen to. */
+/** `kvorum alarm list|disarm`: lists and clears the alarms that members have raised. */
 
 import type { Argv, CommandModule } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
@@ -6,7 +6,7 @@ import { type CommandContext, openInvocation } from './line/context.ts';
 import { refuseArguments } from './line/errors.ts';
 import { refuseSubcommand } from './line/subcommands.ts';
 
-/** Makes the command. */
+/** Creates the `kvorum alarm` command. */
 export function alarmCommand(context: CommandContext): CommandModule {
   return {
     command: 'alarm',

@@ -1,4 +1,4 @@
-/** `kvorum auth enable|disable|status`: whether users count. */
+/** `kvorum auth enable|disable|status`: turns authentication on or off, or reports its state. */
 
 import type { Argv, CommandModule } from 'yargs';
 import type { Client } from '../../include/client.ts';
@@ -9,7 +9,7 @@ import { type CommandContext, openInvocation } from './line/context.ts';
 import { refuseArguments } from './line/errors.ts';
 import { refuseSubcommand } from './line/subcommands.ts';
 
-/** Makes the command. */
+/** Creates the `kvorum auth` command. */
 export function authCommand(context: CommandContext): CommandModule {
   return {
     command: 'auth',
@@ -38,7 +38,7 @@ function enableCommand(context: CommandContext): CommandModule {
   };
 }
 
-/** Gives the user root its role if that is all that is missing (etcdctl). */
+/** Enables authentication. Like etcdctl, grants root its role first if only that is missing. */
 async function enable(client: Client): Promise<void> {
   try {
     await client.enableAuth();

@@ -1,4 +1,4 @@
-/** `kvorum cert init|issue|renew|show`: an authority of one's own, and what it signs. */
+/** `kvorum cert init|issue|renew|show`: manages a private CA and the certificates it signs. */
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import {
@@ -17,7 +17,7 @@ import { refuseSubcommand } from './line/subcommands.ts';
 const DIRECTORY_DEFAULT = 'certs';
 const NAME_DEFAULT = 'kvorum CA';
 
-/** Where the files are. */
+/** The `--dir` flag, shared by all subcommands. */
 const DIRECTORY = {
   type: 'string',
   requiresArg: true,
@@ -92,7 +92,7 @@ const RENEW_USAGE = `$0 cert renew [name…] [flags]
 Names are those of files: node-0, alice; ca is the authority. All but that one when none is given.
 Keys stay, so that one file changes at a time: nodes that run take it up.`;
 
-/** Makes the commands. */
+/** Creates the `kvorum cert` command. */
 export function certCommand(context: CommandContext): CommandModule {
   return {
     command: 'cert',

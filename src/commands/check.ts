@@ -1,6 +1,6 @@
 /**
- * `kvorum check perf|datascale`: whether a cluster bears a load, and how much memory data takes
- * there, with the loads, bounds and words of etcdctl.
+ * `kvorum check perf|datascale`: checks that a cluster sustains a write load, and measures how much
+ * memory data uses. Workloads, thresholds and output match etcdctl's.
  */
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
@@ -16,7 +16,7 @@ import type { Flags } from './line/settings.ts';
 import { refuseSubcommand } from './line/subcommands.ts';
 import { KEYS, Progress, ProgressLine, type Unit } from './terminal/progress-line.ts';
 
-/** Flags of both. */
+/** Flags shared by `check perf` and `check datascale`. */
 export const CHECK_FLAGS = {
   load: {
     type: 'string',
@@ -48,7 +48,7 @@ export const CHECK_PERF_FLAGS = {
 
 type CheckArguments = InferredOptionTypes<typeof CHECK_FLAGS>;
 
-/** Puts a second for perf, pairs for datascale, and puts at a time. */
+/** Workloads: puts per second (perf), number of pairs (datascale) and concurrent puts. */
 const LOADS = new Map([
   ['s', { perSecond: 150, pairs: 10_000, atOnce: 50 }],
   ['m', { perSecond: 1_000, pairs: 100_000, atOnce: 200 }],
@@ -65,14 +65,14 @@ const LONG_NAMES = new Map([
 
 const DURATION_MS = 60_000;
 
-/** What a cluster that passes stays within. */
+/** Thresholds that a cluster must meet to pass `check perf`. */
 const THROUGHPUT_PART_MIN = 0.9;
 const SLOWEST_SECONDS_MAX = 0.5;
 const DEVIATION_SECONDS_MAX = 0.1;
 
 const SECONDS: Unit = (count) => `${count} s`;
 
-/** Makes the command. */
+/** Creates the `kvorum check` command. */
 export function checkCommand(context: CommandContext): CommandModule {
   return {
     command: 'check',
@@ -163,7 +163,7 @@ function loadOf({ load = 's' }: Pick<CheckArguments, 'load'>) {
   throw new CommandError(ExitCode.Error, `unknown load option ${load}: expected s, m, l or xl`);
 }
 
-/** Runs what writes keys with a prefix that nobody has used, and deletes them, also at Ctrl-C. */
+/** Runs a workload under a prefix that must be empty, then deletes its keys, even on Ctrl-C. */
 async function onFreshKeys<T>(
   context: CommandContext,
   client: Client,
@@ -193,7 +193,7 @@ async function residentBytes(client: Client, endpoint: string): Promise<number> 
   return memory.samples.find(({ labels }) => labels[0]?.[1] === 'resident')?.value ?? 0;
 }
 
-/** Says what failed; returns whether nothing did. */
+/** Prints the failures. Returns true if there were none. */
 function tellFailures(failures: PutTimes['failures'], write: (text: string) => void): boolean {
   if (failures.size > 0) write('FAIL: too many errors\n');
   for (const [why, count] of failures) write(`FAIL: ERROR(${why}) -> ${count}\n`);

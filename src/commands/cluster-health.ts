@@ -1,4 +1,4 @@
-/** `kvorum cluster-health`: whether each member serves, in the words of v2's etcdctl. */
+/** `kvorum cluster-health`: reports each member's health in the output format of etcdctl v2. */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CommandModule, InferredOptionTypes } from 'yargs';
@@ -10,7 +10,7 @@ import { ReportedFailure } from './line/errors.ts';
 import { untilInterrupted } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
 
-/** Its flags. */
+/** Flags of `kvorum cluster-health`. */
 export const CLUSTER_HEALTH_FLAGS = {
   forever: { alias: 'f', type: 'boolean', describe: 'again every 10 seconds, until Ctrl-C' },
 } as const satisfies Flags;
@@ -20,7 +20,7 @@ const AGAIN_MS = 10_000;
 /** Exit code when not all members are healthy. */
 const EXIT_UNHEALTHY = 5;
 
-/** Makes the command. */
+/** Creates the `kvorum cluster-health` command. */
 export function clusterHealthCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof CLUSTER_HEALTH_FLAGS>> {
@@ -45,7 +45,7 @@ export function clusterHealthCommand(
   };
 }
 
-/** Says how each member is; returns whether all are well. */
+/** Prints each member's health. Returns true if all members are healthy. */
 async function tellHealth(context: CommandContext, invocation: Invocation): Promise<boolean> {
   const { write } = context.terminal;
   const members = await surveyCluster(invocation.client);

@@ -1,4 +1,4 @@
-/** `kvorum compaction <revision>`: makes all revisions below one unreadable. */
+/** `kvorum compaction <revision>`: discards the history before the given revision. */
 
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
@@ -7,12 +7,12 @@ import { refuseArguments } from './line/errors.ts';
 import { parseInteger } from './line/flag-values.ts';
 import type { Flags } from './line/settings.ts';
 
-/** Its flags. */
+/** Flags of `kvorum compaction`. */
 export const COMPACTION_FLAGS = {
   physical: { type: 'boolean', describe: 'wait until the old revisions are removed' },
 } as const satisfies Flags;
 
-/** Makes the command. */
+/** Creates the `kvorum compaction` command. */
 export function compactionCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof COMPACTION_FLAGS>> {

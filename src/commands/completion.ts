@@ -1,7 +1,7 @@
 /**
- * `kvorum completion`: a script that makes a shell complete command lines of kvorum. At each Tab
- * the script asks this program, with the words so far behind COMPLETE_WORD, what may come next.
- * Where there is nothing to offer, the shell offers files.
+ * `kvorum completion`: prints a shell completion script. On each Tab, the script runs this program
+ * with COMPLETE_WORD and the arguments typed so far, and offers what it prints. If there are no
+ * candidates, the shell completes file names.
  */
 
 import type { CommandModule } from 'yargs';
@@ -59,7 +59,7 @@ Register-ArgumentCompleter -Native -CommandName kvorum -ScriptBlock {
 }
 `;
 
-/** The scripts, by shell. */
+/** Completion scripts by shell name. */
 export const COMPLETION_SCRIPTS: ReadonlyMap<string, string> = new Map([
   ['bash', BASH],
   ['zsh', ZSH],
@@ -68,10 +68,10 @@ export const COMPLETION_SCRIPTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * The script for a shell.
+ * Returns the completion script for a shell.
  *
- * @param args the words behind `completion`
- * @param program the word that is completed: this program may be called by another one
+ * @param args the arguments after `completion`
+ * @param program the program name to complete; this binary can be invoked under other names
  * @throws UsageError
  */
 export function completionScript(args: readonly string[], program = 'kvorum'): string {
@@ -82,7 +82,7 @@ export function completionScript(args: readonly string[], program = 'kvorum'): s
   throw new UsageError(`completion needs a shell: ${shells}`);
 }
 
-/** Makes the command. */
+/** Creates the `kvorum completion` command. */
 export function completionCommand(context: CommandContext): CommandModule {
   const shells = [...COMPLETION_SCRIPTS.keys()].join('|');
   return {

@@ -1,6 +1,6 @@
 /**
- * `kvorum defrag`: there is nothing to do, and it says so. The free pages of a store are used again
- * without a stop; what etcdctl prints goes to the output, what was found to the error output.
+ * `kvorum defrag`: a no-op, because the store reuses free pages while it runs. Prints etcdctl's
+ * output on stdout and the amount of free space on stderr.
  */
 
 import type { CommandModule, InferredOptionTypes } from 'yargs';
@@ -12,7 +12,7 @@ import { type CommandContext, openInvocation } from './line/context.ts';
 import { ExitCode, ReportedFailure } from './line/errors.ts';
 import type { Flags } from './line/settings.ts';
 
-/** Its flags. */
+/** Flags of `kvorum defrag`. */
 export const DEFRAG_FLAGS = {
   ...ENDPOINT_FLAGS,
   'data-dir': {
@@ -22,7 +22,7 @@ export const DEFRAG_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Makes the command. */
+/** Creates the `kvorum defrag` command. */
 export function defragCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof DEFRAG_FLAGS>> {

@@ -5,7 +5,7 @@ import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { DEL_FLAGS, readDeletion } from './operations/deletion.ts';
 
-/** Makes the command. */
+/** Creates the `kvorum del` command. */
 export function delCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof DEL_FLAGS>> {

@@ -1,4 +1,4 @@
-/** `kvorum dev`: every node of nodes.conf in a worker thread of one process, for development. */
+/** `kvorum dev`: runs a development cluster in one process, with a worker thread per node. */
 
 import type { CommandModule } from 'yargs';
 import { refuseWords } from './line/arguments.ts';
@@ -7,7 +7,7 @@ import type { Flags } from './line/settings.ts';
 import { DEV_DNS_FLAG } from './server/dns-flags.ts';
 import { flagReader, readSwitch, SERVER_FLAGS } from './server/flags.ts';
 
-/** Flags of dev. */
+/** Flags of `kvorum dev`. */
 export const DEV_FLAGS = {
   tls: {
     type: 'boolean',
@@ -22,7 +22,7 @@ const USAGE = `$0 dev
 Runs every node of nodes.conf, or three nodes on ports 7001 to 7003 if there is
 no such file.`;
 
-/** Makes the command. */
+/** Creates the `kvorum dev` command. */
 export function devCommand(context: CommandContext): CommandModule {
   return {
     command: 'dev',

@@ -15,15 +15,15 @@ import { refuseArguments } from './line/errors.ts';
 import type { Flags } from './line/settings.ts';
 import { refuseSubcommand } from './line/subcommands.ts';
 
-/** Their flags. */
+/** Flags of `kvorum downgrade`. */
 export const DOWNGRADE_FLAGS = {
   etcd: { type: 'boolean', describe: "versions are etcd's: the one before 3.6 is 3.5" },
 } as const satisfies Flags;
 
-/** What the etcd is called that this stands for, and the one before. */
+/** The etcd minor version that kvorum emulates, and the previous one. */
 const { minor, before } = etcdRelease(ETCD_VERSION)!;
 
-/** Makes the command. */
+/** Creates the `kvorum downgrade` command. */
 export function downgradeCommand(context: CommandContext): CommandModule {
   return {
     command: 'downgrade',
@@ -72,7 +72,11 @@ function oneCommand(
   };
 }
 
-/** The version of the protocol that is meant. @throws KvorumError DowngradeTargetInvalid */
+/**
+ * Returns the protocol version for a downgrade target.
+ *
+ * @throws KvorumError DowngradeTargetInvalid
+ */
 function readTarget(text: string, isEtcds: boolean): number {
   if (!/^\d+\.\d+(\.\d+\S*)?$/.test(text)) {
     refuseArguments('etcdserver: wrong downgrade target version format');

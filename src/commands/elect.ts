@@ -11,7 +11,7 @@ import { releasingWhenInterrupted, whenAborted } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
 import { cancelled } from './lock.ts';
 
-/** Its flags. */
+/** Flags of `kvorum elect`. */
 export const ELECT_FLAGS = {
   listen: { alias: 'l', type: 'boolean', describe: 'print each leader instead of campaigning' },
 } as const satisfies Flags;
@@ -20,7 +20,7 @@ const USAGE = `$0 elect [flags] <name> [value]
 
 Waits to lead, prints the leader's key and value, and leads until Ctrl-C.`;
 
-/** Makes the command. */
+/** Creates the `kvorum elect` command. */
 export function electCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof ELECT_FLAGS>> {

@@ -1,4 +1,4 @@
-/** `kvorum endpoint status|health|hashkv`: asks each endpoint by itself. */
+/** `kvorum endpoint status|health|hashkv`: queries each endpoint individually. */
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { KvorumError } from '../../include/rpc.ts';
@@ -16,12 +16,12 @@ import { integerFlag } from './line/flag-values.ts';
 import type { Flags } from './line/settings.ts';
 import { refuseSubcommand } from './line/subcommands.ts';
 
-/** Its flags. */
+/** Flags of `kvorum endpoint`. */
 export const ENDPOINT_FLAGS = {
   cluster: { type: 'boolean', describe: 'ask every member that the endpoints know of' },
 } as const satisfies Flags;
 
-/** The flags of hashkv. */
+/** Flags of `endpoint hashkv`. */
 export const ENDPOINT_HASHKV_FLAGS = {
   ...ENDPOINT_FLAGS,
   rev: {
@@ -38,7 +38,7 @@ type EndpointModule = CommandModule<object, InferredOptionTypes<typeof ENDPOINT_
 /** The key that a health check reads; it need not exist. */
 const HEALTH_KEY = 'health';
 
-/** Makes the command. */
+/** Creates the `kvorum endpoint` command. */
 export function endpointCommand(context: CommandContext): CommandModule {
   return {
     command: 'endpoint',
@@ -124,7 +124,7 @@ function endpointHashkvCommand(
   };
 }
 
-/** Asks each endpoint; says on the error output what failed, and returns it. */
+/** Calls `ask` for each endpoint and logs failures to stderr. Returns responses and failures. */
 export async function askEach<T>(
   { terminal }: CommandContext,
   endpoints: readonly string[],
@@ -150,7 +150,7 @@ export async function askEach<T>(
   return { answers, failures };
 }
 
-/** Whether a node answers a linearizable read. */
+/** Checks that a node can serve a linearizable read. */
 export async function checkHealth(
   context: CommandContext,
   invocation: Invocation,
@@ -166,12 +166,12 @@ export async function checkHealth(
   }
 }
 
-/** Returns what a command with `--cluster` is about. */
+/** Returns whether a command targets the whole cluster (`--cluster`) or individual nodes. */
 export function targetOf(argv: { readonly cluster?: boolean | undefined }): 'cluster' | 'node' {
   return argv.cluster === true ? 'cluster' : 'node';
 }
 
-/** The endpoints given, or all members they know of. */
+/** Returns the given endpoints or, if `cluster` is set, those of all members they know. */
 export async function chooseEndpoints(invocation: Invocation, cluster: boolean): Promise<string[]> {
   if (!cluster) return [...invocation.client.endpoints];
   const nodes = await surveyCluster(invocation.client);

@@ -1,6 +1,6 @@
 /**
- * `kvorum etcd`: a node started by etcd's own flags, so that a script that starts etcd starts
- * kvorum by one word more. The words behind it are read as Go reads them, not by yargs.
+ * `kvorum etcd`: starts a node from etcd's own flags, so an etcd start script only needs `kvorum`
+ * in front. The arguments are parsed like Go's flag package does, not by yargs.
  */
 
 import { ETCD_VERSION } from '../../include/gateway.ts';
@@ -11,10 +11,10 @@ import { CommandError, ExitCode } from './line/errors.ts';
 import { parseBoolean } from './line/flag-values.ts';
 import type { Flags } from './line/settings.ts';
 
-/** What of the command line asks for help, as Go has it. */
+/** Arguments that request help in Go's flag package. */
 const HELP_WORDS = ['-h', '-help', '--h', '--help'];
 
-/** The flags as completion knows them. */
+/** etcd's flags in the form that shell completion uses. */
 export const ETCD_COMMAND_FLAGS: Flags = Object.fromEntries(
   [...ETCD_FLAGS].map(([name, { kind, text }]) => {
     const type = kind === 'boolean' ? ('boolean' as const) : ('string' as const);
@@ -22,7 +22,11 @@ export const ETCD_COMMAND_FLAGS: Flags = Object.fromEntries(
   }),
 );
 
-/** Runs the command. @param args the words behind `kvorum etcd` */
+/**
+ * Runs `kvorum etcd`.
+ *
+ * @param args the arguments after `kvorum etcd`
+ */
 export async function etcdCommand(args: readonly string[], context: CommandContext): Promise<void> {
   const { write, environment } = context.terminal;
   if (args[0] === 'grpc-proxy') {

@@ -1,6 +1,7 @@
 /**
- * `kvorum etcdctl …` and `kvorum etcdutl …`, or the program called by a link of such a name: lines
- * and variables for etcd's clients, as kvorum's own commands take them. Answers look alike anyway.
+ * `kvorum etcdctl …` and `kvorum etcdutl …`, also reached through a link with either name.
+ * Translates their arguments and environment variables into kvorum's. The output formats already
+ * match.
  */
 
 import { ETCD_VERSION } from '../../include/gateway.ts';
@@ -9,16 +10,16 @@ import { isValued } from './line/parser-configuration.ts';
 import { environmentName, type Flags, GLOBAL_FLAGS } from './line/settings.ts';
 import { V2_WORDS } from './v2/words.ts';
 
-/** Where etcdctl looks for a cluster. */
+/** etcdctl's default endpoint. */
 const ENDPOINT = '127.0.0.1:2379';
 
-/** Where DNS says of which nodes there are. */
+/** Flags for finding endpoints through DNS SRV records. */
 export const DISCOVERY_FLAGS = {
   'discovery-srv': { alias: 'd', type: 'string' },
   'discovery-srv-name': { type: 'string' },
 } as const satisfies Flags;
 
-/** About connections and memory, or said to be so anyway: nothing here depends on it. */
+/** Flags that are accepted and ignored: connection and memory tuning, or existing behaviour. */
 export const UNUSED_FLAGS = {
   'keepalive-time': { type: 'string' },
   'keepalive-timeout': { type: 'string' },
@@ -30,14 +31,14 @@ export const UNUSED_FLAGS = {
   'no-descriptions': { type: 'boolean' },
 } as const satisfies Flags;
 
-/** Commands that kvorum has by other words. */
+/** etcdctl and etcdutl commands that have a different name in kvorum. */
 export const OTHER_WORDS: ReadonlyMap<string, readonly string[]> = new Map([
   ['downgrade', ['downgrade', '--etcd']],
   ['hashkv', ['snapshot', 'hashkv']],
   ['options', ['--help']],
 ]);
 
-/** Commands about etcd's own directories, and what there is in their place. */
+/** Unsupported commands that work on etcd's data directory, each with its error message. */
 export const REFUSED_WORDS: ReadonlyMap<string, string> = new Map([
   ['backup', 'a member of kvorum is backed up while it runs, by `etcdctl snapshot save`'],
   ['check v2store', 'the keys of the v2 API stay in kvorum, there is nothing to look for'],
@@ -45,16 +46,16 @@ export const REFUSED_WORDS: ReadonlyMap<string, string> = new Map([
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** What such a line asks of kvorum: words and environment of a line of its own, or an answer. */
+/** A translated command line: kvorum arguments and environment, or text to print directly. */
 export type EtcdctlLine =
   | { readonly args: readonly string[]; readonly environment: Environment }
   | { readonly answer: string };
 
 /**
- * Reads such a line.
+ * Translates an etcdctl or etcdutl command line.
  *
- * @param args the program's name and the words behind it
- * @throws CommandError for what kvorum has no use for
+ * @param args the program name followed by its arguments
+ * @throws CommandError if kvorum does not support the command
  */
 export async function readEtcdctl(
   [program = '', ...words]: readonly string[],
@@ -89,7 +90,7 @@ export async function readEtcdctl(
   };
 }
 
-/** Takes flags out of a line. */
+/** Extracts the given flags from `words`. Returns their values and the remaining arguments. */
 function takeFlags(words: readonly string[], flags: Flags) {
   const values = new Map<string, string>();
   const rest: string[] = [];
@@ -109,7 +110,7 @@ function takeFlags(words: readonly string[], flags: Flags) {
   return { rest, values };
 }
 
-/** Where DNS says the nodes are, if a flag or a variable names a domain. */
+/** Resolves KVORUM_ENDPOINTS from DNS SRV records, if a flag or variable names a domain. */
 async function discovered(
   flags: ReadonlyMap<string, string>,
   environment: Environment,
@@ -121,7 +122,7 @@ async function discovered(
   return { KVORUM_ENDPOINTS: (await findClientEndpoints(domain, service)).join() };
 }
 
-/** etcdctl's variables under the names that kvorum has for them; its own do not count. */
+/** Maps ETCDCTL_* variables to their KVORUM_* names, overriding any that are already set. */
 function variables(environment: Environment): Environment {
   const pairs = Object.keys(GLOBAL_FLAGS).map((name) => {
     const variable = environmentName(name);

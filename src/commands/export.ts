@@ -1,4 +1,4 @@
-/** `kvorum export`: every pair of a prefix at one revision, a line of JSON each. */
+/** `kvorum export`: writes all pairs under a prefix, at one revision, as JSON lines. */
 
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import type { Client } from '../../include/client.ts';
@@ -14,7 +14,7 @@ import { KEYS, Progress, ProgressLine } from './terminal/progress-line.ts';
 import { isScreen } from './terminal/terminal.ts';
 import { type RecordLease, writeRecord } from './transfer/pair-record.ts';
 
-/** Its flags. */
+/** Flags of `kvorum export`. */
 export const EXPORT_FLAGS = {
   prefix: { type: 'string', requiresArg: true, describe: 'only keys with this prefix' },
   rev: { type: 'string', requiresArg: true, describe: 'the revision to export' },
@@ -26,7 +26,7 @@ Writes a line a pair, {"key":"a","value":"10"}; bytes that are not UTF-8 as
 {"base64":"..."}; of a pair that hangs on a lease, the lease's id and seconds, too. What it
 has done it says on the error output; a terminal shows there how far it is.`;
 
-/** Makes the command. */
+/** Creates the `kvorum export` command. */
 export function exportCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof EXPORT_FLAGS>> {
@@ -80,13 +80,13 @@ async function exportPairs(
   terminal.writeError(`exported ${count} keys at revision ${shown}\n`);
 }
 
-/** How many there are, and the revision at which they were counted: 0 counts the newest. */
+/** Counts the pairs and returns the revision used. Revision 0 means the latest. */
 async function countPairs(client: Client, prefix: Buffer, revision: number) {
   const found = await client.range(prefix, { prefix: true, revision, countOnly: true });
   return { count: found.count, revision: revision === 0 ? found.revision : revision };
 }
 
-/** What was granted; undefined when the lease is gone by now: what hung on it is kept without. */
+/** Returns the lease's granted TTL, or undefined if it is gone; its keys then have no lease. */
 async function askLease(client: Client, id: bigint): Promise<RecordLease | undefined> {
   const { ttlSeconds, grantedTtlSeconds } = await client.leaseTimeToLive(id);
   return ttlSeconds < 0 ? undefined : { id, ttlSeconds: grantedTtlSeconds };

@@ -1,6 +1,6 @@
 /**
- * `kvorum get <key> [range_end]`: reads a key, a range or a prefix. A range in key order is printed
- * as it is received, page by page, so that its size does not matter.
+ * `kvorum get <key> [range_end]`: reads a key, a range or a prefix. In the simple format, a range
+ * in key order is printed page by page as it arrives, so it can be of any size.
  */
 
 import type { CommandModule, InferredOptionTypes } from 'yargs';
@@ -15,7 +15,7 @@ import { refuseArguments } from './line/errors.ts';
 import type { Flags, Format } from './line/settings.ts';
 import { GET_FLAGS, type RangeFlags, readRange } from './operations/range.ts';
 
-/** Its flags; those of a get in a transaction are GET_FLAGS. */
+/** Flags of `kvorum get`. A get inside a transaction takes GET_FLAGS only. */
 export const GET_COMMAND_FLAGS = {
   ...GET_FLAGS,
   stream: {
@@ -24,7 +24,7 @@ export const GET_COMMAND_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Makes the command. */
+/** Creates the `kvorum get` command. */
 export function getCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof GET_COMMAND_FLAGS>> {
@@ -52,12 +52,15 @@ export function getCommand(
   };
 }
 
-/** Whether a range's answer is what its pages are, one behind the other. */
+/** Returns true if the range is in ascending key order, so its pages can be concatenated. */
 function isInKeyOrder({ sortOrder, sortTarget }: RangeOptions): boolean {
   return sortTarget === SortTarget.Key && sortOrder !== SortOrder.Descend;
 }
 
-/** Reads a range in pages of one revision, as one answer. As with 3.7 nothing sorts or filters. */
+/**
+ * Reads a range in pages at one revision and merges them into one response. As in etcd 3.7, sorting
+ * and filtering are not supported.
+ */
 async function readStream(client: Client, key: Buffer, options: RangeOptions): Promise<RangeReply> {
   const { countOnly = false, sortOrder, sortTarget, limit = 0, ...kept } = options;
   const isFiltered =

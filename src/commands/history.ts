@@ -1,4 +1,4 @@
-/** `kvorum history <key>`: every revision of a key that is not compacted, oldest first. */
+/** `kvorum history <key>`: prints every uncompacted revision of a key, oldest first. */
 
 import type { CommandModule } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
@@ -11,7 +11,7 @@ const USAGE = `$0 history [flags] <key>
 
 Prints a line a revision: the revision, PUT or DELETE, the version and the value.`;
 
-/** Makes the command. */
+/** Creates the `kvorum history` command. */
 export function historyCommand(context: CommandContext): CommandModule {
   return {
     command: 'history',

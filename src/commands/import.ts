@@ -1,8 +1,9 @@
 /**
- * `kvorum import [file]`: puts the pairs of lines of JSON, as `kvorum export` writes them.
+ * `kvorum import [file]`: loads pairs from JSON lines in the format of `kvorum export`.
  *
- * Pairs are put in transactions, several under way at once; two writes of one key never are, so the
- * last line of a key wins. Run again, it puts the same once more: nothing else changes.
+ * Pairs are written in transactions, several in flight at once. Two writes to the same key are
+ * never in flight together, so the last line for a key wins. Running the import again only writes
+ * the same pairs again.
  */
 
 import { createReadStream, fstatSync, ReadStream, statSync } from 'node:fs';
@@ -22,13 +23,13 @@ import { readFileLines } from './transfer/file-lines.ts';
 import { type PairRecord, type RecordLease, readRecord } from './transfer/pair-record.ts';
 import { BATCH_BYTES, keyName, WriteBatch } from './transfer/write-batch.ts';
 
-/** Transactions under way at once. */
+/** Maximum number of transactions in flight. */
 const BATCHES_MAX = 8;
 
-/** Longest line: the largest request, each byte written as an escape. */
+/** Maximum line length: enough for the largest request with every byte escaped. */
 const LINE_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Keys between two lines that say how far it is. */
+/** Number of keys between two progress messages. */
 const PROGRESS_KEYS = 100_000;
 
 const USAGE = `$0 import [flags] [file]
@@ -38,7 +39,7 @@ lease is granted anew, with its id and full time, unless it is there. Run again 
 failure, it puts the same pairs once more. What it has done it says on the error output; a
 terminal shows there how far it is.`;
 
-/** Makes the command. */
+/** Creates the `kvorum import` command. */
 export function importCommand(context: CommandContext): CommandModule {
   return {
     command: 'import',
@@ -55,18 +56,18 @@ export function importCommand(context: CommandContext): CommandModule {
   };
 }
 
-/** The size of a file, also where it is the standard input; undefined for a pipe. */
+/** Returns the size of a file, including one redirected to stdin, or undefined for a pipe. */
 function sizeOfFile(input: ReadStream): number | undefined {
   try {
     const isOpen = 'fd' in input && typeof input.fd === 'number';
     const stats = isOpen ? fstatSync(Number(input.fd)) : statSync(input.path);
     return stats.isFile() ? stats.size : undefined;
   } catch {
-    return undefined; // what is wrong with it, reading it tells
+    return undefined; // reading the file reports the error
   }
 }
 
-/** Says how far an import is: on a screen all the time, else now and then. */
+/** Returns a progress callback: it redraws a line on a TTY and prints periodically otherwise. */
 function tellProgress(terminal: Terminal, line: ProgressLine, input: Readable) {
   const progress = new Progress(line);
   const file = line.isOnScreen && input instanceof ReadStream ? input : undefined;
@@ -129,10 +130,10 @@ function parseLine(line: string, lineNumber: number): PairRecord {
   }
 }
 
-/** A transaction under way. */
+/** A transaction in flight. */
 type Flight = { readonly keys: ReadonlySet<string>; readonly ended: Promise<void> };
 
-/** Puts pairs, many under way at once. */
+/** Writes pairs in batches, with several transactions in flight. */
 class Importer {
   writtenCount = 0;
   batchCount = 0;
@@ -140,7 +141,7 @@ class Importer {
   readonly #flights: Set<Flight> = new Set();
   readonly #leases: Map<bigint, Promise<void>> = new Map();
   #batch: WriteBatch = newBatch();
-  /** The leases that the batch needs. */
+  /** Lease grants that the current batch must wait for. */
   #granted: Promise<void>[] = [];
   #firstLine = 0;
   #lastLine = 0;
@@ -150,7 +151,7 @@ class Importer {
     this.#client = client;
   }
 
-  /** Puts a pair, at once or with those that follow. Rejects with the failure of an earlier one. */
+  /** Adds a pair to the current batch. May reject with the failure of an earlier batch. */
   async add({ key, value, lease }: PairRecord, lineNumber: number): Promise<void> {
     const sizeBytes = key.length + value.length;
     if (!this.#batch.fits([{ key, sizeBytes }])) await this.#send();
@@ -162,14 +163,14 @@ class Importer {
     this.#batch.add(key, sizeBytes, { put: key, value, lease: lease?.id ?? 0n });
   }
 
-  /** Puts what is left and waits for all. */
+  /** Sends the last batch and waits for all transactions. */
   async finish(): Promise<void> {
     await this.#send();
     while (this.#flights.size > 0) await this.#landOne();
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** Waits for what is under way, whatever comes of it. */
+  /** Waits for the transactions in flight, ignoring failures. */
   async settle(): Promise<void> {
     await Promise.all([...this.#flights].map(({ ended }) => ended));
   }
@@ -203,7 +204,7 @@ class Importer {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** Grants the lease, unless it is there. */
+  /** Grants the lease unless it already exists. */
   #ensureLease({ id, ttlSeconds }: RecordLease, lineNumber: number): Promise<void> {
     let granted = this.#leases.get(id);
     if (granted === undefined) {
@@ -214,7 +215,7 @@ class Importer {
           if (!isThere) throw explainFailure(error, linesText(lineNumber, lineNumber));
         },
       );
-      granted.catch(() => {}); // told by the batch that needs it
+      granted.catch(() => {}); // reported by the batch that needs the lease
       this.#leases.set(id, granted);
     }
     return granted;

@@ -9,7 +9,7 @@ import { type Flags, NODES_CONF_DEFAULT } from './line/settings.ts';
 import { DEV_NODES_CONF } from './server/conf-file.ts';
 import { flagReader } from './server/flags.ts';
 
-/** Flags of init. */
+/** Flags of `kvorum init`. */
 export const INIT_FLAGS = {
   conf: {
     type: 'string',
@@ -19,7 +19,7 @@ export const INIT_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Makes the command. */
+/** Creates the `kvorum init` command. */
 export function initCommand({
   terminal,
 }: CommandContext): CommandModule<object, InferredOptionTypes<typeof INIT_FLAGS>> {

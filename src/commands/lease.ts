@@ -1,4 +1,4 @@
-/** `kvorum lease grant|revoke|timetolive|list|keep-alive`: a time to live that keys hang on. */
+/** `kvorum lease grant|revoke|timetolive|list|keep-alive`: manages leases. */
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { ERRORS, ErrorCode, KvorumError } from '../../include/errors.ts';
@@ -10,17 +10,17 @@ import { untilInterrupted, whenAborted } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
 import { refuseSubcommand } from './line/subcommands.ts';
 
-/** The flags of timetolive. */
+/** Flags of `lease timetolive`. */
 export const LEASE_TIMETOLIVE_FLAGS = {
   keys: { type: 'boolean', describe: 'print the keys that hang on it, too' },
 } as const satisfies Flags;
 
-/** The flags of keep-alive. */
+/** Flags of `lease keep-alive`. */
 export const LEASE_KEEP_ALIVE_FLAGS = {
   once: { type: 'boolean', describe: 'renew it once' },
 } as const satisfies Flags;
 
-/** Makes the command. */
+/** Creates the `kvorum lease` command. */
 export function leaseCommand(context: CommandContext): CommandModule {
   return {
     command: 'lease',
@@ -153,7 +153,7 @@ async function keepAlive(
   printer.leaseGone(id);
 }
 
-/** Seconds of a lease; fewer than a node allows are raised by it. */
+/** Parses a lease TTL in seconds. The server raises a TTL that is below its minimum. */
 function readSeconds(text: string): number {
   try {
     return parseInteger(text);
@@ -162,7 +162,7 @@ function readSeconds(text: string): number {
   }
 }
 
-/** A refusal in etcdctl's words: what failed, why in brackets. */
+/** Returns a handler that rethrows a server error in etcdctl's format: `what (reason)`. */
 function explain(what: string): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof KvorumError) || error.code === ErrorCode.Unreachable) throw error;

@@ -12,7 +12,7 @@ import { releasingWhenInterrupted, whenAborted, whileChildRuns } from './line/in
 import type { Flags } from './line/settings.ts';
 import { runChild } from './terminal/child-command.ts';
 
-/** Its flags. */
+/** Flags of `kvorum lock`. */
 export const LOCK_FLAGS = {
   ttl: {
     type: 'string',
@@ -28,7 +28,7 @@ Without a command: prints the lock's key once it is held, and holds it until Ctr
 command: runs it while the lock is held, with ETCD_LOCK_KEY, ETCD_LOCK_REV and
 KVORUM_LOCK_TOKEN, the fencing token; its exit code is that of lock.`;
 
-/** Makes the command. */
+/** Creates the `kvorum lock` command. */
 export function lockCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof LOCK_FLAGS>> {
@@ -46,8 +46,8 @@ export function lockCommand(
       const ttlSeconds = integerFlag('ttl')(argv.ttl ?? '10');
       const invocation = await openInvocation(context, argv, 'range');
       const lock = createLock(invocation.client, textToBytes(name), { ttlSeconds });
-      // Until the lock is released somebody listens: an interrupt in between would end the process,
-      // and leave it held.
+      // Keep an interrupt handler installed until the lock is released. Otherwise an interrupt
+      // would kill the process and leave the lock held.
       await releasingWhenInterrupted(context, async (signal) => {
         const held = await lock.acquire({ signal }).catch((error: unknown) => {
           throw signal.aborted ? cancelled() : error;
@@ -59,7 +59,7 @@ export function lockCommand(
   };
 }
 
-/** Whoever waits for a turn has given up. */
+/** Returns the error for an interrupted wait for a lock or for leadership. */
 export function cancelled(): CommandError {
   return new CommandError(ExitCode.Error, 'context canceled');
 }
@@ -93,7 +93,7 @@ async function runHolding(
   };
   try {
     if (signal.aborted) throw cancelled();
-    // From here on the command decides what an interrupt means.
+    // From here on, the child command decides how to handle an interrupt.
     const failure = await whileChildRuns(context, (ended) =>
       runChild({
         words,
@@ -112,7 +112,7 @@ async function runHolding(
   }
 }
 
-/** A lock that is lost is released as good as it goes. */
+/** Releases the lock. Errors are ignored if the lock was already lost. */
 async function release(held: HeldLock): Promise<void> {
   try {
     await held.release();

@@ -1,4 +1,4 @@
-/** `kvorum log-level`: how much nodes log from now on, until they end. */
+/** `kvorum log-level`: changes the log level of running nodes until they restart. */
 
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { LOG_LEVELS } from '../../include/log.ts';
@@ -8,7 +8,7 @@ import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { ExitCode, ReportedFailure, refuseArguments } from './line/errors.ts';
 
-/** Makes the command. */
+/** Creates the `kvorum log-level` command. */
 export function logLevelCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof ENDPOINT_FLAGS>> {

@@ -1,6 +1,6 @@
 /**
- * `kvorum make-mirror <destination>`: copies the keys of a prefix to another cluster, then every
- * change of them, until interrupted.
+ * `kvorum make-mirror <destination>`: copies the keys under a prefix to another cluster, then
+ * replicates their changes until interrupted.
  *
  * Source: etcdctl make-mirror.
  */
@@ -18,7 +18,7 @@ import { type Flags, readLogin, type Settings } from './line/settings.ts';
 import { readTls } from './line/tls-flags.ts';
 import { Mirror } from './transfer/mirror.ts';
 
-/** Its flags. */
+/** Flags of `kvorum make-mirror`. */
 export const MAKE_MIRROR_FLAGS = {
   prefix: { type: 'string', requiresArg: true, describe: 'only keys with this prefix' },
   'dest-prefix': {
@@ -54,7 +54,7 @@ export const MAKE_MIRROR_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** What errors call the files of the destination. */
+/** Flag names that error messages use for the destination's TLS files. */
 const DESTINATION_FILES: FileSettings = {
   certFile: '--dest-cert',
   keyFile: '--dest-key',
@@ -62,7 +62,7 @@ const DESTINATION_FILES: FileSettings = {
   crlFile: '--dest-crl',
 };
 
-/** Milliseconds between two lines with the number of keys mirrored. */
+/** Interval between reports of the number of keys mirrored, in milliseconds. */
 const REPORT_MS = 30_000;
 
 const USAGE = `$0 make-mirror [flags] <destination>
@@ -72,7 +72,7 @@ destination has besides stays. Prints the number of keys mirrored so far every 3
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>>;
 
-/** Makes the command. */
+/** Creates the `kvorum make-mirror` command. */
 export function makeMirrorCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>> {
@@ -116,7 +116,7 @@ async function runReporting(context: CommandContext, mirror: Mirror): Promise<vo
   }
 }
 
-/** How the destination is asked: nothing that is meant for the source is shown to it. */
+/** Reads the destination's TLS settings and login. The source's credentials are never reused. */
 function readDestination(argv: Argv): Pick<Settings, 'tls' | 'login'> {
   const tls = readTls((name) =>
     name === 'insecure-skip-tls-verify' ? undefined : argv[`dest-${name}`],

@@ -1,4 +1,4 @@
-/** `kvorum member list|add|promote|remove|update|change`: who belongs to the cluster. */
+/** `kvorum member list|add|promote|remove|update|change`: manages cluster membership. */
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import type { MemberChange, NewMember } from '../../include/client.ts';
@@ -81,7 +81,7 @@ export const MEMBER_CHANGE_FLAGS = {
   ...FORCE_FLAGS,
 } as const satisfies Flags;
 
-/** Makes the command. */
+/** Creates the `kvorum member` command. */
 export function memberCommand(context: CommandContext): CommandModule {
   return {
     command: 'member',
@@ -247,7 +247,7 @@ function newMember(url: string, isLearner: boolean): NewMember {
   return { ...placeOf(url), isLearner };
 }
 
-/** @throws KvorumError BadEndpoint */
+/** Parses a peer URL into address and port. @throws KvorumError BadEndpoint */
 function placeOf(url: string): { readonly address: string; readonly port: number } {
   const { host, port } = parseEndpoint(url);
   return { address: host, port };

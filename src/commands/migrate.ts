@@ -1,6 +1,6 @@
 /**
- * `kvorum migrate --from <etcd>`, or `--to <etcd>`: follows a running cluster until another one,
- * that began as its snapshot, is its equal; and compares both.
+ * `kvorum migrate --from <etcd>` or `--to <etcd>`: replicates a running cluster into another that
+ * was restored from its snapshot. Once the destination has caught up, compares the two.
  */
 
 import type { ArgumentsCamelCase, CommandModule, InferredOptionTypes } from 'yargs';
@@ -19,7 +19,7 @@ import { readTls } from './line/tls-flags.ts';
 import type { Side } from './migrate/side.ts';
 import type { Outcome, Takeover } from './migrate/takeover.ts';
 
-/** Its flags. */
+/** Flags of `kvorum migrate`. */
 export const MIGRATE_FLAGS = {
   from: { type: 'string', requiresArg: true, describe: 'endpoints of the etcd to come from' },
   to: { type: 'string', requiresArg: true, describe: 'endpoints of the etcd to go to' },
@@ -54,7 +54,7 @@ and press Ctrl-C: it goes on to the last revision, compares every key, and says
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MIGRATE_FLAGS>>;
 
-/** Makes the command. */
+/** Creates the `kvorum migrate` command. */
 export function migrateCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof MIGRATE_FLAGS>> {
@@ -106,7 +106,7 @@ async function migrate(
   throw new CommandError(ExitCode.Error, `${what}, and run this again`);
 }
 
-/** The first interrupt is the moment to switch; a second one gives up. */
+/** Runs the migration. The first interrupt starts the cutover; a second one aborts. */
 function runUntilTold(context: CommandContext, argv: Argv, takeover: Takeover): Promise<Outcome> {
   if (argv.verify === true) return untilInterrupted(context, (signal) => takeover.verify(signal));
   if (argv['until-equal'] === true) {
@@ -116,7 +116,7 @@ function runUntilTold(context: CommandContext, argv: Argv, takeover: Takeover): 
     const over = new AbortController();
     const giveUp = (): void => over.abort(new ReportedFailure(EXIT_INTERRUPTED));
     let stop = (): void => {};
-    // A process is ended by its second signal; a shell has to be listened to.
+    // A second signal kills a standalone process; inside `kvorum shell` it needs a listener.
     whenAborted(switching).then(() => {
       stop = context.interrupts?.listen(giveUp) ?? stop;
     });
@@ -128,7 +128,7 @@ function runUntilTold(context: CommandContext, argv: Argv, takeover: Takeover): 
   });
 }
 
-/** How etcd is asked: nothing that is meant for kvorum is shown to it. */
+/** Reads the connection options for etcd. kvorum's credentials are never sent to etcd. */
 async function readGateway(
   context: CommandContext,
   settings: Settings,

@@ -1,4 +1,4 @@
-/** `kvorum move-leader <id>`: hands leadership to another voter, wherever the leader is. */
+/** `kvorum move-leader <id>`: transfers leadership to another voter, through any endpoint. */
 
 import type { CommandModule } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
@@ -6,7 +6,7 @@ import { type CommandContext, openInvocation } from './line/context.ts';
 import { refuseArguments } from './line/errors.ts';
 import { parseNodeId } from './line/flag-values.ts';
 
-/** Makes the command. */
+/** Creates the `kvorum move-leader` command. */
 export function moveLeaderCommand(context: CommandContext): CommandModule {
   return {
     command: 'move-leader',

@@ -1,6 +1,4 @@
-/**
- * `kvorum put <key> [value]`: writes a pair; the value comes from the standard input when left out.
- */
+/** `kvorum put <key> [value]`: writes a pair. Reads the value from stdin if it is omitted. */
 
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
@@ -8,10 +6,10 @@ import { type CommandContext, openInvocation } from './line/context.ts';
 import { refuseArguments } from './line/errors.ts';
 import { PUT_FLAGS, readPut, VALUE_NEEDED } from './operations/put.ts';
 
-/** How a value is given that this one might be mistaken for. */
+/** Explains how to pass values that could be mistaken for a missing value. */
 const VALUE_HINT = "the empty value is '', one that starts with a dash stands behind --";
 
-/** Makes the command. */
+/** Creates the `kvorum put` command. */
 export function putCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof PUT_FLAGS>> {
@@ -40,7 +38,7 @@ async function readInput(context: CommandContext): Promise<Buffer> {
   const chunks: Buffer[] = [];
   for await (const chunk of input) chunks.push(Buffer.from(chunk));
   const value = Buffer.concat(chunks);
-  // What fails in front of a pipe ends the same way: it must not empty the key.
+  // A failed command earlier in a pipeline also yields empty input, which must not blank the key.
   if (value.length === 0) refuseArguments(`${VALUE_NEEDED}; ${VALUE_HINT}`);
   return value;
 }

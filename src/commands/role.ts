@@ -1,6 +1,6 @@
 /**
- * `kvorum role add|delete|get|list|grant-permission|revoke-permission|filter-ranges`: what users
- * may do. Rules that deny and filtered ranges are kvorum's own.
+ * `kvorum role add|delete|get|list|grant-permission|revoke-permission|filter-ranges`: manages RBAC
+ * roles. Deny rules and filtered ranges are kvorum extensions.
  */
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
@@ -41,7 +41,7 @@ const OWN = [
   'filter-ranges',
 ];
 
-/** Makes the command. */
+/** Creates the `kvorum role` command. */
 export function roleCommand(context: CommandContext): CommandModule {
   return {
     command: 'role',
@@ -195,7 +195,7 @@ function onlyRole(argv: ParsedArguments, command: string): string {
   return refuseArguments(`role ${command} command requires role name as its argument`);
 }
 
-/** The keys of a rule, with etcdctl's words for what does not fit. */
+/** Parses a permission's key range. Invalid combinations produce etcdctl's error messages. */
 function readKeys(
   args: readonly string[],
   flags: InferredOptionTypes<typeof SPAN_FLAGS>,

@@ -1,6 +1,6 @@
 /**
- * From a command line to a command and an exit code: that of this process, or of a line of a shell,
- * which does not end with it.
+ * Parses a command line, runs the command and returns its exit code. Used for the process's own
+ * arguments and for each line of `kvorum shell`, where the process keeps running.
  */
 
 import { basename } from 'node:path';
@@ -15,20 +15,20 @@ import { unknownCommand } from './line/subcommands.ts';
 import { addCommands } from './table/commands.ts';
 import { createTerminal, withEnvironment } from './terminal/terminal.ts';
 
-/** Widest help text, in columns. */
+/** Maximum width of help text, in columns. */
 const HELP_COLUMNS_MAX = 100;
 
-/** Exit code of a process whose reader went away (128 + SIGPIPE), as of a program in C. */
+/** Exit code when stdout's reader has closed the pipe: 128 + SIGPIPE, as for a C program. */
 const EXIT_BROKEN_PIPE = 141;
 
-/** The bodies of the threads that a server starts. */
+/** Entry modules of the worker threads that a server starts. */
 const BODIES = {
   dns: new URL('./server/dns-thread.ts', import.meta.url),
   gateway: new URL('./server/gateway-thread.ts', import.meta.url),
   node: new URL('./server/node-thread.ts', import.meta.url),
 } as const;
 
-/** Their young generation where Node lacks the flags of server/heap.ts; V8 counts it 1.5 times. */
+/** Workers' young generation size if Node lacks server/heap.ts's flags. V8 uses 1.5 times this. */
 const resourceLimits = { maxYoungGenerationSizeMb: 24 };
 
 const startWorker: StartWorker = (data) =>
@@ -42,7 +42,7 @@ export async function runProcess(): Promise<void> {
   });
   let isInputOpen = false;
   const streams = {
-    // Made when a command asks for it: most never read.
+    // Opened lazily, because most commands never read stdin.
     get input() {
       isInputOpen = true;
       return process.stdin;
@@ -56,21 +56,21 @@ export async function runProcess(): Promise<void> {
     clients: new Map(),
     startWorker,
   };
-  // Called by a link with the name of a program of etcd's, it stands in for that.
+  // When invoked through a link named etcd, etcdctl or etcdutl, act as that program.
   const name = basename(process.argv0);
   const stands = name === ETCD_WORD || ETCDCTL_WORDS.includes(name);
   const args = process.argv.slice(2);
   process.exitCode = await run(stands ? [name, ...args] : args, context);
   await closeClients(context);
-  // A command may be done before its input has ended.
+  // A command may finish before stdin has ended.
   if (isInputOpen) process.stdin.destroy();
 }
 
 /**
- * Runs a command line. What the command prints is flushed, what it fails with is printed.
+ * Runs a command line, flushes its output and prints its error, if any.
  *
- * @param args the words behind `kvorum`
- * @returns the exit code; never rejects for what a user can do wrong
+ * @param args the arguments after `kvorum`
+ * @returns the exit code; user errors never cause a rejection
  */
 export async function run(args: readonly string[], context: CommandContext): Promise<ExitCode> {
   try {
@@ -85,10 +85,10 @@ export async function run(args: readonly string[], context: CommandContext): Pro
 }
 
 async function parse(args: readonly string[], context: CommandContext): Promise<void> {
-  // Words that are not finished: no parser would take them.
+  // Completion gets an unfinished command line, which the parser would reject.
   if (args[0] === COMPLETE_WORD) return printCompletions(args.slice(1), context);
   if (args[0] === ETCD_WORD) {
-    // Flags as Go reads them.
+    // `kvorum etcd` parses its flags in Go's style, without yargs.
     const { etcdCommand } = await import('./etcd.ts');
     return etcdCommand(args.slice(1), context);
   }
@@ -112,14 +112,14 @@ async function parse(args: readonly string[], context: CommandContext): Promise<
   if (help !== '') context.terminal.write(`${help}\n`);
 }
 
-/** What people try first, as yargs knows it: `help get` is `get --help`. */
+/** Rewrites common spellings for yargs: `help get` to `get --help`, `--version` to `version`. */
 function translate(args: readonly string[]): readonly string[] {
   const [first, ...rest] = args;
   if (first === 'help') return [...rest, '--help'];
   return first === '--version' ? ['version', ...rest] : args;
 }
 
-/** Reads boolean flags as etcdctl does. Loads the flags of all commands only if it must. */
+/** Parses boolean flags as etcdctl does. Loads the flags of all commands only when needed. */
 async function readSwitches(line: readonly string[]): Promise<readonly string[]> {
   if (!line.some((_, place) => isSwitchGuess(line, place))) return line;
   const { PROGRAM_COMMANDS } = await import('./table/command-words.ts');
@@ -168,7 +168,7 @@ async function createParser(line: readonly string[], context: CommandContext): P
   });
 }
 
-/** A complaint of yargs in etcdctl's words: yargs says what is wrong in its text only. */
+/** Converts a yargs error to etcdctl's wording. yargs has no error codes, so this matches text. */
 function usageError(text: string): UsageError {
   const bare = /^Not enough arguments following: (.+)$/.exec(text)?.[1];
   if (bare !== undefined) {
@@ -189,7 +189,7 @@ async function reportFailure(
 ): Promise<void> {
   if (failure instanceof ReportedFailure) return;
   if (failure instanceof UsageError) {
-    // It knows the flags of all commands: loaded for this alone.
+    // Imported lazily, because it loads the flags of all commands.
     const { explainUsage } = await import('./table/usage-hint.ts');
     terminal.writeError(explainUsage(failure, args));
     return;

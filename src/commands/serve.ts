@@ -1,4 +1,4 @@
-/** `kvorum serve`: one node in the foreground, until a signal or a fault ends it. */
+/** `kvorum serve`: runs one node in the foreground until a signal or a fatal error stops it. */
 
 import type { CommandModule } from 'yargs';
 import { refuseWords } from './line/arguments.ts';
@@ -8,7 +8,7 @@ import { DISCOVERY_FLAGS } from './server/discovery.ts';
 import { SERVER_FLAGS } from './server/flags.ts';
 import { JOIN_FLAGS } from './server/join.ts';
 
-/** Flags of serve. */
+/** Flags of `kvorum serve`. */
 export const SERVE_FLAGS = {
   id: { type: 'string', requiresArg: true, describe: 'which node of nodes.conf this is' },
   ...JOIN_FLAGS,
@@ -42,7 +42,7 @@ $0 serve --join host:port --listen host:port
 Without --id and without a nodes.conf, runs a single node at 127.0.0.1:7001
 that serves etcd clients on port 2379.`;
 
-/** Makes the command. */
+/** Creates the `kvorum serve` command. */
 export function serveCommand(context: CommandContext): CommandModule {
   return {
     command: 'serve',

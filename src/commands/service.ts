@@ -1,4 +1,4 @@
-/** `kvorum service register|list|resolve|watch`: who offers what, and where. */
+/** `kvorum service register|list|resolve|watch`: service registration and discovery. */
 
 import { networkInterfaces } from 'node:os';
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
@@ -78,7 +78,7 @@ export const SERVICE_FIND_FLAGS = {
   tag: { ...TAG_FLAG.tag, describe: 'only those that have it' },
 } as const satisfies Flags;
 
-/** Milliseconds between two checks: no loop without a pause, and within what a timer can wait. */
+/** Bounds of the check interval: no busy loop, and no longer than a timer can wait. */
 const INTERVAL_MIN_MS = 10;
 const INTERVAL_MAX_MS = 86_400_000;
 
@@ -92,11 +92,11 @@ const WATCH_USAGE = `$0 service watch [flags] <name> [-- command...]
 Prints the addresses of a service, now and whenever they change. A command behind -- is run each
 time, with KVORUM_SERVICE and KVORUM_SERVICE_ADDRESSES.`;
 
-/** Signals that go to the command as they are; one that a terminal sends has reached it already. */
+/** Signals forwarded to the child. TYPED ones are not forwarded on a TTY, which sends them too. */
 const PASSED_ON: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGUSR1', 'SIGUSR2'];
 const TYPED: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT'];
 
-/** Makes the command. */
+/** Creates the `kvorum service` command. */
 export function serviceCommand(context: CommandContext): CommandModule {
   return {
     command: 'service',
@@ -152,14 +152,14 @@ function readRegistration(name: string, argv: RegisterFlags): Omit<KeepOptions, 
   };
 }
 
-/** The first address of this machine that others may reach. */
+/** Returns this machine's first external address, preferring IPv4, or else 127.0.0.1. */
 function ownAddress(): string {
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
   const outer = addresses.filter(({ internal, address }) => !internal && !/^fe80:/i.test(address));
   return (outer.find(({ family }) => family === 'IPv4') ?? outer[0])?.address ?? '127.0.0.1';
 }
 
-/** Runs the command that offers the service. It is taken out before the command is told to end. */
+/** Runs the service's command. The service is deregistered before the command is stopped. */
 async function runRegistered(
   context: CommandContext,
   options: KeepOptions,
@@ -179,7 +179,7 @@ async function runRegistered(
         environment: {},
         input: input === undefined ? 'ignore' : 'inherit',
         signal: leave.signal,
-        // In a shell signals are the shell's.
+        // Inside `kvorum shell`, the shell handles signals.
         passedOn: interrupts === undefined ? [...PASSED_ON, ...(isTyped ? [] : TYPED)] : [],
       });
     } finally {
@@ -283,7 +283,7 @@ async function follow(
   signal.throwIfAborted();
 }
 
-/** The instances that have all of some tags, by address. */
+/** Returns the instances that have all the given tags, sorted by address. */
 function withTags(found: ServiceEndpoints, tags: readonly string[] = []) {
   const hasAll = (metadata: unknown): boolean => {
     const about = typeof metadata === 'object' && metadata !== null ? metadata : {};
@@ -294,7 +294,7 @@ function withTags(found: ServiceEndpoints, tags: readonly string[] = []) {
   return instances.sort((a, b) => (a.address < b.address ? -1 : 1));
 }
 
-/** Services are printed as lines, of JSON if that is asked for. */
+/** Returns true for JSON output and false for simple output. Throws for any other format. */
 function readsJson({ format }: Invocation['settings']): boolean {
   if (format === 'simple' || format === 'json') return format === 'json';
   throw new CommandError(ExitCode.BadFeature, `${format} not supported as output format`);

@@ -1,4 +1,4 @@
-/** `kvorum session list|end`: what the cluster remembers of writes, and that it need not. */
+/** `kvorum session list|end`: manages the client sessions that deduplicate retried writes. */
 
 import type { Argv, CommandModule } from 'yargs';
 import type { Client } from '../../include/client.ts';
@@ -10,7 +10,7 @@ import { CommandError, ExitCode, failAsConnection, refuseArguments } from './lin
 import { parseInteger } from './line/flag-values.ts';
 import { refuseSubcommand } from './line/subcommands.ts';
 
-/** Makes the command. */
+/** Creates the `kvorum session` command. */
 export function sessionCommand(context: CommandContext): CommandModule {
   return {
     command: 'session',
@@ -56,7 +56,7 @@ function sessionEndCommand(context: CommandContext): CommandModule {
   };
 }
 
-/** All pages of one node. */
+/** Reads all pages of the session list from one node. */
 async function listAll(client: Client): Promise<SessionListReply> {
   const sessions: SessionFacts[] = [];
   const [endpoint] = client.endpoints;

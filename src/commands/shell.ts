@@ -1,6 +1,7 @@
 /**
- * `kvorum shell`: the same commands line by line, over connections that stay open. On a terminal it
- * has history and completion, of keys, too; from a pipe it runs each line and goes on after errors.
+ * `kvorum shell`: runs commands line by line over persistent connections. On a TTY it offers
+ * history and completion, including of keys. From a pipe it runs each line and continues after
+ * errors.
  */
 
 import { createInterface } from 'node:readline';
@@ -37,7 +38,11 @@ const HELP = `Type a command as behind kvorum: put a 10, get a, status. Tab comp
 flags and keys. exit or the end of input leaves the shell.
 `;
 
-/** Makes the command. @param words what completion offers, and what is refused is told by */
+/**
+ * Creates the `kvorum shell` command.
+ *
+ * @param words command tables, used for completion and to recognise disallowed commands
+ */
 export function shellCommand(context: CommandContext, words: KnownWords): CommandModule {
   return {
     command: 'shell',
@@ -92,12 +97,12 @@ async function runInteractive(
       void completeLine(line, client, words.shell).then((found) => callback(null, found));
     },
   });
-  // At each line: a terminal that is closed ends the shell where it is.
+  // Save after every line, because closing the terminal kills the shell without cleanup.
   reader.on('history', (lines) => {
     if (screen.isDrawn || isSecret(lines[0] ?? '')) lines.shift();
     else saveHistory(path, lines);
   });
-  // Never paused: Ctrl-C is read here while a command runs.
+  // Never pause the reader: it must see Ctrl-C while a command runs.
   const lines = new LineQueue({ pause: () => {}, resume: () => {} });
   reader.on('line', (line) => lines.push(line));
   reader.on('close', () => lines.end());
@@ -133,7 +138,7 @@ async function runLine(
   try {
     const { words } = cutWords(line);
     if (words.length === 0) return ExitCode.Success;
-    // What is refused is refused behind flags as well, `-v serve`.
+    // Skip leading flags, so that `-v serve` is rejected too.
     const [command = ''] = plainWords(words, known.program);
     if (EXIT_WORDS.includes(command)) return 'exit';
     if (REFUSED_WORDS.includes(command)) refuseArguments(`${command} runs outside of a shell only`);
@@ -147,8 +152,8 @@ async function runLine(
 }
 
 /**
- * The terminal of a shell's lines: no input of its own, and the shell's flags as environment. So a
- * password is asked for once.
+ * Returns the terminal for commands run in the shell. It has no stdin, and passes the shell's flags
+ * and login as environment variables, so the user is prompted for a password only once.
  */
 function lineTerminal(
   terminal: Terminal,
@@ -161,7 +166,7 @@ function lineTerminal(
     if (value !== undefined) environment[environmentName(flag)] = String(value);
   }
   Object.assign(environment, loginVariables(login));
-  // Not spread: the input is made when it is asked for.
+  // Spreading `terminal` would call its `input` getter, which opens stdin.
   const { write, writeError, flush, drained, nextLine, output, errorOutput, columns } = terminal;
   const kept = { write, writeError, flush, drained, nextLine, output, errorOutput, columns };
   return { ...kept, input: undefined, environment };

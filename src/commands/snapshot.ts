@@ -1,4 +1,4 @@
-/** `kvorum snapshot save|status|restore|hashkv`: backups of a cluster, and what to make of them. */
+/** `kvorum snapshot save|status|restore|hashkv`: creates, inspects and restores backups. */
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { ENDPOINT_DEFAULT } from '../../include/client.ts';
@@ -90,7 +90,7 @@ export const SNAPSHOT_HASHKV_FLAGS = {
 const RESTORE_USAGE = `$0 snapshot restore <file> --id N --conf FILE --data-dir DIR [flags]
 $0 snapshot restore <file> --name NAME --initial-cluster NAME=URL,… --data-dir DIR [flags]`;
 
-/** Makes the commands. */
+/** Creates the `kvorum snapshot` command. */
 export function snapshotCommand(context: CommandContext): CommandModule {
   return {
     command: 'snapshot',

@@ -1,4 +1,4 @@
-/** `kvorum status`: the whole cluster in one table. */
+/** `kvorum status`: prints the status of all nodes in one table. */
 
 import type { CommandModule } from 'yargs';
 import { surveyCluster } from '../client/operations/survey.ts';
@@ -8,7 +8,7 @@ import { type CommandContext, openInvocation } from './line/context.ts';
 import { ExitCode, ReportedFailure } from './line/errors.ts';
 import { textFormat } from './line/settings.ts';
 
-/** Makes the command. */
+/** Creates the `kvorum status` command. */
 export function statusCommand(context: CommandContext): CommandModule {
   return {
     command: 'status',

@@ -1,6 +1,6 @@
 /**
- * `kvorum top`: what every node does, looked at again and again and drawn in place. Where nobody
- * looks on (a pipe, a file) one table is printed, of one interval.
+ * `kvorum top`: polls every node and redraws a table of their activity in place. If stdout is not a
+ * TTY, prints one table that covers one interval.
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
@@ -17,10 +17,10 @@ import type { Flags } from './line/settings.ts';
 import { Screen } from './terminal/screen.ts';
 import { isScreen } from './terminal/terminal.ts';
 
-/** Least milliseconds between two looks. */
+/** Minimum polling interval, in milliseconds. */
 const INTERVAL_MS_MIN = 100;
 
-/** Its flags. */
+/** Flags of `kvorum top`. */
 export const TOP_FLAGS = {
   interval: {
     type: 'string',
@@ -31,7 +31,7 @@ export const TOP_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Makes the command. */
+/** Creates the `kvorum top` command. */
 export function topCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof TOP_FLAGS>> {
@@ -54,7 +54,7 @@ export function topCommand(
   };
 }
 
-/** Until Ctrl-C, which is how it is meant to end. */
+/** Redraws the table until Ctrl-C, which counts as a normal exit. */
 async function showAlways(
   context: CommandContext,
   top: Lookout,

@@ -1,4 +1,4 @@
-/** `kvorum txn`: a transaction, from a script on the input or typed part by part. */
+/** `kvorum txn`: runs a transaction read from stdin, as a script or interactively. */
 
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
@@ -8,7 +8,7 @@ import { untilInterrupted } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
 import { readTransaction } from './txn/script.ts';
 
-/** Its flags. */
+/** Flags of `kvorum txn`. */
 export const TXN_FLAGS = {
   interactive: { alias: 'i', type: 'boolean', describe: 'say which part is to be typed' },
 } as const satisfies Flags;
@@ -26,7 +26,7 @@ each part:
 
   get config`;
 
-/** Makes the command. */
+/** Creates the `kvorum txn` command. */
 export function txnCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof TXN_FLAGS>> {
@@ -44,7 +44,7 @@ export function txnCommand(
         terminal.write(text);
         terminal.flush();
       };
-      // In the lines of a shell in a pipe, what follows a refused line would run as commands.
+      // In a piped `kvorum shell`, the lines after an invalid one would otherwise run as commands.
       const isPiped = terminal.input === undefined && context.interrupts === undefined;
       await untilInterrupted(context, async (signal) => {
         const transaction = await readTransaction({

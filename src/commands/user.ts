@@ -1,4 +1,4 @@
-/** `kvorum user add|delete|get|list|passwd|grant-role|revoke-role`: who may log in, and as what. */
+/** `kvorum user add|delete|get|list|passwd|grant-role|revoke-role`: manages users. */
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
@@ -33,7 +33,7 @@ export const USER_GET_FLAGS = {
   detail: { type: 'boolean', describe: 'print what his roles permit, too' },
 } as const satisfies Flags;
 
-/** Makes the command. */
+/** Creates the `kvorum user` command. */
 export function userCommand(context: CommandContext): CommandModule {
   return {
     command: 'user',
@@ -73,7 +73,10 @@ function addCommand(context: CommandContext): AddModule {
   };
 }
 
-/** A name is cut at its colon only where the password stands nowhere else (etcdctl). */
+/**
+ * Reads the new user's name and password. Like etcdctl, splits `name:password` only if no flag
+ * decides the password.
+ */
 async function readNewUser(
   { terminal }: CommandContext,
   given: string,
@@ -119,7 +122,7 @@ function getCommand(context: CommandContext): GetModule {
       const { client, printer } = await openInvocation(context, argv, answer);
       const reply = await client.rolesOf(user);
       if (argv.detail !== true) return printer.rolesOf(reply, user);
-      // Whatever the format of the roles: this is etcdctl's.
+      // Like etcdctl, print this header as plain text in every output format.
       context.terminal.write(`User: ${user}\n`);
       for (const role of reply.names) {
         const found = await client.role(role);

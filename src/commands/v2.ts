@@ -1,4 +1,4 @@
-/** `kvorum v2 get|set|ls|…`: the tree of etcd's v2 API, in the words of its etcdctl. */
+/** `kvorum v2 get|set|ls|…`: etcdctl v2's commands for the key tree of etcd's v2 API. */
 
 import type { CommandModule } from 'yargs';
 import { KvorumError } from '../../include/rpc.ts';
@@ -14,7 +14,7 @@ const USAGE = `$0 v2 <command>
 
 Files and directories, apart from the keys of put and get: what etcd serves at /v2/keys.`;
 
-/** Makes the command. */
+/** Creates the `kvorum v2` command. */
 export function v2Command(context: CommandContext): CommandModule {
   return {
     command: 'v2',

@@ -1,4 +1,4 @@
-/** `kvorum version`: what this binary is. */
+/** `kvorum version`: prints the release, protocol and Node.js versions. */
 
 import type { CommandModule } from 'yargs';
 import { RELEASE } from '../../include/release.ts';
@@ -6,7 +6,7 @@ import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { refuseWords } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 
-/** Makes the command. */
+/** Creates the `kvorum version` command. */
 export function versionCommand(context: CommandContext): CommandModule {
   return {
     command: 'version',

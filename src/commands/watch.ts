@@ -9,7 +9,7 @@ import { readWatch, WATCH_LINE_FLAGS, type WatchWanted } from './watch/arguments
 import { watchLines } from './watch/lines.ts';
 import { printWatch } from './watch/print.ts';
 
-/** Its flags. */
+/** Flags of `kvorum watch`. */
 export const WATCH_FLAGS = {
   ...WATCH_LINE_FLAGS,
   interactive: { alias: 'i', type: 'boolean', describe: 'read watches line by line' },
@@ -21,7 +21,7 @@ A command behind -- is run for each event, with ETCD_WATCH_REVISION, ETCD_WATCH_
 ETCD_WATCH_KEY and ETCD_WATCH_VALUE, the last three quoted. With -i, lines of the input are
 watches, \`watch [flags] key [range_end] [-- command...]\`, or \`progress\`.`;
 
-/** Makes the command. */
+/** Creates the `kvorum watch` command. */
 export function watchCommand(
   context: CommandContext,
 ): CommandModule<object, InferredOptionTypes<typeof WATCH_FLAGS>> {
