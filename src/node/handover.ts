@@ -1,5 +1,5 @@
 /**
- * Giving up leadership before a stop (Raft thesis 3.10), so that clients need not wait for an
+ * Transfers leadership before shutdown (Raft thesis 3.10), so that clients need not wait for an
  * election.
  */
 
@@ -9,18 +9,17 @@ import type { Member } from './member/member.ts';
 import { chooseSuccessor } from './peers/successor.ts';
 import { type Asker, PATIENT } from './requests/asker.ts';
 
-/** Milliseconds between two looks at whether the successor is still there. */
+/** Milliseconds between checks that the successor is still online. */
 const LOOK_MS = 50;
 
 /**
- * Hands leadership to the follower whose log is nearest to the leader's, if this member leads and
- * one is online. Resolves when another leads, or when waiting has no more point: a stop goes on
- * anyway.
+ * Transfers leadership to the most up-to-date online voter, if this member is the leader. Resolves
+ * when the transfer succeeds, fails or times out, because shutdown continues in every case.
  */
 export async function handOver(member: Member): Promise<void> {
   if (member.raft.role !== Role.Leader) return;
   const { clock, log, transport } = member.options;
-  // Not one that the change under way removes.
+  // Exclude any member that a configuration change in progress removes.
   const { voters } = member.raft.configuration;
   const { fitness } = member.serving;
   const target =
@@ -37,8 +36,8 @@ export async function handOver(member: Member): Promise<void> {
 }
 
 /**
- * Resolves when the transfer that `begin` starts has an end, when its target is there no more (it
- * may stop as well, in the midst of its election), and at the latest after HANDOVER_TIMEOUT_MS.
+ * Resolves when the transfer that `begin` starts has ended, when its target goes offline (it may
+ * also shut down, during its election), or after HANDOVER_TIMEOUT_MS at the latest.
  */
 export function untilTaken(
   clock: Clock,

@@ -1,13 +1,13 @@
 /**
- * The member's network in production: a link to each peer, the port that peers and clients connect
- * to, and snapshot streams both ways.
+ * The member's production network: a link to each peer, the port that peers and clients connect to,
+ * and snapshot streams in both directions.
  *
- * Links follow the configuration in force. A peer that cannot be dialled (it is newer than what
- * this member knows, or is moving to another place) is answered on the connection that it opened
- * itself; one that was a member and is none any more is told so, and then ends itself.
+ * Links follow the current configuration. If this member cannot dial a peer (the peer is newer than
+ * the known configuration, or its address is changing), it replies on the peer's own inbound
+ * connection. A removed member is notified of its removal and then stops itself.
  *
- * Whether a peer is online is what its link says; a lost connection, either way, is told to the
- * core as a hint, since a process that died takes both down at once.
+ * A peer is online if its link is. The loss of a connection in either direction is passed to the
+ * Raft core as a hint, because a process that dies drops both at once.
  */
 
 import type { Duplex } from 'node:stream';
@@ -58,36 +58,36 @@ import { Traffic } from './peers/traffic.ts';
 import type { OnSnapshotDone, Transport } from './peers/transport.ts';
 import { PEER_SNAPSHOT_LIMITS } from './serving/snapshot-views.ts';
 
-/** What a network is made from. */
+/** The options of a Network. */
 export type NetworkOptions = {
   readonly clusterId: bigint;
-  /** Of a restored cluster: the id that its member list alone gives. */
+  /** For a restored cluster, the cluster id derived from its member list alone. */
   readonly bornId?: bigint | undefined;
   /** See NodeOptions. */
   readonly onRestored?: ((clusterId: bigint) => void) | undefined;
   readonly selfId: NodeId;
-  /** Where this node listens. */
+  /** The listen address. */
   readonly address: string;
   readonly port: number;
-  /** Whether it has a port: a node that has none is reached from within its process only. */
+  /** Whether to open the port. If false, the node is reachable only from within its process. */
   readonly listens: boolean;
-  /** Of clients; the server's own when left out. */
+  /** Client connection limits. The server's defaults apply if omitted. */
   readonly connectionsMax?: ConnectionsMax;
   readonly store: Store;
   readonly clock: Clock;
   readonly random: Random;
-  /** The way to other members, in clear. */
+  /** Opens a plaintext connection to another member. */
   readonly openStream: OpenStream;
-  /** Plain when left out. */
+  /** TLS settings. Connections are plaintext if omitted. */
   readonly tls?: TlsNodeSettings | undefined;
-  /** By which a gateway in this process may ask for others; none may when left out. */
+  /** Lets a gateway in this process act on behalf of users. If omitted, no such gateway can. */
   readonly secret?: string | undefined;
   readonly log: Log;
-  /** What this member speaks. */
+  /** This member's protocol version. */
   readonly protocolVersion: number;
-  /** How it knows its clients. */
+  /** How the member authenticates clients. */
   readonly gate: GateOptions | undefined;
-  /** LIMITS when left out. */
+  /** Default: LIMITS. */
   readonly limits?: Limits | undefined;
 };
 
@@ -98,7 +98,7 @@ type Peer = {
   readonly port: number;
   isLearner: boolean;
   readonly link: PeerLink;
-  /** Of the snapshot that it is being sent. */
+  /** Progress of the snapshot that is being sent to the peer. */
   snapshotSentBytes: number;
   snapshotSizeBytes: number;
 };
@@ -111,9 +111,9 @@ export class Network {
   readonly #peers: Map<NodeId, Peer> = new Map();
   #isOpen = false;
   readonly #stopped = new AbortController();
-  /** The way to other members with TLS, once the network is open. */
+  /** The TLS dialer for peer connections. Set when the network opens. */
   #way: WayOut | undefined;
-  /** What its port shows and demands. */
+  /** The certificates that the port presents and requires. */
   #tls: PortTls | undefined;
   #member: Member | undefined;
   #server: Server | undefined;
@@ -154,7 +154,7 @@ export class Network {
     };
   }
 
-  /** Names the member that messages and requests go to. */
+  /** Sets the member that receives messages and requests. */
   attach(member: Member): void {
     assert(this.#member === undefined, 'a network has one member');
     this.#member = member;
@@ -211,7 +211,7 @@ export class Network {
     for (const { link } of this.#peers.values()) link.start();
   }
 
-  /** What is measured of the connections. */
+  /** Returns the connection and audit log metrics. */
   families(): MetricFamily[] {
     const server = this.#server;
     if (server === undefined) return [];
@@ -226,20 +226,20 @@ export class Network {
     ];
   }
 
-  /** Connects to this node from within its process; the stream is the caller's. */
+  /** Opens an in-process connection to this node. The caller owns the stream. */
   openStream(): Duplex {
     const [near, far] = createMemoryPair();
     this.adopt(far, 'this process');
     return near;
   }
 
-  /** Takes a connection as if it had come to the port. @param remote who it is, for people */
+  /** Serves a stream as if the port had accepted it. @param remote display name of the client */
   adopt(stream: Duplex, remote: string): void {
     if (this.#server === undefined) stream.destroy();
     else this.#server.adopt(stream, remote);
   }
 
-  /** Closes the port and all links; clients are told whom to ask from now on. */
+  /** Closes the port and all links, and tells clients which members to use instead. */
   async close(): Promise<void> {
     const others = this.#othersToAsk();
     this.#stopped.abort();
@@ -254,7 +254,7 @@ export class Network {
     ]);
   }
 
-  /** The voters that go on without this member, the leader last. */
+  /** Returns the addresses of the other voters, with the leader last. */
   #othersToAsk(): Redirect[] {
     if (this.#member === undefined) return [];
     const { raft, membership } = this.#member;
@@ -370,7 +370,7 @@ export class Network {
       .sort((a, b) => a.id - b.id);
   }
 
-  /** Only what the other side did says something about it. */
+  /** Reports a lost peer. A connection that this member closed says nothing about the peer. */
   #hintLost(id: NodeId, reason: CloseReason): void {
     if (reason === CloseReason.Local) return;
     this.#member?.peerLost(id);

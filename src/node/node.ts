@@ -1,9 +1,9 @@
 /**
- * A node: one member with its disk and its network, started and stopped as a whole.
+ * Starts and stops a node: one member together with its disk and its network.
  *
- * Start: lock the directory, recover log and store, then open the port. Stop: hand leadership over,
- * close the port, sync everything, unlock. After a fault of the disk nothing more is written: the
- * owner is told once and ends the process, which is what a restart recovers from.
+ * Start-up locks the data directory, recovers the WAL and the store, then opens the port. Shutdown
+ * transfers leadership, closes the port, syncs everything and unlocks. After a disk fault the node
+ * writes nothing more. It calls `onFatal` once, the owner ends the process, and a restart recovers.
  */
 
 import { crc32 } from 'node:zlib';
@@ -61,8 +61,8 @@ export type { MemberPlace, Node, NodeMachine, NodeOptions, StopOptions };
 /**
  * Starts a node.
  *
- * @param replaced what of the machine is not the real one
- * @throws NodeFault, StoreError, KvorumError (as rejection): what was wrong, where, and what to do
+ * @param replaced substitutes for parts of the real machine
+ * @throws NodeFault, StoreError, KvorumError (as rejection) with the problem, location and remedy
  */
 export async function startNode(
   options: NodeOptions,
@@ -90,7 +90,7 @@ async function startRun(
   const startedMs = clock.nowMs();
   const metrics = new NodeMetrics();
 
-  // The log calls back only after the member exists: it has nothing to sync before.
+  // The WAL calls back only after the member exists, because it has nothing to sync before then.
   let member: Member | undefined;
   const onSynced = (ticket: number): void => member?.synced(ticket);
   const disk = createMeasuredDisk(machine.disk, clock, metrics);
@@ -144,7 +144,7 @@ async function startRun(
   };
 }
 
-/** Opens the port if this directory may start, and closes everything if it does not open. */
+/** Opens the port if the node may start from this directory. Closes everything on failure. */
 async function openNetwork(
   options: NodeOptions,
   network: Network,
@@ -169,7 +169,7 @@ function spaceMeterOf(
   return measureSpace && (() => measureSpace(storeFileOf(path)));
 }
 
-/** What of a member is a matter of flags and nodes.conf. */
+/** Returns the member options that come from flags and nodes.conf. */
 function memberSettings(options: NodeOptions) {
   const { cluster, electionMs = ELECTION_MS, watchProgressMs } = options;
   return {
@@ -214,7 +214,7 @@ function createNetwork(
   });
 }
 
-/** Where this node listens. */
+/** Returns the address and port that this node listens on. */
 function placeOf(options: NodeOptions, { roster }: Configuration): MemberPlace {
   if (options.listen !== undefined) return options.listen;
   const known = roster === undefined ? undefined : recordOf(roster, options.id);
@@ -266,7 +266,11 @@ function createCore(
   });
 }
 
-/** @param onClosed called when the log and the store are closed, before the directory is free */
+/**
+ * Stops a node.
+ *
+ * @param onClosed called after the WAL and the store are closed, before the directory is unlocked
+ */
 async function stopNode(
   member: Member,
   network: Network,

@@ -1,4 +1,4 @@
-/** What a node is started with, and what it uses of its machine. */
+/** A node's start-up options, and the machine resources that it uses. */
 
 import type { Log } from '../../include/log.ts';
 import {
@@ -24,82 +24,79 @@ import type { RuntimeMeter } from './metrics/runtime-families.ts';
 import type { NetworkOptions } from './network.ts';
 import type { DataDirectory, DataDirectoryOptions } from './start/data-directory.ts';
 
-/** What a node is started with. */
+/** The options for starting a node. */
 export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits'> & {
   readonly id: NodeId;
   /**
-   * What the cluster was born from. Without nodes this one joins a cluster that is there: it learns
-   * from that who its members are.
+   * The initial cluster configuration. If it lists no nodes, this node joins an existing cluster
+   * and learns the members from it.
    */
   readonly cluster: ClusterConfig;
-  /**
-   * Where it is reached as long as nothing else says it: what is known of the members in its log,
-   * then nodes.conf.
-   */
+  /** The peer address to use if the configuration in the log has none. Overrides nodes.conf. */
   readonly place?: MemberPlace;
-  /** Where it listens if that is not its place, which is where the others reach it. */
+  /** The listen address, if it differs from the peer address that other members dial. */
   readonly listen?: MemberPlace;
   readonly dataDir: string;
-  /** Whether it goes on without the other members, which are lost; false when left out. */
+  /** Continue as a single-member cluster because the other members are lost. Default: false. */
   readonly forcesNewCluster?: boolean;
   /** With `forcesNewCluster`: adds this to the revision and compacts up to it; 0 if left out. */
   readonly bumpRevision?: number;
-  /** The cluster says that this member has run, so an empty directory is a replacement. */
+  /** The cluster reports that this member has run, so an empty directory is a replacement. */
   readonly hasRunBefore?: boolean;
   /**
-   * Called if the log is empty and a peer says that the cluster was restored under another id. To
-   * rejoin, stop the node, call adoptRestoredCluster and start it with that id.
+   * Called if the log is empty and a peer reports that the cluster was restored under another id.
+   * To rejoin, stop the node, call adoptRestoredCluster and start it with that id.
    */
   readonly onRestored?: (clusterId: bigint) => void;
   readonly version: string;
-  /** What it speaks; PROTOCOL_VERSION when left out. A lower one stands for an older release. */
+  /** Default: PROTOCOL_VERSION. A lower version makes the node behave like an older release. */
   readonly protocolVersion?: number;
   readonly clock: Clock;
-  /** One whose level cannot be set is given everything, and what it keeps is its own matter. */
+  /** A logger without `setLevel` receives every event and does its own filtering. */
   readonly log: Log | LevelledLog;
-  /** Milliseconds from which on a request is logged with its parts; SLOW_REQUEST_MS if left out. */
+  /** Threshold in milliseconds for logging a slow request. Default: SLOW_REQUEST_MS. */
   readonly slowRequestMs?: number;
-  /** The node cannot go on; called once. End the process, or at least the thread. */
+  /** Called once if the node cannot continue. End the process, or at least the thread. */
   readonly onFatal: (cause: unknown) => void;
   readonly heartbeatMs?: number;
   readonly electionMs?: number;
-  /** How it confirms linearizable reads while it leads; `quorum` when left out. */
+  /** How the leader confirms linearizable reads. Default: `quorum`. */
   readonly reads?: ReadMode;
   readonly logKept?: LogKept;
-  /** What is not as UPKEEP has it. */
+  /** Overrides for the maintenance defaults in UPKEEP. */
   readonly upkeep?: Partial<Upkeep>;
-  /** Clients that it holds; CONNECTIONS_MAX and CONNECTIONS_PER_ADDRESS_MAX when left out. */
+  /** Client connection limits. Default: CONNECTIONS_MAX and CONNECTIONS_PER_ADDRESS_MAX. */
   readonly connectionsMax?: ConnectionsMax;
-  /** How it knows its clients, while auth is on. */
+  /** How the node authenticates clients while authentication is enabled. */
   readonly gate?: GateOptions;
-  /** Whether it opens its port; true when left out. Without one it is reached by `adopt` only. */
+  /** Whether to open the port. Default: true. If false, connections arrive only through `adopt`. */
   readonly listens?: boolean;
-  /** Where it says that its state has changed, for threads that keep answers. */
+  /** Shared memory in which the node signals state changes to threads that cache responses. */
   readonly mark?: MarkMemory | undefined;
-  /** Milliseconds between two notes of progress of a quiet watch; WATCH_PROGRESS_MS if left out. */
+  /** Milliseconds between progress notifications of an idle watch. Default: WATCH_PROGRESS_MS. */
   readonly watchProgressMs?: number;
 };
 
-/** Where a member is reached, or listens. */
+/** A member's peer address or listen address. */
 export type MemberPlace = { readonly address: string; readonly port: number };
 
-/** What a node uses of its machine besides time: for a simulator to replace. */
+/** The machine resources that a node uses, apart from the clock. A simulator replaces them. */
 export type NodeMachine = {
   readonly random: Random;
   readonly openDirectory: (options: DataDirectoryOptions) => Promise<DataDirectory>;
-  /** Where the log is. */
+  /** The disk that holds the WAL. */
   readonly disk: Disk;
-  /** Bytes of a segment of the log; WAL_SEGMENT_BYTES if left out. */
+  /** Size of a WAL segment in bytes. Default: WAL_SEGMENT_BYTES. */
   readonly segmentBytes?: number;
-  /** Opens the store in a data directory. @param room what its flushes wait for */
+  /** Opens the store in a data directory. @param room makes flushes wait for free disk space */
   readonly openStore: (path: string, room: DiskRoom) => Promise<Store>;
-  /** The way to other members. */
+  /** Dials another member. */
   readonly openStream: OpenStream;
-  /** Begins to measure what the node runs on. */
+  /** Starts collecting runtime metrics. */
   readonly measureRuntime: () => RuntimeMeter;
 };
 
-/** Returns whether the node speaks a protocol version that has incarnations. */
+/** Returns whether the node's protocol version supports incarnations. */
 export function hasIncarnations({ protocolVersion = PROTOCOL_VERSION }: NodeOptions): boolean {
   return protocolVersion >= INCARNATIONS_VERSION;
 }

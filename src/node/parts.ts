@@ -1,3 +1,5 @@
+/** Opens and closes a node's files: the data directory, the WAL and the store. */
+
 import { LOG_START_READ_SHARE } from '../../include/node.ts';
 import type { Store } from '../kvstore/store.ts';
 import { DiskRoom, withRoom } from './disk/room.ts';
@@ -22,7 +24,7 @@ export type Parts = {
   store: Store;
 };
 
-/** Locks the directory and recovers the log and the store. @throws NodeFault (as rejection) */
+/** Locks the directory and recovers the WAL and the store. @throws NodeFault (as rejection) */
 export async function openParts(
   options: NodeOptions,
   machine: NodeMachine,
@@ -70,7 +72,7 @@ export async function openParts(
     }
     damage = cause.message;
   }
-  // The revision was bumped or the log is damaged: start again from what is then on disk.
+  // The revision was bumped or the WAL is corrupt. Close everything and reopen from disk.
   try {
     room.close();
     await store.close();
@@ -81,7 +83,7 @@ export async function openParts(
   return openParts({ ...options, forcesNewCluster: false }, machine, onSynced, onFatal);
 }
 
-/** Moves the closed log and store aside, so that the next start rejoins the cluster. */
+/** Moves the closed WAL and store aside, so that the next start rejoins the cluster. */
 export function setAside(
   { clock, log }: NodeOptions,
   { random }: NodeMachine,
@@ -93,9 +95,9 @@ export function setAside(
 }
 
 /**
- * Closes the store first, because what it flushes is in the log already.
+ * Closes the node's files. The store closes first, because the WAL already holds what it flushes.
  *
- * @param onFlushed called when the store is closed and the log is still open
+ * @param onFlushed called when the store is closed and the WAL is still open
  * @param onClosed called when both are closed, before the directory is unlocked
  */
 export async function closeParts(

@@ -3,21 +3,21 @@
 import type { Duplex } from 'node:stream';
 import type { Member } from './member/member.ts';
 
-/** How a node is stopped. */
+/** The options for stopping a node. */
 export type StopOptions = {
-  /** Whether a leader waits for a successor first; true when left out. */
+  /** Whether a leader transfers leadership first. Default: true. */
   readonly handsOver?: boolean;
 };
 
 /** A running node. */
 export type Node = {
-  /** Another object after the node has discarded its data. */
+  /** The current member. It is a new object after the node has discarded its data. */
   readonly member: Member;
-  /** Connects to the node from within its process. Closed at once when the node has stopped. */
+  /** Opens an in-process connection to the node. It closes at once if the node has stopped. */
   readonly openStream: () => Duplex;
-  /** Takes a connection as if it had come to the port. @param remote who it is, for people */
+  /** Serves a stream as if the port had accepted it. @param remote display name of the client */
   readonly adopt: (stream: Duplex, remote: string) => void;
-  /** Closes and syncs everything; resolves when the directory is free again. */
+  /** Closes and syncs everything. Resolves when the directory is unlocked. */
   readonly stop: (options?: StopOptions) => Promise<void>;
 };
 
@@ -25,7 +25,7 @@ export type Node = {
 export type StartRun = (restart: (end: () => Promise<void>) => void) => Promise<Node>;
 
 /**
- * Starts a node, and starts it again whenever a run asks for that.
+ * Starts a node, and starts it again whenever a run requests a restart.
  *
  * @param onFatal called if a later start fails
  */
@@ -37,7 +37,7 @@ export async function startRestartable(
   let isStopping = false;
   const restart = (end: () => Promise<void>): void => {
     if (restarting !== undefined || isStopping) return;
-    // Not at once: the caller is in the middle of a handshake or a tick.
+    // Deferred, because the caller is in the middle of a handshake or a tick.
     restarting = Promise.resolve()
       .then(end)
       .then(async () => {
