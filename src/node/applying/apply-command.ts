@@ -1,4 +1,4 @@
-/** What an entry of the log does to the store. Deterministic: the same on every member. */
+/** Applies log entries to the store. Deterministic: every member gets the same result. */
 
 import type { Asker, SessionOpenRequest, WriteResult } from '../../../include/kvstore.ts';
 import {
@@ -14,12 +14,12 @@ import type { Store } from '../../kvstore/store.ts';
 import { isFull, isGrowth } from './full-store.ts';
 import { writeOf } from './write-of.ts';
 
-/** What applying came to; of what a leader proposes on its own account only the revision. */
+/** The result of applying a command. For a leader's internal command it is only the revision. */
 export type ApplyResult = WriteResult | ErrorCode;
 
 /**
- * Applies a command, if who asks for it may do that now. A write of a session that was applied
- * before gives its first result again, whatever he may do by now: it tells what took effect.
+ * Applies a command if its principal is authorized at this point in the log. A retried session
+ * write returns its original result even if permissions have changed, because it did take effect.
  */
 export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
   const asker = logged.type === FrameType.As ? logged.asker : undefined;
@@ -44,7 +44,7 @@ export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
 
 /**
  * Does one step of the reading that a command needs before it can be applied in bounded time.
- * Returns whether the command is ready. A transaction that will not run is not read for.
+ * Returns whether the command is ready. Skips the reading for a transaction that will not run.
  */
 export function prepareCommand(store: Store, logged: LoggedCommand): boolean {
   const write = writeOf(logged);
@@ -94,8 +94,8 @@ function applyWrite(store: Store, command: Command, asker: Asker): ApplyResult {
 }
 
 /**
- * Whether somebody may do that. A session is ended by its owner or by root. What is done to a
- * directory of v2 is done to all that is in it.
+ * Authorizes a command and returns the error, or 0. Only its owner or root may end a session. An
+ * operation on a v2 directory counts as an operation on everything in it.
  */
 function judge({ auth, v2 }: Store, command: Command, asker: Asker): ErrorCode | 0 {
   if (command.type === FrameType.V2Write) {
@@ -107,7 +107,7 @@ function judge({ auth, v2 }: Store, command: Command, asker: Asker): ErrorCode |
   return auth.claimSession(asker, command.body.session) && auth.checkRoot(asker);
 }
 
-/** A session belongs to who opens it. */
+/** Opens a session and records the principal as its owner. */
 function openSession(store: Store, request: SessionOpenRequest, asker: Asker): ApplyResult {
   const result = store.sessionOpen(request);
   if (typeof result === 'object') store.auth.claimSession(asker, result.session);

@@ -1,4 +1,4 @@
-/** What an entry of the log does, in a few characters, for people. */
+/** Short human-readable summaries of log entries. */
 
 import { OpKind } from '../../../include/kvstore.ts';
 import { type Entry, EntryType } from '../../../include/node.ts';
@@ -12,7 +12,7 @@ import { decodeConfiguration } from '../../configuration.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
 import { writeOf } from './write-of.ts';
 
-/** What has no key. */
+/** Summaries of commands that have no key. */
 const TEXTS: Readonly<Record<number, string>> = {
   [FrameType.Compact]: '(compaction)',
   [FrameType.LeaseGrant]: '(lease)',
@@ -29,14 +29,14 @@ const TEXTS: Readonly<Record<number, string>> = {
   [FrameType.V2Expire]: '(v2 ends)',
 };
 
-/** The key that it writes first, cut; or what else it does, in brackets. */
+/** Returns the first key that an entry writes, truncated, or else its kind in parentheses. */
 export function entryText({ type, data }: Entry): string {
   if (type === EntryType.Empty) return '(leader)';
   if (type === EntryType.Configuration) return membersText(data);
   return writeText(writeOf(decodeCommand(data)));
 }
 
-/** Of a joint one both majorities are needed. */
+/** Marks a joint configuration, which needs both majorities, differently from a simple one. */
 function membersText(data: Buffer): string {
   const { outgoing = [] } = decodeConfiguration(data) ?? {};
   return outgoing.length > 0 ? '(joint)' : '(members)';

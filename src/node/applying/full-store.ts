@@ -1,6 +1,6 @@
 /**
- * What a full store refuses: whatever would make it grow (etcd: puts, transactions with one, grants
- * of leases). Decided as an entry is applied, so that it is the same on every member.
+ * Decides which writes a full store rejects: those that would grow it (in etcd: puts, transactions
+ * with a put, and lease grants). The check runs at apply time, so every member decides alike.
  */
 
 import {
@@ -13,12 +13,12 @@ import {
 } from '../../../include/kvstore.ts';
 import { type Command, FrameType } from '../../../include/rpc.ts';
 
-/** Whether some member's store is full. */
+/** Returns whether any member has a NOSPACE alarm. */
 export function isFull(store: Pick<Store, 'alarms'>): boolean {
   return store.alarms().some(({ kind }) => kind === AlarmKind.NoSpace);
 }
 
-/** Whether a write would make stores grow. */
+/** Returns whether a write would grow the store. */
 export function isGrowth(command: Command): boolean {
   switch (command.type) {
     case FrameType.Put:
@@ -33,14 +33,14 @@ export function isGrowth(command: Command): boolean {
   }
 }
 
-/** Whichever branch it takes. */
+/** Returns whether either branch contains a put, including nested transactions. */
 function hasPut({ success, failure }: TxnRequest): boolean {
   return [...success, ...failure].some(
     (op) => op.kind === OpKind.Put || (op.kind === OpKind.Txn && hasPut(op.request)),
   );
 }
 
-/** Who only gives more time to what is there keeps what he has. */
+/** Returns whether a v2 write grows the store. Refreshing the TTL of an existing node does not. */
 function isTreeGrowth({ method, isRefresh, prevExist }: V2WriteRequest): boolean {
   const isMoreTime = method === V2Method.Put && isRefresh && prevExist !== false;
   return method !== V2Method.Delete && !isMoreTime;

@@ -1,7 +1,7 @@
 /**
- * What must wait for a deletion under way (include/deletion.ts): whatever would write its keys.
- * Reads need not, nor do compares: the keys are gone for them already. While a v2 directory is
- * being removed, all v2 entries wait.
+ * Decides which commands must wait for a deletion in progress (include/deletion.ts): those that
+ * would write its keys. Reads and compares need not wait, because they already see the keys as
+ * deleted. While a v2 directory is being removed, all v2 entries wait.
  */
 
 import {
@@ -15,7 +15,7 @@ import {
 import { type Command, FrameType, type LoggedCommand } from '../../../include/rpc.ts';
 import type { Store } from '../../kvstore/store.ts';
 
-/** Whether a command must not be applied yet, and nothing behind it either. */
+/** Returns whether a command must wait, which also blocks all later entries. */
 export function isHeldUp(store: Store, logged: LoggedCommand): boolean {
   const { deletions } = store;
   if (deletions.count() === 0) return false;
@@ -54,7 +54,7 @@ function isWriteHeldUp({ deletions, v2 }: Store, command: Command): boolean {
     case FrameType.LeaseRevoke:
       return isFull || deletions.touchesLease(command.body.id);
     case FrameType.Downgrade:
-      // It depends on which keys there are, and members are not equally far.
+      // The result depends on which keys exist, and deletion progress differs between members.
       return true;
     case FrameType.Compact:
     case FrameType.SessionOpen:
@@ -67,7 +67,7 @@ function isWriteHeldUp({ deletions, v2 }: Store, command: Command): boolean {
   }
 }
 
-/** Whichever branch it takes. */
+/** Returns whether an operation in either branch must wait. */
 function isTxnHeldUp(deletions: Deletions, { success, failure }: TxnRequest): boolean {
   return [...success, ...failure].some((op) => isOpHeldUp(deletions, op));
 }

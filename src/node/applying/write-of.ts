@@ -1,4 +1,4 @@
-/** The write that an entry of the log is about, without what is said around it. */
+/** Extracts the write from a logged command. */
 
 import {
   type Command,
@@ -7,7 +7,7 @@ import {
   type LoggedCommand,
 } from '../../../include/rpc.ts';
 
-/** Without who asked for it, and without its number in a session. */
+/** Returns the write without its principal (As) and session sequence number (Once) wrappers. */
 export function writeOf(logged: LoggedCommand): Command | InternalCommand {
   const said = logged.type === FrameType.As ? logged.command : logged;
   return said.type === FrameType.Once ? said.command : said;

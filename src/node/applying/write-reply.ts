@@ -1,14 +1,14 @@
-/** The reply to a write, from what applying it came to. */
+/** Builds the reply to a write from its apply result. */
 
 import type { WriteResult } from '../../../include/kvstore.ts';
 import { type Command, FrameType, type Reply, type ReplyHeader } from '../../../include/rpc.ts';
 
 /**
- * Makes the reply to a write.
+ * Returns the reply to a write.
  *
  * @param head carries the result's revision
- * @returns undefined when the result is not one of such a command: a session used a number twice,
- *   for writes of two kinds
+ * @returns undefined if the result does not match the command's type, which happens when a session
+ *   reuses a sequence number for a different kind of write
  */
 export function writeReply(
   head: ReplyHeader,
