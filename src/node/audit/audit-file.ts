@@ -1,9 +1,9 @@
 /**
- * The file of an audit log (include/audit.ts). Lines gather, and one write at a time takes them to
- * the disk in the thread pool: the event loop never waits for it.
+ * Writes the audit log file (include/audit.ts). Lines are buffered and written in the thread pool,
+ * one write at a time, so the event loop never waits for the disk.
  *
- * Invariants: what waits is at most AUDIT_QUEUED_BYTES_MAX; behind a line that was cut off by a
- * full disk the next one begins on its own; files are put aside between two writes.
+ * Invariants: at most AUDIT_QUEUED_BYTES_MAX are buffered. If a full disk truncates a line, the
+ * next record starts on a new line. Files are rotated only between writes.
  */
 
 import { type FileHandle, open, rename } from 'node:fs/promises';
@@ -23,12 +23,12 @@ import type { Clock, Timer } from '../../clock.ts';
 import type { AuditTrail } from './audit-notes.ts';
 import { AuditText } from './audit-text.ts';
 
-/** Keys are nobody's business but the owner's. */
+/** Only the file's owner may read the keys that it names. */
 const FILE_MODE = 0o600;
 
 const LINE_FEED = 0x0a;
 
-/** Opens an audit log, behind what it has. @throws NodeFault (as rejection) */
+/** Opens an audit log for appending. @throws NodeFault (as rejection) */
 export async function openAuditFile(
   settings: AuditSettings,
   clock: Clock,
@@ -53,21 +53,21 @@ export class AuditFile implements AuditTrail {
   readonly #log: Log;
   #file: FileHandle;
   #sizeBytes: number;
-  /** Lines that wait for the next write, and how many. */
+  /** Lines buffered for the next write. `#lineCount` counts them. */
   #text = new AuditText();
-  /** Those that are being written, or none. */
+  /** Lines that are being written. Empty between writes. */
   #leaving = new AuditText();
   #lineCount = 0;
   #timer: Timer | undefined;
   #writing: Promise<void> | undefined;
   /** See AuditTrail. */
   droppedCount = 0;
-  /** Of those, how many a line has told of. */
+  /** How many of the dropped lines have been reported in the audit log. */
   #toldCount = 0;
   #isFailing = false;
-  /** The file ends within a line. */
+  /** The file ends in the middle of a line. */
   #isTorn = false;
-  /** The time of the last line, and as text. */
+  /** The timestamp of the last line, in milliseconds and formatted. */
   #stampMs = -1;
   #stamp = Buffer.alloc(0);
 
@@ -103,7 +103,7 @@ export class AuditFile implements AuditTrail {
     else this.#timer ??= this.#clock.after(AUDIT_FLUSH_MS, this.#write);
   }
 
-  /** Writes what waits, if the disk takes it in time, and closes the file. */
+  /** Writes the buffered lines and closes the file. Gives up after AUDIT_CLOSE_MS. */
   async close(): Promise<void> {
     this.#timer?.cancel();
     const isLate = new Promise<boolean>((resolve) => {
@@ -111,7 +111,7 @@ export class AuditFile implements AuditTrail {
     });
     const finish = async (): Promise<boolean> => {
       await this.#writing;
-      // A second time for how many were dropped.
+      // A flush may queue one more line, which reports the number of dropped lines.
       while (this.#text.length > 0 && (await this.#flush()));
       return false;
     };
@@ -119,7 +119,7 @@ export class AuditFile implements AuditTrail {
     else await this.#file.close();
   }
 
-  /** Begins a write. Behind it comes the next, or, if the disk took nothing, a pause. */
+  /** Starts a write, then schedules the next one: after AUDIT_RETRY_MS if this one failed. */
   readonly #write = (): void => {
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -131,7 +131,7 @@ export class AuditFile implements AuditTrail {
     });
   };
 
-  /** Writes what has gathered; returns whether the disk took it. */
+  /** Writes the buffered lines and returns whether that succeeded. */
   async #flush(): Promise<boolean> {
     const { bytes } = this.#text;
     const lineCount = this.#lineCount;
@@ -159,7 +159,7 @@ export class AuditFile implements AuditTrail {
     return true;
   }
 
-  /** Counts what of some lines is not in the file. */
+  /** Counts the lines that a failed write did not complete as dropped. */
   #lose(written: Buffer, lineCount: number): void {
     this.#sizeBytes += written.length;
     if (written.length > 0) this.#isTorn = written.at(-1) !== LINE_FEED;
@@ -167,7 +167,7 @@ export class AuditFile implements AuditTrail {
     this.droppedCount += Math.max(0, lineCount - kept);
   }
 
-  /** Once the disk takes lines again, and there is room for one. */
+  /** Reports the number of dropped lines, once writes succeed and the buffer has space. */
   #tellDropped(): void {
     const dropped = this.droppedCount - this.#toldCount;
     if (dropped === 0 || this.#text.length > AUDIT_QUEUED_BYTES_MAX) return;
@@ -177,7 +177,7 @@ export class AuditFile implements AuditTrail {
     this.#log.warn('audit log written again', { path: this.#settings.path, dropped });
   }
 
-  /** Begins a new file; goes on with this one if that fails, until it has grown as much again. */
+  /** Rotates the file. On failure, keeps the current file until it has grown by the limit again. */
   async #putAside(): Promise<void> {
     const { path } = this.#settings;
     this.#sizeBytes = 0;

@@ -1,6 +1,6 @@
 /**
- * A request in the words of the audit log (include/audit.ts): members of a JSON object, each with
- * a comma before it.
+ * Formats a request for the audit log (include/audit.ts) as JSON object members, each preceded by a
+ * comma.
  */
 
 import {
@@ -15,7 +15,7 @@ import {
 import { type Command, FrameType, type OwnRequest, type Reply } from '../../../include/rpc.ts';
 import type { AuditText } from './audit-text.ts';
 
-/** Adds what is asked. @param reply the answer, which tells the branch that a transaction took */
+/** Appends the fields of a request. @param reply shows which branch a transaction took */
 export function describeRequest(
   out: AuditText,
   request: OwnRequest,
@@ -65,7 +65,7 @@ export function describeRequest(
   }
 }
 
-/** Those of etcdctl and kvorum, as far as there is one. */
+/** Method names. They match the etcdctl and kvorum subcommands where those exist. */
 const NAMES = {
   [FrameType.Range]: 'get',
   [FrameType.DeleteRange]: 'del',
@@ -100,14 +100,14 @@ const NAMES = {
   [FrameType.V2Wait]: 'v2-wait',
 } as const;
 
-/** Writes to the tree of v2. */
+/** Method names of v2 writes. */
 const V2_NAMES: Readonly<Record<V2Method, string>> = {
   [V2Method.Put]: 'v2-put',
   [V2Method.Post]: 'v2-post',
   [V2Method.Delete]: 'v2-delete',
 };
 
-/** Changes of users and roles, by the words of their commands. */
+/** Method names of user and role changes, taken from their subcommands. */
 const CHANGES: Readonly<Record<AuthAction, string>> = {
   [AuthAction.Enable]: 'auth-enable',
   [AuthAction.Disable]: 'auth-disable',
@@ -140,7 +140,7 @@ function describeChange(out: AuditText, request: AuthRequest): void {
   }
 }
 
-/** The operations of the branch taken; of both where none was. */
+/** Appends the operations of the branch taken, or of both if the transaction did not run. */
 function addBranches(out: AuditText, txn: TxnRequest, reply: Reply | undefined): void {
   if (reply?.type !== FrameType.Txn) return addOps(out, [...txn.success, ...txn.failure]);
   const { succeeded } = reply.body;
@@ -148,7 +148,7 @@ function addBranches(out: AuditText, txn: TxnRequest, reply: Reply | undefined):
   addOps(out, succeeded ? txn.success : txn.failure);
 }
 
-/** Each begins with a number, so that its other members stand behind a comma. */
+/** Appends operations. Each starts with its number, so all other members can follow a comma. */
 function addOps(out: AuditText, ops: readonly TxnOp[]): void {
   out.ascii(',"ops":[');
   for (const [place, op] of ops.entries()) {
@@ -172,7 +172,7 @@ function describeOp(out: AuditText, op: TxnOp): void {
   }
 }
 
-/** Whether what was answered changed something that users see, or who they are. */
+/** Returns whether a completed request counts as a change: a write, login or admin action. */
 export function isChange(request: OwnRequest, reply: Reply): boolean {
   switch (request.type) {
     case FrameType.Once:
@@ -189,7 +189,7 @@ export function isChange(request: OwnRequest, reply: Reply): boolean {
   }
 }
 
-/** Not sessions: clients open them on their own account. */
+/** Commands that count as changes. SessionOpen does not, because clients send it automatically. */
 const COMMANDS: ReadonlySet<number> = new Set<Command['type']>([
   ...[FrameType.Put, FrameType.DeleteRange, FrameType.Compact, FrameType.LeaseGrant],
   ...[FrameType.LeaseRevoke, FrameType.SessionEnd, FrameType.AlarmSet, FrameType.Auth],

@@ -1,8 +1,9 @@
 /**
- * What the clients of one connection have asked and was not answered yet, for the audit log: the
- * answer alone does not tell what it is about.
+ * Remembers a connection's in-flight requests for the audit log, because a response alone does not
+ * identify what was requested.
  *
- * Limit: a connection has CLIENT_INFLIGHT_MAX requests under way, and each is answered once.
+ * Limit: a connection has at most CLIENT_INFLIGHT_MAX requests in flight, and each gets one
+ * response.
  */
 
 import { CLUSTER, type Asker as Who } from '../../../include/kvstore.ts';
@@ -17,40 +18,40 @@ import {
 import { describeRequest, isChange } from './audit-line.ts';
 import type { AuditText } from './audit-text.ts';
 
-/** Where lines go. */
+/** The destination of audit lines. */
 export type AuditTrail = {
   readonly level: AuditLevel;
-  /** Begins a line: members go behind it, each with a comma first. Undefined: it is dropped. */
+  /** Starts a line; append JSON members, each after a comma. Undefined if the line is dropped. */
   readonly begin: () => AuditText | undefined;
-  /** Lines that are missing, since the start. */
+  /** Lines dropped since start-up. */
   readonly droppedCount: number;
   readonly end: () => void;
-  /** Writes what waits. */
+  /** Writes the buffered lines and closes the log. */
   readonly close: () => Promise<void>;
 };
 
-/** A request; undefined when it was refused before it was looked at. */
+/** An in-flight request. `request` is undefined if it was rejected before it was decoded. */
 type Note = { readonly request: OwnRequest | undefined; readonly who: Who; readonly from: string };
 
-/** The requests of a connection that are under way. */
+/** The in-flight requests of one connection. */
 export class AuditNotes {
   readonly #trail: AuditTrail;
   readonly #remote: string;
   readonly #notes: Map<number, Note> = new Map();
-  /** What the connection has opened last. */
+  /** The session that the connection opened most recently. */
   #session = 0;
-  /** Who the last line's client was and where, and the members that say so. */
+  /** The user and origin of the previous line, and their cached JSON encoding. */
   #user: string | undefined = '';
   #from = '';
   #asker = askerMembers('', '');
 
-  /** @param remote where the connection comes from */
+  /** @param remote the connection's remote address */
   constructor(trail: AuditTrail, remote: string) {
     this.#trail = trail;
     this.#remote = remote;
   }
 
-  /** A request begins. @param from where its client is, if that is not where the connection is */
+  /** Records a new request. @param from the client's address, if it is not the connection's */
   begin(id: number, request: OwnRequest, who: Who, from = this.#remote): void {
     this.#notes.set(id, { request, who, from });
   }
@@ -64,19 +65,19 @@ export class AuditNotes {
     this.#add(note, reply, 'ok');
   }
 
-  /** Also one that was refused before it was looked at. */
+  /** Logs a rejected request, even if it was rejected before it was decoded. */
   refused(id: number, code: ErrorCode): void {
     const outcome = ERRORS.get(code)?.name ?? String(code);
     const note = this.#take(id) ?? { request: undefined, who: undefined, from: this.#remote };
     this.#add(note, undefined, outcome);
   }
 
-  /** Whoever else answers it writes its line. */
+  /** Forgets a redirected request. The member that serves it logs it. */
   redirected(id: number): void {
     this.#notes.delete(id);
   }
 
-  /** Clients open sessions on their own account, and end them so. */
+  /** Like isChange, but ignores the automatic end of the connection's own session. */
   #isChange(request: OwnRequest, reply: Reply): boolean {
     if (request.type === FrameType.SessionEnd && request.body.session === this.#session) {
       return false;
@@ -112,7 +113,7 @@ export class AuditNotes {
   }
 }
 
-/** Of a login it is who wants to be somebody; empty for nobody, undefined for the cluster. */
+/** Returns the user (for a login, the claimed one): '' if anonymous, undefined for the cluster. */
 function userOf(request: OwnRequest | undefined, who: Who): string | undefined {
   if (request?.type === FrameType.Login) return 'user' in request.body ? request.body.user : '';
   return who === CLUSTER ? undefined : (who?.user ?? '');

@@ -1,21 +1,21 @@
 /**
- * Bytes of lines of JSON, put together in place: there is a line for each write, and a string of
- * its parts would cost ten times as much.
+ * Builds JSON lines directly in a byte buffer. Every write produces a line, and concatenating
+ * strings would cost ten times as much.
  */
 
 import { isUtf8 } from 'node:buffer';
 
-/** Bytes that it begins with. */
+/** Initial buffer size in bytes. */
 const INITIAL_BYTES = 64 * 1024;
 
 const ZERO = 0x30;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 
-/** What is shown by no terminal. */
+/** Control and format characters, which terminals do not display. */
 const HIDDEN = /[\p{Cc}\p{Cf}]/u;
 
-/** Text that grows at its end. */
+/** An append-only text buffer. */
 export class AuditText {
   #bytes = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   #length = 0;
@@ -24,20 +24,20 @@ export class AuditText {
     return this.#length;
   }
 
-  /** What is there, valid until the next addition. */
+  /** A view of the content, valid until the next append. */
   get bytes(): Buffer {
     return this.#bytes.subarray(0, this.#length);
   }
 
   clear(): void {
     this.#length = 0;
-    // After the line of a large transaction.
+    // Shrink the buffer after a large transaction has grown it.
     if (this.#bytes.length > 16 * INITIAL_BYTES) {
       this.#bytes = Buffer.allocUnsafeSlow(INITIAL_BYTES);
     }
   }
 
-  /** Adds what is written here, or is a number. */
+  /** Appends ASCII text without escaping. Use it only for literals and numbers. */
   ascii(text: string): void {
     const bytes = this.#room(text.length);
     const start = this.#length;
@@ -45,7 +45,7 @@ export class AuditText {
     this.#length = start + text.length;
   }
 
-  /** Adds a number that counts something, digit by digit: a string would be another object. */
+  /** Appends a non-negative integer digit by digit, to avoid allocating a string. */
   count(number: number): void {
     let digits = 1;
     for (let rest = number; rest >= 10; rest /= 10) digits += 1;
@@ -58,29 +58,29 @@ export class AuditText {
     }
   }
 
-  /** Adds what was made of text before. */
+  /** Appends text that is already encoded. */
   copy(text: Buffer): void {
     const bytes = this.#room(text.length);
     bytes.set(text, this.#length);
     this.#length += text.length;
   }
 
-  /** Adds text as a string of JSON. */
+  /** Appends text as a JSON string. */
   string(text: string): void {
     const json = JSON.stringify(text);
-    // A character of a string has at most three bytes.
+    // A UTF-16 code unit takes at most three bytes in UTF-8.
     const bytes = this.#room(json.length * 3);
     this.#length += bytes.write(json, this.#length);
   }
 
-  /** Adds a member, behind a comma, whose value is text; none when that is empty. */
+  /** Appends a comma and a JSON member with a string value. Does nothing if the value is empty. */
   member(name: string, text: string): void {
     if (text === '') return;
     this.ascii(`,"${name}":`);
     this.string(text);
   }
 
-  /** Adds a key as a member: as text if it can be read, else in base64. */
+  /** Appends a key as a JSON member: as text if it is printable, otherwise in base64. */
   key(name: 'key' | 'range_end', key: Buffer): void {
     const start = this.#length;
     this.ascii(name === 'key' ? ',"key":"' : ',"range_end":"');
@@ -93,7 +93,7 @@ export class AuditText {
     this.ascii('"');
   }
 
-  /** Adds bytes that stand in JSON as they are; returns whether all were such. */
+  /** Appends the key if no byte needs JSON escaping, and returns whether it did. */
   #plain(key: Buffer): boolean {
     const bytes = this.#room(key.length);
     const start = this.#length;
