@@ -1,7 +1,7 @@
 /**
- * What of a write its leader decides before it is proposed, so that applying it is the same on
- * every member: the id of a lease for whom has none, its least time (etcd: 1.5 elections), and what
- * time it is for the tree of v2.
+ * Fills in the fields of a write that the leader decides before proposing it, so that apply is
+ * deterministic: the id of a lease if the client chose none, the minimum lease TTL (1.5 election
+ * timeouts, as in etcd), and the timestamp of a v2 write.
  */
 
 import { type Command, FrameType, type OnceCommand } from '../../../include/rpc.ts';
@@ -9,12 +9,12 @@ import { encodeCommand } from '../../rpc/codecs/command.ts';
 import { stampV2Write } from '../../rpc/codecs/v2.ts';
 import type { Member } from '../member/member.ts';
 
-/** A write and its bytes, as an entry has them. */
+/** A write and its encoding as entry data. */
 export type Write = { readonly data: Buffer; readonly command: Command | OnceCommand };
 
 /**
- * Completes a write that came. Its bytes are changed, or replaced.
- * @returns undefined when a leader does not know yet what time it is
+ * Fills in the leader-assigned fields of a write. Modifies or replaces its bytes.
+ * @returns undefined for a v2 write if the new leader does not know the v2 time yet
  */
 export function completeWrite(member: Member, write: Write): Write | undefined {
   const { data, command } = write;
@@ -47,9 +47,9 @@ function complete(member: Member, data: Buffer, command: Command): Command {
 }
 
 /**
- * A positive id of 63 bits that no lease has. Chance alone: some take part of an id for a number
- * of their own (CoreDNS the low 32 bits, for a time to live). What is under way with the same id,
- * which is all but impossible, is refused when it is applied, as one that a client chose twice.
+ * Returns an unused positive 63-bit lease id. All bits are random, because some clients use part of
+ * the id as a number (CoreDNS uses the low 32 bits as a TTL). A collision with an in-flight grant
+ * is very unlikely, and is rejected at apply time like a duplicate client-chosen id.
  */
 function drawLeaseId({ options: { random }, store }: Member): bigint {
   for (;;) {

@@ -1,9 +1,8 @@
 /**
- * A native client as the member sees it: answers become frames on the connection that the request
- * came by.
+ * The responder for a native client: it writes responses as frames to the request's connection.
  *
- * Invariant: an id is marked as taken back from its CANCEL until its answer, or until the id is
- * used again: a CANCEL that crosses the answer concerns nobody.
+ * Invariant: a request id stays marked as cancelled from its CANCEL until its response is sent or
+ * the id is reused. A CANCEL that crosses the response therefore has no effect.
  */
 
 import {
@@ -30,20 +29,20 @@ import type { Member } from '../member/member.ts';
 import type { Asker } from '../requests/asker.ts';
 import type { Joiner } from './joiner.ts';
 
-/** The client of one connection. */
+/** The responder and login state of one client connection. */
 export class ClientAsker implements Asker {
   readonly #member: Member;
   readonly connection: Connection;
   readonly #cancelled: Set<number> = new Set();
-  /** Who has logged in. */
+  /** The user that has logged in. */
   identity: Identity | undefined;
-  /** Whether what he has logged in with still holds: a token ends, and who came by it with it. */
+  /** Returns whether the login is still valid. A token login ends when its token does. */
   holds: () => boolean = () => true;
-  /** It may speak for others. */
+  /** The client is a gateway and may act on behalf of users. */
   isGateway = false;
   /** Set after a login as a joining server. */
   joiner: Joiner | undefined;
-  /** What of it the audit log is to tell; undefined when there is none. */
+  /** The connection's requests for the audit log. Undefined if there is no audit log. */
   readonly notes: AuditNotes | undefined;
 
   constructor(member: Member, connection: Connection, trail: AuditTrail | undefined) {
@@ -52,24 +51,24 @@ export class ClientAsker implements Asker {
     this.notes = trail && new AuditNotes(trail, connection.remote);
   }
 
-  /** Who has logged in; else whom the client's certificate names, as of now; else nobody. */
+  /** The principal: the logged-in user, else the client certificate's CN, else undefined. */
   get who(): Who {
     if (this.identity !== undefined) return this.identity;
     const { guest } = this.connection;
-    // What members show names no user: their gateways log in.
+    // A peer certificate names no user. The members' gateways log in instead.
     const user = guest?.isPeer === true ? '' : (guest?.certificate?.commonName ?? '');
     const { isEnabled, revision } = this.#member.store.auth.status();
     if (user === '' || !isEnabled) return undefined;
     return { user, authRevision: revision, isVouchedFor: false };
   }
 
-  /** Where the client comes from, without its port. */
+  /** The client's address without the port. */
   get origin(): string {
     const { remote } = this.connection;
     return remote.slice(0, Math.max(0, remote.lastIndexOf(':')));
   }
 
-  /** The client of a request that a gateway makes for somebody. */
+  /** Returns the responder for a request that a gateway makes on behalf of a principal. */
   as(who: Who, from: string | undefined): Asker {
     return {
       ...{ who, from },
@@ -81,12 +80,12 @@ export class ClientAsker implements Asker {
     };
   }
 
-  /** A request begins. */
+  /** Clears the cancellation mark of a request id. */
   begin(id: number): void {
     if (this.#cancelled.size > 0) this.#cancelled.delete(id);
   }
 
-  /** A request is taken back. */
+  /** Marks a request as cancelled. */
   cancel(id: number): void {
     if (this.#cancelled.size >= CLIENT_INFLIGHT_MAX) this.#cancelled.clear();
     this.#cancelled.add(id);
@@ -101,7 +100,7 @@ export class ClientAsker implements Asker {
     return this.connection.queuedBytes >= CLIENT_QUEUED_BYTES_PAUSE;
   }
 
-  /** Answers; harmless when the connection is gone. */
+  /** Sends a response. Safe to call after the connection has closed. */
   answer(id: number, reply: Reply): void {
     this.notes?.answered(id, reply);
     if (reply.type === FrameType.Range && isLargeReply(reply.body)) {

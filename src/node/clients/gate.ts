@@ -1,9 +1,9 @@
 /**
- * Who a client is: logins at a member, and for whom a gateway asks. What he may do is looked at
- * where requests are answered and applied.
+ * Authenticates clients: it handles logins and resolves the principal that a gateway acts for.
+ * Authorization happens later, where requests are served and applied.
  *
- * A member that lags may not know a user or a token yet: before it refuses one it catches up, as a
- * linearizable read does.
+ * A lagging member may not know a user or a token yet. Before it rejects one, it catches up with a
+ * linearizable read.
  */
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
@@ -33,34 +33,34 @@ import type { ClientAsker } from './connection-asker.ts';
 import { admitJoiner, configurationFor, type Joiner } from './joiner.ts';
 import { requestRead } from './requests.ts';
 
-/** Bytes of chance in a token: 128 bits. */
+/** Random bytes in a token: 128 bits. */
 const TOKEN_DRAWN_BYTES = 16;
 
 const NO_SECRET = Buffer.alloc(0);
 
-/** How a node knows its clients. */
+/** A node's authentication and audit settings. */
 export type GateOptions = {
-  /** What its own gateways log in with; without it, none does. */
+  /** The secret that the node's own gateways log in with. If omitted, they cannot. */
   readonly gatewaySecret?: Buffer | undefined;
-  /** TOKEN_TTL_MS when left out. */
+  /** Default: TOKEN_TTL_MS. */
   readonly tokenTtlMs?: number | undefined;
-  /** Told who asked for what. The gate closes it. */
+  /** The audit log. The gate closes it. */
   readonly audit?: AuditTrail | undefined;
-  /** Makes and reads tokens that are not stored; they are, when left out. */
+  /** Signs and verifies stateless JWTs. If omitted, tokens are kept in the store. */
   readonly jwt?: Jwt | undefined;
-  /** How much work hashes of new passwords are; BCRYPT_COST when left out. */
+  /** The bcrypt cost of new password hashes. Default: BCRYPT_COST. */
   readonly bcryptCost?: number | undefined;
-  /** What checks passwords: for a simulator to replace. */
+  /** The password verifier. A simulator replaces it. */
   readonly passwords?: Pick<Passwords, 'isRight' | 'close'>;
 };
 
 /** A login by name and password. */
 type Password = Extract<LoginRequest, { readonly method: typeof LoginMethod.Password }>;
 
-/** Told who has a token, and what tells whether it still holds. */
+/** Receives a token's user, and a function that returns whether the token is still valid. */
 type OnOwner = (who: Identity, holds: () => boolean) => void;
 
-/** The logins of one member. */
+/** The authenticator of one member. */
 export class Gate {
   readonly #member: Member;
   readonly #options: GateOptions;
@@ -68,7 +68,7 @@ export class Gate {
   readonly #passwords: Pick<Passwords, 'isRight' | 'close'>;
   readonly #logins: Logins;
   readonly #tokens: TokenClock;
-  /** Connections of those who have logged in. */
+  /** Connections that have logged in. */
   readonly #known: WeakSet<Connection> = new WeakSet();
   readonly #timers: readonly Timer[];
 
@@ -101,34 +101,34 @@ export class Gate {
     this.#timers = [ticker, options.jwt?.follow(clock, log)].filter((timer) => timer !== undefined);
   }
 
-  /** Where the audit log is, if there is one. */
+  /** The audit log, if there is one. */
   get audit(): AuditTrail | undefined {
     return this.#options.audit;
   }
 
-  /** Whether whoever has a connection may be told about the cluster: anybody, while auth is off. */
+  /** Returns whether a connection may see cluster details: it has logged in, or auth is off. */
   mayKnow(connection: Connection): boolean {
     return !this.#member.store.auth.status().isEnabled || this.#known.has(connection);
   }
 
-  /** Whether a client is still who he was when he logged in; while auth is off nobody asks. */
+  /** Returns whether a client's login is still valid. Always true if auth is disabled. */
   mayGoOn(asker: ClientAsker): boolean {
     return asker.holds() || !this.#member.store.auth.status().isEnabled;
   }
 
-  /** What another member tells of tokens. */
+  /** Records the token uses that another member reports. */
   hear(digests: readonly Buffer[]): void {
     this.#tokens.hear(digests);
   }
 
-  /** Ends what waits for a check. */
+  /** Stops the timers and pending password checks, and closes the audit log. */
   async close(): Promise<void> {
     for (const timer of this.#timers) timer.cancel();
     await this.#passwords.close();
     await this.#options.audit?.close();
   }
 
-  /** Settles whose a connection is, and answers. */
+  /** Authenticates a connection and sends the response. */
   logIn(asker: ClientAsker, id: number, login: LoginRequest): void {
     const { store, isStopped } = this.#member;
     if (isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
@@ -153,7 +153,7 @@ export class Gate {
     asker.answer(id, { type: FrameType.MemberList, body });
   }
 
-  /** Finds out who has a token, now or when this member has caught up; refuses if nobody has. */
+  /** Resolves a token to its user, catching up first if necessary. Rejects an invalid token. */
   whoHas(token: string, then: OnOwner, refuse: (code: ErrorCode) => void): void {
     if (token.length > TOKEN_BYTES_MAX) return refuse(ErrorCode.InvalidAuthToken);
     const { jwt } = this.#options;
@@ -184,7 +184,7 @@ export class Gate {
     else settle(known);
   }
 
-  /** For whom a gateway asks, but for whoever has a token. */
+  /** Returns the principal that a gateway names directly. `whoHas` resolves tokens. */
   whoIs(asker: Exclude<SpokenFor, { readonly token: string }>): Who {
     if (asker === CLUSTER) return CLUSTER;
     if (asker.user === '') return undefined;
@@ -203,7 +203,7 @@ export class Gate {
   #checkPassword(asker: ClientAsker, id: number, login: Password): void {
     const { auth } = this.#member.store;
     const { user, password, wantsToken } = login;
-    // Read before the hash is: whose password changes meanwhile has to log in again.
+    // Read the revision before the hash, so that a concurrent password change ends this login.
     const authRevision = auth.status().revision;
     const identity = { user, authRevision, isVouchedFor: false };
     const end = (refusal: ErrorCode | 0): void => {
@@ -215,7 +215,10 @@ export class Gate {
     this.#logins.check({ user, password, origin }, (then) => this.#catchUp(then), end);
   }
 
-  /** All members know a token once its entry is applied. Only who has proved himself is sent on. */
+  /**
+   * Issues a token. A stored token is valid on every member once its entry is applied. A follower
+   * redirects the client only after it has verified the password.
+   */
   #grantToken(asker: ClientAsker, id: number, identity: Identity): void {
     const { jwt } = this.#options;
     if (jwt !== undefined) {
@@ -277,8 +280,8 @@ export class Gate {
   }
 
   /**
-   * A gateway asks who somebody is, and stays what it is.
-   * @param holds whether what he logged in with still does; always when left out
+   * Completes a login. A gateway only verifies credentials, so its connection keeps its identity.
+   * @param holds returns whether the credentials are still valid; always true if omitted
    */
   #settle(asker: ClientAsker, id: number, identity: Identity, holds = (): boolean => true): void {
     if (!asker.isGateway) {
@@ -296,14 +299,14 @@ export class Gate {
     this.#member.schedulePump();
   }
 
-  /** Waits until this member knows all that was answered before; passes on why it cannot, or 0. */
+  /** Waits until this member has applied all acknowledged writes. Passes on the error, or 0. */
   #catchUp(then: (refusal: ErrorCode | 0) => void): void {
     const request = { type: FrameType.MemberList, body: { serializable: false } } as const;
     const waiting: Asker = {
       ...PATIENT,
       who: CLUSTER,
       answer: () => then(0),
-      // Without whom is missing: nobody has proved anything yet.
+      // Drop the detail, which names unreachable members: the client is not authenticated yet.
       refuse: (_id, code) => then(code),
       redirect: () => then(ErrorCode.NoLeader),
     };

@@ -1,6 +1,6 @@
 /**
- * What a member measures about itself, under the names that dashboards and alerts for etcd know
- * where they mean the same; what only kvorum has begins with kvorum_. Made when somebody asks.
+ * Builds a member's metrics on request. A metric uses etcd's name if it has the same meaning, so
+ * that etcd dashboards and alerts work. The names of all other metrics start with kvorum_.
  */
 
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
@@ -18,7 +18,7 @@ import type { Member } from '../member/member.ts';
 import { REQUEST_NAMES } from '../metrics/node-metrics.ts';
 import { timeFamilies } from './time-families.ts';
 
-/** All families of a member but those of network and process. */
+/** Returns all metric families of a member except the network and process ones. */
 export function memberFamilies(member: Member, status: NodeStatus): MetricFamily[] {
   return [
     ...clusterFamilies(member, status),
@@ -55,7 +55,7 @@ function membershipFamilies({ metrics }: Member, { alarms }: NodeStatus): Metric
   ];
 }
 
-/** Those of etcd's switches that are about what kvorum does, too. */
+/** Reports the etcd feature gates that have an equivalent in kvorum. */
 function featureFamily({ options: { upkeep } }: Member): MetricFamily {
   const compares = upkeep.corruptCheckMs > 0;
   const features = [
@@ -160,7 +160,7 @@ function diskFamilies({ metrics, options: { wal } }: Member): MetricFamily[] {
   ];
 }
 
-/** Looks at all that the store's file holds. */
+/** Returns the metrics of the scrub, which verifies the whole store file. */
 function scrubFamilies({ store, serving }: Member): MetricFamily[] {
   const { readBytes, count, ageSeconds } = serving.scrub;
   const isDamaged = store.damage() !== undefined;

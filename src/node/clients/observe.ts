@@ -1,4 +1,4 @@
-/** What a member does, told to whoever looks on: nothing of it is kept or made before. */
+/** Reports a member's live Raft state to observers. The report is built only on request. */
 
 import { TICK_MS } from '../../../include/node.ts';
 import { FrameType, OBSERVED_ENTRIES_MAX, type Observation } from '../../../include/rpc.ts';
@@ -8,14 +8,14 @@ import * as core from '../raft/raft.ts';
 import type { Asker } from '../requests/asker.ts';
 import { refuseWhileInstalling } from './requests.ts';
 
-/** Says what a member does. */
+/** Serves an Observe request. */
 export function requestObserve(member: Member, asker: Asker, id: number): void {
   if (member.isInstalling) return refuseWhileInstalling(asker, id);
   const body = { ...member.header(member.store.revision()), ...observe(member) };
   asker.answer(id, { type: FrameType.Observe, body });
 }
 
-/** What a member does at this moment. */
+/** Returns the member's current Raft state and peer traffic. */
 export function observe({ raft, store, ticker, options }: Member): Observation {
   const { transport, clock } = options;
   const { role, leader, vote, commitIndex, configuration } = core.raftStatus(raft);

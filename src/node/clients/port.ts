@@ -1,8 +1,8 @@
 /**
- * Native clients at a node: their frames become requests, the member's answers become frames.
+ * Serves native clients: decodes their frames into requests and encodes the member's responses.
  *
- * What a client sends can end its own connection at most: the connection turns a KvorumError thrown
- * here into an answer or a refusal.
+ * Bad input can at worst close the sender's own connection. The connection turns a KvorumError
+ * thrown here into an error response or a disconnect.
  */
 
 import { CLUSTER, WATCH_QUEUED_BYTES_MAX, type WatchSink } from '../../../include/kvstore.ts';
@@ -56,7 +56,7 @@ import {
 import { ClientV2Waits } from './v2-waits.ts';
 import { ClientWatches } from './watches.ts';
 
-/** A client's connection, as requests of it are served. */
+/** The state needed to serve one client connection. */
 type Client = {
   readonly member: Member;
   readonly gate: Gate;
@@ -66,7 +66,7 @@ type Client = {
   readonly v2Waits: ClientV2Waits;
 };
 
-/** Serves a client's connection from here on. */
+/** Starts serving a client connection. */
 export function serveClient(member: Member, connection: Connection, gate = new Gate(member)): void {
   const asker = new ClientAsker(member, connection, gate.audit);
   const v2Waits = serveV2Waits(member, connection);
@@ -87,7 +87,7 @@ export function serveClient(member: Member, connection: Connection, gate = new G
   };
 }
 
-/** Serves what a gateway asks for somebody. */
+/** Serves an As envelope: a request that a gateway makes on behalf of a principal. */
 function serveEnvelope(
   client: Client,
   id: number,
@@ -103,7 +103,7 @@ function serveEnvelope(
     const party = origin === undefined ? asker : asker.as(undefined, origin);
     return serveFrame(client, party, type, id, buffer, bodyStart, end);
   }
-  // It has to log in first, whoever it asks for, and wherever it says that is.
+  // The gateway must log in first, whatever principal and origin the envelope claims.
   if (!asker.isGateway) {
     const unseen = { type, buffer, start: bodyStart, end };
     return refuseUnseen(asker, id, ErrorCode.UserEmpty, unseen, undefined);
@@ -126,11 +126,11 @@ function serveEnvelope(
       refuseUnseen(asker, id, code, kept ?? { type, buffer, start: bodyStart, end }, origin);
     },
   );
-  // The frame is gone by the time that this member has caught up.
+  // Copy the body, because the frame's buffer is invalid by the time this member has caught up.
   if (!isKnown) body = Buffer.from(buffer.subarray(bodyStart, end));
 }
 
-/** A request that was not read yet. */
+/** A request that has not been decoded. */
 type Unseen = {
   readonly type: number;
   readonly buffer: Buffer;
@@ -138,7 +138,7 @@ type Unseen = {
   readonly end: number;
 };
 
-/** Refuses a request for who makes it. It is read all the same if the audit log is to name it. */
+/** Rejects a request that failed authentication. Decodes it only for the audit log. */
 function refuseUnseen(
   asker: ClientAsker,
   id: number,
@@ -151,7 +151,7 @@ function refuseUnseen(
   asker.refuse(id, code, undefined);
 }
 
-/** Undefined for what cannot be read, which is refused like the rest. */
+/** Decodes a rejected request for the audit log. Returns undefined if it is malformed. */
 function readUnseen(
   type: number,
   buffer: Buffer,
@@ -168,7 +168,7 @@ function readUnseen(
   }
 }
 
-/** Serves a request of somebody, or of nobody. */
+/** Decodes and serves one request, authenticated or anonymous. */
 function serveFrame(
   client: Client,
   asker: Asker,
@@ -190,7 +190,7 @@ function serveFrame(
     const isWatch = type === FrameType.WatchCreate || type === FrameType.V2Wait;
     const { requestBytesMax } = member.options.limits;
     if (isWatch) connection.setLimits(takingRequests(WATCHER_LIMITS, requestBytesMax));
-    // What is asked outlives the frame: its bytes are copied out.
+    // The request outlives the frame, so copy its bytes.
     const body = Buffer.from(buffer.subarray(start, end));
     const request = decodeRequest(type, body, 0, body.length);
     if (request.type !== FrameType.As)
@@ -199,7 +199,7 @@ function serveFrame(
   }
 }
 
-/** Serves what is no write. */
+/** Serves a request that is not a write. */
 function serveRequest(client: Client, asker: Asker, id: number, request: Request): void {
   const { member, watches, v2Waits } = client;
   const { joiner } = client.asker;
@@ -221,7 +221,7 @@ function serveRequest(client: Client, asker: Asker, id: number, request: Request
       if (client.asker.isGateway) return watches.request(asker, id, request);
       break;
     case FrameType.WatchProgress:
-      // A gateway asks about watches that it has for others.
+      // A gateway requests progress for watches that it holds on behalf of users.
       if (client.asker.isGateway) return watches.request(asker, id, request);
   }
   if (isRefused(member, asker, id, request)) return;
@@ -261,7 +261,7 @@ function serveRequest(client: Client, asker: Asker, id: number, request: Request
   }
 }
 
-/** Streams the state as frames of the request's id, and the reply behind them. */
+/** Streams a snapshot as frames with the request's id, followed by the reply. */
 function serveSnapshot(member: Member, connection: Connection, asker: Asker, id: number): void {
   if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
   if (member.isInstalling) return refuseWhileInstalling(asker, id);
@@ -292,7 +292,7 @@ function serveSnapshot(member: Member, connection: Connection, asker: Asker, id:
   });
 }
 
-/** Tells on the connection what its waits have waited for, as long as the client reads. */
+/** Creates the connection's v2 waits, which deliver events subject to backpressure. */
 function serveV2Waits(member: Member, connection: Connection): ClientV2Waits {
   const { writer } = connection;
   return new ClientV2Waits(member, {
@@ -303,7 +303,7 @@ function serveV2Waits(member: Member, connection: Connection): ClientV2Waits {
   });
 }
 
-/** Tells on the connection what its watches see, as long as the client reads. */
+/** Creates the connection's watches, which deliver events subject to backpressure. */
 function serveWatches(
   member: Member,
   connection: Connection,
@@ -329,7 +329,7 @@ function serveWatches(
       writeWatchCancelled(writer, watchId, { code, compactRevision }),
   };
   const watches = new ClientWatches(member, sink);
-  // Reads wait until their client has read, and end when it is gone.
+  // Long reads resume when the connection drains, and end when it closes.
   const goOn = (): void => {
     if (member.serving.readingsCount > 0) member.schedulePump();
   };

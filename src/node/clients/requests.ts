@@ -1,9 +1,9 @@
 /**
- * What clients may ask of a member, and what is refused before it costs anything.
+ * The handlers of client requests, with the checks that reject a request before it costs anything.
  *
- * Writes go into the leader's log; elsewhere the client is pointed at the leader. Reads are
- * answered by every member: linearizable ones after a read index, serializable ones at once. What
- * concerns the time of a lease is a linearizable read that only the leader answers.
+ * The leader appends writes to its log; other members redirect the client to the leader. Every
+ * member serves reads: linearizable ones after a ReadIndex round, serializable ones at once. Lease
+ * keep-alive and time-to-live requests are linearizable reads that only the leader serves.
  */
 
 import { type AuthQuery, CLUSTER, OpKind, type TxnOp } from '../../../include/kvstore.ts';
@@ -36,8 +36,7 @@ import { memberFamilies } from './metric-families.ts';
 /**
  * Proposes a write.
  *
- * @param data the entry's data, of which `command` is the decoded form; owned by the log from here
- * on
+ * @param data the encoding of `command` as entry data; the log takes ownership of it
  */
 export function requestWrite(
   member: Member,
@@ -51,7 +50,7 @@ export function requestWrite(
   const refusal = checkRequest(command, limits);
   if (refusal !== 0) return asker.refuse(id, refusal, undefined);
   if (isNobody(member, asker)) return asker.refuse(id, ErrorCode.UserEmpty, undefined);
-  // Alarms are disarmed all the same: where all members are corrupt, nobody else could.
+  // Alarms can still be disarmed: if all members are corrupt, no other member could do it.
   if (member.serving.isCorrupt && command.type !== FrameType.AlarmSet) {
     return asker.refuse(id, ErrorCode.CorruptCluster, undefined);
   }
@@ -64,28 +63,29 @@ export function requestWrite(
     const early = member.serving.versions.refusalOf(command.body);
     if (early !== 0) return asker.refuse(id, early, undefined);
   }
-  // What he may do is looked at when it is applied. Who may do nothing fills no log.
+  // Permissions are checked at apply time. This check keeps invalid users from filling the log.
   const denial = member.store.auth.checkUser(asker.who);
   if (denial !== 0) return asker.refuse(id, denial, undefined);
   const shortage = member.serving.fitness.admit(command, data.length);
   if (shortage !== 0) return asker.refuse(id, shortage, undefined);
   if (isFull(member)) return asker.refuse(id, ErrorCode.TooManyRequests, undefined);
   const write = completeWrite(member, { data, command });
-  // It does not know yet what time it is: for the moment that its first entry takes.
+  // A new leader does not know the v2 time until it has applied the first entry of its term.
   if (write === undefined) return asker.refuse(id, ErrorCode.NoLeader, undefined);
   member.proposer.proposeFor(asker, id, write.data, write.command);
 }
 
 /**
- * Whether nobody asks where one has to be somebody: told nothing, not even who leads. Nobody is
- * also whose name is no user's. Of whom a gateway names, another member may know more.
+ * Returns true if authentication is enabled and the caller is anonymous or an unknown user. Such a
+ * caller learns nothing, not even the leader. A user that a gateway vouches for is exempt, because
+ * another member may already know that user.
  */
 export function isNobody({ store: { auth } }: Member, { who }: Asker): boolean {
   if (!auth.status().isEnabled || who === CLUSTER) return false;
   return who === undefined || (!who.isVouchedFor && auth.user(who.user) === undefined);
 }
 
-/** Refuses at once what somebody may not ask, as this member knows his rights. */
+/** Rejects a request that the locally known permissions deny. Returns whether it did. */
 export function isRefused(member: Member, asker: Asker, id: number, request: Request): boolean {
   const { auth } = member.store;
   if (!auth.status().isEnabled || request.type === FrameType.As) return false;
@@ -96,12 +96,12 @@ export function isRefused(member: Member, asker: Asker, id: number, request: Req
   return refusal !== 0;
 }
 
-/** Whether so much waits already that a write would only wait as well, and be given up. */
+/** Returns whether the member is so overloaded that another write would only time out. */
 function isFull({ serving, proposals, isLate }: Member): boolean {
   return isLate || proposals.count >= WRITES_WAITING_MAX || serving.backlog >= APPLY_BACKLOG_MAX;
 }
 
-/** Reads from the state, after a read index unless it may be stale. */
+/** Serves a read: at once if it may be stale, otherwise after a ReadIndex round. */
 export function requestRead(member: Member, asker: Asker, id: number, request: ReadRequest): void {
   if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
   const refusal = checkRequest(request, member.options.limits);
@@ -112,7 +112,7 @@ export function requestRead(member: Member, asker: Asker, id: number, request: R
     request.type === FrameType.LeaseKeepAlive || request.type === FrameType.LeaseTimeToLive;
   if (isOfLeader && raft.role !== Role.Leader) return member.redirect(asker, id);
   if (!isLocal(request)) {
-    // It takes no entries any more: what it would have to wait for never comes.
+    // This member accepts no more entries, so it would never reach the read index.
     if (raft.isContradicted) return asker.refuse(id, ErrorCode.CorruptCluster, undefined);
     if (member.reads.count >= READS_WAITING_MAX) {
       return asker.refuse(id, ErrorCode.TooManyRequests, undefined);
@@ -128,7 +128,7 @@ export function requestRead(member: Member, asker: Asker, id: number, request: R
   }
 }
 
-/** Whether a read may be answered from this member's state at once, maybe stale. */
+/** Returns whether a read may be served at once from local, possibly stale, state. */
 function isLocal(request: ReadRequest): boolean {
   if (request.type === FrameType.Range) return request.body.serializable;
   if (request.type === FrameType.MemberList) return request.body.serializable;
@@ -140,14 +140,14 @@ function isLocal(request: ReadRequest): boolean {
   return ops.length > 0 && ops.every(isStaleAllowed);
 }
 
-/** Names all leases that this member knows of, at once. */
+/** Lists all leases from local state, without a ReadIndex round. */
 export function requestLeaseList(member: Member, asker: Asker, id: number): void {
   if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
   if (member.isInstalling) return refuseWhileInstalling(asker, id);
   member.serving.answerLeaseList(asker, id);
 }
 
-/** Names sessions that this member knows of, at once. */
+/** Lists sessions from local state, without a ReadIndex round. */
 export function requestSessionList(member: Member, asker: Asker, id: number, from: number): void {
   if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
   if (member.isInstalling) return refuseWhileInstalling(asker, id);
@@ -156,7 +156,7 @@ export function requestSessionList(member: Member, asker: Asker, id: number, fro
   asker.answer(id, { type: FrameType.SessionList, body });
 }
 
-/** Says what this member knows of users and roles. */
+/** Serves a query about users and roles from local state. */
 export function requestAuth(member: Member, asker: Asker, id: number, query: AuthQuery): void {
   if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
   if (member.isInstalling) return refuseWhileInstalling(asker, id);
@@ -167,25 +167,25 @@ export function requestAuth(member: Member, asker: Asker, id: number, query: Aut
   asker.answer(id, { type: FrameType.AuthAsk, body });
 }
 
-/** Hashes the history of keys that this member has. */
+/** Hashes this member's key-value history (HashKV). */
 export function requestHash(member: Member, asker: Asker, id: number, revision: number): void {
   if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
   if (member.isInstalling) return refuseWhileInstalling(asker, id);
   member.serving.answerHash(asker, id, revision);
 }
 
-/** The store is being swapped: it answers nothing until then. */
+/** Rejects a request because the store is unavailable while a snapshot is being installed. */
 export function refuseWhileInstalling(asker: Asker, id: number): void {
   asker.refuse(id, ErrorCode.TooManyRequests, 'kvorum: a snapshot is being installed: ask again');
 }
 
-/** Says how this member is. */
+/** Serves a Status request. */
 export function requestStatus(member: Member, asker: Asker, id: number): void {
   if (member.isInstalling) return refuseWhileInstalling(asker, id);
   asker.answer(id, { type: FrameType.Status, body: statusOf(member) });
 }
 
-/** Says what this member measures about itself. */
+/** Serves a Metrics request. */
 export function requestMetrics(member: Member, asker: Asker, id: number): void {
   if (member.isInstalling) return refuseWhileInstalling(asker, id);
   const families = [...memberFamilies(member, statusOf(member)), ...member.options.measureOthers()];
@@ -193,7 +193,7 @@ export function requestMetrics(member: Member, asker: Asker, id: number): void {
   asker.answer(id, { type: FrameType.Metrics, body });
 }
 
-/** Sets how much this member logs. */
+/** Sets this member's log level. */
 export function requestLogLevel(member: Member, asker: Asker, id: number, level: LogLevel): void {
   const { log } = member.options;
   log.setLevel(level);
@@ -201,20 +201,20 @@ export function requestLogLevel(member: Member, asker: Asker, id: number, level:
   asker.answer(id, { type: FrameType.LogLevel, body: member.header(member.store.revision()) });
 }
 
-/** Says what this member has logged last. */
+/** Responds with this member's most recent log events. */
 export function requestLogTail(member: Member, asker: Asker, id: number): void {
   const body = { ...member.header(member.store.revision()), ...member.options.log.tail() };
   asker.answer(id, { type: FrameType.LogTail, body });
 }
 
-/** Hands leadership over. */
+/** Starts a leadership transfer. */
 export function requestMoveLeader(member: Member, asker: Asker, id: number, target: number): void {
   if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
   member.transfers.begin(asker, id, target);
   member.schedulePump();
 }
 
-/** Changes who the members are. */
+/** Starts a membership change. */
 export function requestMemberChange(
   member: Member,
   asker: Asker,
@@ -226,7 +226,7 @@ export function requestMemberChange(
   member.schedulePump();
 }
 
-/** How this member is. */
+/** Returns this member's status. */
 export function statusOf(member: Member): NodeStatus {
   const { options, raft, store } = member;
   const status = core.raftStatus(raft);

@@ -1,7 +1,7 @@
 /**
- * Snapshots that a leader streams to this member: received beside the store, offered to the core
- * when whole. One at a time, of the leader that is followed: a newer stream takes the place of one
- * that another leader began.
+ * Receives the snapshots that a leader streams to this member. A snapshot is written next to the
+ * store and offered to the Raft core once it is complete. Only one is received at a time, and only
+ * from the current leader. A newer stream replaces one that an earlier leader began.
  */
 
 import type { NodeId } from '../../../include/node.ts';
@@ -11,7 +11,7 @@ import type { SnapshotReceiver } from '../../rpc/snapshots/receiver.ts';
 import type { Member } from '../member/member.ts';
 import type { SnapshotEnded } from '../metrics/peer-snapshots.ts';
 
-/** Where a member's incoming snapshots go. */
+/** Receives a member's incoming snapshots. */
 export class SnapshotIntake {
   readonly #member: Member;
   #current: object | undefined;
@@ -21,7 +21,7 @@ export class SnapshotIntake {
     this.#member = member;
   }
 
-  /** A receiver for one stream of a peer. */
+  /** Returns a receiver for one snapshot stream from a peer. */
   receiver(from: NodeId): SnapshotReceiver {
     const stream = {};
     const { log, clock, metrics } = this.#member.options;
@@ -59,7 +59,7 @@ export class SnapshotIntake {
     };
   }
 
-  /** @throws KvorumError SnapshotFailed: nobody else is to send a snapshot */
+  /** @throws KvorumError SnapshotFailed if the sender is not the current leader */
   #checkLeader(from: NodeId): void {
     if (this.#member.raft.leader === from) return;
     throw new KvorumError(ErrorCode.SnapshotFailed, `node ${from} does not lead`);

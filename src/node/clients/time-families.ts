@@ -1,4 +1,4 @@
-/** How long things take in a member, as etcd names it: requests by type, and the rare long ones. */
+/** A member's latency metrics, under etcd's names: requests by type, and rare long operations. */
 
 import {
   COMPACTION_MS_BOUNDS,
@@ -12,7 +12,7 @@ import { FrameType } from '../../../include/rpc.ts';
 import { counter, gauge, histogram } from '../../metrics.ts';
 import type { Member } from '../member/member.ts';
 
-/** Types that etcd calls otherwise. */
+/** The name of each request type in etcd's labels. Three differ from kvorum's names. */
 const ETCD_NAMES: ReadonlyMap<FrameType, string> = new Map<FrameType, string>([
   ...Object.entries(FrameType).map(([name, type]) => [type, name] as const),
   [FrameType.Compact, 'Compaction'],
@@ -23,7 +23,7 @@ const ETCD_NAMES: ReadonlyMap<FrameType, string> = new Map<FrameType, string>([
 /** Types that belong to etcd's v2 API. */
 const V2_TYPES: readonly FrameType[] = [FrameType.V2Write, FrameType.V2Expire];
 
-/** Families of times. */
+/** Returns the latency metric families. */
 export function timeFamilies(member: Member): MetricFamily[] {
   return [...requestFamilies(member), ...compactionFamilies(member), ...stateFamilies(member)];
 }
@@ -79,7 +79,7 @@ function compactionFamilies({ metrics: { compactions }, store }: Member): Metric
   ];
 }
 
-/** What goes through the whole state. */
+/** Returns the metrics of operations on the whole store: hashes, backups and snapshots. */
 function stateFamilies({ metrics }: Member): MetricFamily[] {
   return [
     histogram(

@@ -1,9 +1,9 @@
 /**
- * The waits of one client for what happens in the tree of etcd's v2 API. Each is answered at once;
- * if there was nothing, it is told once when there is, and is over then.
+ * One client's waits (long-poll watches) in etcd's v2 API. Each request gets an immediate response.
+ * If that has no event, the wait delivers the next matching event and then ends.
  *
- * Limit: a client that leaves too much unread is told no more until it has read. What it waits for
- * is found in the history then.
+ * Backpressure: a client with too much unread output receives nothing until it has read it. The
+ * events that it missed are then taken from the event history.
  */
 
 import type { V2Answer, V2Waiter } from '../../../include/kvstore.ts';
@@ -13,17 +13,17 @@ import type { Member } from '../member/member.ts';
 import type { Asker } from '../requests/asker.ts';
 import { refuseWhileInstalling } from './requests.ts';
 
-/** Where what is waited for goes. */
+/** The destination of wait results. */
 export type V2WaitSink = {
-  /** Whether so much is unread that nothing may be told now. */
+  /** Returns whether the client has too much unread output to receive more. */
   readonly isFull: () => boolean;
-  /** There was something: the wait is over. */
+  /** Delivers the result, which ends the wait. */
   readonly told: (watchId: number, answer: V2Answer) => void;
-  /** The wait is over for another reason. */
+  /** Ends the wait with an error. */
   readonly cancelled: (watchId: number, code: ErrorCode) => void;
 };
 
-/** One that waits. */
+/** A pending wait. */
 type Waiting = V2Waiter & { readonly asker: Asker; request: V2WatchRequest };
 
 /** The waits of one client. */
@@ -31,7 +31,7 @@ export class ClientV2Waits {
   readonly #member: Member;
   readonly #sink: V2WaitSink;
   readonly #waiting: Map<number, Waiting> = new Map();
-  /** Those that could not be told. */
+  /** Waits whose delivery was postponed by backpressure. */
   readonly #heldBack: Set<Waiting> = new Set();
 
   constructor(member: Member, sink: V2WaitSink) {
@@ -39,7 +39,7 @@ export class ClientV2Waits {
     this.#sink = sink;
   }
 
-  /** Answers a request, and waits if there is a reason to. */
+  /** Responds to a request, and registers a wait if it has a watch id and no result yet. */
   request(asker: Asker, id: number, request: V2WatchRequest): void {
     const { store, serving, isStopped, isInstalling } = this.#member;
     const { watchId } = request;
@@ -56,7 +56,7 @@ export class ClientV2Waits {
     asker.answer(id, { type: FrameType.V2Wait, body });
   }
 
-  /** Ends a wait, if there is one of that number. */
+  /** Cancels the wait with this id, if there is one. */
   cancel(watchId: number): void {
     const waiting = this.#waiting.get(watchId);
     if (waiting === undefined) return;
@@ -64,7 +64,7 @@ export class ClientV2Waits {
     this.#member.store.v2.endWait(waiting);
   }
 
-  /** The client has read what it was sent. */
+  /** Resumes postponed waits after the client has read its output. */
   drained(): void {
     const { store, isInstalling } = this.#member;
     if (this.#heldBack.size === 0 || isInstalling) return;
@@ -77,7 +77,7 @@ export class ClientV2Waits {
     }
   }
 
-  /** The client is gone. */
+  /** Cancels all waits after the client has disconnected. */
   close(): void {
     for (const watchId of this.#waiting.keys()) this.cancel(watchId);
   }
@@ -88,7 +88,7 @@ export class ClientV2Waits {
     this.#waiting.set(request.watchId, waiting);
   }
 
-  /** He may have lost his right while he waited. */
+  /** Delivers a result. Authorizes again, because the user may have lost permission meanwhile. */
   #tell(waiting: Waiting, answer: V2Answer): void {
     const { store, serving } = this.#member;
     const { asker, request } = waiting;

@@ -1,12 +1,14 @@
 /**
- * The watches of one client: created, cancelled and asked about by its requests, told of events
- * through its sink. Every member serves watches from its own store.
+ * One client's watches. Requests create them, cancel them and query their progress; events go to
+ * the client's sink. Every member serves watches from its own store.
  *
- * Invariants: the answer to a creation leaves before the watch's first event, for events never come
- * from within the creation; after the answer to a cancellation nothing of the watch comes; nobody
- * is told of a key that he may not see any more. When rights change, all watches are looked at,
- * some a turn, and those refused are ended. One that has something to tell before its turn comes is
- * looked at first.
+ * Invariants:
+ * - The response to a create request precedes the watch's first event, because creating a watch
+ *   never delivers events synchronously.
+ * - A watch delivers nothing after the response to its cancel request.
+ * - A user never receives a key after losing permission to read it. When permissions change, all
+ *   watches are reauthorized, a batch per event-loop iteration, and the denied ones are cancelled.
+ *   A watch that has an event before then is reauthorized first.
  */
 
 import type { AuthStatus, WatchSink, WatchStream, Asker as Who } from '../../../include/kvstore.ts';
@@ -32,21 +34,21 @@ export class ClientWatches {
   readonly #member: Member;
   readonly #sink: WatchSink;
   #stream: WatchStream | undefined;
-  /** Who asked for each, while auth was on; nobody did for the others. */
+  /** The principal of each watch. Watches created while auth was disabled have no entry. */
   readonly #askers: Map<number, Who> = new Map();
-  /** Those that had something to tell and may not: they end when their turn comes. */
+  /** Watches that were denied a delivery. They are cancelled when reauthorization reaches them. */
   readonly #refused: Map<number, ErrorCode> = new Map();
-  /** Users and roles as of when all watches were looked at. */
+  /** The auth state against which all watches were last authorized. */
   #rights: AuthStatus | undefined;
   readonly #look = (): Iterator<void> => this.#lookAtAll();
 
-  /** @param sink where what the watches tell goes; not used before the first request */
+  /** @param sink receives the watch events; not used before the first request */
   constructor(member: Member, sink: WatchSink) {
     this.#member = member;
     this.#sink = sink;
   }
 
-  /** Carries out a request. Its key and range end are kept. */
+  /** Serves a watch request. Retains its key and range end. */
   request(asker: Asker, id: number, operation: WatchOperation): void {
     const member = this.#member;
     if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
@@ -75,14 +77,14 @@ export class ClientWatches {
     }
   }
 
-  /** The client has read what it was sent: held-back events may come. */
+  /** Resumes delivery after the client has read its output. */
   drained(): void {
     if (this.#stream === undefined) return;
     this.#stream.drained();
     this.#member.schedulePump();
   }
 
-  /** The client is gone. */
+  /** Closes all watches after the client has disconnected. */
   close(): void {
     if (this.#stream === undefined) return;
     this.#stream.close();
@@ -118,7 +120,7 @@ export class ClientWatches {
     this.#refused.delete(watchId);
   }
 
-  /** Rights have changed: ends the watches of who may not see their keys any more, one a step. */
+  /** Reauthorizes one watch per step after a permission change, and cancels the denied ones. */
   *#lookAtAll(): Generator<void> {
     const status = this.#member.store.auth.status();
     for (const watchId of this.#stream?.ids() ?? []) {
@@ -134,7 +136,7 @@ export class ClientWatches {
     this.#rights = status;
   }
 
-  /** Whether a watch may say something. It is called for each event: mostly nothing has changed. */
+  /** Returns whether a watch may deliver. Runs per event, so unchanged auth state is fast. */
   #mayTell(watchId: number): boolean {
     if (this.#rights === this.#member.store.auth.status()) return true;
     const refusal = this.#refusalOf(watchId);
@@ -142,7 +144,7 @@ export class ClientWatches {
     return refusal === 0;
   }
 
-  /** Once refused, a watch has missed something: it ends, even if the keys may be seen again. */
+  /** Returns why a watch is denied, or 0. Denial is final, because the watch missed an event. */
   #refusalOf(watchId: number): ErrorCode | 0 {
     const { auth } = this.#member.store;
     const refusal = this.#refused.get(watchId);
