@@ -1,12 +1,12 @@
 /**
- * Tokens that say by themselves who somebody is: JWT, as etcd has them (--auth-token=jwt). Claims:
- * `username`, `revision` (the auth revision when he proved it) and `exp`. Nothing is stored; a new
- * password ends them as it ends connections.
+ * Stateless JWT tokens, compatible with etcd's --auth-token=jwt. The claims are `username`,
+ * `revision` (the auth revision at login) and `exp`. Nothing is stored. A password change
+ * invalidates the user's tokens, as it does the user's connections.
  *
- * Keys follow their files, as certificates do (src/tls/credentials.ts). With a new key the tokens
- * of the old one end.
+ * Keys are reloaded when their files change, like certificates (src/tls/credentials.ts). A new key
+ * invalidates the tokens signed with the old one.
  *
- * Limit: VERIFIED_MAX tokens that were looked at are remembered, the oldest goes.
+ * Limit: at most VERIFIED_MAX verified tokens are cached. The oldest is evicted first.
  */
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
@@ -18,13 +18,13 @@ import { TLS_RELOAD_MS } from '../../../include/tls.ts';
 import type { Clock, Timer } from '../../clock.ts';
 import { FollowedFiles } from '../../tls/followed-files.ts';
 
-/** Tokens remembered, some 300 bytes each. */
+/** Maximum number of cached tokens, about 300 bytes each. */
 const VERIFIED_MAX = 10_000;
 
-/** Least bits of an RSA key (RFC 7518, 3.3). */
+/** Minimum size of an RSA key in bits (RFC 7518, 3.3). */
 const RSA_BITS_MIN = 2_048;
 
-/** The curves that methods need; the others need RSA. */
+/** The curve that each signing method requires. The other asymmetric methods use RSA. */
 const KEY_KINDS: Readonly<Record<string, string>> = {
   ES256: 'prime256v1',
   ES384: 'secp384r1',
@@ -32,41 +32,41 @@ const KEY_KINDS: Readonly<Record<string, string>> = {
   EdDSA: 'ed25519',
 };
 
-/** How tokens are signed (etcd's `sign-method`). */
+/** The supported signing methods (etcd's `sign-method`). */
 export const JWT_METHODS = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512'],
   ...['HS256', 'HS384', 'HS512', 'EdDSA'],
 ] as const;
 
-/** What a file holds that a field of the flag names. */
+/** A key file named in --auth-token, and its content. */
 export type KeyFile = { readonly path: string; readonly content: Buffer };
 
-/** What makes and reads tokens, as fields of etcd's flag say it. */
+/** JWT settings, corresponding to the fields of etcd's --auth-token. */
 export type JwtSettings = {
   readonly signMethod: string;
-  /** In PEM. Left out where the private one says it; HS has none. */
+  /** PEM. Derived from the private key if omitted. The HS methods have no public key. */
   readonly publicKey?: KeyFile | undefined;
-  /** In PEM, of HS any bytes. Without it tokens of others are taken, and none are made. */
+  /** PEM, or any bytes for the HS methods. If omitted, tokens are verified but not issued. */
   readonly privateKey?: KeyFile | undefined;
   readonly ttlMs: number;
 };
 
-/** What a token was found to be. */
+/** The result of verifying a token. */
 export type Proof = {
   readonly identity: Identity;
   readonly untilMs: number;
-  /** What it was verified with. */
+  /** The key that verified the token. */
   readonly key: KeyObject;
 };
 
-/** Makes and reads tokens. */
+/** Signs and verifies tokens. */
 export class Jwt {
   readonly #settings: JwtSettings;
   readonly #files: FollowedFiles;
   #keys: Keys;
   readonly #verified: Map<string, Proof> = new Map();
 
-  /** @throws NodeFault: a key is missing, is none, or is not for the method */
+  /** @throws NodeFault if a key is missing, is invalid, or does not suit the signing method */
   constructor(settings: JwtSettings) {
     const { publicKey, privateKey } = settings;
     this.#settings = settings;
@@ -74,7 +74,7 @@ export class Jwt {
     this.#keys = keysOf(settings);
   }
 
-  /** Reads the keys again when their files have changed, until it is cancelled. */
+  /** Reloads the keys whenever their files change, until the returned timer is cancelled. */
   follow(clock: Pick<Clock, 'every'>, log: Log): Timer {
     return clock.every(TLS_RELOAD_MS, () => {
       if (!this.#files.hasChanged()) return;
@@ -89,7 +89,7 @@ export class Jwt {
     });
   }
 
-  /** Makes a token; undefined where there is no key to sign with. */
+  /** Returns a signed token, or undefined if there is no signing key. */
   async sign(identity: Identity, wallMs: number): Promise<string | undefined> {
     const { signing } = this.#keys;
     if (signing === undefined) return undefined;
@@ -101,12 +101,12 @@ export class Jwt {
       .sign(signing);
   }
 
-  /** Whether what a token was found to be still holds. */
+  /** Returns whether a verified token is still valid: not expired, and its key not replaced. */
   holds({ untilMs, key }: Proof, wallMs: number): boolean {
     return wallMs < untilMs && key === this.#keys.reading;
   }
 
-  /** Whom a token names, if it was looked at before and still holds. */
+  /** Returns the cached verification of a token, if there is one and it is still valid. */
   known(token: string, wallMs: number): Proof | undefined {
     const known = this.#verified.get(token);
     if (known === undefined || this.holds(known, wallMs)) return known;
@@ -114,7 +114,7 @@ export class Jwt {
     return undefined;
   }
 
-  /** Whom a token names; undefined for one that was not signed so, or has ended. */
+  /** Verifies a token. Returns undefined if its signature or claims are invalid or it expired. */
   async read(token: string, wallMs: number): Promise<Proof | undefined> {
     const { jwtVerify } = await import('jose');
     const key = this.#keys.reading;
@@ -133,7 +133,7 @@ export class Jwt {
     return proof;
   }
 
-  /** @throws NodeFault: then the old ones stay */
+  /** Reloads the keys. @throws NodeFault, in which case the old keys stay in use */
   #reload(): void {
     const { publicKey, privateKey, ...how } = this.#settings;
     const keys = keysOf({
@@ -141,13 +141,13 @@ export class Jwt {
       publicKey: publicKey && readKeyFile('pub-key', publicKey.path),
       privateKey: privateKey && readKeyFile('priv-key', privateKey.path),
     });
-    // The same key, written anew, ends no token.
+    // Rewriting a file with the same key must not invalidate tokens.
     const isSame = keys.reading.equals(this.#keys.reading);
     this.#keys = isSame ? { ...keys, reading: this.#keys.reading } : keys;
   }
 }
 
-/** Reads the file that a field of the flag names. @throws NodeFault */
+/** Reads a key file named in --auth-token. @throws NodeFault */
 export function readKeyFile(field: 'pub-key' | 'priv-key', path: string): KeyFile {
   try {
     return { path, content: readFileSync(path) };

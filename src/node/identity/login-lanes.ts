@@ -1,49 +1,49 @@
 /**
- * Passwords wait here to be checked, since each check takes some 60 ms of a processor.
+ * Queues and rate-limits password checks, each of which takes about 60 ms of CPU time.
  *
- * One lane for each user from each origin. After wrong passwords a lane rests, for longer each
- * time, so that guessing is slow; origins take turns, so that one that guesses many users' keeps
- * nobody else waiting for longer than a check.
+ * A lane is one user at one origin. After wrong passwords a lane backs off exponentially, which
+ * slows down guessing. Origins are served round-robin, so an origin that guesses the passwords of
+ * many users delays the others by at most one check.
  *
- * Limits: LOGINS_WAITING_MAX in all and LOGINS_OF_ORIGIN_MAX of an origin wait, more are refused;
- * FAILURES_KEPT_MAX lanes with wrong passwords are remembered, the one longest ago is forgotten.
+ * Limits: logins beyond LOGINS_WAITING_MAX in total or LOGINS_OF_ORIGIN_MAX per origin are
+ * rejected. Failures are tracked for FAILURES_KEPT_MAX lanes; the least recent is evicted first.
  */
 
 import type { Clock, Timer } from '../../clock.ts';
 
-/** Most logins that wait for their check: a minute's work. */
+/** Maximum number of queued logins: about a minute of work. */
 export const LOGINS_WAITING_MAX = 1_000;
 
-/** Most of them from one origin. */
+/** Maximum number of queued logins from one origin. */
 export const LOGINS_OF_ORIGIN_MAX = 100;
 
-/** Most users of origins whose wrong passwords are remembered, some 200 bytes each. */
+/** Maximum number of lanes whose failures are tracked, about 200 bytes each. */
 export const FAILURES_KEPT_MAX = 10_000;
 
-/** Wrong passwords in a row that cost nothing: people mistype. */
+/** Consecutive wrong passwords allowed before backoff starts, because people mistype. */
 const FREE_FAILURES = 3;
 
-/** Milliseconds that a lane rests after the next one; doubled with each. */
+/** Initial backoff in milliseconds. It doubles with each further failure. */
 const REST_MIN_MS = 100;
 
-/** Most milliseconds that a lane rests. */
+/** Maximum backoff in milliseconds. */
 const REST_MAX_MS = 10_000;
 
-/** A check: calls back with whether the password was right. */
+/** Checks a password and calls `done` with whether it was correct. */
 export type PasswordCheck = (done: (isRight: boolean) => void) => void;
 
 type Waiting = { readonly lane: string; readonly origin: string; readonly check: PasswordCheck };
 type Failures = { count: number; untilMs: number };
 
-/** The lane of a user's logins from somewhere. */
+/** Returns the lane key for a user at an origin. */
 export function laneOf(user: string, origin: string): string {
   return `${origin}\n${user}`;
 }
 
-/** The logins of a node that wait for their check. */
+/** A node's queue of password checks. */
 export class LoginLanes {
   readonly #clock: Pick<Clock, 'nowMs' | 'after'>;
-  /** By origin, in the order of their turns. */
+  /** Queued checks by origin, in round-robin order. */
   readonly #waiting: Map<string, Waiting[]> = new Map();
   #count = 0;
   readonly #failures: Map<string, Failures> = new Map();
@@ -54,18 +54,18 @@ export class LoginLanes {
     this.#clock = clock;
   }
 
-  /** How many wait. */
+  /** The number of queued checks. */
   get count(): number {
     return this.#count;
   }
 
-  /** Whether a lane rests after wrong passwords. */
+  /** Returns whether a lane is backing off after wrong passwords. */
   isResting(lane: string): boolean {
     const failures = this.#failures.get(lane);
     return failures !== undefined && failures.untilMs > this.#clock.nowMs();
   }
 
-  /** Takes a check; returns whether there was room. */
+  /** Queues a check. Returns false if the queue is full. */
   add(user: string, origin: string, check: PasswordCheck): boolean {
     const ofOrigin = this.#waiting.get(origin) ?? [];
     if (this.#count >= LOGINS_WAITING_MAX || ofOrigin.length >= LOGINS_OF_ORIGIN_MAX) return false;
@@ -76,7 +76,7 @@ export class LoginLanes {
     return true;
   }
 
-  /** Begins the next check, unless one is under way or all lanes rest. */
+  /** Starts the next check, unless one is running or all lanes are backing off. */
   #next(): void {
     if (this.#isBusy || this.#count === 0) return;
     this.#timer?.cancel();
@@ -93,7 +93,7 @@ export class LoginLanes {
     });
   }
 
-  /** Takes out whose turn it is; else returns the milliseconds until a lane has rested. */
+  /** Dequeues the next eligible check, or returns the milliseconds until a backoff ends. */
   #take(): Waiting | number {
     const nowMs = this.#clock.nowMs();
     let restMs = REST_MAX_MS;
@@ -106,7 +106,7 @@ export class LoginLanes {
       if (slot < 0) continue;
       const [taken] = waiting.splice(slot, 1);
       this.#count -= 1;
-      // Its next turn comes behind those of the others.
+      // Move this origin to the back of the round-robin order.
       this.#waiting.delete(origin);
       if (waiting.length > 0) this.#waiting.set(origin, waiting);
       return taken!;

@@ -1,13 +1,13 @@
 /**
- * Who knows a user's password. A login that was right is remembered, so that the next one costs a
- * keyed hash and no bcrypt; in memory only, under a key that this process drew, and as long as the
- * user has that password.
+ * Verifies passwords. A successful login is cached, so that the next one costs an HMAC instead of
+ * bcrypt. The cache is in memory only, uses a random per-process key, and is valid until the user's
+ * password changes.
  *
- * Invariant: while a login of a user from somewhere is checked, or rests after wrong passwords, no
- * other of his from there is compared with what is remembered: else a guess would cost nothing, and
- * the right one be told from those that are refused.
+ * Invariant: while a lane (one user at one origin) has a check pending or is backing off, its other
+ * logins bypass the cache. Otherwise guesses would be free, and an attacker could distinguish the
+ * correct one from the rejected ones.
  *
- * Limit: USERS_MAX logins are remembered, one a user; the oldest goes.
+ * Limit: at most USERS_MAX logins are cached, one per user. The oldest is evicted first.
  */
 
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
@@ -16,31 +16,31 @@ import { ErrorCode, PASSWORD_BYTES_MAX } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import { LoginLanes, laneOf } from './login-lanes.ts';
 
-/** What checking passwords needs. */
+/** The dependencies of Logins. */
 export type LoginsOptions = {
   readonly auth: Pick<Auth, 'passwordHash' | 'user'>;
   readonly clock: Pick<Clock, 'nowMs' | 'after'>;
-  /** Whether a hash is one of a password. */
+  /** Resolves to whether a password matches a hash. */
   readonly isRight: (password: string, hash: string) => Promise<boolean>;
-  /** That of new hashes (--bcrypt-cost). */
+  /** The cost of new hashes (--bcrypt-cost). */
   readonly bcryptCost: number;
 };
 
-/** Who wants to be whom, from where. */
+/** A login attempt and its origin. */
 export type Login = { readonly user: string; readonly password: string; readonly origin: string };
 
-/** Told why a login is refused, or 0. */
+/** Receives the error that rejects a login, or 0 on success. */
 export type Settle = (refusal: ErrorCode | 0) => void;
 
-/** The logins of a node. */
+/** A node's password verifier. */
 export class Logins {
   readonly #options: LoginsOptions;
   readonly #lanes: LoginLanes;
   readonly #key = randomBytes(32);
   readonly #remembered: Map<string, { readonly hash: string; readonly mac: Buffer }> = new Map();
-  /** Logins that are not settled, by lane. */
+  /** The number of pending logins per lane. */
   readonly #openCounts: Map<string, number> = new Map();
-  /** Compared with where there is no such user, so that nobody can tell by the time it takes. */
+  /** A dummy hash for unknown users, so that timing does not reveal whether a user exists. */
   readonly #hashOfNobody: string;
 
   constructor(options: LoginsOptions) {
@@ -51,12 +51,11 @@ export class Logins {
   }
 
   /**
-   * Checks a login: at once if it was right before, else when its turn comes.
+   * Checks a login: immediately if it is cached, otherwise through the queue.
    *
-   * @param catchUp called before anything is looked at that this member may not know yet; passes on
-   *   why it cannot be known, or 0
-   * @param settle told why the login is refused (AuthFailed, NoPasswordUser, PasswordTooLong,
-   *   TooManyRequests, what `catchUp` says), or 0
+   * @param catchUp called before reading auth state that may be stale; passes on an error, or 0
+   * @param settle receives 0 on success, or AuthFailed, NoPasswordUser, PasswordTooLong,
+   *   TooManyRequests or the error from `catchUp`
    */
   check(login: Login, catchUp: (then: Settle) => void, settle: Settle): void {
     const { user, password, origin } = login;
@@ -85,7 +84,7 @@ export class Logins {
         done(isProven);
         settle(isProven ? 0 : ErrorCode.AuthFailed);
       };
-      // Right ones that came together with the first wait for one check, not for one each.
+      // Concurrent logins with the correct password share the first one's bcrypt check.
       if (this.#isRemembered(user, password)) return end(true);
       isRight(password, hash ?? this.#hashOfNobody).then(
         (isSame) => end(isSame && hash !== undefined),
@@ -95,7 +94,7 @@ export class Logins {
     if (!isTaken) settle(ErrorCode.TooManyRequests);
   }
 
-  /** Whether this very login was right before, and still is. */
+  /** Returns whether this password is cached for the user and has not been changed since. */
   #isRemembered(user: string, password: string): boolean {
     const remembered = this.#remembered.get(user);
     if (remembered === undefined) return false;

@@ -1,9 +1,9 @@
 /**
- * The time of tokens. Each ends when it was not used for a while at any member, as the leader
- * counts it; a new leader gives all their full time again. The others tell it, well before that,
- * which were used.
+ * Expires stored auth tokens. A token expires once no member has seen it used for its TTL, as
+ * measured by the leader. A new leader restarts every TTL. Followers report the tokens that were
+ * used to the leader well before they would expire.
  *
- * Limit: as many as the store has tokens (TOKENS_MAX).
+ * Limit: tracks as many tokens as the store holds (TOKENS_MAX).
  */
 
 import { createHash } from 'node:crypto';
@@ -11,16 +11,16 @@ import { type Auth, AuthAction, CLUSTER } from '../../../include/kvstore.ts';
 import { NO_NODE, type NodeId, Role, type Term } from '../../../include/node.ts';
 import { FrameType, type LoggedCommand, type MemberReport } from '../../../include/rpc.ts';
 
-/** Milliseconds that a token lives without being used (etcd --auth-token-ttl). */
+/** Milliseconds after which an unused token expires (etcd --auth-token-ttl). */
 export const TOKEN_TTL_MS = 300_000;
 
-/** How often, in the time of a token, uses are told and tokens are looked at. */
+/** How many times per TTL uses are reported and expiry is checked. */
 export const TOKEN_TICKS = 10;
 
-/** Most tokens in one report, or one entry. */
+/** Maximum number of tokens in one report or one log entry. */
 const BATCH_MAX = 10_000;
 
-/** What counting needs of a member. */
+/** What a TokenClock needs from its member. */
 export type TokenClockOptions = {
   readonly auth: Pick<Auth, 'visitTokens' | 'tokenUser'>;
   readonly raft: { readonly role: Role; readonly term: Term; readonly leader: NodeId };
@@ -30,31 +30,31 @@ export type TokenClockOptions = {
   readonly report: (to: NodeId, report: MemberReport) => void;
 };
 
-/** What the store knows a token by. */
+/** Returns the SHA-256 digest under which the store keeps a token. */
 export function digestOf(token: string): Buffer {
   return createHash('sha256').update(token).digest();
 }
 
-/** Counts the time of a cluster's tokens at one member. */
+/** Tracks token use and expiry on one member. */
 export class TokenClock {
   readonly #options: TokenClockOptions;
-  /** On the leader: when each was used last, by digest as latin-1. */
+  /** On the leader: when each token was last used, keyed by its digest in Latin-1. */
   #usedMs: Map<string, number> = new Map();
-  /** Of which term that is. */
+  /** The term that `#usedMs` belongs to. */
   #term: Term = 0;
-  /** Elsewhere: those used since the leader was told. */
+  /** On a follower: the tokens used since the last report to the leader. */
   readonly #untold: Set<string> = new Set();
 
   constructor(options: TokenClockOptions) {
     this.#options = options;
   }
 
-  /** A token was used here. */
+  /** Records that a token was used on this member. */
   used(digest: Buffer): void {
     this.#note(digest.toString('latin1'));
   }
 
-  /** What another member tells of those used there. What is no token is not kept: it may lie. */
+  /** Records the uses that a peer reports. Ignores unknown digests, as the report may be false. */
   hear(digests: readonly Buffer[]): void {
     for (const digest of digests) {
       if (this.#options.auth.tokenUser(digest) !== undefined) this.#note(digest.toString('latin1'));
@@ -70,7 +70,7 @@ export class TokenClock {
     this.#usedMs.set(digest, this.#options.nowMs());
   }
 
-  /** To be called TOKEN_TICKS times in the time of a token. */
+  /** Reports uses or, on the leader, expires tokens. Call it TOKEN_TICKS times per TTL. */
   tick(): void {
     const { raft } = this.#options;
     if (raft.role === Role.Leader) this.#endUnused();
@@ -92,7 +92,7 @@ export class TokenClock {
     this.#term = raft.term;
     const before = isNew ? new Map<string, number>() : this.#usedMs;
     if (isNew) this.#usedMs = new Map();
-    // Those granted since, too; whoever has ended otherwise is forgotten.
+    // Rebuild the map from the store, which adds new tokens and drops those that have ended.
     const digests: Buffer[] = [];
     const kept: Map<string, number> = new Map();
     auth.visitTokens((digest) => {
