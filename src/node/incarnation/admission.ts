@@ -52,7 +52,7 @@ export class Admission {
     this.#isDue = this.#options.raft.claim !== undefined;
   }
 
-  /** Makes a check that is due. @returns whether it appended an entry */
+  /** Runs the check if one is due. @returns whether it appended an entry */
   run(): boolean {
     if (!this.#isDue) return false;
     const { raft, store, versions } = this.#options;

@@ -11,7 +11,7 @@ export type OwnIncarnation = DirectoryClaim & {
 
 /** The part of a data directory that keeps its incarnation. Writes are synchronous and durable. */
 export type IncarnationKeeper = {
-  /** Undefined until one is noted, if the directory is new or an older release wrote it. */
+  /** Undefined until one is written, if the directory is new or an older release wrote it. */
   readonly incarnation: () => OwnIncarnation | undefined;
   /** @throws NodeFault DirectoryUnusable */
   readonly noteIncarnation: (own: OwnIncarnation) => void;
@@ -24,7 +24,7 @@ export function drawIncarnation({ below }: Random): Incarnation {
   return below(2 ** 24) * 2 ** 24 + below(2 ** 24 - 1) + 1;
 }
 
-/** Returns the incarnation of a directory that takes the place of a lost or damaged one. */
+/** Returns the incarnation of a directory that replaces a lost or corrupt one. */
 export function drawReplacement(random: Random): OwnIncarnation {
   return { incarnation: drawIncarnation(random), isRejoining: true, isUpgraded: false };
 }

@@ -1,10 +1,10 @@
 /**
  * A member's own standing in its cluster (include/incarnation.ts). It exchanges introductions with
- * the peers, refuses those of another cluster, and reacts when its directory turns out to be a
+ * its peers, rejects peers from another cluster, and reacts when its directory turns out to be a
  * replacement, a rolled-back copy or diverged.
  *
- * Invariant: all open connections to and from a peer lead to the one directory that the core has
- * been told about.
+ * Invariant: all open connections to and from a peer lead to the one directory that the Raft core
+ * has recorded for that peer.
  */
 
 import type { Log } from '../../../include/log.ts';
@@ -41,7 +41,7 @@ const WAIT_REPORT_TIMEOUTS = 3;
  */
 const DIVERGED_TIMEOUTS = 3;
 
-/** Most introductions kept before those of non-members are dropped. */
+/** Maximum number of introductions kept before those of non-members are dropped. */
 const INTRODUCTIONS_MAX = 256;
 
 const FOREIGN_REASON =
@@ -56,19 +56,19 @@ export type StandingOptions = {
   readonly directory: IncarnationKeeper & { readonly path: string };
   readonly random: Random;
   readonly log: Log;
-  /** The core was told about a directory, and may have work to do. */
+  /** Called after the Raft core has learned of a directory, because it may have work to do. */
   readonly onChanged: () => void;
   /** The log and the store must be moved aside, and the node restarted without them. */
   readonly onDiscard: (reason: string) => void;
   readonly onFatal: (cause: unknown) => void;
 };
 
-/** The standing of one member. Inactive if the member speaks a version without incarnations. */
+/** The standing of one member. Inactive if its protocol version has no incarnations. */
 export class Standing {
   readonly #options: StandingOptions;
   /** The last introduction of each peer. */
   readonly #heard: Map<NodeId, Introduction> = new Map();
-  /** The cluster that the peers were last told about. */
+  /** The cluster identity last announced to the peers. */
   #cluster = NO_INCARNATION;
   #isAdmitted = true;
   #isWaitReported = false;
@@ -100,7 +100,7 @@ export class Standing {
     return introductionTo(peer, this.#options.raft, this.#own);
   }
 
-  /** Takes a peer's introduction: see Introducer. @throws KvorumError to refuse the connection */
+  /** Handles a peer's introduction (Introducer). @throws KvorumError to refuse the connection */
   hear(peer: NodeId, sent: Introduction | undefined, isDialled: boolean): void {
     const introduction = sent ?? NOT_INTRODUCED;
     const { raft, transport, onChanged } = this.#options;
@@ -123,7 +123,7 @@ export class Standing {
   }
 
   /**
-   * A peer belongs to a cluster that was restored from the same member list.
+   * Handles a peer that belongs to a cluster restored from the same member list.
    *
    * @returns whether this member is empty, and so a lost member of that cluster
    */
@@ -134,7 +134,7 @@ export class Standing {
     return true;
   }
 
-  /** Takes an event of the core, before the Ready that holds it is carried out. */
+  /** Handles a Raft event, before the Ready that contains it is processed. */
   notice(event: RaftEvent): void {
     const { raft, directory } = this.#options;
     if (event.kind === 'configuration') {
@@ -152,7 +152,7 @@ export class Standing {
     if (raft.leader !== NO_NODE || transport.haveAllBeenTried()) core.awaitPeers(raft, false);
   }
 
-  /** Makes the periodic checks. */
+  /** Runs the periodic checks. */
   tick(nowMs: number): void {
     const { raft } = this.#options;
     if (raft.isDiverged) this.#watchLeader(nowMs);
