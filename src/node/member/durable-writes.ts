@@ -1,8 +1,8 @@
 /**
- * What waits for the log's sync: the messages that rest on it, and the core that must hear of it.
+ * Holds what must wait for a WAL sync: outgoing messages that depend on the write, and the Raft
+ * core's notification that the write is durable.
  *
- * Invariant: tickets ascend, so a sync releases a prefix; messages leave in the order they were
- * made.
+ * Invariant: tickets ascend, so a sync releases a prefix. Messages are sent in creation order.
  */
 
 import type { Message, Ready } from '../../../include/node.ts';
@@ -10,7 +10,7 @@ import { Ring } from '../../ring.ts';
 
 type Waiting = {
   readonly ticket: number;
-  /** The core's number of the write; 0 when the core does not wait for it. */
+  /** The Raft core's number for the write, or 0 if the core does not wait for it. */
   readonly writeNumber: number;
   readonly messages: readonly Message[];
 };
@@ -20,7 +20,7 @@ export class DurableWrites {
   readonly #waiting = new Ring<Waiting>();
   readonly #send: (message: Message) => void;
 
-  /** @param send called for each message once what it rests on is durable */
+  /** @param send called for each message once the write that it depends on is durable */
   constructor(send: (message: Message) => void) {
     this.#send = send;
   }
@@ -30,10 +30,7 @@ export class DurableWrites {
     return this.#waiting.count;
   }
 
-  /**
-   * Takes the part of a Ready that rests on the log. @param ticket the log's newest ticket that
-   * syncs
-   */
+  /** Queues the part of a Ready that needs a sync. @param ticket the newest WAL ticket to sync */
   add(ready: Ready, ticket: number): void {
     const messages = ready.messagesAfterSync;
     if (ready.writeNumber === 0 && this.#waiting.count === 0) {
@@ -44,8 +41,8 @@ export class DurableWrites {
   }
 
   /**
-   * Releases what rests on tickets up to `ticket`; returns the newest write number among them, or
-   * 0.
+   * Sends the messages waiting for tickets up to `ticket`. Returns the newest write number among
+   * those tickets, or 0.
    */
   release(ticket: number): number {
     let writeNumber = 0;

@@ -1,9 +1,9 @@
-/** The core's transitions as lines for an operator. */
+/** Logs the Raft core's state transitions for operators. */
 
 import type { Log } from '../../../include/log.ts';
 import { NO_NODE, type RaftEvent, Role } from '../../../include/node.ts';
 
-/** What a role is called, in logs and in `kvorum status`. */
+/** The name of each role in logs and in `kvorum status`. */
 export const ROLE_NAMES: Readonly<Record<Role, string>> = {
   [Role.Follower]: 'follower',
   [Role.PreCandidate]: 'pre-candidate',
@@ -11,7 +11,7 @@ export const ROLE_NAMES: Readonly<Record<Role, string>> = {
   [Role.Leader]: 'leader',
 };
 
-/** Writes one transition. */
+/** Logs one Raft event. */
 export function logRaftEvent(log: Log, event: RaftEvent): void {
   switch (event.kind) {
     case 'role':

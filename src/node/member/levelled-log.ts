@@ -1,6 +1,6 @@
 /**
- * A log that writes what is important enough; how important that is can change while it runs. What
- * is of level info or behind it is remembered for a while, written or not.
+ * A logger whose level can be changed at runtime. It also keeps recent events of level info and
+ * above in memory, whether or not they pass the level filter.
  */
 
 import {
@@ -12,16 +12,16 @@ import {
 } from '../../../include/log.ts';
 import { LogTail } from './log-tail.ts';
 
-/** A log whose level can be set. */
+/** A logger whose level can be set. */
 export type LevelledLog = Log & {
   readonly setLevel: (level: LogLevel) => void;
-  /** What it remembers. */
+  /** The recent events. */
   readonly memory: LogTail;
-  /** What a LogTail is answered. */
+  /** Returns the response to a LogTail request. */
   readonly tail: () => LogTailReport;
 };
 
-/** Makes a log that hands on to `log` what is of a level or behind it. */
+/** Creates a logger that forwards events of `level` and above to `log`. */
 export function createLevelledLog(log: Log, level: LogLevel, wallMs: () => number): LevelledLog {
   const memory = new LogTail(wallMs);
   let least = LOG_LEVELS.indexOf(level);
@@ -47,7 +47,7 @@ export function createLevelledLog(log: Log, level: LogLevel, wallMs: () => numbe
   };
 }
 
-/** The log itself if its level can be set, else one in front of it. */
+/** Returns `log` if its level can be set, or else a wrapper that starts at level debug. */
 export function levelled(log: Log | LevelledLog, wallMs: () => number): LevelledLog {
   return 'setLevel' in log ? log : createLevelledLog(log, 'debug', wallMs);
 }

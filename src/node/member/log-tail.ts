@@ -1,8 +1,8 @@
 /**
- * What a node has logged last, for who looks at it from afar: elections, alarms, slow requests.
- * Each kind of event has room of its own, so that many of one push out none of another.
+ * Keeps a node's recent log events for remote inspection: elections, alarms, slow requests. Each
+ * kind of event has its own buffer, so a flood of one kind does not evict the others.
  *
- * Limits: LOG_TAIL_EACH_MAX, LOG_TAIL_KINDS_MAX; as a rule that comes to some 50 kB.
+ * Limits: LOG_TAIL_EACH_MAX and LOG_TAIL_KINDS_MAX, which typically come to about 50 kB.
  */
 
 import {
@@ -13,17 +13,17 @@ import {
   type LogLevel,
 } from '../../../include/log.ts';
 
-/** Characters that what belongs to an event may come to; more is left out. */
+/** Maximum characters of an event's fields as JSON. Longer fields are omitted. */
 const FIELDS_CHARACTERS_MAX = 4_096;
 
-/** Its fields are made JSON when somebody asks; those of one that was restored are that already. */
+/** A buffered event. Its fields become JSON on request; those of a restored event already are. */
 type Remembered = Omit<LoggedEvent, 'fields'> & { readonly fields: LogFields | string };
 
-/** Remembers events. */
+/** A buffer of recent log events. */
 export class LogTail {
   readonly #kinds: Map<string, Remembered[]> = new Map();
   readonly #wallMs: () => number;
-  /** Called for each event that is remembered. */
+  /** Called for each recorded event. */
   onNoted: ((level: LogLevel) => void) | undefined;
 
   constructor(wallMs: () => number) {
@@ -35,7 +35,7 @@ export class LogTail {
     this.onNoted?.(level);
   }
 
-  /** Takes in what was remembered before it. @param events the oldest first */
+  /** Inserts events saved by an earlier run before the current ones. @param events oldest first */
   restore(events: readonly LoggedEvent[]): void {
     const since = [...this.#kinds.values()].flat();
     this.#kinds.clear();
@@ -54,7 +54,7 @@ export class LogTail {
     kind.push(remembered);
   }
 
-  /** The oldest first. */
+  /** Returns the buffered events, oldest first. */
   events(): readonly LoggedEvent[] {
     return [...this.#kinds.values()]
       .flat()

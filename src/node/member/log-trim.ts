@@ -1,10 +1,10 @@
 /**
- * What the log may forget, in memory and on disk (Raft thesis 5.1): a tail stays for followers that
- * lag; the file on disk is cut only behind what the store has made durable.
+ * Compacts the Raft log in memory and on disk (Raft thesis 5.1). A tail is kept for lagging
+ * followers. The WAL is truncated only up to the index that the store has made durable.
  *
- * Of a cluster that goes back to an older release all goes that stood in the log before: members of
- * that release could not read it. Nor could they read all that was compacted before, so that is to
- * be removed from the tables first. Until then they are kept out.
+ * A downgrade discards all earlier entries, because members of the older release could not read
+ * them. Nor could they read all data that was compacted earlier, so that must be removed from the
+ * tables first. Until both are done, members of the older release are refused.
  */
 
 import type { Limits } from '../../../include/limits.ts';
@@ -21,7 +21,7 @@ import type { DiskSpace } from '../disk/disk-space.ts';
 import * as core from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
 
-/** How much of the log is kept; smaller in tests. */
+/** How much of the log is kept. Tests use smaller values. */
 export type LogKept = { readonly entriesMax: number; readonly bytesMax: number };
 
 /** What a node keeps by default. */
@@ -30,7 +30,7 @@ export const LOG_KEPT: LogKept = {
   bytesMax: LOG_KEPT_BYTES_MAX,
 };
 
-/** What the trimming of a member's log needs. */
+/** What a LogTrim needs from its member. */
 export type LogTrimOptions = {
   readonly raft: core.Raft;
   readonly wal: Wal;
@@ -40,16 +40,16 @@ export type LogTrimOptions = {
   /** With little memory, fewer bytes are kept than `logKept` allows. */
   readonly limits: Pick<Limits, 'memoryBytes'>;
   readonly clock: Pick<Clock, 'nowMs'>;
-  /** What this member speaks. */
+  /** This member's protocol version. */
   readonly protocolVersion: number;
 };
 
-/** Trims the log of a member now and then. */
+/** Periodically compacts a member's Raft log. */
 export class LogTrim {
   readonly #options: LogTrimOptions;
   readonly #limits: core.CompactionLimits;
   #trimmedMs = 0;
-  /** Up to where all has to go, since a downgrade; 0 without one. */
+  /** During a downgrade, the index up to which all entries must be discarded. Otherwise 0. */
   #wallIndex: LogIndex = 0;
 
   constructor(options: LogTrimOptions) {
@@ -64,9 +64,9 @@ export class LogTrim {
   }
 
   /**
-   * Forgets what the limits say, as far as it may go, if it is time to. Only when the log on disk
-   * has all that the core has handed out: of a snapshot that was just accepted the core knows
-   * before the disk does.
+   * Compacts the log to its limits, at most once per TRIM_INTERVAL_MS. Call it only when the WAL
+   * has everything that the Raft core has handed out, because the core knows of a newly accepted
+   * snapshot before the WAL does.
    */
   run(): void {
     const { raft, wal, store, space, clock } = this.#options;
@@ -84,7 +84,7 @@ export class LogTrim {
     }
   }
 
-  /** What others must speak to be sent what is in the log. */
+  /** The lowest protocol version that a peer needs to receive the entries in the log. */
   get versionMin(): number {
     const { raft, store, protocolVersion } = this.#options;
     const isReadable = this.#wallIndex > 0 && core.startIndex(raft) >= this.#wallIndex;

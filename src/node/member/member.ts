@@ -1,14 +1,14 @@
 /**
- * The loop of one member: what the core says is carried out here, what happens is told to the core.
+ * The main loop of one member. It feeds events to the Raft core and carries out the core's output.
  *
- * All that happens in one turn of the event loop (frames, syncs, ticks) is gathered, then one pump
- * carries out what follows from it: one write to the log, one batch a peer, one write a client. So
- * a node that is busier does less for each request.
+ * All events of one event-loop iteration (frames, syncs, ticks) are collected. A single pass, the
+ * pump, then acts on them with one WAL write, one batch per peer and one socket write per client. A
+ * busier node therefore does less work per request.
  *
  *   clients, peers, disk, clock --> core --> log, peers, store --> clients
  *
- * Invariants: nothing that rests on the log leaves before its sync (DurableWrites); while a
- * snapshot is being installed the store is not touched and no Ready is taken.
+ * Invariants: no message that depends on the WAL is sent before its sync (DurableWrites). While a
+ * snapshot is being installed, the store is not accessed and no Ready is taken.
  */
 
 import { WATCH_PROGRESS_MS } from '../../../include/kvstore.ts';
@@ -46,7 +46,7 @@ import type { MemberOptions } from './options.ts';
 import { StoreSwap } from './store-swap.ts';
 import { Ticker } from './ticker.ts';
 
-/** One member at work. Clients ask it through clients/requests.ts. */
+/** A running member. Client requests reach it through clients/requests.ts. */
 export class Member {
   readonly options: MemberOptions;
   readonly raft: core.Raft;
@@ -66,7 +66,7 @@ export class Member {
   readonly #firstElection: FirstElection;
   readonly ticker: Ticker;
   readonly #swap: StoreSwap;
-  /** A snapshot is on its way to a store that is wrong: the log behind it must not go. */
+  /** A snapshot is arriving to replace a corrupt store, so the entries after it must be kept. */
   isHealing = false;
   #isPumpScheduled = false;
   #isReadRefused = false;
@@ -115,7 +115,7 @@ export class Member {
     this.ticker = new Ticker({
       raft,
       clock,
-      // A round of reads that was refused is asked again with the next one.
+      // A rejected ReadIndex round is retried on the next tick.
       ticksToDue: () => (this.reads.isRoundDue ? 1 : this.serving.ticksToDue()),
       onWoken: (lateMs) => this.metrics.woken(lateMs, raft),
       onDue: () => this.#onTick(),
@@ -158,7 +158,7 @@ export class Member {
     this.#firstElection.hurry();
   }
 
-  /** Starts to count ticks. */
+  /** Starts the member's timers. */
   start(): void {
     assert(this.#progressTimer === undefined, 'a member starts once');
     const { clock, watchProgressMs = WATCH_PROGRESS_MS } = this.options;
@@ -171,7 +171,7 @@ export class Member {
     this.schedulePump();
   }
 
-  /** Stops for good: waiting clients are told, nothing is carried out any more. */
+  /** Stops the member permanently and fails the waiting requests with Stopped. */
   stop(): void {
     this.#isStopped = true;
     this.ticker.stop();
@@ -184,22 +184,22 @@ export class Member {
     this.options.transport.flush();
   }
 
-  /** Whether clients are served. */
+  /** Whether the member has stopped serving clients. */
   get isStopped(): boolean {
     return this.#isStopped;
   }
 
-  /** Whether writes wait for so long that further ones had better not. */
+  /** Whether the oldest pending write has waited so long that new writes should be rejected. */
   get isLate(): boolean {
     return this.#isLate;
   }
 
-  /** Whether the store is being swapped: it answers nothing until then. */
+  /** Whether a snapshot is being installed. The store serves no requests meanwhile. */
   get isInstalling(): boolean {
     return this.#swap.isUnderWay;
   }
 
-  /** The head of a reply. */
+  /** Returns a reply header for a revision. */
   header(revision: number): ReplyHeader {
     return {
       clusterId: this.options.clusterId,
@@ -209,7 +209,7 @@ export class Member {
     };
   }
 
-  /** Takes a message from a peer. */
+  /** Handles a Raft message from a peer. */
   receive(message: Message): void {
     if (this.#isStopped) return;
     this.ticker.catchUp();
@@ -217,12 +217,12 @@ export class Member {
     this.schedulePump();
   }
 
-  /** Takes what a peer says about itself, if it is a member. */
+  /** Handles a peer's report about itself. Ignores reports from non-members. */
   hear(from: NodeId, report: MemberReport): void {
     if (!this.#isStopped && this.raft.progress.has(from)) this.serving.hear(from, report);
   }
 
-  /** A peer's connection broke: its process may have died. */
+  /** Handles a broken connection to a peer, whose process may have died. */
   peerLost(id: NodeId): void {
     if (this.#isStopped) return;
     this.ticker.catchUp();
@@ -230,7 +230,7 @@ export class Member {
     this.schedulePump();
   }
 
-  /** A peer can be reached again: what was sent to it meanwhile is lost. */
+  /** Handles a peer that is reachable again. Messages sent to it meanwhile were lost. */
   peerReachable(id: NodeId): void {
     if (this.#isStopped) return;
     this.ticker.catchUp();
@@ -240,7 +240,7 @@ export class Member {
     this.schedulePump();
   }
 
-  /** The log has synced what `ticket` and all before it asked for. */
+  /** Handles the completed WAL sync of `ticket` and all earlier tickets. */
   synced(ticket: number): void {
     const writeNumber = this.#writes.release(ticket);
     this.times.synced(ticket);
@@ -250,9 +250,9 @@ export class Member {
   }
 
   /**
-   * A snapshot of this term's leader is whole and durable beside the store.
+   * Handles a snapshot from the current leader that is complete and durable next to the store.
    *
-   * @throws KvorumError SnapshotFailed: there is no use for it
+   * @throws KvorumError SnapshotFailed if the snapshot cannot be used
    */
   snapshotArrived(from: NodeId, meta: SnapshotMeta): void {
     if (this.#isStopped) return;
@@ -260,7 +260,7 @@ export class Member {
     this.#swap.arrived(from, meta);
   }
 
-  /** One tick of the clock. */
+  /** Advances the member by one tick. */
   tick(): void {
     core.tick(this.raft);
     this.#onTick();
@@ -274,13 +274,13 @@ export class Member {
       this.#expire(nowMs);
     }
     if (!this.isInstalling && !this.#isStopped) this.serving.tick();
-    // What is due by its time is looked at as seldom as deadlines are, and in this turn: so a node
-    // at rest does next to nothing.
+    // Time-driven work runs only as often as deadlines are checked, and in this same event-loop
+    // iteration, so an idle node does almost nothing.
     const isPumpDue = isCheckDue || this.reads.isRoundDue || core.hasReady(this.raft);
     if (isPumpDue && !this.#isPumpScheduled) this.#pump();
   }
 
-  /** Asks for a pump at the end of this turn. */
+  /** Schedules a pump for the end of this event-loop iteration. */
   schedulePump(): void {
     if (this.#isPumpScheduled) return;
     this.#isPumpScheduled = true;
@@ -293,7 +293,7 @@ export class Member {
       if (this.#isStopped) return;
       this.#isPumpScheduled = false;
       this.#carryOutAll();
-      // Peers first: they work while this member applies.
+      // Send to peers first, so that they work while this member applies.
       this.options.transport.flush();
       if (!this.isInstalling) {
         if (!this.isHealing) this.logTrim.run();
@@ -310,7 +310,7 @@ export class Member {
   #carryOutAll(): void {
     this.#isReadRefused = false;
     for (;;) {
-      // A round that was refused is not asked again in the same pump: nothing would have changed.
+      // Do not retry a rejected round in the same pump, because nothing would have changed.
       const round = this.#isReadRefused ? 0 : this.reads.beginRound();
       if (round > 0) core.readIndex(this.raft, round);
       if (this.isInstalling || !core.hasReady(this.raft)) return;
@@ -320,14 +320,14 @@ export class Member {
 
   #carryOut(ready: Ready): void {
     const { transport, log } = this.options;
-    // Before others hear of it: what several nodes log reads in the order in which it happened.
+    // Log before sending, so that the logs of several nodes show events in causal order.
     for (const event of ready.events) {
       logRaftEvent(log, event);
       this.standing.notice(event);
     }
     for (let slot = 0; slot < ready.messages.length; slot += 1)
       transport.send(ready.messages[slot]!);
-    // On their way before the disk is asked: peers write at the same time.
+    // Send before writing the WAL, so that peers write in parallel.
     if (ready.messages.length > 0) transport.flush();
     if (ready.snapshot === undefined) this.#persist(ready);
     else this.#install(ready, ready.snapshot);
@@ -344,10 +344,7 @@ export class Member {
     }
   }
 
-  /**
-   * A read round came to nothing: asked again if there is a leader, given back to the clients if
-   * not.
-   */
+  /** Handles a failed ReadIndex round: retries it if there is a leader, else fails its reads. */
   #refuseRound(round: number): void {
     this.#isReadRefused = true;
     this.metrics.readRoundsRefused += 1;
@@ -370,7 +367,7 @@ export class Member {
     this.#writes.add(ready, ticket);
   }
 
-  /** The newest ticket whose sync was asked for. */
+  /** The newest WAL ticket for which a sync was requested. */
   #newestTicket = 0;
 
   #install(ready: Ready, meta: SnapshotMeta): void {
@@ -412,7 +409,7 @@ export class Member {
     this.#admission.schedule();
   }
 
-  /** Points a client at the leader, or says that there is none. */
+  /** Redirects a client to the leader, or rejects the request if there is none. */
   redirect(asker: Asker, id: number): void {
     const { id: self, leader } = this.raft;
     const record = (of: NodeId) => this.membership.record(of);

@@ -1,4 +1,4 @@
-/** What a member is made of. */
+/** The options of a member. */
 
 import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
@@ -16,13 +16,13 @@ import type { Wal } from '../wal/wal.ts';
 import type { LevelledLog } from './levelled-log.ts';
 import type { LogKept } from './log-trim.ts';
 
-/** What a member is made of. */
+/** The components and settings that a member is built from. */
 export type MemberOptions = {
   readonly clusterId: bigint;
   readonly version: string;
-  /** The newest protocol version that it speaks. */
+  /** The newest protocol version that the member supports. */
   readonly protocolVersion: number;
-  /** What is known of the members while no configuration says it. */
+  /** The member records to use while the configuration has no roster. */
   readonly roster: Roster;
   readonly raft: core.Raft;
   readonly wal: Wal;
@@ -30,31 +30,31 @@ export type MemberOptions = {
   readonly transport: Transport;
   readonly directory: StandingOptions['directory'];
   readonly clock: Clock;
-  /** Draws the ids of leases, and incarnations. */
+  /** Generates lease ids and incarnations. */
   readonly random: Random;
   readonly log: LevelledLog;
   readonly metrics: NodeMetrics;
-  /** Milliseconds from which on a request is logged with its parts. */
+  /** Threshold in milliseconds for logging a slow request with its latency breakdown. */
   readonly slowRequestMs: number;
-  /** What is measured of network and process, by whoever made them. */
+  /** Returns the network and process metrics, which are collected outside the member. */
   readonly measureOthers: () => readonly MetricFamily[];
-  /** Least seconds of a lease. */
+  /** Minimum lease TTL in seconds. */
   readonly leaseTtlSecondsMin: number;
-  /** Milliseconds between two notes of progress of a quiet watch; WATCH_PROGRESS_MS if left out. */
+  /** Milliseconds between progress notifications of an idle watch. Default: WATCH_PROGRESS_MS. */
   readonly watchProgressMs?: number;
-  /** Whether the disk has no room: no writes are taken from clients then. */
+  /** Returns whether the disk is full, in which case client writes are rejected. */
   readonly isDiskFull: () => boolean;
   readonly space: DiskSpace;
   readonly upkeep: Upkeep;
-  /** Raised when its state is another one. */
+  /** Signals state changes to threads that cache responses. */
   readonly mark: StateMark;
   readonly limits: Limits;
-  /** How much of the log stays for followers that lag. */
+  /** How much of the log is kept for lagging followers. */
   readonly logKept: LogKept;
-  /** The member was removed from the cluster: to be stopped. May be told more than once. */
+  /** The member was removed from the cluster and must be stopped. May be called repeatedly. */
   readonly onRemoved: () => void;
   /** Its log and store must be moved aside, and the node restarted. May be called repeatedly. */
   readonly onDiscard: (reason: string) => void;
-  /** The member cannot go on: the disk failed, or an invariant broke. */
+  /** The member cannot continue, because the disk failed or an invariant was violated. */
   readonly onFatal: (cause: unknown) => void;
 };

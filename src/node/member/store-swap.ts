@@ -1,6 +1,6 @@
 /**
- * A snapshot that was received takes the place of a member's store. Until it has, the store is not
- * touched by anybody (Member.isInstalling).
+ * Replaces a member's store with a received snapshot. Nothing may access the store until the
+ * installation has finished (Member.isInstalling).
  */
 
 import type { NodeId, SnapshotMeta } from '../../../include/node.ts';
@@ -10,7 +10,7 @@ import * as core from '../raft/raft.ts';
 import type { Serving } from '../serving/serving.ts';
 import type { MemberOptions } from './options.ts';
 
-/** What a member lends. */
+/** What a StoreSwap needs from its member. */
 export type StoreSwapOptions = Pick<
   MemberOptions,
   'raft' | 'store' | 'log' | 'metrics' | 'onFatal'
@@ -21,7 +21,7 @@ export type StoreSwapOptions = Pick<
   readonly schedulePump: () => void;
 };
 
-/** The swaps of one member. */
+/** Installs snapshots on one member. */
 export class StoreSwap {
   readonly #options: StoreSwapOptions;
   #isUnderWay = false;
@@ -30,17 +30,18 @@ export class StoreSwap {
     this.#options = options;
   }
 
-  /** Whether the store is being swapped. */
+  /** Whether a snapshot is being installed. */
   get isUnderWay(): boolean {
     return this.#isUnderWay;
   }
 
   /**
-   * A snapshot of this term's leader is there; the core decides whether to take it. Where the log
-   * has it all but the store is wrong, the store alone gives way, and what is committed behind the
-   * snapshot is applied again.
+   * Offers a snapshot from the current leader to the Raft core. If the log already covers it but
+   * the store is corrupt, only the store is replaced, and the committed entries after the snapshot
+   * are applied again.
    *
-   * @throws KvorumError SnapshotFailed: the store is wrong, and the log has no use for this one
+   * @throws KvorumError SnapshotFailed if the store is corrupt and the log does not continue from
+   *   this snapshot
    */
   arrived(from: NodeId, meta: SnapshotMeta): void {
     const { raft, serving, log, metrics } = this.#options;
@@ -56,7 +57,7 @@ export class StoreSwap {
     if (!takesLogToo) this.begin(meta, () => {});
   }
 
-  /** Swaps. @param onSwapped the new store is there; nothing was done with it yet */
+  /** Installs the snapshot. @param onSwapped called once the new store is in place, before use */
   begin({ index, term }: SnapshotMeta, onSwapped: () => void): void {
     const { store, log, serving, membership, isStopped, schedulePump, onFatal } = this.#options;
     this.#isUnderWay = true;

@@ -1,28 +1,28 @@
 /**
- * The beat of a member: ticks of TICK_MS. Its loop is woken for those that have something to do and
- * not for those that only count, so that a node at rest sleeps. What was slept through is counted
- * before anything else happens, so that nothing comes earlier or later for it.
+ * Drives a member's ticks of TICK_MS. The timer fires only for ticks that have work to do, so an
+ * idle node sleeps. Skipped ticks are counted before any other event is handled, so sleeping makes
+ * nothing happen earlier or later.
  *
- *   now ---- counts only ---- counts only ---- has something to do: the timer rings
- *              ^ a message comes: what has gone by is counted first
+ *   now ---- idle tick ---- idle tick ---- tick with work: the timer fires
+ *              ^ a message arrives: the elapsed ticks are counted first
  *
- * Invariants: a tick is never shorter than TICK_MS; a process that was stopped counts what it had
- * planned to sleep and no more, so that it does not blame others for its own absence.
+ * Invariants: a tick is never shorter than TICK_MS. A process that was paused counts only the ticks
+ * that it had planned to sleep, so that it does not mistake its own pause for a peer's failure.
  */
 
 import { DEADLINE_CHECK_MS, TICK_MS, TICKS_SLEPT_MAX } from '../../../include/node.ts';
 import type { Clock, Timer } from '../../clock.ts';
 import * as core from '../raft/raft.ts';
 
-/** What a ticker is lent, and whom it tells. */
+/** The dependencies and callbacks of a Ticker. */
 export type TickerOptions = {
   readonly raft: core.Raft;
   readonly clock: Pick<Clock, 'nowMs' | 'after'>;
-  /** The ticks until one has something to do besides the core's, that one included. */
+  /** Returns the ticks up to and including the next one with work outside the Raft core. */
   readonly ticksToDue: () => number;
-  /** The timer rang. @param lateMs how late it was */
+  /** Called when the timer fires. @param lateMs how late it fired */
   readonly onWoken: (lateMs: number) => void;
-  /** What goes by the time may be due: ticks have gone by, and the core has counted them. */
+  /** Called when time-driven work may be due, after the Raft core has counted the ticks. */
   readonly onDue: () => void;
 };
 
@@ -30,11 +30,11 @@ export type TickerOptions = {
 export class Ticker {
   readonly #options: TickerOptions;
   #timer: Timer | undefined;
-  /** Up to when ticks are counted. */
+  /** The time up to which ticks have been counted. */
   #sinceMs = 0;
-  /** Ticks from then on until the timer rings. */
+  /** Ticks from `#sinceMs` until the timer fires. */
   #plannedTicks = 0;
-  /** When it was looked last at what is due. */
+  /** When `onDue` was last called. */
   #lookedMs = 0;
   #isStopped = false;
 
@@ -42,31 +42,31 @@ export class Ticker {
     this.#options = options;
   }
 
-  /** Up to when ticks are counted, on its clock: those since are slept through, and count later. */
+  /** The monotonic time up to which ticks have been counted. Later ticks are still to count. */
   get countedMs(): number {
     return this.#sinceMs;
   }
 
-  /** Begins to count. */
+  /** Starts ticking. */
   start(): void {
     this.#sinceMs = this.#options.clock.nowMs();
     this.plan();
   }
 
-  /** Counts no more: what is due may have ended its member. */
+  /** Stops ticking. May be called from `onDue`, whose work can stop the member. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#timer = undefined;
   }
 
-  /** Counts what has gone by, and tells the time: to be called before something happens. */
+  /** Counts the elapsed ticks and gives the Raft core the time. Call it before each event. */
   catchUp(): void {
     const nowMs = this.#options.clock.nowMs();
     core.tellTime(this.#options.raft, nowMs);
     if (this.#timer === undefined) return;
     const goneTicks = Math.floor((nowMs - this.#sinceMs) / TICK_MS);
-    // The last one is the timer's.
+    // The timer counts the last planned tick.
     const count = Math.min(goneTicks, this.#plannedTicks - 1);
     if (count <= 0) return;
     this.#sinceMs += count * TICK_MS;
@@ -75,8 +75,9 @@ export class Ticker {
   }
 
   /**
-   * The loop is awake: counts what has gone by, and looks at what is due, if that was not done for
-   * as long as it may wait. Who is woken by others often enough need not wake by himself.
+   * Counts the elapsed ticks while the loop is awake anyway, and calls `onDue` if DEADLINE_CHECK_MS
+   * have passed since the last call. A member that other events wake often enough then needs no
+   * wake-ups of its own.
    */
   visit(): void {
     this.catchUp();
@@ -85,13 +86,13 @@ export class Ticker {
     this.#timer.cancel();
     this.#timer = undefined;
     this.#lookedMs = nowMs;
-    // Without the timer nothing else ends what a process slept beyond its plan.
+    // The timer is cancelled, so discard here any time that the process slept beyond its plan.
     this.#sinceMs = Math.max(this.#sinceMs, nowMs - TICK_MS);
     this.#options.onDue();
     this.plan();
   }
 
-  /** Sets the timer for the next tick that has something to do: to be called when that changed. */
+  /** Sets the timer for the next tick that has work. Call it whenever that tick may change. */
   plan(): void {
     if (this.#isStopped) return;
     const { raft, clock, ticksToDue } = this.#options;
@@ -102,7 +103,7 @@ export class Ticker {
     }
     this.#plannedTicks = ticks;
     const delayMs = this.#sinceMs + ticks * TICK_MS - clock.nowMs();
-    // Timers have whole milliseconds, and may ring one early.
+    // Timers have millisecond resolution and may fire one millisecond early.
     this.#timer = clock.after(Math.max(0, Math.floor(delayMs) + 1), this.#ring);
   }
 
