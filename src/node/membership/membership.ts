@@ -1,12 +1,12 @@
 /**
- * Who belongs to the cluster, as one member deals with it: answers who the members are, carries out
- * what operators change, and, while it leads, promotes learners that have caught up.
+ * Handles cluster membership on one member. It lists the members, carries out operators' changes
+ * and, on the leader, promotes learners that have caught up.
  *
- *   request --plan--> this leader is to go: hands over, and points the client at its successor
+ *   request --plan--> removes this leader: transfer leadership, redirect the client
  *      |
- *      +--> entry of the log --applied--> joint? the next configuration answers, else this one does
+ *      +--> log entry --applied--> respond, or if joint, respond at the next configuration
  *
- * A member that an applied configuration leaves out was removed: it tells its owner, who ends it.
+ * If an applied configuration omits this member, it calls `onRemoved` and its owner stops it.
  */
 
 import {
@@ -41,24 +41,24 @@ import { type Asker, PATIENT } from '../requests/asker.ts';
 import type { Transfers } from '../requests/transfers.ts';
 import { type Health, nextStep, type Plan, planChange } from './plan-change.ts';
 
-/** What a member lends its membership. */
+/** What a Membership needs from its member. */
 export type MembershipOptions = {
   readonly raft: core.Raft;
   readonly clock: Clock;
   readonly transport: Transport;
   readonly transfers: Transfers;
   readonly metrics: NodeMetrics;
-  /** Most members that are to stay learners. */
+  /** Maximum number of permanent learners. */
   readonly learnersMax: number;
-  /** What is known of the members while no configuration says it. */
+  /** The member records to use while the configuration has no roster. */
   readonly roster: Roster;
-  /** Who belonged to the cluster as of the last applied entry. */
+  /** Returns the configuration as of the last applied entry. */
   readonly applied: () => Configuration;
-  /** The head of a reply as of now. */
+  /** Returns a reply header for the current revision. */
   readonly header: () => ReplyHeader;
-  /** Points a client at the leader. */
+  /** Redirects a client to the leader. */
   readonly redirect: (asker: Asker, id: number) => void;
-  /** This member was removed from the cluster. May be told more than once. */
+  /** This member was removed from the cluster. May be called repeatedly. */
   readonly onRemoved: () => void;
 };
 
@@ -67,19 +67,19 @@ type WaitingChange = {
   readonly asker: Asker;
   readonly id: number;
   readonly added: readonly NodeId[];
-  /** Of the entry that began it. */
+  /** The index of the entry that began the change. */
   readonly index: LogIndex;
   readonly term: Term;
   readonly deadlineMs: number;
-  /** That entry was applied and is joint: the next configuration ends the change. */
+  /** That entry was applied and is joint, so the next configuration completes the change. */
   isJoint: boolean;
 };
 
-/** The membership of one member. */
+/** Handles membership requests and changes on one member. */
 export class Membership {
   readonly #options: MembershipOptions;
   #waiting: WaitingChange[] = [];
-  /** Who learned as of the last configuration applied. */
+  /** The learners in the last applied configuration. */
   #learners: readonly NodeId[];
 
   constructor(options: MembershipOptions) {
@@ -88,18 +88,18 @@ export class Membership {
     this.follow();
   }
 
-  /** What is known of a member, as of the newest configuration; undefined for who is none. */
+  /** Returns a member's record in the newest configuration, or undefined for a non-member. */
   record(id: NodeId): MemberRecord | undefined {
     return recordOf(this.#roster, id);
   }
 
-  /** Another configuration may be in force: the network is to reach its members. */
+  /** Updates the transport's peers. Call it whenever the configuration may have changed. */
   follow(): void {
     const { transport, raft } = this.#options;
     transport.follow(this.#roster.members, raft.configuration.learners);
   }
 
-  /** Carries a change out, or says why not. */
+  /** Starts a membership change, or rejects or redirects the request. */
   change(asker: Asker, id: number, request: MemberChangeRequest): void {
     const { raft, redirect, metrics, learnersMax } = this.#options;
     if (raft.role !== Role.Leader) return redirect(asker, id);
@@ -118,8 +118,8 @@ export class Membership {
   }
 
   /**
-   * Says who the members are, as of what is applied. One that joins and was told nothing yet knows
-   * none: it points the client at who does.
+   * Responds with the applied member list. A joining member that has no list yet redirects the
+   * client to the leader.
    */
   answer(asker: Asker, id: number): void {
     const { header, redirect } = this.#options;
@@ -129,7 +129,7 @@ export class Membership {
     asker.answer(id, { type: FrameType.MemberList, body });
   }
 
-  /** A configuration entry was applied. */
+  /** Handles an applied configuration entry. */
   applied({ index, term }: Entry, configuration: Configuration): void {
     this.#countPromoted(configuration);
     const isJoint = configuration.outgoing.length > 0;
@@ -142,7 +142,7 @@ export class Membership {
     this.checkRemoved();
   }
 
-  /** etcd counts them where the leader is. */
+  /** Counts promoted learners, on the leader only, as etcd does. */
   #countPromoted({ voters, learners }: Configuration): void {
     const { raft, metrics } = this.#options;
     const promoted = this.#learners.filter((id) => voters.includes(id));
@@ -150,20 +150,20 @@ export class Membership {
     this.#learners = learners;
   }
 
-  /** A snapshot took the place of the log up to an index: what came of changes there it knows. */
+  /** Fails the changes up to the index of an installed snapshot, which hides their outcome. */
   replaced(index: LogIndex): void {
     for (const { asker, id } of this.#take((waiting) => waiting.index <= index)) {
       asker.refuse(id, ErrorCode.LeaderChanged, undefined);
     }
   }
 
-  /** Tells the owner if what is applied says that this member was removed. */
+  /** Calls `onRemoved` if the applied configuration shows that this member was removed. */
   checkRemoved(): void {
     const { applied, raft, onRemoved } = this.#options;
     if (wasRemoved(applied(), raft.id)) onRemoved();
   }
 
-  /** Now and then: gives up who has waited too long; a leader lets learners vote. */
+  /** Times out waiting requests and, on the leader, promotes learners that have caught up. */
   tick(nowMs: number): void {
     for (const { asker, id } of this.#take(({ deadlineMs }) => deadlineMs <= nowMs)) {
       asker.refuse(id, ErrorCode.TimedOut, undefined);
@@ -177,7 +177,7 @@ export class Membership {
     else transfers.begin(NOBODY, 0, successor);
   }
 
-  /** Waiting clients are told that this member stops. */
+  /** Fails the waiting requests with Stopped. */
   stop(): void {
     for (const { asker, id } of this.#take(() => true)) {
       asker.refuse(id, ErrorCode.Stopped, undefined);
@@ -192,7 +192,7 @@ export class Membership {
     return { ...this.#options.raft.configuration, roster: this.#roster };
   }
 
-  /** No change is under way, and no transfer either. */
+  /** Whether no configuration change or leadership transfer is in progress. */
   get #isSettled(): boolean {
     const { raft } = this.#options;
     const { configuration, transferTarget } = raft;
@@ -221,7 +221,7 @@ export class Membership {
     }
   }
 
-  /** Answers if the entry that began the change is the one that was applied there. */
+  /** Responds if the change's own entry was applied. Redirects if it was overwritten. */
   #settle(waiting: WaitingChange, index: LogIndex, term: Term): void {
     const { asker, id, added, isJoint } = waiting;
     const isDone = isJoint || (waiting.index === index && waiting.term === term);
@@ -230,7 +230,7 @@ export class Membership {
     asker.answer(id, { type: FrameType.MemberChange, body });
   }
 
-  /** The change is the successor's to carry out. */
+  /** Transfers leadership and redirects the client, so that the successor makes the change. */
   #handOver(asker: Asker, id: number, successor: NodeId): void {
     const { transfers, redirect } = this.#options;
     const pointOn = (): void => redirect(asker, id);
@@ -238,7 +238,7 @@ export class Membership {
     transfers.begin({ ...PATIENT, answer: pointOn, redirect: pointOn, refuse }, 0, successor);
   }
 
-  /** Who is to lead before `target` is aimed at, since this leader does not vote in it. */
+  /** Returns the member that must take over first, if this leader is not a voter in `target`. */
   #successorIn(target: Configuration): NodeId | undefined {
     const { raft, transport } = this.#options;
     if (target.voters.includes(raft.id)) return undefined;

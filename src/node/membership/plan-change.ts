@@ -1,14 +1,14 @@
 /**
- * What a change of the members leads to, and whether that is safe. Pure.
+ * Computes the configuration that a membership change leads to, and whether it is safe. Pure.
  *
- * Who is added to vote becomes a learner with that goal, and the voters that the same change
- * removes are marked to leave: `nextStep` carries both out together once the learners have caught
- * up (Raft thesis 4.2.1). Taking back the last of those learners takes back the marks.
+ * A new voter starts as a learner whose goal is Voter, and voters that the same change removes are
+ * marked Gone. `nextStep` promotes and removes them together once the learners have caught up (Raft
+ * thesis 4.2.1). Removing the last of those learners clears the marks.
  *
- * A change of the voters is safe when it does not leave the cluster with fewer failures to bear
- * while one of the new voters is down already; that can be forced. One after which no majority of
- * the voters is healthy cannot: it would not be committed before one is, and nothing else either,
- * while a node that is to join needs a leader to learn who the others are.
+ * A change of voters is unsafe if it lowers fault tolerance while one of the resulting voters is
+ * already down. `force` overrides that check. It cannot override the need for a healthy majority of
+ * the resulting voters: without one, neither the change nor anything else would commit, and a
+ * joining node needs a leader to learn who the other members are.
  */
 
 import {
@@ -31,25 +31,25 @@ import {
 } from '../../../include/rpc.ts';
 import { isAddress } from '../peers/nodes-conf.ts';
 
-/** How the members are, as their leader sees them. */
+/** The health of the members, as the leader sees it. */
 export type Health = {
-  /** It runs and can be reached. */
+  /** Returns whether a member is running and reachable. */
   readonly isHealthy: (id: NodeId) => boolean;
-  /** A learner has what the leader has, but for what is on the way. */
+  /** Returns whether a learner has caught up with the leader, apart from entries in flight. */
   readonly isInSync: (id: NodeId) => boolean;
 };
 
-/** A change that may be made. */
+/** An accepted change. */
 export type Plan = {
   readonly target: Configuration;
-  /** The ids given to those added. */
+  /** The ids assigned to the added members. */
   readonly added: readonly NodeId[];
 };
 
-/** A change that may not be made. */
+/** A rejected change. */
 export type Refusal = { readonly code: ErrorCode; readonly detail: string | undefined };
 
-/** A configuration in the making. */
+/** A mutable configuration under construction. */
 type Draft = {
   readonly voters: Set<NodeId>;
   readonly learners: Set<NodeId>;
@@ -59,10 +59,10 @@ type Draft = {
 };
 
 /**
- * Plans a change that an operator asks for.
+ * Plans a change that an operator requests.
  *
- * @param configuration in force, not joint
- * @param learnersMax most members that are to stay learners
+ * @param configuration the current one, which must not be joint
+ * @param learnersMax maximum number of permanent learners
  */
 export function planChange(
   configuration: Configuration & { readonly roster: Roster },
@@ -89,10 +89,10 @@ export function planChange(
 }
 
 /**
- * What a leader does on its own account: promotes the learners that are to vote once all of them
- * have caught up, and removes those that were to leave then.
+ * Returns the configuration that the leader should propose by itself. Once all joining learners
+ * have caught up, it promotes them and removes the voters marked Gone.
  *
- * @param configuration in force, not joint
+ * @param configuration the current one, which must not be joint
  * @returns undefined when there is nothing to do now
  */
 export function nextStep(
@@ -136,7 +136,7 @@ function takeStep(
       promote(draft, step.id);
       return undefined;
     case MemberStepKind.Remove:
-      return undefined; // Once all is known: see settleRemovals.
+      return undefined; // settleRemovals handles removals after all other steps.
     case MemberStepKind.Update:
       return update(draft, step);
   }
@@ -184,7 +184,7 @@ function remove(draft: Draft, id: NodeId): void {
   draft.records.delete(id);
 }
 
-/** Learners go at once; voters when those that the same change adds have taken their places. */
+/** Removes members. A voter that this change replaces stays until its replacement is promoted. */
 function settleRemovals(draft: Draft, ids: readonly NodeId[]): void {
   const isReplacing = draft.added.some((id) => joiningOf(draft).includes(id));
   for (const id of ids) {
@@ -202,7 +202,7 @@ function setGoal(draft: Draft, id: NodeId, goal: MemberGoal): void {
   if (record !== undefined) draft.records.set(id, { ...record, goal });
 }
 
-/** The learners that are on their way to vote. */
+/** Returns the learners that are waiting to be promoted. */
 function joiningOf({ learners, records }: Draft): NodeId[] {
   return [...learners].filter((id) => records.get(id)?.goal === MemberGoal.Voter);
 }
@@ -239,7 +239,7 @@ function refuseRecord(draft: Draft, record: MemberRecord): Refusal | undefined {
   return undefined;
 }
 
-/** Who is on his way to vote does not count. */
+/** Enforces the limit on permanent learners. Learners that await promotion do not count. */
 function refuseLearners(from: Roster, to: Roster, learnersMax: number): Refusal | undefined {
   const countOf = ({ members }: Roster): number =>
     members.filter(({ goal }) => goal === MemberGoal.Learner).length;
@@ -279,7 +279,7 @@ function refuseRisk(
   return refuse(ErrorCode.UnhealthyCluster, withWhy(ErrorCode.UnhealthyCluster, why));
 }
 
-/** How many healthy voters could fail before there is no majority; below 0 there is none. */
+/** Returns how many more voters can fail without losing quorum. Negative if it is already lost. */
 function spareOf(voters: readonly NodeId[], isHealthy: (id: NodeId) => boolean): number {
   const healthyCount = voters.filter(isHealthy).length;
   return healthyCount - (Math.floor(voters.length / 2) + 1);
