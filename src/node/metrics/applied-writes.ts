@@ -1,4 +1,4 @@
-/** What applied writes did, counted as etcd counts it. */
+/** Counts applied writes in the same way as etcd. */
 
 import {
   OpKind,
@@ -14,18 +14,18 @@ import type { ApplyResult } from '../applying/apply-command.ts';
 /** The counters of one member, since it started. */
 export class AppliedWrites {
   puts = 0;
-  /** Bytes of keys and values that were put. */
+  /** Total bytes of the keys and values of all puts. */
   putBytes = 0;
   deletions = 0;
   txns = 0;
-  /** Within transactions. */
+  /** Range operations inside transactions. */
   ranges = 0;
   leasesRevoked = 0;
   leasesExpired = 0;
-  /** Seconds that each new lease was granted. */
+  /** The TTL of each granted lease, in seconds. */
   readonly leaseTimes = new Histogram(LEASE_SECONDS_BOUNDS);
 
-  /** A write was applied. */
+  /** Counts an applied write. */
   add(write: Command | InternalCommand, result: ApplyResult): void {
     if (typeof result === 'number') return;
     switch (write.type) {

@@ -1,25 +1,25 @@
-/** What the removal behind compactions takes: each step, and all steps of one. */
+/** Measures the physical removal of compacted revisions, per step and per compaction. */
 
 import { COMPACTION_MS_BOUNDS } from '../../../include/metrics.ts';
 import { Histogram } from '../../metrics.ts';
 
-/** The compactions of one member, since it started. */
+/** The compaction timings of one member since it started. */
 export class CompactionTimes {
-  /** Milliseconds of each step, in which nothing else is done. */
+  /** Duration of each step in milliseconds. A step blocks the event loop. */
   readonly steps = new Histogram(COMPACTION_MS_BOUNDS);
-  /** Milliseconds from the first step to the end of the last, with the rests between them. */
+  /** Milliseconds from the first step to the end of the last, including pauses. */
   readonly totals = new Histogram(COMPACTION_MS_BOUNDS);
-  /** When the last one ended, in seconds since 1970; 0 before. */
+  /** When the last compaction ended, in Unix seconds, or 0 if none has. */
   lastSeconds = 0;
   #beganMs: number | undefined;
 
-  /** A step was taken. */
+  /** Records a step. */
   stepped(beganMs: number, endedMs: number): void {
     this.#beganMs ??= beganMs;
     this.steps.observe(endedMs - beganMs);
   }
 
-  /** Nothing is left to remove. */
+  /** Records the end of a compaction. */
   ended(nowMs: number, wallMs: number): void {
     if (this.#beganMs === undefined) return;
     this.totals.observe(nowMs - this.#beganMs);

@@ -1,10 +1,10 @@
-/** A disk that measures what the log waits for: each write, which is synced when it calls back. */
+/** Measures WAL writes. The time includes the sync, because a write calls back once durable. */
 
 import type { Clock } from '../../clock.ts';
 import type { Disk } from '../disk/disk.ts';
 import type { NodeMetrics } from './node-metrics.ts';
 
-/** Makes a disk that counts into `metrics` what it asks of `disk`. */
+/** Wraps a disk to record the size and duration of its writes in `metrics`. */
 export function createMeasuredDisk(
   disk: Disk,
   clock: Pick<Clock, 'nowMs'>,

@@ -1,4 +1,4 @@
-/** What a member measures about its connections. Made when somebody asks. */
+/** Builds a member's connection metrics on request. */
 
 import { type MetricFamily, ROUND_TRIP_SECONDS_BOUNDS } from '../../../include/metrics.ts';
 import { NO_NODE, type NodeId } from '../../../include/node.ts';
@@ -8,7 +8,7 @@ import type { Server } from '../../rpc/connections/server.ts';
 import { addTraffic } from '../../rpc/connections/traffic.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 
-/** Families of the connections of a node. */
+/** Returns the metric families of a node's connections. */
 export function networkFamilies(
   selfId: NodeId,
   server: Server,
@@ -38,7 +38,7 @@ export function networkFamilies(
   ];
 }
 
-/** When what the port shows ends, by whom it is shown to. */
+/** Returns the expiry times of the certificates presented to clients and to peers. */
 function certificateFamily({ client, peer }: PortTls): MetricFamily {
   const sides = [
     ['client', client],

@@ -1,7 +1,7 @@
 /**
- * What a member counts while it works. Everything is preallocated: counting is an addition, timing
- * a few compares more; no name or label is touched before somebody asks: then
- * clients/metric-families.ts writes them.
+ * A member's counters and histograms. Everything is preallocated: a count costs an addition, and a
+ * timing a few more comparisons. Names and labels are added only on request, by
+ * clients/metric-families.ts.
  */
 
 import {
@@ -19,7 +19,7 @@ import { CompactionTimes } from './compaction-times.ts';
 import { PeerSnapshots } from './peer-snapshots.ts';
 import { TypedTimes } from './typed-times.ts';
 
-/** Types of requests whose time is measured, and what each is called. */
+/** The request types whose latency is measured, with their label values. */
 export const REQUEST_NAMES: readonly (readonly [type: FrameType, name: string])[] = [
   [FrameType.Put, 'put'],
   [FrameType.Range, 'range'],
@@ -35,7 +35,7 @@ export const REQUEST_NAMES: readonly (readonly [type: FrameType, name: string])[
   [FrameType.MemberList, 'member_list'],
 ];
 
-/** Types of entries whose time is measured where they are applied. */
+/** The entry types whose apply time is measured. */
 const APPLIED_TYPES: readonly FrameType[] = [
   ...[FrameType.Put, FrameType.DeleteRange, FrameType.Txn, FrameType.Compact],
   ...[FrameType.LeaseGrant, FrameType.LeaseRevoke, FrameType.LeaseCheckpoint, FrameType.Expire],
@@ -45,64 +45,64 @@ const APPLIED_TYPES: readonly FrameType[] = [
 
 /** The counters of one member, since it started. */
 export class NodeMetrics {
-  /** Seconds of each synced write of the log, and the bytes of all of them. */
+  /** Seconds per synced WAL write. `logWrittenBytes` is their total size. */
   readonly logWrites = new Histogram(DISK_SECONDS_BOUNDS);
   logWrittenBytes = 0;
-  /** Seconds of each flush of the store. */
+  /** Seconds per store flush. */
   readonly flushes = new Histogram(DISK_SECONDS_BOUNDS);
-  /** Seconds of each hash of the whole store. */
+  /** Seconds per hash of the whole store. */
   readonly hashes = new Histogram(DISK_SECONDS_BOUNDS);
-  /** Seconds of each hash that somebody asked for. */
+  /** Seconds per hash requested by a client. */
   readonly hashesAsked = new Histogram(DISK_SECONDS_BOUNDS);
-  /** Seconds of each backup that a client took. */
+  /** Seconds per backup taken by a client. */
   readonly backups = new Histogram(LONG_SECONDS_BOUNDS);
   readonly snapshotsSent = new PeerSnapshots();
   readonly snapshotsReceived = new PeerSnapshots();
   readonly compactions = new CompactionTimes();
-  /** Seconds by which each tick came late: what held up the event loop. */
+  /** Event-loop delay: the seconds by which each tick was late. */
   readonly loopDelays = new Histogram(LOOP_SECONDS_BOUNDS);
 
   leaderChanges = 0;
   proposalsFailed = 0;
-  /** Reads given up since no read index came in time. */
+  /** Reads that timed out waiting for a read index. */
   readsLate = 0;
-  /** Rounds of reads that had to be asked again: there was no leader, or another one. */
+  /** ReadIndex rounds that failed because there was no leader or the leader changed. */
   readRoundsRefused = 0;
   slowApplies = 0;
   slowRequests = 0;
-  /** Refused with TooManyRequests. */
+  /** Requests rejected with TooManyRequests. */
   refusedRequests = 0;
 
-  /** Heartbeats that a leader sent a whole interval late, or later. */
+  /** Heartbeats that the leader sent at least one interval late. */
   lateHeartbeats = 0;
 
-  /** Learners that got a vote while this member led. */
+  /** Learners promoted while this member was the leader. */
   learnersPromoted = 0;
-  /** Promotions that it refused, by why. */
+  /** Promotions that this member rejected, by error code. */
   readonly promotionsRefused: Map<ErrorCode, number> = new Map();
 
   readonly writes = new AppliedWrites();
-  /** Seconds that entries took to be applied. */
+  /** Seconds per applied entry. */
   readonly applies = new TypedTimes(REQUEST_SECONDS_BOUNDS, APPLIED_TYPES);
-  /** Seconds of looking at the store alone, of ranges. */
+  /** Seconds that range requests spent reading the store. */
   readonly rangeTimes = new TypedTimes(REQUEST_SECONDS_BOUNDS, [FrameType.Range]);
   ranges = 0;
 
-  /** Members that were corrupt and are sound again, healed while this one led. */
+  /** Corrupt members that this member repaired as the leader. */
   membersHealed = 0;
-  /** Times that this member's own state was wrong, and replaced by a sound one. */
+  /** Times that this member's corrupt store was replaced by a snapshot. */
   statesReplaced = 0;
 
-  /** Told to watches; one told to many counts for each. */
+  /** Events delivered to watches. An event counts once per watch that receives it. */
   watchEvents = 0;
 
-  /** Seconds from a request to its answer. */
+  /** Seconds from a request to its response. */
   readonly requests = new TypedTimes(
     REQUEST_SECONDS_BOUNDS,
     REQUEST_NAMES.map(([type]) => type),
   );
 
-  /** The loop was woken so late: something held it up, and the heartbeats of a leader with it. */
+  /** Records a late wake-up of the event loop, which also delays a leader's heartbeats. */
   woken(lateMs: number, { role, settings }: Pick<Raft, 'role' | 'settings'>): void {
     this.loopDelays.observe(lateMs / 1_000);
     const isLate = lateMs >= settings.heartbeatTicks * TICK_MS;

@@ -1,21 +1,21 @@
-/** Snapshots that go to peers, or come from them: how they ended, and how long they took. */
+/** Outcome and duration metrics of the snapshots sent to or received from peers. */
 
 import { LONG_SECONDS_BOUNDS, type MetricFamily } from '../../../include/metrics.ts';
 import type { NodeId } from '../../../include/node.ts';
 import type { Clock } from '../../clock.ts';
 import { counter, gauge, Histogram, histogram } from '../../metrics.ts';
 
-/** What is counted of one peer. */
+/** The snapshot counters for one peer. */
 type Snapshots = { arrived: number; failed: number; underWay: number; readonly times: Histogram };
 
-/** Says how a snapshot ended; ignored the second time. */
+/** Records the outcome of a snapshot transfer. Further calls are ignored. */
 export type SnapshotEnded = (hasArrived: boolean) => void;
 
-/** The snapshots of one direction. */
+/** The snapshot metrics of one direction. */
 export class PeerSnapshots {
   readonly #byPeer: Map<NodeId, Snapshots> = new Map();
 
-  /** One begins. */
+  /** Records the start of a transfer, and returns the function that records its end. */
   begin(peer: NodeId, clock: Pick<Clock, 'nowMs'>): SnapshotEnded {
     const counts = this.#of(peer);
     const beganMs = clock.nowMs();
@@ -34,7 +34,12 @@ export class PeerSnapshots {
     };
   }
 
-  /** @param direction in the names of families @param label what a peer is to it */
+  /**
+   * Returns the metric families.
+   *
+   * @param direction part of the metric names
+   * @param label name of the label that holds the peer's id
+   */
   families(direction: 'send' | 'receive', label: 'To' | 'From'): MetricFamily[] {
     const name = `etcd_network_snapshot_${direction}`;
     const all = [...this.#byPeer].map(([peer, counts]) => {

@@ -1,10 +1,10 @@
-/** What the runtime of this thread measures about itself: memory, garbage collection. */
+/** Runtime metrics of this thread: memory and garbage collection. */
 
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { LOOP_SECONDS_BOUNDS, type MetricFamily } from '../../../include/metrics.ts';
 import { gauge, Histogram, histogram } from '../../metrics.ts';
 
-/** The kinds of garbage collection, and what each is called. */
+/** The kinds of garbage collection, with their label values. */
 const KINDS: readonly (readonly [kind: number, name: string])[] = [
   [constants.NODE_PERFORMANCE_GC_MINOR, 'minor'],
   [constants.NODE_PERFORMANCE_GC_MAJOR, 'major'],
@@ -12,7 +12,7 @@ const KINDS: readonly (readonly [kind: number, name: string])[] = [
   [constants.NODE_PERFORMANCE_GC_WEAKCB, 'weak_callbacks'],
 ];
 
-/** Node says it in a field that its types leave out. */
+/** Returns the GC kind, which Node.js reports in a field that its type definitions omit. */
 function kindOf(entry: object): number | undefined {
   if (!('detail' in entry)) return undefined;
   const { detail } = entry;
@@ -20,14 +20,14 @@ function kindOf(entry: object): number | undefined {
   return typeof detail.kind === 'number' ? detail.kind : undefined;
 }
 
-/** What measures the runtime of a thread. */
+/** Collects the runtime metrics of a thread. */
 export type RuntimeMeter = {
-  /** What was measured so far. */
+  /** Returns the metrics collected so far. */
   readonly families: () => readonly MetricFamily[];
   readonly stop: () => void;
 };
 
-/** Begins to measure the runtime of this thread. */
+/** Starts collecting the runtime metrics of this thread. */
 export function measureRuntime(): RuntimeMeter {
   const pauses = new Map(KINDS.map(([kind]) => [kind, new Histogram(LOOP_SECONDS_BOUNDS)]));
   const observer = new PerformanceObserver((list) => {

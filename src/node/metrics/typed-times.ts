@@ -1,16 +1,16 @@
 /**
- * Seconds by type of request. What was refused is counted a second time, apart: so that what goes
- * well, which is nearly all, costs one observation.
+ * Latency histograms by request type. Rejected requests are also counted in a second histogram, so
+ * that a successful request, the common case, costs a single observation.
  */
 
 import type { HistogramSample, MetricLabel } from '../../../include/metrics.ts';
 import type { FrameType } from '../../../include/rpc.ts';
 import { Histogram } from '../../metrics.ts';
 
-/** One slot a type: a byte. */
+/** One slot per frame type, which is a byte. */
 const TYPES_MAX = 256;
 
-/** Histograms of the times of some types; others are ignored. */
+/** Latency histograms for a fixed set of types. Other types are ignored. */
 export class TypedTimes {
   readonly #types: readonly FrameType[];
   readonly #all: readonly (Histogram | undefined)[];
@@ -22,22 +22,22 @@ export class TypedTimes {
     this.#refused = histograms(bounds, types);
   }
 
-  /** Counts one, refused or not, `times` times. */
+  /** Records a request, successful or rejected, with a weight of `times`. */
   observe(type: FrameType, seconds: number, times = 1): void {
     this.#all[type]?.observe(seconds, times);
   }
 
-  /** Says of one that was observed that it was refused. */
+  /** Marks a request that was already passed to `observe` as rejected. */
   refused(type: FrameType, seconds: number, times = 1): void {
     this.#refused[type]?.observe(seconds, times);
   }
 
-  /** All of a type. */
+  /** Returns the histogram of all requests of a type. */
   of(type: FrameType): Histogram | undefined {
     return this.#all[type];
   }
 
-  /** By type and success, without what there was none of. */
+  /** Returns the samples by type and success, omitting empty ones. */
   samples(labelsOf: (type: FrameType) => readonly MetricLabel[]): HistogramSample[] {
     return this.#types.flatMap((type) => {
       const all = this.#all[type]!.sample(labelsOf(type));
