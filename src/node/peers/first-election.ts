@@ -1,10 +1,10 @@
-/** A cluster that starts need not wait out a timeout for a leader that cannot be there yet. */
+/** Starts the first election early, so that a starting cluster does not wait out a timeout. */
 
 import { NO_NODE } from '../../../include/node.ts';
 import * as core from '../raft/raft.ts';
 import type { Transport } from './transport.ts';
 
-/** Asks for an election once, as soon as a majority can be reached after the start. */
+/** Triggers one election as soon as a majority is reachable after start-up. */
 export class FirstElection {
   readonly #raft: core.Raft;
   readonly #transport: Pick<Transport, 'peers'>;
@@ -15,7 +15,7 @@ export class FirstElection {
     this.#transport = transport;
   }
 
-  /** To be called when a peer has come online. */
+  /** Triggers the election if a majority is reachable. Call it when a peer comes online. */
   hurry(): void {
     if (this.#hasHurried || this.#raft.isAwaitingPeers) return;
     const { voters } = this.#raft.configuration;
@@ -23,7 +23,7 @@ export class FirstElection {
     const missing = others.filter((peer) => !peer.isOnline);
     if (others.length - missing.length + 1 <= voters.length / 2) return;
     this.#hasHurried = true;
-    // One that leads may have been heard of before it can be reached.
+    // This member may have heard from a leader before its own link to that leader is up.
     if (this.#raft.leader !== NO_NODE) return;
     for (const { id } of missing) core.peerLost(this.#raft, id);
     core.electSoon(this.#raft);

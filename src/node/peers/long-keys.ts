@@ -1,4 +1,4 @@
-/** Whether a write names keys that a cluster below LONG_KEYS_VERSION refuses. */
+/** Detects writes with keys that are too long for a cluster below LONG_KEYS_VERSION. */
 
 import {
   AuthAction,
@@ -12,7 +12,7 @@ import { type Command, FrameType, type InternalCommand } from '../../../include/
 /** Bounds of a range may be one byte longer than any key. */
 const OLD_BOUND_BYTES_MAX = OLD_KEY_BYTES_MAX + 1;
 
-/** Whether any key or bound of a write is longer than older members take. */
+/** Returns whether any key or range bound of a write is longer than older members accept. */
 export function hasLongKey(write: Command | InternalCommand): boolean {
   switch (write.type) {
     case FrameType.Put:

@@ -1,12 +1,12 @@
 /**
- * nodes.conf: the members a cluster is born with, one a line.
+ * Parses nodes.conf, which lists the initial members of a cluster, one per line.
  *
  *   # id  address    port  attributes
  *   0     10.0.0.1   7000  client=2379
  *   3     10.0.0.4   7000  role=learner
  *
- * Blank lines and what follows `#` are ignored. Every refusal names the file, the line and what is
- * expected, since an operator reads it. After birth the membership lives in the replicated log.
+ * Blank lines and text after `#` are ignored. Every error names the file, the line and what was
+ * expected, because an operator reads it. After bootstrap, the replicated log holds the membership.
  */
 
 import { createHash } from 'node:crypto';
@@ -19,10 +19,10 @@ import {
   NodeFault,
 } from '../../../include/node.ts';
 
-/** Most bytes of a nodes.conf: far above any cluster, far below what could hurt. */
+/** Maximum size of a nodes.conf: far more than any cluster needs, but still harmless. */
 export const NODES_CONF_BYTES_MAX = 1024 * 1024;
 
-/** Most members of a cluster: beyond a few dozen, more members only cost. */
+/** Maximum number of members. Beyond a few dozen, more members only add cost. */
 export const NODES_MAX = 64;
 
 const LINE_FORM = 'expected "id address port [client=PORT|unix://PATH] [role=voter|learner]"';
@@ -30,7 +30,7 @@ const HOST_LABEL = /^[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$/i;
 const HOST_NAME_CHARACTERS_MAX = 253;
 
 /**
- * Reads the text of a nodes.conf.
+ * Parses the text of a nodes.conf.
  *
  * @param path the file's name, for messages
  * @returns the members, ascending by id
@@ -59,7 +59,7 @@ export function parseNodesConf(path: string, text: string): ClusterConfig {
 }
 
 /**
- * Finds the line of a node.
+ * Returns the entry of a node.
  *
  * @throws NodeFault when the file has no such id
  */
@@ -101,7 +101,7 @@ function parseLine(path: string, line: number, words: readonly string[]): NodeCo
   return { id: Number(idWord), address, port, role, clientPort, ...socket, line };
 }
 
-/** Whether a text is an IP address or a host name. */
+/** Returns whether a string is an IP address or a host name. */
 export function isAddress(text: string): boolean {
   return isIP(text) !== 0 || isHostName(text);
 }
@@ -115,7 +115,7 @@ function isHostName(address: string): boolean {
     .every((label) => HOST_LABEL.test(label));
 }
 
-/** @param portMin 0 where a port may be left to the machine */
+/** Parses a port number. @param portMin 0 if the operating system may choose the port */
 function parsePort(word: string, portMin = 1): number | undefined {
   if (!/^\d{1,5}$/.test(word)) return undefined;
   const port = Number(word);
@@ -132,14 +132,14 @@ function refuseClash(path: string, nodes: readonly NodeConfig[], node: NodeConfi
     if (other.address.toLowerCase() !== node.address.toLowerCase()) continue;
     const taken = new Set([other.port, other.clientPort]);
     if (taken.has(node.port)) refuse(`port ${node.port} of ${node.address}`);
-    // 0 is a port of its own each time.
+    // Port 0 never clashes, because the operating system picks a free port each time.
     if (node.clientPort !== undefined && node.clientPort > 0 && taken.has(node.clientPort)) {
       refuse(`client port ${node.clientPort} of ${node.address}`);
     }
   }
 }
 
-/** Order of lines, comments and attributes do not matter: ids and addresses do. */
+/** Derives the cluster id from ids, addresses and ports. Line order and attributes are ignored. */
 function hashMembers(nodes: readonly NodeConfig[]): bigint {
   const hash = createHash('sha1');
   for (const node of nodes) hash.update(`${node.id} ${node.address.toLowerCase()} ${node.port}\n`);

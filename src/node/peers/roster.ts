@@ -1,6 +1,7 @@
 /**
- * What is known of members: of a configuration that has a roster that one, else what the node was
- * started with (nodes.conf), which is also where the first roster of a cluster comes from.
+ * Helpers for the roster, which holds the members' names and addresses. A node uses the roster of
+ * its configuration if that has one, and otherwise nodes.conf. A cluster's first roster also comes
+ * from nodes.conf.
  */
 
 import {
@@ -14,7 +15,7 @@ import {
 
 type PeerAddress = Pick<MemberRecord, 'address' | 'port'>;
 
-/** The configuration that nodes.conf gives a new cluster. */
+/** Returns the initial configuration of a new cluster from nodes.conf. */
 export function firstConfiguration(nodes: readonly NodeConfig[]): Configuration {
   const idsOf = (role: NodeConfig['role']): NodeId[] =>
     nodes.filter((node) => node.role === role).map(({ id }) => id);
@@ -22,7 +23,7 @@ export function firstConfiguration(nodes: readonly NodeConfig[]): Configuration 
   return nodes.length === 0 ? lists : { ...lists, roster: rosterOfNodes(nodes) };
 }
 
-/** What nodes.conf says of the members; who has no name is named by its id. */
+/** Returns the roster described by nodes.conf. A member without a name is called `node-ID`. */
 export function rosterOfNodes(nodes: readonly NodeConfig[]): Roster {
   const members = nodes.map(
     ({ id, name = `node-${id}`, address, port, clientPort, role }): MemberRecord => ({
@@ -30,7 +31,7 @@ export function rosterOfNodes(nodes: readonly NodeConfig[]): Roster {
       name,
       address,
       port,
-      // One that is to be chosen anew at each start nobody else can know.
+      // Port 0 is chosen afresh at each start, so other members cannot know it.
       clientPort: clientPort || undefined,
       goal: role === 'learner' ? MemberGoal.Learner : MemberGoal.Voter,
     }),
@@ -39,17 +40,17 @@ export function rosterOfNodes(nodes: readonly NodeConfig[]): Roster {
   return { nextId, members };
 }
 
-/** The record of a member. */
+/** Returns a member's record, or undefined if the roster has none. */
 export function recordOf(roster: Roster, id: NodeId): MemberRecord | undefined {
   return roster.members.find((member) => member.id === id);
 }
 
-/** Whether a member has this peer address. */
+/** Returns whether a member has this peer address. */
 export function isAt(member: PeerAddress, { address, port }: PeerAddress): boolean {
   return member.address.toLowerCase() === address.toLowerCase() && member.port === port;
 }
 
-/** Whether a node was a member and is none any more; who is newer than the roster was not. */
+/** Returns whether a node was removed. An id that is newer than the roster was not. */
 export function wasRemoved({ roster }: Configuration, id: NodeId): boolean {
   if (roster === undefined || id >= roster.nextId) return false;
   return recordOf(roster, id) === undefined;

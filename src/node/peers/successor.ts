@@ -1,13 +1,10 @@
-/** Who is to lead when this member gives leadership up. */
+/** Chooses the target of a leadership transfer. */
 
 import type { NodeId } from '../../../include/node.ts';
 import * as core from '../raft/raft.ts';
 import type { Transport } from './transport.ts';
 
-/**
- * The voter that is online, as wanted, and whose log is nearest to the leader's; undefined when
- * there is none.
- */
+/** Returns the most up-to-date online voter that `isWanted` accepts, or undefined if none does. */
 export function chooseSuccessor(
   raft: core.Raft,
   transport: Pick<Transport, 'peers'>,

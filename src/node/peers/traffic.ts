@@ -1,5 +1,5 @@
 /**
- * Messages counted by peer and kind, for whoever looks on. While nobody does, a message costs one
+ * Counts Raft messages by peer and type for observers. Without an observer, a message costs one
  * comparison and no memory.
  */
 
@@ -7,7 +7,7 @@ import { type Message, MessageType, type NodeId } from '../../../include/node.ts
 import { OBSERVED_MS, type ObservedTraffic } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../clock.ts';
 
-/** Of each type: those that refuse, and the others; sent, and received. */
+/** Four counters per message type: sent and received, for non-rejections and for rejections. */
 const SLOTS_A_TYPE = 4;
 const REFUSED_SLOT = 2;
 const FIRST_TYPE = MessageType.PreVote;
@@ -18,24 +18,24 @@ export class Traffic {
   readonly #clock: Pick<Clock, 'every'>;
   #counts: Map<NodeId, Float64Array> | undefined;
   #timer: Timer | undefined;
-  /** Since the timer rang last. */
+  /** Whether `look` was called since the timer last fired. */
   #isLookedAt = false;
 
   constructor(clock: Pick<Clock, 'every'>) {
     this.#clock = clock;
   }
 
-  /** Counts a message that leaves. */
+  /** Counts an outgoing message. */
   sent(message: Message): void {
     if (this.#counts !== undefined) count(this.#counts, message.to, message, 0);
   }
 
-  /** Counts a message that has come. */
+  /** Counts an incoming message. */
   received(message: Message): void {
     if (this.#counts !== undefined) count(this.#counts, message.from, message, 1);
   }
 
-  /** What was counted since somebody looks; it goes on for OBSERVED_MS at least. */
+  /** Returns the counts since observation began, and keeps counting for at least OBSERVED_MS. */
   look(): readonly ObservedTraffic[] {
     this.#counts ??= new Map();
     this.#isLookedAt = true;
@@ -43,7 +43,7 @@ export class Traffic {
     return [...this.#counts].flatMap(([peer, counts]) => rowsOf(peer, counts));
   }
 
-  /** Counts no more. */
+  /** Stops counting and discards the counts. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

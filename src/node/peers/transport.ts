@@ -1,37 +1,37 @@
 /**
- * The network as the member loop sees it. Real links implement it in production, a queue on virtual
- * time in the simulator.
+ * The network interface of the member loop. Production implements it with real links, and the
+ * simulator with a queue in virtual time.
  */
 
 import type { LogIndex, MemberRecord, Message, NodeId, PeerStatus } from '../../../include/node.ts';
 import type { KvorumError, MemberReport } from '../../../include/rpc.ts';
 import type { Traffic } from './traffic.ts';
 
-/** Says whether the peer has the snapshot, and of which index it was (0 if it never began). */
+/** Receives whether the snapshot was delivered, and its index (0 if the transfer never began). */
 export type OnSnapshotDone = (isDelivered: boolean, index: LogIndex) => void;
 
 /** How a member reaches the others. */
 export type Transport = {
-  /** Queues a message; dropped when the peer cannot be reached, which Raft copes with. */
+  /** Queues a message. It is dropped if the peer is unreachable, which Raft tolerates. */
   readonly send: (message: Message) => void;
-  /** Tells a peer about this member; dropped when it cannot be reached, so tell it again. */
+  /** Sends a report to a peer. It is dropped if the peer is unreachable, so repeat it. */
   readonly report: (to: NodeId, report: MemberReport) => void;
-  /** Lets everything said in this turn leave now: to peers and to clients. */
+  /** Sends everything queued in this event-loop iteration now, to peers and to clients. */
   readonly flush: () => void;
   /**
-   * Who the members are from now on, this one included, and which of them learn. Messages to others
-   * go back on the connection they came by, if at all.
+   * Sets the members, including this one, and which of them are learners. A message to any other
+   * node is sent on that node's inbound connection, if it has one.
    */
   readonly follow: (members: readonly MemberRecord[], learners: readonly NodeId[]) => void;
-  /** Those whose removal is applied are told so, and no longer listened to. */
+  /** Notifies and disconnects the peers whose removal has been applied. */
   readonly dropRemoved: () => void;
-  /** The other members as this one sees them, ascending by id. */
+  /** Returns the status of the other members, in ascending order of id. */
   readonly peers: () => readonly PeerStatus[];
-  /** Messages both ways, counted while somebody looks. */
+  /** Message counts in both directions, collected only while there is an observer. */
   readonly traffic: Traffic;
   /**
-   * The protocol version that a peer spoke last. Before it was reached: this member's own version
-   * in a new cluster, else 0.
+   * Returns the protocol version that a peer last used. For a peer not reached yet, returns this
+   * member's own version in a new cluster, and otherwise 0.
    */
   readonly versionOf: (id: NodeId) => number;
   /** Sends this member's current introduction to every peer that is online. */

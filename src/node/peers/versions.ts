@@ -1,10 +1,11 @@
 /**
- * The version of a cluster: the lowest of its members', as the leader found it and the log has it.
- * What is newer than that is not put into the log, since a member might not know it.
+ * Manages the cluster version: the lowest protocol version among the members, as determined by the
+ * leader and recorded in the log. The leader proposes no command that needs a newer version,
+ * because a member might not support it.
  *
- * It falls by a downgrade alone (include/downgrade.ts), which is in force from where it stands in
- * the log. Otherwise a member that is older than its cluster is refused, and does not start from a
- * directory that has seen a newer one.
+ * Only a downgrade (include/downgrade.ts) lowers the version, with effect from its position in the
+ * log. Otherwise a member that is older than the cluster version is refused by its peers, and does
+ * not start from a directory that has recorded a newer version.
  */
 
 import {
@@ -28,26 +29,26 @@ import * as core from '../raft/raft.ts';
 import { hasLongKey } from './long-keys.ts';
 import type { Transport } from './transport.ts';
 
-/** What every release knows: most commands are looked at no further. */
+/** The version that every release supports. Most commands need no more, and skip the checks. */
 const OLDEST_VERSION = MINOR_RELEASES[0]!.protocolVersion;
 
-/** What a member lends. */
+/** What Versions needs from its member. */
 export type VersionsOptions = {
   readonly raft: core.Raft;
   readonly store: Pick<Store, 'applied' | 'clusterVersion' | 'isDowngrading'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly transport: Pick<Transport, 'versionOf'>;
-  /** What this member speaks. */
+  /** This member's protocol version. */
   readonly protocolVersion: number;
-  /** Puts a command of the leader's own into the log. */
+  /** Proposes an internal command. */
   readonly propose: (command: LoggedCommand) => void;
 };
 
-/** The versions of a cluster's members, as one of them sees them. */
+/** Tracks the members' protocol versions, and raises the cluster version on the leader. */
 export class Versions {
   readonly #options: VersionsOptions;
   #lookedMs = Number.NEGATIVE_INFINITY;
-  /** The last downgrade that was found in the log, and up to where it was looked for, in a term. */
+  /** The last downgrade entry found. The next two fields give the index and term of the search. */
   #downgradeIndex: LogIndex = 0;
   #searchedIndex: LogIndex = 0;
   #searchedTerm = 0;
@@ -56,7 +57,7 @@ export class Versions {
     this.#options = options;
   }
 
-  /** Now and then a leader looks whether all members are newer than the cluster. */
+  /** On the leader, periodically raises the cluster version if all members support a newer one. */
   tick(): void {
     const { raft, store, clock, protocolVersion } = this.#options;
     if (raft.role !== Role.Leader || protocolVersion <= store.clusterVersion()) return;
@@ -67,9 +68,9 @@ export class Versions {
   }
 
   /**
-   * Whether the leader may put a command into its log. If all members know it by now, the cluster's
-   * version is raised in the entry before, unless it is going back: then only the end of that may
-   * raise it.
+   * Returns whether the leader may propose a command. If the command needs a newer version that all
+   * members now support, first proposes raising the cluster version. During a downgrade, only the
+   * command that cancels the downgrade may raise it.
    */
   admits(command: LoggedCommand): boolean {
     const wanted = versionOfCommand(command);
@@ -81,7 +82,7 @@ export class Versions {
     return (isEnd && this.#reaches(next)) || this.admitsVersion(wanted);
   }
 
-  /** The same of whatever came with a version. */
+  /** Like `admits`, for any feature that needs protocol version `wanted`. */
   admitsVersion(wanted: number): boolean {
     const { store } = this.#options;
     if (wanted <= store.clusterVersion()) return !this.#isAboutToFall();
@@ -99,7 +100,7 @@ export class Versions {
     return this.#options.store.isDowngrading() ? ErrorCode.DowngradeUnderWay : 0;
   }
 
-  /** Whether all members speak a version; if so, the cluster's is raised. */
+  /** Returns whether all members support a version, and if so proposes the new cluster version. */
   #reaches(wanted: number): boolean {
     const version = this.#lowest();
     if (version < wanted) return false;
@@ -107,10 +108,10 @@ export class Versions {
     return true;
   }
 
-  /** Whether the log has a downgrade that is not applied yet, be it another leader's. */
+  /** Returns whether the log holds an unapplied downgrade, even one from another leader. */
   #isAboutToFall(): boolean {
     const { raft, store } = this.#options;
-    // Only of its own term is a log never cut where it was looked at.
+    // The searched part of the log may have been overwritten if the term has changed.
     if (raft.term !== this.#searchedTerm) this.#searchedIndex = 0;
     this.#searchedTerm = raft.term;
     const applied = store.applied().index;
@@ -124,7 +125,7 @@ export class Versions {
     return this.#downgradeIndex > applied && this.#downgradeIndex <= last;
   }
 
-  /** The lowest of all members; 0 while that of one is not known. */
+  /** Returns the lowest protocol version of all members, or 0 while any is unknown. */
   #lowest(): number {
     const { raft, transport, protocolVersion } = this.#options;
     const { voters, outgoing, learners } = raft.configuration;
@@ -134,7 +135,7 @@ export class Versions {
   }
 }
 
-/** The version that a member must speak to know a command of the log. */
+/** Returns the protocol version that a member needs to apply a logged command. */
 export function versionOfCommand(command: LoggedCommand): number {
   const said = command.type === FrameType.As ? sinceVersion(FrameType.As) : 1;
   const write = writeOf(command);
