@@ -1,34 +1,35 @@
 /**
- * Who waits for an answer: the member's view of a client, whatever carries it.
+ * The responder interface (Asker): the member's view of a client, independent of the transport.
  *
- * The server implements it on a connection, tests and the simulator on an array. Every request gets
- * exactly one of the three calls, with the id it came with: one that was taken back is refused.
+ * The server implements it on a connection, and tests and the simulator on an array. Every request
+ * gets exactly one call of `answer`, `refuse` or `redirect`, with its id. A cancelled request gets
+ * `refuse`.
  */
 
 import type { Asker as Who } from '../../../include/kvstore.ts';
 import type { ErrorCode, Redirect, Reply } from '../../../include/rpc.ts';
 
-/** The client of one request. */
+/** The responder for a request, with the principal that made it. */
 export type Asker = Reader & {
-  /** Who he has proved to be; nobody when left out. Looked at while auth is on only. */
+  /** The authenticated principal, or undefined if anonymous. Ignored while auth is disabled. */
   readonly who?: Who;
-  /** Where he comes from, if that is not where his connection does: a gateway says it. */
+  /** The client's address as reported by a gateway, if it differs from the connection's. */
   readonly from?: string | undefined;
-  /** The request was carried out. */
+  /** Sends the response to a successful request. */
   readonly answer: (id: number, reply: Reply) => void;
-  /** It was not, or nobody knows: `code` says which. */
+  /** Sends an error. `code` shows whether the request failed or its outcome is unknown. */
   readonly refuse: (id: number, code: ErrorCode, detail: string | undefined) => void;
-  /** Another node must be asked. */
+  /** Redirects the client to another node. */
   readonly redirect: (id: number, to: Redirect) => void;
 };
 
-/** For whom something is read. */
+/** The cancellation and backpressure state of a read's client. */
 export type Reader = {
-  /** Whether nobody waits for the answer any more: taken back, or the connection is gone. */
+  /** Returns whether the request was cancelled or the connection has closed. */
   readonly isGone: (id: number) => boolean;
-  /** Whether so much is left unread that nothing more is read for it now. */
+  /** Returns whether the client has so much unread output that its reads must pause. */
   readonly isFull: () => boolean;
 };
 
-/** One that waits for ever, and reads at once. */
+/** A Reader that never cancels and never applies backpressure. */
 export const PATIENT: Reader = { isGone: () => false, isFull: () => false };

@@ -1,14 +1,13 @@
 /**
- * Reads of which more is left than one turn of the event loop should do: the oldest goes on in
- * every other turn, the others one after the other in the rest, so that a long one holds up no
- * short one.
+ * Schedules reads that need more than one event-loop iteration. The oldest read gets every second
+ * step and the others share the rest round-robin, so a long read does not block a short one.
  *
- * A read for which nobody waits any more ends. One whose client leaves too much unread does not go
- * on, nor begin, until that has changed.
+ * A cancelled read ends. A read whose client has too much unread output neither starts nor
+ * continues until the client has caught up.
  *
- * A step gathers a megabyte or two. What is gathered for all but the oldest that can go on is
- * bounded by `gatheredBytesMax`: beyond, only that one goes on. What goes on with its result (the
- * writing of a large reply) takes the read's place, so that results do not gather.
+ * A step buffers one or two megabytes. `gatheredBytesMax` bounds the bytes buffered for all reads
+ * except the oldest runnable one; above that limit only that read continues. Follow-up work on a
+ * result (writing a large reply) takes the read's queue position, so results do not pile up.
  */
 
 import type { LongRead } from '../../../include/kvstore.ts';
@@ -17,44 +16,44 @@ import { LONG_READS_MAX } from '../../../include/node.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import type { Reader } from './asker.ts';
 
-/** Most bytes that one step gathers, about. */
+/** Approximate maximum of bytes that one step buffers. */
 const STEP_BYTES = 2 * 1024 * 1024;
 
-/** Nothing can go on. */
+/** No read is runnable. */
 const NONE = -1;
 
-/** A read under way. */
+/** A read in progress. */
 type Waiting = {
   readonly reader: Reader;
   readonly id: number;
-  /** Goes on, or ends if nobody waits; returns whether it has ended. */
+  /** Does one step, or ends the read if it was cancelled. Returns whether it has ended. */
   readonly step: () => boolean;
   steps: number;
 };
 
-/** The reads of a member that take several turns. */
+/** A member's reads that take several event-loop iterations. */
 export class LongReads {
   readonly #waiting: Waiting[] = [];
   #isOldestsTurn = true;
   #youngSlot = 0;
-  /** The one whose step is under way. */
+  /** The read whose step is running. */
   #current: Waiting | undefined;
 
-  /** Steps done for reads that are not the oldest, at which they wait for it. */
+  /** Total steps that the younger reads may take before they must wait for the oldest. */
   readonly #youngStepsMax: number;
 
   constructor(gatheredBytesMax: number = READS_GATHERED_BYTES_MAX) {
     this.#youngStepsMax = gatheredBytesMax / STEP_BYTES;
   }
 
-  /** How many are under way. */
+  /** The number of reads in progress. */
   get count(): number {
     return this.#waiting.length;
   }
 
   /**
-   * Begins a read, now or when its reader can take more; `onEnd` is told what it comes to, at once
-   * if that is known: Cancelled when nobody waits for it any more.
+   * Starts a read now, or once its client can accept more output. `onEnd` receives the result,
+   * synchronously if the read completes at once, or Cancelled if the client is gone.
    */
   add<T extends object>(
     reader: Reader,
@@ -68,7 +67,7 @@ export class LongReads {
     else this.#wait(reader, id, begin, onEnd, begun);
   }
 
-  /** The same of one that may be long: it does not begin while much is gathered for others. */
+  /** Like `add`, for a read that may be long. Defers it while other reads buffer too much. */
   addLong<T extends object>(
     reader: Reader,
     id: number,
@@ -81,7 +80,7 @@ export class LongReads {
     else this.#wait(reader, id, begin, onEnd);
   }
 
-  /** @param begun what `begin` made; it did not, yet, when left out */
+  /** Queues a read. @param begun the result of `begin`; omitted if that has not been called yet */
   #wait<T extends object>(
     reader: Reader,
     id: number,
@@ -108,8 +107,8 @@ export class LongReads {
   }
 
   /**
-   * Takes something else that goes on by steps, and ends by itself when nobody waits: the writing
-   * of a large reply. It takes the place of the read whose step calls this.
+   * Queues other stepwise work, such as writing a large reply, which must end itself on
+   * cancellation. If a read's step calls this, the work takes that read's queue position.
    */
   addSteps(reader: Reader, id: number, step: () => boolean): void {
     const steps = this.#current?.steps ?? 0;
@@ -119,7 +118,7 @@ export class LongReads {
     else this.#waiting.splice(slot + 1, 0, added);
   }
 
-  /** Goes on with one of them; returns whether one could go on. */
+  /** Does one step of one read. Returns whether any read was runnable. */
   step(): boolean {
     if (this.#waiting.length === 0) return false;
     const slot = this.#pick();
@@ -135,7 +134,7 @@ export class LongReads {
     return true;
   }
 
-  /** One for which nobody waits; else one that can go on. */
+  /** Returns the slot to step next: a cancelled read if there is one, else a runnable one. */
   #pick(): number {
     const gone = this.#waiting.findIndex(({ reader, id }) => reader.isGone(id));
     if (gone !== NONE) return gone;
@@ -145,14 +144,14 @@ export class LongReads {
     let youngSteps = -this.#waiting[oldest]!.steps;
     for (const { steps } of this.#waiting) youngSteps += steps;
     if (youngSteps >= this.#youngStepsMax) return oldest;
-    // The rest in turn, from behind the one before.
+    // Round-robin over the younger reads, starting after the previous one.
     const behind = Math.max(oldest, Math.min(this.#youngSlot, this.#waiting.length - 1)) + 1;
     const young = this.#nextReady(behind, this.#waiting.length);
     this.#youngSlot = young === NONE ? this.#nextReady(oldest + 1, behind) : young;
     return this.#youngSlot === NONE ? oldest : this.#youngSlot;
   }
 
-  /** The first that can go on, of those in [start, end). */
+  /** Returns the first runnable slot in [start, end), or NONE. */
   #nextReady(start: number, end: number): number {
     for (let slot = start; slot < end; slot += 1) {
       if (!this.#waiting[slot]!.reader.isFull()) return slot;

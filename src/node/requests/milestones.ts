@@ -1,9 +1,9 @@
 /**
- * When a member's log reached each index, batch by batch: written to once a batch, read only for a
- * request that took too long.
+ * Records when a member's log reached each index. It is written once per batch, and read only to
+ * explain a slow request.
  *
- * Invariant: indexes ascend; those that a new leader's log replaces are dropped first.
- * Limit: MILESTONES_MAX batches; older ones are forgotten.
+ * Invariant: indexes ascend. Those that a new leader overwrites are dropped first.
+ * Limit: keeps the last MILESTONES_MAX batches.
  */
 
 import { type LogIndex, MILESTONES_MAX } from '../../../include/node.ts';
@@ -12,10 +12,10 @@ import { type LogIndex, MILESTONES_MAX } from '../../../include/node.ts';
 export class Milestones {
   readonly #indexes = new Float64Array(MILESTONES_MAX);
   readonly #times = new Float64Array(MILESTONES_MAX);
-  /** How many were noted and not dropped again; the newest is in the place before this one. */
+  /** Batches recorded and not dropped. The newest is at position `#noted - 1` in the ring. */
   #noted = 0;
 
-  /** The log has come to `index`. */
+  /** Records that the log has reached `index`. */
   reach(index: LogIndex, nowMs: number): void {
     while (this.#noted > 0 && this.#indexes[(this.#noted - 1) % MILESTONES_MAX]! >= index) {
       this.#noted -= 1;
@@ -26,7 +26,7 @@ export class Milestones {
     this.#noted += 1;
   }
 
-  /** When the log came to `index` or beyond; undefined when it has not, or that is forgotten. */
+  /** Returns when the log reached or passed `index`; undefined if it has not, or if not known. */
   when(index: LogIndex): number | undefined {
     let low = Math.max(0, this.#noted - MILESTONES_MAX);
     let high = this.#noted;

@@ -1,13 +1,13 @@
 /**
  * Writes that wait for their entry to be applied.
  *
- * A proposal is known by the index and term its leader gave it. When that index is applied with the
- * same term the write took effect; with another term it was overwritten and never will. In between
- * nobody knows, also after leadership was lost: it waits until its fate is known or its time is up.
- * That another entry is in its place in this member's log says nothing, nor does a snapshot.
+ * A proposal is identified by the index and term that its leader assigned. If that index is applied
+ * with the same term, the write took effect. With another term, it was overwritten and never will.
+ * Until then the outcome is unknown, even after leadership is lost, so the proposal waits until it
+ * is known or times out. Neither a different entry in the local log nor a snapshot decides it.
  *
  * Invariant: indexes ascend from the head of the ring. A leader that lost and regained leadership
- * may propose at an index that an older proposal waits for: the older one is given up first.
+ * may reuse the index of an older proposal, which is then failed first.
  */
 
 import { type LogIndex, MEMBER_TIMEOUT_MS, type Term } from '../../../include/node.ts';
@@ -22,34 +22,34 @@ export type Proposal = {
   readonly term: Term;
   readonly asker: Asker;
   readonly id: number;
-  /** The entry's data, decoded: what was checked before is not decoded again. */
+  /** The decoded entry data, kept so that apply need not decode it again. */
   readonly command: LoggedCommand;
-  /** When it was taken, on the member's clock; it is given up MEMBER_TIMEOUT_MS later. */
+  /** When it was received, on the member's clock. It times out MEMBER_TIMEOUT_MS later. */
   readonly receivedMs: number;
 };
 
-/** What became of a proposal without being applied. */
+/** Handles a proposal that is removed without being applied. */
 export type SettleProposal = (proposal: Proposal) => void;
 
 /** The waiting writes of a member, in the order of the log. */
 export class Proposals {
   readonly #waiting = new Ring<Proposal>();
 
-  /** How many wait. */
+  /** The number of waiting proposals. */
   get count(): number {
     return this.#waiting.count;
   }
 
-  /** When the oldest was taken; infinite when none waits. */
+  /** When the oldest proposal was received, or infinity if there is none. */
   get oldestMs(): number {
     return this.#waiting.peek()?.receivedMs ?? Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Adds a write just given to the log.
+   * Adds a write that was just appended to the log.
    *
-   * @param onUnknown called for older proposals at or behind its index: a new leader's log replaced
-   * them here, and another member may have them still
+   * @param onUnknown called for older proposals at or after its index. A new leader overwrote them
+   *   here, but another member may still have them.
    */
   add(proposal: Proposal, onUnknown: SettleProposal): void {
     let newest = this.#waiting.peekLast();
@@ -73,10 +73,10 @@ export class Proposals {
   }
 
   /**
-   * Takes out the proposal that an applied entry settles.
+   * Removes the proposal that an applied entry decides.
    *
-   * @param onLost called for each whose entry was overwritten by another leader's
-   * @returns the asker of this very entry; undefined when it was proposed elsewhere
+   * @param onLost called for each proposal whose entry was overwritten by another leader's
+   * @returns the proposal of this entry, or undefined if none is waiting on this member
    */
   take(index: LogIndex, term: Term, onLost: SettleProposal): Proposal | undefined {
     for (;;) {
@@ -88,7 +88,7 @@ export class Proposals {
     }
   }
 
-  /** Takes out those up to an index that no entry will settle: a snapshot took its place. */
+  /** Removes the proposals up to a snapshot's index, whose entries will not be applied here. */
   passOver(index: LogIndex, onUnknown: SettleProposal): void {
     for (;;) {
       const oldest = this.#waiting.peek();
@@ -98,7 +98,7 @@ export class Proposals {
     }
   }
 
-  /** Takes out those whose time is up. Times ascend as proposals do. */
+  /** Removes the proposals that have timed out. They are ordered by time as well as by index. */
   expire(nowMs: number, onExpired: SettleProposal): void {
     for (;;) {
       const oldest = this.#waiting.peek();
@@ -108,7 +108,7 @@ export class Proposals {
     }
   }
 
-  /** Takes out all, when the member stops. */
+  /** Removes all proposals. Called when the member stops. */
   drain(onDrained: SettleProposal): void {
     for (let old = this.#waiting.shift(); old !== undefined; old = this.#waiting.shift()) {
       onDrained(old);

@@ -1,4 +1,4 @@
-/** How commands get into the log: a client's, who waits for its entry, and a member's own. */
+/** Proposes commands to the Raft log: client writes and the member's internal commands. */
 
 import { AlarmAction, CLUSTER, type Asker as Who } from '../../../include/kvstore.ts';
 import { EntryType, ProposeResult, Role } from '../../../include/node.ts';
@@ -20,23 +20,23 @@ import * as core from '../raft/raft.ts';
 import type { Asker } from './asker.ts';
 import type { Proposals } from './proposals.ts';
 
-/** What a member lends its proposer. */
+/** What a Proposer needs from its member. */
 export type ProposerOptions = {
   readonly raft: core.Raft;
   readonly proposals: Proposals;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly metrics: NodeMetrics;
-  /** Whether all members know a command. */
+  /** Returns whether all members support a command. */
   readonly admits: (command: LoggedCommand) => boolean;
-  /** Points a client at the leader. */
+  /** Redirects a client to the leader. */
   readonly redirect: (asker: Asker, id: number) => void;
-  /** Whether the log has to say who asks. */
+  /** Returns whether entries must record their principal, because authentication is enabled. */
   readonly isGuarded: () => boolean;
-  /** Asks for a pump. */
+  /** Schedules a pass of the member loop. */
   readonly schedulePump: () => void;
 };
 
-/** The way into the log of one member, open while it leads. */
+/** Proposes commands for one member. Succeeds only while it is the leader. */
 export class Proposer {
   readonly #options: ProposerOptions;
 
@@ -44,7 +44,7 @@ export class Proposer {
     this.#options = options;
   }
 
-  /** Proposes what nobody waits for; whether it was taken. */
+  /** Proposes an internal command that no client waits for. Returns whether it was accepted. */
   propose(own: LoggedCommand): boolean {
     const command = this.#said(own, CLUSTER) ?? own;
     if (!this.#isKnown(command) || this.#isOfStranger(command)) return false;
@@ -52,11 +52,10 @@ export class Proposer {
   }
 
   /**
-   * Proposes a command for a client that waits for its entry to be applied; refuses or redirects it
-   * when it is not taken, and says so.
+   * Proposes a command for a client that waits for it to be applied. If the command is not
+   * accepted, rejects or redirects the request and returns false.
    *
-   * @param data the entry's data, of which `command` is the decoded form; owned by the log from
-   *   here on
+   * @param data the encoding of `command` as entry data; the log takes ownership of it
    */
   proposeFor(asker: Asker, id: number, data: Buffer, command: LoggedCommand): boolean {
     const said = this.#said(command, asker.who);
@@ -64,7 +63,7 @@ export class Proposer {
     return this.#proposeFor(asker, id, data, command);
   }
 
-  /** A client's write, or a member's own like it, with who asks; undefined where none is said. */
+  /** Wraps a client-type write with its principal. Returns undefined if none is to be recorded. */
   #said(command: LoggedCommand, who: Who): AsCommand | undefined {
     if (who === undefined || !this.#options.isGuarded()) return undefined;
     return isOfClients(command) ? { type: FrameType.As, asker: who, command } : undefined;
@@ -103,7 +102,7 @@ export class Proposer {
     }
   }
 
-  /** Whether all members know a command, as far as a leader must know. */
+  /** Returns whether all members support a command. Only the leader checks. */
   #isKnown(command: LoggedCommand): boolean {
     const { raft, admits } = this.#options;
     if (raft.role !== Role.Leader || command.type === FrameType.ClusterVersion) return true;
@@ -111,8 +110,8 @@ export class Proposer {
   }
 
   /**
-   * Whether it raises an alarm of who is no member where it would stand in the log. A member that
-   * joined and has the log from its start could not tell.
+   * Returns whether a command raises an alarm for a node that is not a member at the end of the
+   * log. Apply cannot check this: a member that joined and replays the whole log could not tell.
    */
   #isOfStranger(command: LoggedCommand): boolean {
     const { raft } = this.#options;
@@ -129,7 +128,7 @@ export class Proposer {
   }
 }
 
-/** Whether it is what clients ask for: who asked for it counts when it is applied. */
+/** Returns whether a command is a client-type write, which is authorized at apply time. */
 function isOfClients(command: LoggedCommand): command is Command | OnceCommand {
   return command.type !== FrameType.As && isWriteType(command.type);
 }

@@ -1,12 +1,12 @@
 /**
- * Linearizable reads (Raft thesis 6.4): each waits for a read index, then for the store to reach
- * it. What concerns a lease's time counts as one: only who has just been confirmed as leader may
- * say how long a lease lives.
+ * Queues linearizable reads (ReadIndex, Raft thesis 6.4). Each waits for a read index, and then for
+ * the store to apply it. Lease keep-alive and time-to-live requests count as reads, because only a
+ * freshly confirmed leader may state how long a lease lives.
  *
  * A keep-alive may leave its round once that is granted, without waiting for the store.
  *
- * Reads that arrive while a round is under way share the next one, so that a node has at most one
- * round in flight and its cost is spread over all who came meanwhile.
+ * Reads that arrive during a round share the next one. A node thus has at most one round in flight,
+ * and its cost is spread over all of those reads.
  *
  *   gathering --readIndex--> asked --grant--> granted, in order of index --applied--> answered
  */
@@ -23,7 +23,7 @@ import type { Clock } from '../../clock.ts';
 import { Ring } from '../../ring.ts';
 import type { Asker } from './asker.ts';
 
-/** What is answered from the state, after a read index or at once. */
+/** A request that is served from the store, after a ReadIndex round or immediately. */
 export type ReadRequest = Extract<
   Request,
   {
@@ -43,13 +43,13 @@ export type Read = {
   readonly asker: Asker;
   readonly id: number;
   readonly request: ReadRequest;
-  /** The member's term when it was asked: what concerns a lease is answered in that term only. */
+  /** The member's term at arrival. A lease request is served only in that term. */
   readonly term: Term;
-  /** When it was taken, on the member's clock; it is given up MEMBER_TIMEOUT_MS later. */
+  /** When it was received, on the member's clock. It times out MEMBER_TIMEOUT_MS later. */
   readonly receivedMs: number;
 };
 
-/** How far a read has come, by when it got there. */
+/** When a read's index was requested and granted, if it has reached those stages. */
 export type ReadStage = { readonly askedMs?: number; readonly grantedMs?: number };
 
 /** Reads that share a read index. */
@@ -80,23 +80,23 @@ export class Reads {
     this.#clock = clock;
   }
 
-  /** How many wait, in whatever state. */
+  /** The number of waiting reads, in any stage. */
   get count(): number {
     return this.#count;
   }
 
-  /** Adds a read; it goes out with the next round. */
+  /** Adds a read to the next round. */
   add(read: Read): void {
     this.#count += 1;
     this.#gathering.push(read);
   }
 
-  /** Whether reads wait for a round and none is under way. */
+  /** Whether reads are waiting for a round and none is in flight. */
   get isRoundDue(): boolean {
     return !this.#isAsked && this.#gathering.length > 0;
   }
 
-  /** When the round that waits for its index began; infinite when there is none. */
+  /** When the round in flight began, or infinity if there is none. */
   get askedSinceMs(): number {
     return this.#isAsked ? this.#askedMs : Number.POSITIVE_INFINITY;
   }
@@ -112,7 +112,7 @@ export class Reads {
     return this.#round;
   }
 
-  /** A round has its index. Grants of rounds given up since are ignored. */
+  /** Records a round's read index. Ignores grants for abandoned rounds. */
   grant(grant: ReadGrant): void {
     if (!this.#isAsked || grant.id !== this.#round) return;
     this.#granted.push({
@@ -124,14 +124,14 @@ export class Reads {
     this.#endRound();
   }
 
-  /** A round will not be answered: its reads go into the next one. */
+  /** Moves the reads of a failed round into the next one. */
   refuse(round: number): void {
     if (!this.#isAsked || round !== this.#round) return;
     this.#gathering = this.#asked.concat(this.#gathering);
     this.#endRound();
   }
 
-  /** Takes out the reads that no round was begun for. */
+  /** Removes and returns the reads that are not in a round yet. */
   takeGathering(): readonly Read[] {
     const taken = this.#gathering;
     this.#gathering = [];
@@ -139,7 +139,7 @@ export class Reads {
     return taken;
   }
 
-  /** Reads that the store has caught up with, oldest first; undefined when none is ready. */
+  /** Removes and returns the oldest round whose index has been applied, if there is one. */
   takeReady(applied: LogIndex): Round | undefined {
     const oldest = this.#granted.peek();
     if (oldest === undefined || oldest.index > applied) return undefined;
@@ -148,7 +148,7 @@ export class Reads {
     return oldest;
   }
 
-  /** Whether keep-alives that were granted by `grantedByMs` wait and have not been offered. */
+  /** Returns whether keep-alives granted by `grantedByMs` are waiting and not yet offered. */
   hasKeepAlives(grantedByMs: number): boolean {
     for (let slot = 0; slot < this.#granted.count; slot += 1) {
       const round = this.#granted.at(slot)!;
@@ -176,8 +176,8 @@ export class Reads {
   }
 
   /**
-   * Takes out the reads whose time is up, and those for which nobody waits any more.
-   * @param onExpired is told of the former how far each has come
+   * Removes the reads that have timed out or were cancelled.
+   * @param onExpired receives each timed-out read and the stage that it had reached
    */
   expire(nowMs: number, onExpired: (read: Read, stage: ReadStage) => void): void {
     const giveUpAt =
@@ -196,7 +196,7 @@ export class Reads {
       const reads = sift(granted.reads, nowMs, giveUpAt(granted));
       if (reads.length > 0) this.#granted.push({ ...granted, reads });
     }
-    // A round nobody waits for any more is given up: its grant may have been lost on the way.
+    // Abandon a round that has no reads left, because its grant may have been lost.
     if (this.#isAsked && this.#asked.length === 0) this.#endRound();
   }
 

@@ -1,11 +1,11 @@
-/** What a client is told that this member cannot serve: whom to ask, or who is missing. */
+/** Responses for requests that this member cannot serve: a redirect, or an explanatory error. */
 
 import type { MemberRecord, NodeId } from '../../../include/node.ts';
 import { ERRORS, ErrorCode } from '../../../include/rpc.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Asker } from './asker.ts';
 
-/** The text of an error that names the members this one cannot reach. */
+/** Returns the text of an error, followed by the members that this one cannot reach. */
 export function explain(code: ErrorCode, transport: Transport): string {
   const unreached = transport
     .peers()
@@ -15,16 +15,16 @@ export function explain(code: ErrorCode, transport: Transport): string {
   return unreached.length === 0 ? text : `${text}: not reached: ${unreached.join(', ')}`;
 }
 
-/** What directions are given from. */
+/** What `redirect` needs from its member. */
 export type Surroundings = {
-  /** What is known of a member. */
+  /** Returns a member's record. */
   readonly record: (id: NodeId) => MemberRecord | undefined;
   readonly transport: Transport;
 };
 
 /**
- * Points a client at the leader, or says that there is none. A leader that cannot serve has none to
- * name: it is about to be another.
+ * Redirects a client to the leader, or rejects the request with NoLeader. A leader that cannot
+ * serve the request also returns NoLeader, because it is about to be replaced.
  */
 export function redirect(
   asker: Asker,

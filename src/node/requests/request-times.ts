@@ -1,15 +1,15 @@
 /**
- * How long requests take, and where: every one counts, and one that took too long, or was given up,
- * is logged with its parts.
+ * Measures request latency. Every request is counted, and a slow or timed-out one is logged with a
+ * breakdown by phase.
  *
  *   write:  received --queue--> appended --sync--------> on this disk
  *                                  |----replication----> committed --apply--> answered
  *   read:   received --queue--> asked --confirmation--> granted ---apply--> answered
  *
- * Sync and replication of a write run side by side, both from where it was given to the log. A part
- * that has not ended counts until now, so that one given up shows what it was waiting for.
+ * A write's sync and replication run in parallel, both from the time of the append. An unfinished
+ * phase is measured up to now, so a timed-out request shows what it was waiting for.
  *
- * Limit: SLOW_REQUESTS_LOGGED_MAX lines a second; what is beyond is counted.
+ * Limit: SLOW_REQUESTS_LOGGED_MAX log lines per second. Further requests are only counted.
  */
 
 import type { Log } from '../../../include/log.ts';
@@ -29,30 +29,30 @@ import { Milestones } from './milestones.ts';
 import type { Proposal } from './proposals.ts';
 import type { Read, ReadRequest, ReadStage, Round } from './reads.ts';
 
-/** Most characters of a key in the log. */
+/** Maximum characters of a key in a log line. */
 const KEY_CHARACTERS_MAX = 64;
 
-/** When a read was received whose time is not taken. */
+/** The `receivedMs` of a read that is not timed. */
 export const UNTIMED = -1;
 
-/** Milliseconds of each part; undefined where it has not begun. */
+/** Milliseconds per phase. Undefined for a phase that has not begun. */
 type Parts = Readonly<Record<string, number | undefined>>;
 
-/** What an entry does, without its session. */
+/** A logged command without its session and principal wrappers. */
 type Write = Command | InternalCommand;
 
 const NAMES: ReadonlyMap<FrameType, string> = new Map(REQUEST_NAMES);
 
-/** What a member lends. */
+/** What RequestTimes needs from its member. */
 export type RequestTimesOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly metrics: NodeMetrics;
   readonly log: Log;
-  /** Milliseconds from which on a request is logged. */
+  /** Threshold in milliseconds for logging a slow request. */
   readonly slowRequestMs: number;
 };
 
-/** The times of a member's requests. */
+/** Records the latency of a member's requests. */
 export class RequestTimes {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #metrics: NodeMetrics;
@@ -61,7 +61,7 @@ export class RequestTimes {
   readonly #appended = new Milestones();
   readonly #synced = new Milestones();
   readonly #committed = new Milestones();
-  /** Batches given to the log and not synced. */
+  /** Batches appended to the WAL and not yet synced. */
   readonly #unsynced = new Ring<{ readonly ticket: number; readonly index: LogIndex }>();
   #pointCount = 0;
   #loggedSinceMs = Number.NEGATIVE_INFINITY;
@@ -75,7 +75,7 @@ export class RequestTimes {
     this.#slowMs = slowRequestMs;
   }
 
-  /** Entries were given to the log, which answers `ticket`. */
+  /** Records that entries were appended to the WAL under `ticket`. */
   appended(entries: readonly Entry[], ticket: number): void {
     const last = entries.at(-1);
     if (last === undefined) return;
@@ -83,7 +83,7 @@ export class RequestTimes {
     this.#unsynced.push({ ticket, index: last.index });
   }
 
-  /** The log has synced what `ticket` and all before it asked for. */
+  /** Records that the WAL has synced `ticket` and all earlier tickets. */
   synced(ticket: number): void {
     for (;;) {
       const oldest = this.#unsynced.peek();
@@ -93,13 +93,13 @@ export class RequestTimes {
     }
   }
 
-  /** Entries are committed. */
+  /** Records that entries were committed. */
   committed(entries: readonly Entry[]): void {
     const last = entries.at(-1);
     if (last !== undefined) this.#committed.reach(last.index, this.#clock.nowMs());
   }
 
-  /** A write was answered. */
+  /** Records a completed write. */
   wrote(proposal: Proposal, nowMs: number, isRefused = false): void {
     const { command: logged, receivedMs } = proposal;
     const command = writeOf(logged);
@@ -111,7 +111,7 @@ export class RequestTimes {
     this.#tell('slow request', command, tookMs, this.#partsOfWrite(proposal, nowMs));
   }
 
-  /** A write was given up. */
+  /** Records a write that timed out. */
   gaveUpWrite(proposal: Proposal, nowMs: number): void {
     const tookMs = nowMs - proposal.receivedMs;
     const write = writeOf(proposal.command);
@@ -120,7 +120,7 @@ export class RequestTimes {
     this.#tell('request timed out', write, tookMs, this.#partsOfWrite(proposal, nowMs));
   }
 
-  /** A read was given up. @param stage how far it had come */
+  /** Records a read that timed out. @param stage how far it had come */
   gaveUpRead({ request, receivedMs }: Read, stage: ReadStage, nowMs: number): void {
     this.#gaveUp(request.type, nowMs - receivedMs);
     if (!this.#mayTell(nowMs)) return;
@@ -129,8 +129,8 @@ export class RequestTimes {
   }
 
   /**
-   * When a read that is answered at once was received: UNTIMED for most of those of one key, since
-   * two looks at the clock would be a tenth of their cost.
+   * Returns the start time for a read that is served immediately. Most single-key reads get
+   * UNTIMED, because two clock readings would be a tenth of their cost.
    */
   beginLocal(request: ReadRequest): number {
     if (!isPoint(request)) return this.#clock.nowMs();
@@ -139,8 +139,8 @@ export class RequestTimes {
   }
 
   /**
-   * Reads of a round were answered together, without a look at the clock between them.
-   * @param beganMs when the first was looked at
+   * Records reads of one round that were served together, without clock readings between them.
+   * @param beganMs when the first one began
    */
   readTogether(reads: readonly Read[], round: Round, beganMs: number, nowMs: number): void {
     let rangeCount = 0;
@@ -153,7 +153,7 @@ export class RequestTimes {
     this.#metrics.rangeTimes.observe(FrameType.Range, eachMs / 1_000, rangeCount);
   }
 
-  /** A read was answered. @param round that it waited for; undefined if it was answered at once */
+  /** Records a completed read. @param round its ReadIndex round; undefined if it needed none */
   read(read: Read, round: Round | undefined, nowMs: number, isRefused = false): void {
     const { request, receivedMs } = read;
     const stands = round === undefined && isPoint(request) ? LOCAL_READS_A_TIMING : 1;
@@ -197,7 +197,7 @@ export class RequestTimes {
     };
   }
 
-  /** Counts one that took too long. Whether the log has room for it. */
+  /** Counts a slow request, and returns whether the rate limit allows logging it. */
   #mayTell(nowMs: number): boolean {
     this.#metrics.slowRequests += 1;
     if (nowMs - this.#loggedSinceMs >= SLOW_REQUESTS_LOG_MS) {
@@ -238,7 +238,7 @@ function partsOfRead(receivedMs: number, { askedMs, grantedMs }: ReadStage, nowM
   };
 }
 
-/** Whether a read is of one key. */
+/** Returns whether a read is for a single key. */
 function isPoint(request: ReadRequest): boolean {
   return request.type === FrameType.Range && request.body.rangeEnd.length === 0;
 }

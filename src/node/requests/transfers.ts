@@ -1,6 +1,6 @@
 /**
- * Clients that wait for leadership to move (Raft thesis 3.10): answered when the target leads,
- * refused when the transfer is given up.
+ * Tracks requests that wait for a leadership transfer (Raft thesis 3.10). A request succeeds when
+ * the target becomes the leader, and fails if the transfer is aborted or times out.
  */
 
 import {
@@ -21,17 +21,17 @@ type Transfer = {
   readonly deadlineMs: number;
 };
 
-/** What a member lends its transfers. */
+/** What Transfers needs from its member. */
 export type TransferOptions = {
   readonly raft: core.Raft;
   readonly clock: Clock;
-  /** Points a client at the leader. */
+  /** Redirects a client to the leader. */
   readonly redirect: (asker: Asker, id: number) => void;
-  /** The head of a reply as of now. */
+  /** Returns a reply header for the current revision. */
   readonly header: () => ReplyHeader;
 };
 
-/** The leader transfers of a member that somebody waits for. */
+/** A member's pending leadership transfer requests. */
 export class Transfers {
   readonly #options: TransferOptions;
   #waiting: Transfer[] = [];
@@ -40,7 +40,7 @@ export class Transfers {
     this.#options = options;
   }
 
-  /** Starts to hand leadership over, or says why not. */
+  /** Starts a leadership transfer, or rejects or redirects the request. */
   begin(asker: Asker, id: number, target: NodeId): void {
     const { raft, clock, redirect } = this.#options;
     switch (core.transferLeader(raft, target)) {
@@ -58,7 +58,7 @@ export class Transfers {
     }
   }
 
-  /** Settles those that an event of the core decides. */
+  /** Completes the requests that a Raft event decides. */
   settle(event: RaftEvent): void {
     if (this.#waiting.length === 0) return;
     if (event.kind === 'leader') {
@@ -71,7 +71,7 @@ export class Transfers {
     }
   }
 
-  /** Gives up those whose time is up. */
+  /** Fails the requests that have timed out. */
   expire(nowMs: number): void {
     if (this.#waiting.length === 0) return;
     const expired = this.#take(({ deadlineMs }) => deadlineMs <= nowMs);
