@@ -1,11 +1,12 @@
 /**
- * Whether who says HELLO has shown at the door what its role needs. Pure.
+ * Checks that the TLS credentials of an accepted connection permit the role in its HELLO. No I/O.
  *
- * Clients and peers each speak TLS if their side of the port has it; another member's gateway comes
- * with the certificate of a peer and may ask as a client does.
+ * Clients and peers must each use TLS if their side of the port is configured for it. Another
+ * member's gateway presents a peer certificate and may make requests as a client.
  *
- * Which side it is, the guest says. Where one CA signs for both, a client's certificate passes at
- * the side of peers as well: it is none of a member if it is valid for no host.
+ * The connecting party chooses the side. If one CA signs for both sides, a client certificate also
+ * passes the peer side's verification, so a certificate that is valid for no host is not accepted
+ * as a member's.
  */
 
 import type { NodeId } from '../../../include/node.ts';
@@ -14,17 +15,17 @@ import { ClientCertificates } from '../../../include/tls.ts';
 import type { Guest } from '../../tls/door.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 
-/** What the port knows. */
+/** The port's TLS settings and member addresses. */
 export type GuestRules = {
   readonly tls?: PortTls | undefined;
-  /** Where a member is reached; undefined for who is none, as far as is known. */
+  /** Returns a member's address, or undefined if the node is not a known member. */
   readonly addressOf?: ((nodeId: NodeId) => string | undefined) | undefined;
 };
 
 /**
- * Checks a guest by the role that it takes.
+ * Checks an accepted connection's TLS credentials against the role that it claims.
  *
- * @param guest undefined when the port has no door, or it did not come through it
+ * @param guest the TLS acceptor's result; undefined if the connection did not go through one
  * @throws KvorumError TlsExpected, CertificateRefused
  */
 export function checkGuest(
@@ -60,7 +61,7 @@ export function checkGuest(
   throw new KvorumError(ErrorCode.CertificateRefused, why);
 }
 
-/** Whether a certificate can be one of a member, wherever that is. */
+/** Returns whether the certificate could be a member's, regardless of that member's address. */
 function mayBeMember({ certificate }: Guest, { arePeersNamed }: PortTls): boolean {
   if (!arePeersNamed) return true;
   return (

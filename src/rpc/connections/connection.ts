@@ -1,15 +1,15 @@
 /**
- * One connection: frames in, frames out, and what happens when either side is slow or wrong.
+ * One framed connection, with backpressure and handling of protocol errors.
  *
- * Frames are written into `writer` and leave with the turn of the event loop, in one write. At most
- * one batch of WRITE_BATCH_BYTES is with the socket at a time, so progress shows batch by batch.
+ * Frames written to `writer` are sent in one write at the end of the event-loop iteration. The
+ * socket holds at most one batch of WRITE_BATCH_BYTES, so progress is measured batch by batch.
  *
- * Reading pauses, in the middle of a chunk if need be, while the other side leaves too much unread,
- * has too many requests in flight, or the owner asks for it. What the other side does can end its
- * own connection only: malformed frames are answered by an ERROR frame that says why.
+ * Reading pauses, mid-chunk if necessary, while the remote side leaves too much data unread or has
+ * too many requests in flight, or while the owner has called `pause`. A misbehaving remote side can
+ * end only its own connection: a malformed frame is answered with an ERROR frame giving the reason.
  *
- * Invariants: onClose is called exactly once; no frame is handed over after it; writing to a closed
- * connection is harmless and does nothing.
+ * Invariants: onClose is called exactly once; no frame is delivered after it; writing to a closed
+ * connection does nothing.
  *
  *   open --refuse()--> lingering --(read or CLOSE_LINGER_MS)--> gone
  *     |--close(), end, error-------------------------------------^
@@ -37,10 +37,10 @@ import { readSocket } from './read-socket.ts';
 import { writeAtOnce, writeRest } from './write-socket.ts';
 
 /**
- * Takes a frame that is not about the connection itself; its body is buffer[bodyStart, bodyEnd).
+ * Handles any frame except PING and connection-level ERROR. The body is buffer[bodyStart, bodyEnd).
  *
- * A KvorumError thrown here is the other side's fault: of a request (codes from 32) it becomes the
- * answer, of a frame it ends the connection. Anything else thrown is a bug and is not caught.
+ * A KvorumError thrown here is the remote side's fault. A request error (code 32 or above) becomes
+ * the response, and a lower code ends the connection. Any other exception is a bug and propagates.
  */
 export type OnFrame = (
   connection: Connection,
@@ -51,44 +51,47 @@ export type OnFrame = (
   bodyEnd: number,
 ) => void;
 
-/** The connection has ended, without an error in order. Once, maybe within `close` or `refuse`. */
+/**
+ * Called once when the connection ends, possibly from within `close` or `refuse`. `error` is
+ * undefined for an orderly close.
+ */
 export type OnClose = (
   connection: Connection,
   reason: CloseReason,
   error: KvorumError | undefined,
 ) => void;
 
-/** Codes below this end a connection; from it on they answer a request. */
+/** Error codes below this end the connection; the others fail only the request. */
 const REQUEST_CODE_MIN = 32;
 const ignoreFrame: OnFrame = () => {};
 const ignoreClose: OnClose = () => {};
 
 /** One connection to or from another process. */
 export class Connection {
-  /** Where frames are written to; they leave with the turn. */
+  /** Frames written here are sent at the end of the event-loop iteration. */
   readonly writer: FrameWriter;
-  /** `address:port` of the other side, for people. */
+  /** The remote `address:port`, for logs and error messages. */
   readonly remote: string;
-  /** What the other side showed before it spoke; undefined without TLS. */
+  /** The TLS acceptor's result, including the remote certificate; undefined without TLS. */
   guest: Guest | undefined = undefined;
-  /** What the other side said first; undefined until then. */
+  /** The remote side's HELLO; undefined until it arrives. */
   hello: Hello | undefined = undefined;
   /** Why it was closed; undefined while it is open. */
   closeReason: CloseReason | undefined = undefined;
-  /** What went wrong, if anything did. */
+  /** The error that closed the connection, if any. */
   closeError: KvorumError | undefined = undefined;
-  /** Bytes that came, and that the kernel has taken. */
+  /** Bytes received, and bytes accepted by the kernel for sending. */
   receivedBytes = 0;
   sentBytes = 0;
-  /** Ticks since it took something of what waits for it. */
+  /** Ticks for which the current write batch has been waiting on the remote side. */
   stalledTicks = 0;
-  /** What the owner wants to find again when a frame comes. */
+  /** Arbitrary state that the owner attaches for use in its frame handler. */
   owner: unknown = undefined;
   onFrame: OnFrame = ignoreFrame;
   onClose: OnClose = ignoreClose;
-  /** The socket is released, for whoever counts sockets; maybe much later than onClose. */
+  /** Called when the socket is released, possibly long after onClose. For counting sockets. */
   onGone: ((connection: Connection) => void) | undefined = undefined;
-  /** Called when all that was queued is with the kernel; for whoever paces a stream. */
+  /** Called when the kernel has accepted all queued data. For pacing a stream. */
   onDrain: (() => void) | undefined = undefined;
   readonly #socket: Duplex;
   readonly #clock: Clock;
@@ -96,7 +99,7 @@ export class Connection {
   readonly #reader: FrameReader;
   #limits: ConnectionLimits;
 
-  /** The batch with the socket. */
+  /** The batch that the socket is writing. */
   readonly #batch: Segment[] = [];
   #batchBytes = 0;
   #isHeard = false;
@@ -112,8 +115,8 @@ export class Connection {
   #linger: Timer | undefined = undefined;
 
   /**
-   * @param socket connected or still connecting; this connection's from now on
-   * @param remote `address:port` of the other side, for people
+   * @param socket connected or still connecting; the connection takes ownership of it
+   * @param remote the remote `address:port`, for logs and error messages
    */
   constructor(
     socket: Duplex,
@@ -138,7 +141,7 @@ export class Connection {
     socket.on('close', this.#onSocketClose);
   }
 
-  /** Whether it has ended: nothing more will come, nothing more is sent. */
+  /** Whether the connection has ended: it delivers and accepts no more frames. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
@@ -148,37 +151,37 @@ export class Connection {
     return this.writer.pendingBytes + this.#batchBytes;
   }
 
-  /** Requests handed over and not answered by a REPLY, ERROR or REDIRECT. */
+  /** The number of requests delivered and not yet answered by a REPLY, ERROR or REDIRECT. */
   get inflightCount(): number {
     return this.#handedCount - this.writer.answerCount;
   }
 
-  /** A writer for a frame that takes several turns; `writer` then adopts it. */
+  /** Creates a writer for a frame built over several iterations, for `writer` to adopt later. */
   sideWriter(): FrameWriter {
     const { writeLengthMax, tooLong } = this.#limits;
     return new FrameWriter(this.#flushQueue.pool, writeLengthMax, tooLong, () => {});
   }
 
-  /** Replaces the limits, when a HELLO has told what the other side is. Writing keeps its own. */
+  /** Replaces the limits once HELLO has identified the remote role. The writer keeps its limit. */
   setLimits(limits: ConnectionLimits): void {
     this.#limits = limits;
     this.#reader.lengthMax = limits.readLengthMax;
     this.#reader.believedBytes = limits.believedBytes;
   }
 
-  /** Hands over no further frame until `resume`. */
+  /** Stops delivering frames until `resume`. */
   pause(): void {
     this.#isPausedByOwner = true;
     this.#pauseReading();
   }
 
-  /** Takes back `pause`; frames come again from the next turn on. */
+  /** Undoes `pause`. Frames are delivered again from the next event-loop iteration. */
   resume(): void {
     this.#isPausedByOwner = false;
     this.#resumeReading();
   }
 
-  /** Gives the socket what is pending, unless it still has an earlier batch. */
+  /** Writes the pending frames to the socket, unless an earlier batch is still in flight. */
   flush(): void {
     if (this.#batchBytes > 0 || this.#isDestroyed) return;
     const parts = this.#takeBatch();
@@ -186,11 +189,11 @@ export class Connection {
     const taken = writeAtOnce(this.#socket, parts);
     if (taken < this.#batchBytes) writeRest(this.#socket, parts, taken, this.#onWritten);
     else process.nextTick(this.#onWritten, null);
-    // Answers that left may have made room for further requests.
+    // The responses just sent may have freed capacity for more requests.
     if (this.#isPaused) this.#resumeReading();
   }
 
-  /** Refuses the other side: it is told why in an ERROR frame, then the connection is closed. */
+  /** Sends an ERROR frame with the reason, then closes the connection. */
   refuse(error: KvorumError, reason: CloseReason = CloseReason.Protocol): void {
     if (this.#isClosed) return;
     this.writer.abandon();
@@ -198,27 +201,27 @@ export class Connection {
     this.end(reason, error);
   }
 
-  /** Closes the connection once all that was written is sent, or CLOSE_LINGER_MS are over. */
+  /** Closes the connection once all pending frames are sent, or after CLOSE_LINGER_MS. */
   end(reason: CloseReason = CloseReason.Local, error?: KvorumError): void {
     if (this.#isClosed) return;
     this.#linger = this.#clock.after(CLOSE_LINGER_MS, () => this.#destroy());
     this.#finish(reason, error);
-    // What still comes is read and dropped: a socket closed over unread bytes resets, and the other
-    // side would lose what it was just told.
+    // Keep reading and discarding input. Closing a socket with unread data sends a reset, and the
+    // remote side would lose the frames just sent.
     if (this.#isPaused) this.#socket.resume();
     this.flush();
     if (this.#batchBytes === 0) this.#socket.end();
   }
 
-  /** Closes the connection at once; what was not sent is dropped. */
+  /** Closes the connection immediately, dropping unsent data. */
   close(reason: CloseReason = CloseReason.Local, error?: KvorumError): void {
     if (!this.#isClosed) this.#finish(reason, error);
     this.#destroy();
   }
 
   /**
-   * Counts one tick: a connection that stalls or is silent for too many is cut. Ticks and not time,
-   * so that a process that was itself stopped for a while does not blame the others.
+   * Counts one tick, and disconnects a connection that has been stalled or silent for too many. It
+   * counts ticks rather than time, so that a process that was suspended does not blame its peers.
    */
   tick(): void {
     if (this.#isClosed) return;
@@ -309,8 +312,8 @@ export class Connection {
   }
 
   /**
-   * Reads on if nothing speaks against it. In a turn of its own, so that no caller meets its own
-   * frames.
+   * Resumes reading unless still overloaded. It does so in a later event-loop iteration, so that
+   * frames are never delivered re-entrantly to the caller.
    */
   #resumeReading(): void {
     if (!this.#isPaused || this.#isResuming) return;

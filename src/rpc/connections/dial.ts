@@ -1,6 +1,5 @@
 /**
- * Opens a connection to a node: connects, says HELLO, and hands the connection over once the node
- * has said HELLO too.
+ * Dials a node: connects, sends HELLO, and hands over the connection once the node's HELLO arrives.
  */
 
 import { connect } from 'node:net';
@@ -24,18 +23,18 @@ import { networkFault } from './network-fault.ts';
 import { remoteName } from './remote-name.ts';
 import { unixPath } from './unix-path.ts';
 
-/** Milliseconds after which the kernel asks whether a silent host is still there. */
+/** Milliseconds of idle time before the kernel sends TCP keepalive probes. */
 export const KEEP_ALIVE_MS = 60_000;
 
 /**
- * Opens a stream of bytes to a place. It may be used at once, and fails by its `error` event; bytes
- * arrive in later turns.
+ * A dialer: opens a byte stream to an address. The stream is usable at once and reports failure
+ * with its `error` event. Data arrives in later event-loop iterations.
  *
  * @param address host name or IP address
  */
 export type OpenStream = (address: string, port: number) => Duplex;
 
-/** Opens a stream over TCP, or to a socket in the file system. */
+/** Opens a plaintext stream over TCP or a Unix domain socket. */
 export const openTcp: OpenStream = (host, port) => {
   const path = unixPath(host);
   if (path !== undefined) return connect({ path });
@@ -43,46 +42,46 @@ export const openTcp: OpenStream = (host, port) => {
   return connect({ host, port, noDelay: true, ...keepAlive });
 };
 
-/** Whom to connect to, and as what. */
+/** The node to connect to, and how this side identifies itself. */
 export type DialOptions = {
-  /** Host name or IP address; `unix:PATH`. */
+  /** A host name, an IP address or `unix:PATH`. */
   readonly address: string;
-  /** 1 to 65535; 0 for a socket in the file system. */
+  /** 1 to 65535; 0 for a Unix domain socket. */
   readonly port: number;
-  /** What this side says; a cluster of 0n or a target of NO_NODE accepts any. */
+  /** The HELLO to send. A cluster id of 0n or a target of NO_NODE accepts any. */
   readonly hello: Hello;
-  /** What the other side must speak; any version when left out. */
+  /** The lowest protocol version that the node must support; by default, any. */
   readonly versionMin?: number | undefined;
   readonly limits: ConnectionLimits;
-  /** Milliseconds until HELLO must have been answered. */
+  /** Milliseconds to wait for the node's HELLO. */
   readonly timeoutMs: number;
   readonly clock: Clock;
   readonly flushQueue: FlushQueue;
-  /** The way there; TCP when left out. */
+  /** The dialer; defaults to plain TCP. */
   readonly openStream?: OpenStream | undefined;
 };
 
-/** What becomes of an attempt to connect: one call of one of these. */
+/** The callbacks of a dial. It ends in exactly one of onReady, onFailed and onRedirect. */
 export type DialCallbacks = {
   /**
-   * The node has answered; `connection.hello` is set. Set onFrame and onClose here: frames may
-   * follow.
+   * The handshake succeeded and `connection.hello` is set. Set onFrame and onClose here, because
+   * frames may follow immediately.
    */
   readonly onReady: (connection: Connection) => void;
   /**
-   * It did not come to that: CloseReason Unreachable, Refused (the node's own error), Protocol
-   * (what came is no kvorum node, or another one than meant) or Local (closed by the caller).
+   * The attempt failed. The reason is Unreachable, Refused (the node sent an error), Protocol (not
+   * a kvorum node, or the wrong one) or Local (closed by the caller).
    */
   readonly onFailed: (reason: CloseReason, error: KvorumError) => void;
   /** Checks the node's HELLO before `onReady`. Throws a KvorumError to fail the attempt. */
   readonly onHello?: ((hello: Hello) => void) | undefined;
   /** The node answered with the id of a restored cluster. The attempt then fails. */
   readonly onRestored?: ((clusterId: bigint) => void) | undefined;
-  /** The port is for clients of etcd, and names the node's own; a failure when left out. */
+  /** An etcd client port replied with the node's native port. If omitted, the attempt fails. */
   readonly onRedirect?: ((redirect: Redirect) => void) | undefined;
 };
 
-/** Starts to connect. Close the connection to give up. */
+/** Starts connecting. Close the returned connection to abort. */
 export function dial(options: DialOptions, callbacks: DialCallbacks): Connection {
   const isSocket = unixPath(options.address) !== undefined;
   assert(isSocket || options.port > 0, 'a port counts from 1', options.port);

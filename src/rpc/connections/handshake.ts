@@ -1,8 +1,8 @@
 /**
- * Whether two processes may talk: what each side demands of the other's HELLO. Pure; the magic and
- * the lowest version are the decoder's (decodeHello). Rules: docs/PROTOCOL.md 3.
+ * Validates the HELLO that each side receives. No I/O. decodeHello checks the magic number and the
+ * minimum version. The rules are in docs/PROTOCOL.md 3.
  *
- * A refusal repeats what the caller said, and tells nothing that it did not know.
+ * A rejection repeats what the caller sent and discloses nothing that it did not already know.
  */
 
 import { type Introduction, NO_NODE, type NodeId } from '../../../include/node.ts';
@@ -24,12 +24,12 @@ export function readHello(type: number, buffer: Buffer, start: number, end: numb
 }
 
 /**
- * Checks the HELLO of whoever connected to this node.
+ * Validates the HELLO of an incoming connection.
  *
- * @param clusterId of this node
- * @param nodeId of this node
- * @param wasRemoved whether a node was a member and is none any more
- * @param clusterVersion what a member must speak
+ * @param clusterId this node's cluster
+ * @param nodeId this node's id
+ * @param wasRemoved returns whether a node was removed from the cluster
+ * @param clusterVersion the lowest protocol version that a member must support
  * @throws KvorumError ClusterMismatch, NodeMismatch, RoleRefused, MemberRemoved, VersionMismatch
  */
 export function checkCaller(
@@ -61,11 +61,11 @@ export function checkCaller(
 }
 
 /**
- * Checks the HELLO of the node that was dialled.
+ * Validates the HELLO of the node that was dialled.
  *
- * @param said what this side said; its cluster 0n or target NO_NODE accept any
+ * @param said this side's HELLO; a cluster id of 0n or a target of NO_NODE accepts any
  * @param remote `address:port` of the node
- * @param versionMin what it must speak
+ * @param versionMin the lowest protocol version that the node must support
  * @throws KvorumError ClusterMismatch, NodeMismatch, RoleRefused, VersionMismatch
  */
 export function checkAnswer(
@@ -89,7 +89,7 @@ export function checkAnswer(
   if (heard.version < versionMin) throw tooOld(heard, versionMin);
 }
 
-/** A member that is older than its cluster, whoever of the two has dialled. */
+/** Creates the error for a member whose protocol version is below the cluster's. */
 function tooOld({ nodeId, version }: Hello, clusterVersion: number): KvorumError {
   const why = `node ${nodeId} speaks protocol version ${version}`;
   const rule = `all members of this cluster speak ${clusterVersion}: upgrade it`;
@@ -101,7 +101,7 @@ export type Introducer = {
   /** Returns this member's current introduction to a peer. */
   readonly introduce: (peerId: NodeId) => Introduction;
   /**
-   * Takes a peer's introduction, before any Raft message of that connection.
+   * Receives a peer's introduction, before any Raft message on that connection.
    *
    * @param introduction undefined if the peer sent none
    * @param isDialled whether this member opened the connection

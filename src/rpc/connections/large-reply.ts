@@ -1,7 +1,7 @@
 /**
- * The reply to a range of many pairs, written some of them a turn of the event loop: into a writer
- * of its own, whose frame then takes its place behind what is pending. So what else the node has to
- * say to this client and to others leaves meanwhile.
+ * Encodes a large range reply over several event-loop iterations. It uses a separate writer, whose
+ * finished frame is appended to the connection's pending output. Other replies, to this client and
+ * to others, are sent in the meantime.
  */
 
 import { ErrorCode, KvorumError, type RangeReply } from '../../../include/rpc.ts';
@@ -12,13 +12,13 @@ import { beginRangeReply } from '../codecs/reply.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import type { Connection } from './connection.ts';
 
-/** Pairs written in one turn: 1 ms. */
+/** Key-value pairs encoded per event-loop iteration, which takes about 1 ms. */
 const STEP_PAIRS_MAX = 2_000;
 
-/** Bytes of keys and values after which a turn ends early. */
+/** A step ends early after this many bytes of keys and values. */
 const STEP_BYTES_MAX = 2 * 1024 * 1024;
 
-/** Whether a reply takes more than one turn. */
+/** Returns whether a reply needs more than one event-loop iteration to encode. */
 export function isLargeReply({ kvs }: RangeReply): boolean {
   if (kvs.length > STEP_PAIRS_MAX) return true;
   let sizeBytes = 0;
@@ -26,7 +26,7 @@ export function isLargeReply({ kvs }: RangeReply): boolean {
   return sizeBytes > STEP_BYTES_MAX;
 }
 
-/** A reply being written. */
+/** A range reply that is being encoded in steps. */
 export class LargeReply {
   readonly #connection: Connection;
   readonly #id: number;
@@ -35,7 +35,7 @@ export class LargeReply {
   readonly #isGone: () => boolean;
   #slot = 0;
 
-  /** @param isGone whether nobody waits for it any more */
+  /** @param isGone returns true once the client no longer waits for the reply */
   constructor(connection: Connection, id: number, body: RangeReply, isGone: () => boolean) {
     this.#connection = connection;
     this.#isGone = isGone;
@@ -45,7 +45,7 @@ export class LargeReply {
     beginRangeReply(this.#writer, id, body);
   }
 
-  /** Writes some more; returns whether it is done. */
+  /** Encodes the next batch of pairs. Returns true when the reply is finished or cancelled. */
   step(): boolean {
     const { kvs, asMessages } = this.#body;
     if (this.#isGone()) {

@@ -1,4 +1,4 @@
-/** What a connection may cost, by what is on its other side. The numbers are in include/rpc.ts. */
+/** Resource limits for each kind of connection. The values are defined in include/rpc.ts. */
 
 import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { ENVELOPE_BYTES, LIMITS, type Limits } from '../../../include/limits.ts';
@@ -21,27 +21,25 @@ import {
 } from '../../../include/rpc.ts';
 import { BELIEVED_BYTES_MIN } from '../frames/reader.ts';
 
-/** What a connection may cost, and when it is given up. Ticks are those of Connection.tick. */
+/** A connection's resource limits and timeouts. Ticks are calls of Connection.tick. */
 export type ConnectionLimits = {
-  /** Largest length the other side's frames may announce. */
+  /** The maximum length of an incoming frame. */
   readonly readLengthMax: number;
-  /** Bytes of such a frame for which there is memory before they have come. */
+  /** The most bytes to preallocate for an incoming frame before they have arrived. */
   readonly believedBytes: number;
-  /** Largest length of this side's frames. */
+  /** The maximum length of an outgoing frame. */
   readonly writeLengthMax: number;
-  /** Thrown when a frame of this side is larger. */
+  /** The error code thrown when an outgoing frame is too long. */
   readonly tooLong: ErrorCode;
-  /** Bytes waiting to be sent above which nothing more is read. */
+  /** Reading pauses while more than this many bytes wait to be sent. */
   readonly queuedBytesPause: number;
-  /** Bytes waiting to be sent above which the connection is cut. */
+  /** The connection is closed when more than this many bytes wait to be sent. */
   readonly queuedBytesMax: number;
-  /** Requests handed over and not answered from which on nothing more is read. */
+  /** Reading pauses once this many requests are in flight. */
   readonly inflightMax: number;
-  /**
-   * Ticks without a batch written, while one is with the socket, at which the connection is cut.
-   */
+  /** The connection is closed when a write batch has not completed after this many ticks. */
   readonly stallTicksMax: number;
-  /** Ticks without a byte read at which the connection is cut. */
+  /** The connection is closed after this many ticks without incoming data. */
   readonly silenceTicksMax: number;
 };
 
@@ -63,28 +61,28 @@ export const CLIENT_LIMITS: ConnectionLimits = {
   silenceTicksMax: NEVER,
 };
 
-/** A node's limits on a client that watches. */
+/** A node's limits on a client that has watches. */
 export const WATCHER_LIMITS: ConnectionLimits = {
   ...CLIENT_LIMITS,
   stallTicksMax: WATCHER_STALL_MAX_MS / CONNECTION_TICK_MS,
 };
 
 /**
- * The same limits, with frames that hold a request of so many bytes. Requests other than writes may
- * be as long as ever.
+ * Returns `limits` with incoming frames large enough for a request of `bytesMax` bytes. The frame
+ * limit never drops below the default, which requests other than writes may still use.
  */
 export function takingRequests(limits: ConnectionLimits, bytesMax: number): ConnectionLimits {
   const readLengthMax = Math.max(CLIENT_FRAME_LENGTH_MAX, bytesMax + ENVELOPE_BYTES);
   return { ...limits, readLengthMax };
 }
 
-/** A node's limits on whoever has not said HELLO: nothing but a HELLO fits. */
+/** A node's limits on a connection before its HELLO: no larger frame is accepted. */
 export const STRANGER_LIMITS: ConnectionLimits = {
   ...CLIENT_LIMITS,
   readLengthMax: HELLO_LENGTH_MAX,
 };
 
-/** What holds between members whatever their flags say. */
+/** The limits between members that no flag changes. */
 const MEMBER_LIMITS: Omit<ConnectionLimits, 'stallTicksMax' | 'silenceTicksMax'> = {
   readLengthMax: PEER_FRAME_LENGTH_MAX,
   believedBytes: BELIEVED_BYTES_MIN,
@@ -95,7 +93,7 @@ const MEMBER_LIMITS: Omit<ConnectionLimits, 'stallTicksMax' | 'silenceTicksMax'>
   inflightMax: NEVER,
 };
 
-/** A node's limits on a peer, on both links between them. */
+/** Returns a node's limits on a peer, for both connections between them. */
 export function peerLimits({
   peerReadMs,
   peerWriteMs,
@@ -107,26 +105,26 @@ export function peerLimits({
   };
 }
 
-/** The same where no flags say anything. */
+/** A node's limits on a peer, with default flags. */
 export const PEER_LIMITS: ConnectionLimits = peerLimits(LIMITS);
 
 const SNAPSHOT_TICKS_MAX = SNAPSHOT_SILENCE_MAX_MS / CONNECTION_TICK_MS;
 
-/** The limits of whoever streams a snapshot: the receiver says nothing until the end. */
+/** The limits of a snapshot's sender. The receiver is silent until the end of the stream. */
 export const SNAPSHOT_SENDER_LIMITS: ConnectionLimits = {
   ...MEMBER_LIMITS,
   stallTicksMax: SNAPSHOT_TICKS_MAX,
   silenceTicksMax: NEVER,
 };
 
-/** The limits of whoever receives a snapshot. */
+/** The limits of a snapshot's receiver. */
 export const SNAPSHOT_RECEIVER_LIMITS: ConnectionLimits = {
   ...MEMBER_LIMITS,
   stallTicksMax: NEVER,
   silenceTicksMax: SNAPSHOT_TICKS_MAX,
 };
 
-/** A client's limits on a node: what it asks is bounded by whoever asks. */
+/** A client's limits on a node. The application is responsible for limiting its own requests. */
 export const NODE_LIMITS: ConnectionLimits = {
   readLengthMax: REPLY_FRAME_LENGTH_MAX,
   believedBytes: REPLY_BELIEVED_BYTES,
@@ -140,9 +138,9 @@ export const NODE_LIMITS: ConnectionLimits = {
 };
 
 /**
- * The same on one that has to show now and then that it is there.
+ * Returns a client's limits on a node that must show regularly that it is alive.
  *
- * @param bytesMax most bytes of a write that it takes
+ * @param bytesMax the largest write request that the node accepts, in bytes
  */
 export function makingRequests(bytesMax: number = REQUEST_BYTES_MAX): ConnectionLimits {
   const writeLengthMax = Math.max(CLIENT_FRAME_LENGTH_MAX, bytesMax + ENVELOPE_BYTES);

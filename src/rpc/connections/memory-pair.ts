@@ -1,18 +1,19 @@
 /**
- * A connection within one process: two ends, what is written to one comes out of the other, as from
- * a socket. The ends may be in two threads: a gateway asks its node so.
+ * An in-process connection: a pair of streams that behave like the two ends of a socket. The ends
+ * may be in different threads, which is how a gateway talks to its node.
  *
- * Each way is a ring of bytes in memory that both share. Who has written rings the other's bell,
- * which wakes its event loop once, however often it is rung until then; it takes all there is. So a
- * turn costs one wake-up and one copy each way, and no call of the system for its bytes.
+ * Each direction is a ring buffer in shared memory. After writing, an end increments the other's
+ * doorbell word (BELL). That wakes the reader's event loop once, however many writes came before,
+ * and the reader takes all available bytes. An event-loop iteration thus costs one wake-up and one
+ * copy in each direction, and no system call for the data.
  *
- *   words of one end | of the other | ring from the one to the other | ring back
+ *   first end's control words | second end's | ring from first to second | ring back
  *
- * Invariants: only its own end changes a word, but for the bell, which the other rings. Bytes are
- * in their ring before `written` counts them, and out of it before `read` does. Both count modulo
- * 2^32.
+ * Invariants: each end modifies only its own control words, except for the other's doorbell. Bytes
+ * are in the ring before WRITTEN counts them, and are copied out before READ does. Both counters
+ * wrap modulo 2^32.
  *
- * Limit: RING_BYTES are under way each way; beyond, a writer waits until the reader has room.
+ * Limit: RING_BYTES in flight per direction; beyond that, the writer waits for the reader.
  */
 
 import { Duplex } from 'node:stream';
@@ -20,57 +21,57 @@ import { Duplex } from 'node:stream';
 /** The memory that the ends of a connection share. */
 export type PairMemory = SharedArrayBuffer;
 
-/** Which end: who made the memory has the first. */
+/** Identifies an end of a pair. The creator of the memory has the first. */
 export const End = { First: 0, Second: 1 } as const;
 /** One of the values of End. */
 export type End = (typeof End)[keyof typeof End];
 
-/** Bytes under way each way: so many that an answer of some megabytes costs few wake-ups. */
+/** The ring size per direction: enough that a reply of several megabytes costs few wake-ups. */
 const RING_BYTES = 1024 * 1024;
 
-/** The words of an end. Those of the other are a line of the processor's cache away. */
+/** Control words per end, so that the two ends' words are a cache line apart. */
 const WORDS = 16;
 const BELL = 0;
 const WRITTEN = 1;
 const READ = 2;
-/** It waits for room. */
+/** This end is waiting for free space in its outgoing ring. */
 const IS_FULL = 3;
-/** It writes nothing more. */
+/** This end has finished writing. */
 const HAS_ENDED = 4;
-/** It is not there any more. */
+/** This end was destroyed. */
 const IS_GONE = 5;
 
 const HEAD_BYTES = 2 * WORDS * Int32Array.BYTES_PER_ELEMENT;
 
 type Callback = (error?: Error | null) => void;
 
-/** Makes the memory of a connection; each end is then opened once. */
+/** Creates the shared memory of a connection. Each end must then be opened once. */
 export function createPairMemory(): PairMemory {
   return new SharedArrayBuffer(HEAD_BYTES + 2 * RING_BYTES);
 }
 
-/** Opens an end, in whatever thread. */
+/** Opens one end of a connection, in any thread. */
 export function openEnd(memory: PairMemory, end: End): Duplex {
   return new MemoryEnd(memory, end);
 }
 
-/** The connections that one thread has an end of, for whoever sees it end without a word. */
+/** Tracks one thread's connections, so that they can be closed if the thread exits abruptly. */
 export class ThreadConnections {
   readonly #end: End;
   readonly #open: Set<PairMemory> = new Set();
 
-  /** @param end which one the thread has */
+  /** @param end the end that the thread holds */
   constructor(end: End) {
     this.#end = end;
   }
 
-  /** It has opened its end, or will. */
+  /** Records a connection whose end the thread has opened or will open. */
   add(memory: PairMemory): void {
     for (const each of this.#open) if (isGone(each, this.#end)) this.#open.delete(each);
     this.#open.add(memory);
   }
 
-  /** The thread has ended: so have its connections. */
+  /** Marks the thread's end of every connection as closed. Call it when the thread has exited. */
   hangUp(): void {
     for (const memory of this.#open) {
       const words = wordsOf(memory);
@@ -89,7 +90,7 @@ function wordsOf(memory: PairMemory): Int32Array {
   return new Int32Array(memory, 0, 2 * WORDS);
 }
 
-/** Makes both ends of a connection within this thread. */
+/** Creates both ends of a connection in this thread. */
 export function createMemoryPair(): readonly [Duplex, Duplex] {
   const memory = createPairMemory();
   return [openEnd(memory, End.First), openEnd(memory, End.Second)];
@@ -102,16 +103,16 @@ function ring(words: Int32Array, of: number): void {
 
 class MemoryEnd extends Duplex {
   readonly #words: Int32Array;
-  /** Where the words of this end begin, and those of the other. */
+  /** The offsets of this end's control words and of the other end's. */
   readonly #own: number;
   readonly #other: number;
   readonly #incoming: Buffer;
   readonly #outgoing: Buffer;
   #readBytes = 0;
   #writtenBytes = 0;
-  /** Whoever reads here has room. */
+  /** The stream's consumer wants more data. */
   #isWanted = false;
-  /** What waits to be written, in order, and who is told when it was. */
+  /** The chunks waiting to be written, in order, and the callback for their completion. */
   #waiting: Buffer[] = [];
   #onWritten: Callback | undefined = undefined;
 
@@ -149,11 +150,11 @@ class MemoryEnd extends Duplex {
 
   override _destroy(error: Error | null, callback: Callback): void {
     this.#tell(IS_GONE);
-    ring(this.#words, this.#own); // so that nobody waits here for ever
+    ring(this.#words, this.#own); // Wake this end's listener, or it would wait forever.
     callback(error);
   }
 
-  /** Looks at what there is, then waits until the bell is rung. */
+  /** Processes pending reads and writes, then waits for the doorbell. */
   readonly #listen = (): void => {
     if (this.destroyed) return;
     const rung = Atomics.load(this.#words, this.#own + BELL);
@@ -161,7 +162,7 @@ class MemoryEnd extends Duplex {
     if (this.#onWritten !== undefined) this.#give();
     const waiting = Atomics.waitAsync(this.#words, this.#own + BELL, rung);
     if (waiting.async) void waiting.value.then(this.#listen);
-    else setImmediate(this.#listen); // rung meanwhile: others have their turn first
+    else setImmediate(this.#listen); // Already signalled; yield to other work first.
   };
 
   #tell(word: number): void {
@@ -173,9 +174,9 @@ class MemoryEnd extends Duplex {
     return Atomics.load(this.#words, this.#other + word) === 1;
   }
 
-  /** Hands over what has come. */
+  /** Pushes the bytes that have arrived to the stream's consumer. */
   #take(): void {
-    const hasEnded = this.#isTold(HAS_ENDED) || this.#isTold(IS_GONE); // before its last bytes
+    const hasEnded = this.#isTold(HAS_ENDED) || this.#isTold(IS_GONE); // Read before WRITTEN.
     const count = (Atomics.load(this.#words, this.#other + WRITTEN) - this.#readBytes) | 0;
     if (count === 0 && !hasEnded) return;
     this.#isWanted = false;
@@ -190,17 +191,17 @@ class MemoryEnd extends Duplex {
     this.#readBytes = (this.#readBytes + count) | 0;
     Atomics.store(this.#words, this.#own + READ, this.#readBytes);
     if (this.#isTold(IS_FULL)) ring(this.#words, this.#other);
-    this.push(bytes); // calls `_read` when there is room for more
+    this.push(bytes); // Calls `_read` when the consumer wants more.
   }
 
-  /** Writes what waits, as far as there is room. */
+  /** Writes as much of the waiting data as fits in the ring. */
   #give(): void {
     if (this.#isTold(IS_GONE)) return this.#settle(new Error('the other end is closed'));
     const before = this.#writtenBytes;
     let room = this.#room();
     for (let chunk = this.#waiting[0]; chunk !== undefined; chunk = this.#waiting[0]) {
       if (room === 0) {
-        // Said before the last look: a reader that has made room since rings.
+        // Set the flag before the last check, so a reader that frees space later signals us.
         Atomics.store(this.#words, this.#own + IS_FULL, 1);
         room = this.#room();
         if (room === 0) break;
@@ -218,15 +219,15 @@ class MemoryEnd extends Duplex {
     if (this.#waiting.length === 0) this.#settle(null);
   }
 
-  /** Bytes that fit into the ring. */
+  /** Returns the free space in the outgoing ring, in bytes. */
   #room(): number {
     const read = Atomics.load(this.#words, this.#other + READ);
     return RING_BYTES - ((this.#writtenBytes - read) | 0);
   }
 
   /**
-   * Puts the first bytes of a chunk into the ring. By `fill`: into shared memory `copy` goes byte
-   * by byte where the two are not aligned alike, which takes nine times as long.
+   * Copies the first `count` bytes of a chunk into the ring. It uses `fill`, because `copy` into
+   * shared memory goes byte by byte when the alignments differ, which is nine times slower.
    */
   #put(chunk: Buffer, count: number): void {
     if (count === 0) return;
@@ -238,7 +239,7 @@ class MemoryEnd extends Duplex {
     this.#writtenBytes = (this.#writtenBytes + count) | 0;
   }
 
-  /** Tells who wrote what became of it. */
+  /** Completes the pending write by calling its callback. */
   #settle(error: Error | null): void {
     const callback = this.#onWritten;
     this.#onWritten = undefined;

@@ -1,4 +1,4 @@
-/** The system's error codes of sockets, in words that say what to do. */
+/** Translates socket error codes into messages that say what to do. */
 
 import { TLS_WORDS, tlsCode } from '../../tls/fault-words.ts';
 
@@ -17,16 +17,16 @@ const WORDS: ReadonlyMap<string, string> = new Map([
   ['EMFILE', 'no free file descriptor: raise the limit (ulimit -n)'],
 ]);
 
-/** The system's code of an error (`ECONNREFUSED`); undefined when it has none. */
+/** Returns an error's system code, such as `ECONNREFUSED`, or undefined if it has none. */
 export function systemCode(cause: unknown): string | undefined {
   if (!(cause instanceof Error) || !('code' in cause)) return undefined;
   return String(cause.code);
 }
 
 /**
- * What went wrong with a socket, in words.
+ * Returns a readable description of a socket error.
  *
- * @param otherwise said when there is no error at all
+ * @param otherwise returned if `cause` is null or undefined
  */
 export function networkFault(cause: unknown, otherwise: string): string {
   if (cause === undefined || cause === null) return otherwise;

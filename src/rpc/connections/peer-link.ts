@@ -1,15 +1,15 @@
 /**
- * The link to one peer: this member's messages travel on it, the peer's own come on the connection
- * that the peer opens, or back on this one from a peer that does not know the way here yet. It
- * keeps itself up: redials with a growing, jittered pause, asks for a sign of life every
- * PING_INTERVAL_MS, and is cut after Limits.peerReadMs without one.
+ * The outgoing connection to one peer, which carries this member's messages. The peer's messages
+ * arrive on the connection that the peer opens, or on this one if the peer does not know this
+ * member's address yet. The link reconnects with exponential backoff and jitter, pings every
+ * PING_INTERVAL_MS, and disconnects after Limits.peerReadMs without incoming data.
  *
  *   waiting --pause over, wake()--> dialling --HELLO answered--> online
  *      ^----------- failed ------------|                            |
  *      ^----------------- lost, silent, too much queued ------------|
  *
- * Invariants: every transition to and from online is reported once; a message is sent or dropped at
- * once, never kept for later, since Raft sends again what matters.
+ * Invariants: every transition to or from online is reported once; a message is sent or dropped
+ * immediately, never held for a later connection, because Raft retransmits what it needs.
  */
 
 import { LIMITS, type Limits } from '../../../include/limits.ts';
@@ -47,38 +47,38 @@ import { CONNECTION_TICK_MS, peerLimits } from './limits.ts';
 import { remoteName } from './remote-name.ts';
 import { addTraffic, createTraffic, type Traffic } from './traffic.ts';
 
-/** What a link is made from, and whom it tells. Callbacks must not throw. */
+/** The options and callbacks of a PeerLink. Callbacks must not throw. */
 export type PeerLinkOptions = {
   readonly clusterId: bigint;
-  /** This member. */
+  /** This member's id. */
   readonly selfId: NodeId;
   readonly peerId: NodeId;
-  /** Where the peer listens. */
+  /** The address that the peer listens on. */
   readonly address: string;
   readonly port: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly flushQueue: FlushQueue;
-  /** LIMITS when left out. */
+  /** Defaults to LIMITS. */
   readonly limits?: Limits | undefined;
-  /** The way there; TCP when left out. */
+  /** The dialer; defaults to plain TCP. */
   readonly openStream?: OpenStream;
   readonly log: Log;
-  /** What this member speaks; PROTOCOL_VERSION when left out. */
+  /** This member's protocol version; defaults to PROTOCOL_VERSION. */
   readonly protocolVersion?: number;
-  /** What the peer must speak; any version when left out. */
+  /** Returns the lowest protocol version that the peer must support; by default, any. */
   readonly clusterVersion?: () => number;
   /** Without it the link neither sends nor reads introductions. */
   readonly introducer?: Introducer | undefined;
-  /** A message of the peer, from it and to this member. */
+  /** Receives a Raft message, already checked to be from the peer and to this member. */
   readonly onMessage: (message: Message) => void;
   /** The peer's cluster was restored from this member's list of members, under another id. */
   readonly onRestored?: ((clusterId: bigint) => void) | undefined;
-  /** The peer refused this member, for good or until something is put right. */
+  /** The peer refused this member's connection, permanently or until the cause is fixed. */
   readonly onRefused: (peerId: NodeId, error: KvorumError) => void;
-  /** Messages reach the peer from now on. */
+  /** The link came online: messages now reach the peer. */
   readonly onOnline: (peerId: NodeId) => void;
-  /** They do not any more. */
+  /** The link went offline: messages are dropped. */
   readonly onOffline: (peerId: NodeId, reason: CloseReason, error: KvorumError | undefined) => void;
 };
 
@@ -87,7 +87,7 @@ export class PeerLink {
   readonly #options: PeerLinkOptions;
   readonly #remote: string;
 
-  /** Being dialled, or online. */
+  /** The connection that is being dialled or is online. */
   #connection: Connection | undefined = undefined;
   #isOnline = false;
   #isClosed = false;
@@ -95,23 +95,23 @@ export class PeerLink {
   #wasTried = false;
   /** A message was sent since the last tick. */
   #isInUse = false;
-  /** The next message takes a PING along: it wakes the peer anyway. */
+  /** Send a PING with the next message, which wakes the peer anyway. */
   #isPingDue = false;
   #ticker: Timer | undefined = undefined;
   #pause: Timer | undefined = undefined;
   #dialledMs = 0;
   #failedAttempts = 0;
-  /** Until then a peer that is not there may still come. */
+  /** Until this time, an unreachable peer may just be starting and causes no warning. */
   #awaitedUntilMs = 0;
   #isAwaitedSaid = false;
   /** Causes logged since the link was last online, so that each is logged once. */
   readonly #loggedCodes: Set<ErrorCode> = new Set();
 
-  /** Seconds of every PING's round trip. */
+  /** The round-trip times of all PINGs, in seconds. */
   readonly roundTrips = new Histogram(ROUND_TRIP_SECONDS_BOUNDS);
   /** How often the peer went offline. */
   offlineCount = 0;
-  /** Of connections that are gone. */
+  /** The traffic of closed connections. */
   readonly #gone = createTraffic();
   #peerVersion = 0;
   #roundTripMicros = 0;
@@ -134,7 +134,7 @@ export class PeerLink {
     return this.#isOnline;
   }
 
-  /** The protocol version that the peer spoke last; 0 before it was reached. */
+  /** The protocol version in the peer's latest HELLO; 0 before the first connection. */
   get peerVersion(): number {
     return this.#peerVersion;
   }
@@ -154,7 +154,7 @@ export class PeerLink {
     return this.#droppedCount;
   }
 
-  /** Bytes that travelled on the link since the start. */
+  /** Returns the bytes sent and received on the link since it started. */
   traffic(): Traffic {
     const total = { ...this.#gone };
     if (this.#connection !== undefined) addTraffic(total, this.#connection);
@@ -176,10 +176,10 @@ export class PeerLink {
   }
 
   /**
-   * Sends a message with this turn's write.
+   * Queues a message for the write at the end of this event-loop iteration.
    *
    * @param message borrowed: it is encoded at once
-   * @returns false when it was dropped: the peer is not online
+   * @returns false if it was dropped because the peer is offline or too slow
    */
   send(message: Message): boolean {
     if (!this.#isOnline) {
@@ -197,7 +197,7 @@ export class PeerLink {
     return false;
   }
 
-  /** Tells the peer about this member; dropped when it is offline, or does not know the frame. */
+  /** Sends a report about this member, unless the peer is offline or does not know the frame. */
   report(report: MemberReport): void {
     if (sinceVersion(report.type) > this.#peerVersion) return;
     if (this.#isOnline) writeReport(this.#connection!.writer, report);
@@ -216,16 +216,16 @@ export class PeerLink {
     if (this.#isOnline) this.#connection!.close(CloseReason.Local, error);
   }
 
-  /** Writes what was sent, now, instead of at the end of the turn. */
+  /** Writes the queued messages now instead of at the end of the event-loop iteration. */
   flush(): void {
     if (this.#isOnline) this.#connection!.flush();
   }
 
-  /** The peer has shown that it is up: dials at once instead of waiting out a pause. */
+  /** Dials immediately, skipping the backoff. Call it when the peer is known to be up. */
   wake(): void {
     if (this.#isClosed || !this.#isStarted) return;
     if (this.#isOnline) {
-      // If the peer was restarted, this provokes the reset of a connection that it no longer knows.
+      // If the peer has restarted, the ping makes it reset the stale connection.
       this.#ping();
       return;
     }
@@ -235,7 +235,7 @@ export class PeerLink {
     this.#dial();
   }
 
-  /** Takes the link down for good; reports nothing. */
+  /** Closes the link permanently, without calling any callback. */
   close(): void {
     this.#isClosed = true;
     this.#isOnline = false;
@@ -307,7 +307,7 @@ export class PeerLink {
     if (reason === CloseReason.Refused) onRefused(peerId, error);
   }
 
-  /** Says each cause once; of a peer that may still come only that it is not there yet. */
+  /** Logs each cause of failure once. A peer that may still be starting gets only an info line. */
   #logFailure(reason: CloseReason, { code, message }: KvorumError): void {
     const { peerId, log, clock } = this.#options;
     const fields = { peer: peerId, address: this.#remote, reason: message };
@@ -347,7 +347,7 @@ export class PeerLink {
     if (type !== FrameType.Pong) {
       throw new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} does not belong on a link`);
     }
-    // Not earlier: the peer may still refuse the introduction, and the pauses must then grow.
+    // Reset the backoff only now, since the peer could still have rejected the introduction.
     this.#failedAttempts = 0;
     const micros = this.#nowMicros() - decodeStamp(buffer, start, end);
     if (micros < 0) return;
@@ -359,7 +359,7 @@ export class PeerLink {
       : Math.round(this.#roundTripSmoothedMicros + (micros - this.#roundTripSmoothedMicros) / 8);
   };
 
-  /** Waits between half and all of a pause that doubles with each failure. */
+  /** Redials after a backoff that doubles with each failure, jittered to 50-100% of its value. */
   #waitAndDial(): void {
     const { clock, random } = this.#options;
     const doublings = Math.min(this.#failedAttempts, 16);
@@ -373,7 +373,7 @@ export class PeerLink {
     if (!this.#isOnline) return;
     this.#connection!.tick();
     if (!this.#isOnline) return;
-    // One that was left from the last tick waits for no further message.
+    // If a ping has been due since the last tick, send it without waiting for a message.
     if (this.#isInUse && !this.#isPingDue) this.#isPingDue = true;
     else this.#ping();
     this.#isInUse = false;

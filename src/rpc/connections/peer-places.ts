@@ -1,13 +1,12 @@
 /**
- * The places that peers have at a node's port: one link and one snapshot stream of each.
+ * Connection slots for peers on a node's port: one link and one snapshot stream per peer.
  *
- * Who a peer is, it says itself. So the connection that stands keeps its place as long as it
- * answers: a newer one that claims to be the same peer is refused, the older one is asked for a
- * sign of life. If that peer was started anew, or the network lost the older connection, its end
- * comes with the answer or after PEER_SILENCE_MAX_MS, and the peer's next attempt finds the place
- * free.
+ * A peer's id is self-declared, so an established connection keeps its slot while it responds. A
+ * newer connection that claims the same id is refused, and the older one is pinged. If the peer has
+ * restarted or the network lost the older connection, that connection ends in response to the ping
+ * or after PEER_SILENCE_MAX_MS, and the peer's next attempt finds the slot free.
  *
- * Peers that are no members as far as this node knows are few: NEWCOMER_CONNECTIONS_MAX.
+ * Peers that are not known members are limited to NEWCOMER_CONNECTIONS_MAX connections.
  */
 
 import type { NodeId } from '../../../include/node.ts';
@@ -20,7 +19,7 @@ import {
 import { writePing } from '../codecs/connection.ts';
 import type { Connection } from './connection.ts';
 
-/** Who has a place. */
+/** Tracks which connection holds each peer's slots. */
 export class PeerPlaces {
   readonly #isMember: (nodeId: NodeId) => boolean;
   readonly #links: Map<NodeId, Connection> = new Map();
@@ -30,17 +29,17 @@ export class PeerPlaces {
     this.#isMember = isMember;
   }
 
-  /** The link of a peer. */
+  /** Returns the link that a peer has opened, if any. */
   linkOf(peerId: NodeId): Connection | undefined {
     return this.#links.get(peerId);
   }
 
-  /** Peers and their links. */
+  /** Returns every connected peer's id and link. */
   links(): Iterable<readonly [NodeId, Connection]> {
     return this.#links;
   }
 
-  /** Gives a peer its place. @throws KvorumError AlreadyConnected, TooManyConnections */
+  /** Claims a peer's slot. @throws KvorumError AlreadyConnected, TooManyConnections */
   take(role: ConnectionRole, peerId: NodeId, connection: Connection): void {
     const places = this.#placesOf(role);
     const older = places.get(peerId);
@@ -56,7 +55,7 @@ export class PeerPlaces {
     places.set(peerId, connection);
   }
 
-  /** A peer's connection has ended. */
+  /** Releases a peer's slot when its connection has ended. */
   give(role: ConnectionRole, peerId: NodeId, connection: Connection): void {
     const places = this.#placesOf(role);
     if (places.get(peerId) === connection) places.delete(peerId);

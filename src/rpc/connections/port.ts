@@ -1,6 +1,6 @@
 /**
- * The port that a node listens on. With TLS there is a door behind it (src/tls/door.ts), which
- * finds out who has come; without, whoever comes is handed on as it is.
+ * The listening socket of a node. With TLS, connections go through the TLS acceptor
+ * (src/tls/door.ts), which authenticates them. Without TLS, they are passed on directly.
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
@@ -17,24 +17,25 @@ import { remoteName } from './remote-name.ts';
 import { listenOptions } from './unix-path.ts';
 
 /**
- * Connections refused for their number that may linger at once; beyond, the kernel's accept is cut.
+ * How many connections refused for exceeding the limit may linger. Beyond that, new connections are
+ * dropped as soon as they are accepted.
  */
 const REFUSED_LINGERING_MAX = 1_000;
 
-/** What a port is made from. */
+/** The options and callbacks of a Port. */
 export type PortOptions = {
-  /** Connections that its owner holds. */
+  /** The maximum number of connections that the port's owner keeps open. */
   readonly openMax: number;
   readonly tls?: PortTls | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  /** Somebody has come; there is a guest if there is a door. */
+  /** A connection was accepted. `guest` is the TLS acceptor's result, if the port has TLS. */
   readonly onConnection: (stream: Duplex, remote: string, guest: Guest | undefined) => void;
-  /** Somebody did not get through the door. */
+  /** The TLS acceptor rejected a connection. */
   readonly onFailed: (error: KvorumError, remote: string) => void;
 };
 
-/** A port, open or not. */
+/** A node's listening socket, with optional TLS. */
 export class Port {
   readonly #options: PortOptions;
   readonly #net: Server;
@@ -53,7 +54,7 @@ export class Port {
   }
 
   /**
-   * Listens. Returns the port, which is another one than asked for if that was 0.
+   * Starts listening. Returns the bound port, which the system chooses if `port` is 0.
    *
    * @throws KvorumError BadEndpoint (as rejection)
    */
@@ -70,7 +71,7 @@ export class Port {
     return bound !== null && typeof bound === 'object' ? bound.port : port;
   }
 
-  /** Listens no more; resolves when all that came here are gone. */
+  /** Stops listening. Resolves when all accepted connections have closed. */
   close(): Promise<void> {
     this.#door?.close();
     return new Promise((resolve) => this.#net.close(() => resolve()));

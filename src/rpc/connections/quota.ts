@@ -1,26 +1,26 @@
 /**
- * How many connections there may be, in all and from one address: one client that opens connections
- * without end must not keep out the others.
+ * Limits the number of connections, in total and per address, so that one client that keeps opening
+ * connections cannot lock out the others.
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 
-/** What is allowed. */
+/** The maximum number of connections, in total and per remote address. */
 export type ConnectionsMax = {
   readonly inAll: number;
   readonly perAddress: number;
 };
 
-/** Where connections are counted. */
+/** A counter of open connections. */
 export type ConnectionCounts = {
-  /** Counts one more from an address, or one less; tells how many there are then. */
+  /** Adds or removes one connection from an address, and returns the new counts. */
   readonly add: (
     address: string,
     more: 1 | -1,
   ) => { readonly inAll: number; readonly fromAddress: number };
 };
 
-/** Holds connections to what is allowed. */
+/** Enforces the connection limits. */
 export class ConnectionQuota {
   readonly #max: ConnectionsMax;
   readonly #counts: ConnectionCounts;
@@ -30,7 +30,7 @@ export class ConnectionQuota {
     this.#counts = counts;
   }
 
-  /** Takes a place, which `give` gives back. @returns why there is none */
+  /** Counts a new connection, which `give` releases. @returns an error if it exceeds a limit */
   take(address: string): KvorumError | undefined {
     const { inAll, perAddress } = this.#max;
     const now = this.#counts.add(address, 1);
@@ -43,7 +43,7 @@ export class ConnectionQuota {
     return new KvorumError(ErrorCode.TooManyConnections, why);
   }
 
-  /** Gives back a place that was taken. */
+  /** Releases a connection that `take` counted. */
   give(address: string): void {
     this.#counts.add(address, -1);
   }

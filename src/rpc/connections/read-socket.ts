@@ -1,44 +1,45 @@
 /**
- * Reads a socket at less cost than by `data`: for each read Node makes a buffer of 64 KiB, shrinks
- * it to what came, and takes it through its streams. Here all sockets of a thread read into one
- * buffer, and who listens gets a copy of what came, which is his.
+ * Reads a socket more cheaply than `data` events do. For those, Node allocates 64 KiB per read,
+ * shrinks the buffer to fit, and passes it through its streams. Here all sockets of a thread read
+ * into one shared buffer, and the listener gets its own copy of the bytes received.
  *
- * Node has an option for that, `onread`, but takes it for sockets alone that it connects itself.
- * For the others it is set where Node keeps it, which is looked up once, by its value. A Node that
- * keeps it elsewhere costs speed and nothing else: then sockets are read by `data`, and
- * `test/rpc/connections/read-socket.test.ts` says so.
+ * Node's `onread` option does this, but only for outgoing sockets. For other sockets, this file
+ * sets the internal symbols behind that option, which it finds once by their values. If a Node
+ * version stores them differently, only speed suffers: sockets fall back to `data` events, and
+ * `test/rpc/connections/read-socket.test.ts` reports it.
  *
- * Invariants: chunks come in order, in turns of the event loop of their own; a paused socket stops
- * to read at once. `end`, `error`, `close` and timeouts are as ever.
+ * Invariants: chunks arrive in order, each in its own event-loop callback; a paused socket stops
+ * reading immediately. `end`, `error`, `close` and timeouts behave as usual.
  */
 
 import { Socket, type SocketConstructorOpts } from 'node:net';
 import type { Duplex } from 'node:stream';
 
-/** Takes the next bytes, which are its own. */
+/** Receives the next chunk and takes ownership of it. */
 export type TakeChunk = (chunk: Buffer) => void;
 
-/** What Node asks the kernel for at a time as well. */
+/** The size of one read, the same as Node's own. */
 const READ_BYTES = 64 * 1024;
 
-/** From so many bytes on a copy costs more than another buffer. */
+/** From this size on, copying a chunk costs more than allocating a new buffer. */
 const GIVEN_BYTES_MIN = 32 * 1024;
 
-/** What came last, until it was copied. */
+/** The shared read buffer. It holds the latest read until that has been copied. */
 const shared: Buffer = Buffer.allocUnsafeSlow(READ_BYTES);
 
-/** Where a socket keeps its buffer, whom it tells, and whom it asks for the next buffer. */
+/** Node's internal socket symbols for the read buffer, its callback and the buffer generator. */
 type Places = { readonly buffer: symbol; readonly callback: symbol; readonly next: symbol };
 
 const places = findPlaces();
 
-/** Whether sockets are read at less cost with this Node. */
+/** Whether this Node version supports the cheaper way of reading. */
 export const isDirect: boolean = places !== undefined;
 
 /**
- * Takes what a stream reads from now on, in place of `data`; beside it where somebody listens.
+ * Passes all further data of a stream to `take`, bypassing `data` events unless the stream already
+ * has a `data` listener or buffered data.
  *
- * @returns what ends that: from then on `data` has it
+ * @returns a function that stops this, after which the data is emitted as `data` events
  */
 export function readSocket(stream: Duplex, take: TakeChunk): () => void {
   const isUnread = stream.readableLength === 0 && stream.listenerCount('data') === 0;
@@ -57,11 +58,11 @@ export function readSocket(stream: Duplex, take: TakeChunk): () => void {
   return () => stream.off('data', take);
 }
 
-/** How one socket is read. What fills its buffer is the start of more: it gets one of its own. */
+/** One socket's read state. A full read suggests more data, so the next gets its own buffer. */
 class Reading {
-  /** Returns false when it wants no more for now. */
+  /** Returns false to pause reading. */
   take: (chunk: Buffer) => unknown;
-  /** Undefined when it stays the same. */
+  /** The buffer for the next read; undefined to keep the current one. */
   #next: Buffer | undefined = shared;
 
   constructor(take: TakeChunk) {
@@ -93,10 +94,10 @@ function findPlaces(): Places | undefined {
   return { buffer, callback, next: asked };
 }
 
-/** Has a socket read into the shared buffer. Returns whether it can. */
+/** Makes a socket read into the shared buffer. Returns false if it cannot. */
 function setBuffer(socket: Socket, place: symbol): boolean {
   const handle: unknown = Reflect.get(socket, '_handle');
-  // A socket without one looks for its buffer when it gets it.
+  // A socket that has no handle yet picks up the buffer when it gets one.
   if (handle !== null) {
     if (!canUseBuffer(handle)) return false;
     handle.useUserBuffer(shared);

@@ -1,6 +1,7 @@
 /**
- * Counts what was refused, by cause, and says so in the log: the first of a cause at once, further
- * ones as a count, once a period. A port that strangers reach must not fill a disk with lines.
+ * Counts refused connections by cause and logs them with a rate limit: the first of each cause
+ * immediately, later ones as a count at most once per period. Otherwise unauthenticated connections
+ * could fill the disk with log lines.
  *
  * Limit: causes are error codes, so there are at most as many counters as codes.
  */
@@ -9,17 +10,17 @@ import type { Log } from '../../../include/log.ts';
 import { ERRORS, type KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 
-/** Milliseconds between two log lines of one cause. */
+/** The minimum time between two log lines for the same cause, in milliseconds. */
 export const REFUSALS_LOG_MS = 10_000;
 
 type Cause = { loggedMs: number; count: number };
 
-/** Counts refusals and logs them once a cause and period. */
+/** Counts refused connections, and logs each cause at most once per period. */
 export class Refusals {
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #causes: Map<number, Cause> = new Map();
-  /** All of them. */
+  /** The total number of refusals. */
   count = 0;
 
   constructor(clock: Clock, log: Log) {
@@ -27,7 +28,7 @@ export class Refusals {
     this.#log = log;
   }
 
-  /** Counts one refusal. `remote` and the error's text are those of the last one in the log. */
+  /** Counts one refusal. A log line shows the address and message of the latest one it counts. */
   add(error: KvorumError, remote: string): void {
     const nowMs = this.#clock.nowMs();
     const cause = this.#causes.get(error.code) ?? { loggedMs: Number.NEGATIVE_INFINITY, count: 0 };

@@ -1,11 +1,11 @@
 /**
- * How an address and a port are written for people: IPv6 addresses in brackets, a socket in the
- * file system as `unix://PATH`.
+ * Formats an address and port for display: IPv6 addresses in brackets, and Unix domain sockets as
+ * `unix://PATH`.
  */
 
 import { unixPath } from './unix-path.ts';
 
-/** `address:port`. */
+/** Returns `address:port`, or `unix://PATH` for a Unix domain socket. */
 export function remoteName(address: string, port: number): string {
   const path = unixPath(address);
   if (path !== undefined) return `unix://${path}`;

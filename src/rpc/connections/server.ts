@@ -1,11 +1,11 @@
 /**
- * Accepts connections on the node's one port, hears their HELLO and hands them over by role.
+ * Accepts connections on the node's native port, reads their HELLO and dispatches them by role.
  *
- * A connection that is wrong (magic, version, cluster, node, role, no HELLO in time) is told why
- * and closed; none of that touches another connection. Of each peer one connection is kept, as long
- * as it answers (peer-places.ts).
+ * A connection that fails the handshake (wrong magic, version, cluster, node or role, or no HELLO
+ * in time) is sent the reason and closed, without affecting other connections. One link is kept per
+ * peer, for as long as it responds (peer-places.ts).
  *
- * A program that has its node inside connects without a port (`adopt`), by the same rules.
+ * A program that embeds its node connects without a port (`adopt`), under the same rules.
  *
  * Limits: CONNECTIONS_MAX, CONNECTIONS_PER_ADDRESS_MAX and CONNECTIONS_RESERVED; HELLO_TIMEOUT_MS;
  * a first frame of HELLO_LENGTH_MAX.
@@ -70,51 +70,51 @@ const CLIENTS_MAX: ConnectionsMax = {
   perAddress: CONNECTIONS_PER_ADDRESS_MAX,
 };
 
-/** What a server is made from, and whom it tells. Callbacks must not throw. */
+/** The options and callbacks of a Server. Callbacks must not throw. */
 export type ServerOptions = {
-  /** Host name or IP address to listen on; `unix:PATH`. */
+  /** The host name, IP address or `unix:PATH` to listen on. */
   readonly address: string;
-  /** 0 to 65535; 0 for any free one. Undefined: connections come from within, by `adopt`. */
+  /** 0 to 65535; 0 picks a free port. If undefined, connections come only from `adopt`. */
   readonly port: number | undefined;
   readonly clusterId: bigint;
-  /** Of a restored cluster: the id that its member list alone gives. */
+  /** For a restored cluster: the cluster id derived from its member list alone. */
   readonly bornId?: bigint | undefined;
   readonly nodeId: NodeId;
-  /** Of clients; CONNECTIONS_MAX and CONNECTIONS_PER_ADDRESS_MAX when left out. */
+  /** Limits on client connections; defaults to CONNECTIONS_MAX and CONNECTIONS_PER_ADDRESS_MAX. */
   readonly connectionsMax?: ConnectionsMax;
-  /** LIMITS when left out. */
+  /** Defaults to LIMITS. */
   readonly limits?: Limits | undefined;
-  /** CLIENTS_QUEUED_BYTES_MAX when left out. */
+  /** Defaults to CLIENTS_QUEUED_BYTES_MAX. */
   readonly clientsQueuedBytesMax?: number;
-  /** Plain when left out. */
+  /** If omitted, the port is plaintext. */
   readonly tls?: PortTls | undefined;
-  /** Where a member is reached, which its certificate must be valid for. */
+  /** Returns a member's address, which its certificate must be valid for. */
   readonly addressOf?: (nodeId: NodeId) => string | undefined;
   readonly clock: Clock;
   readonly flushQueue: FlushQueue;
   readonly log: Log;
   /**
-   * Whether a node is a member. Others may connect as peers, a few of them: they may have become
-   * members by what this node does not know yet.
+   * Returns whether a node is a member. A few non-members may also connect as peers, because
+   * entries that this node lacks may have added them.
    */
   readonly isMember: (nodeId: NodeId) => boolean;
-  /** Whether a node was a member and is none any more: it may not connect as a peer. */
+  /** Returns whether a node was removed from the cluster, and so may not connect as a peer. */
   readonly wasRemoved: (nodeId: NodeId) => boolean;
-  /** What this node speaks; PROTOCOL_VERSION when left out. */
+  /** This node's protocol version; defaults to PROTOCOL_VERSION. */
   readonly protocolVersion?: number;
-  /** What a peer must speak; any version when left out. */
+  /** Returns the lowest protocol version that a peer must support; by default, any. */
   readonly clusterVersion?: () => number;
   /** Without it the server neither sends nor reads introductions. */
   readonly introducer?: Introducer | undefined;
-  /** A client said HELLO. Set onFrame and onClose here: frames may follow at once. */
+  /** A client completed the handshake. Set onFrame and onClose here: frames may follow at once. */
   readonly onClient: (connection: Connection) => void;
   /** A peer has connected: it is up, so dial it at once (PeerLink.wake). */
   readonly onPeer: (nodeId: NodeId) => void;
-  /** A message of a peer, from it and to this node. */
+  /** Receives a Raft message, already checked to be from the connected peer and to this node. */
   readonly onMessage: (message: Message) => void;
-  /** What a peer says about itself. */
+  /** Receives a peer's report about itself. */
   readonly onReport: (from: NodeId, report: MemberReport) => void;
-  /** The connection of a peer has ended. */
+  /** A peer's connection has ended. */
   readonly onPeerLost: (
     nodeId: NodeId,
     reason: CloseReason,
@@ -125,9 +125,9 @@ export type ServerOptions = {
 };
 
 /**
- * Starts to listen.
+ * Creates a server and starts listening.
  *
- * @throws KvorumError BadEndpoint (as rejection): says address, port and what to do
+ * @throws KvorumError BadEndpoint (as a rejection), naming the address, the port and the remedy
  */
 export async function listen(options: ServerOptions): Promise<Server> {
   const server = new Server(options);
@@ -135,7 +135,7 @@ export async function listen(options: ServerOptions): Promise<Server> {
   return server;
 }
 
-/** A listening port and its connections. Made by `listen`. */
+/** A listening port and its connections. Use `listen` to create one. */
 export class Server {
   readonly #options: ServerOptions;
   readonly #openMax: number;
@@ -144,9 +144,9 @@ export class Server {
   readonly #entrance: Port;
   readonly #connections: Set<Connection> = new Set();
   readonly #places: PeerPlaces;
-  /** Connections of peers whose introduction is still to come. */
+  /** Peer connections that have not sent their introduction yet. */
   readonly #unintroduced: WeakSet<Connection> = new WeakSet();
-  /** Of connections that are gone, by member; all others' under NO_NODE. */
+  /** The traffic of closed connections by member; that of non-members is under NO_NODE. */
   readonly #goneTraffic: Map<NodeId, Traffic> = new Map();
   #ticker: Timer | undefined = undefined;
   /** Called when the last connection is gone. */
@@ -173,17 +173,17 @@ export class Server {
     return this.#port;
   }
 
-  /** Connections open, of whatever role. */
+  /** The number of open connections, of any role. */
   get connectionCount(): number {
     return this.#connections.size;
   }
 
-  /** Connections refused since the start, for whatever reason. */
+  /** The number of connections refused since the start, for any reason. */
   get refusedCount(): number {
     return this.#refusals.count;
   }
 
-  /** Bytes of all connections of a member, or with NO_NODE of all others, since the start. */
+  /** Returns a member's total traffic since the start, or that of all non-members for NO_NODE. */
   trafficOf(nodeId: NodeId): Traffic {
     const total = { ...(this.#goneTraffic.get(nodeId) ?? createTraffic()) };
     for (const connection of this.#connections) {
@@ -192,7 +192,7 @@ export class Server {
     return total;
   }
 
-  /** Starts to listen; see `listen`. */
+  /** Starts listening; see `listen`. */
   async start(): Promise<void> {
     const { address, port, clock } = this.#options;
     if (port !== undefined) this.#port = await this.#entrance.open(address, port);
@@ -200,11 +200,11 @@ export class Server {
   }
 
   /**
-   * Takes a connection as if it had been accepted.
+   * Takes over a stream as an accepted connection and waits for its HELLO.
    *
-   * @param stream one end of a pair within this process; the other end is the caller's
-   * @param remote who has the other end, for people
-   * @param guest what it has shown at the door; undefined for one from within, or without a door
+   * @param stream an accepted socket, or one end of an in-process pair
+   * @param remote names the other end in logs and error messages
+   * @param guest the TLS acceptor's result; undefined for an in-process stream or a plaintext port
    */
   adopt(stream: Duplex, remote: string, guest?: Guest): void {
     const { clock, flushQueue } = this.#options;
@@ -223,8 +223,8 @@ export class Server {
   }
 
   /**
-   * Sends a message back on the connection that a peer opened, to one that cannot be dialled:
-   * dropped if there is none, or too much waits there already.
+   * Sends a message to a peer that cannot be dialled, over the connection that the peer opened.
+   * Drops the message if there is no such connection or its queue is full.
    */
   answerPeer(message: Message): void {
     const connection = this.#places.linkOf(message.to);
@@ -232,14 +232,14 @@ export class Server {
     if (!this.#unintroduced.has(connection)) writeMessage(connection.writer, message);
   }
 
-  /** Closes the connections that the chosen peers have opened, and tells them why. */
+  /** Closes the connections that the chosen peers have opened, sending them `error`. */
   dropPeers(isChosen: (peerId: NodeId) => boolean, error: KvorumError): void {
     for (const [peerId, connection] of this.#places.links()) {
       if (isChosen(peerId)) connection.refuse(error, CloseReason.Local);
     }
   }
 
-  /** Tells those peers that were removed, and are still connected, that they were. */
+  /** Closes the connections of removed members with a MemberRemoved error. */
   dropRemoved(): void {
     for (const [peerId, connection] of this.#places.links()) {
       if (!this.#options.wasRemoved(peerId)) continue;
@@ -248,8 +248,8 @@ export class Server {
   }
 
   /**
-   * Stops to listen, tells every connection that the node stops, clients also whom to ask then, the
-   * best last, and waits until all are closed.
+   * Stops listening, closes every connection with a Stopped error, and waits until all are closed.
+   * Each client is first sent the redirects that `others` returns, with the best choice last.
    */
   async close(others: (client: Connection) => readonly Redirect[] = () => []): Promise<void> {
     this.#ticker?.cancel();
@@ -298,14 +298,17 @@ export class Server {
     connection.onGone = this.#onGone;
   }
 
-  /** A member of a restored cluster that has lost its directory knows only the member list. */
+  /**
+   * Returns whether the caller is a member of this restored cluster that lost its data directory,
+   * and so knows only the cluster id derived from the member list.
+   */
   #isLostMember({ role, version, clusterId, targetId }: Hello): boolean {
     const { bornId, nodeId } = this.#options;
     const mayRejoin = role === ConnectionRole.Peer && version >= INCARNATIONS_VERSION;
     return mayRejoin && clusterId === bornId && targetId === nodeId;
   }
 
-  /** Answers with the cluster's id and closes the connection. */
+  /** Replies with the actual cluster id and closes the connection. */
   #nameCluster(connection: Connection, hello: Hello): void {
     checkGuest(hello, connection.guest, this.#options);
     const { clusterId, nodeId, protocolVersion: version = PROTOCOL_VERSION } = this.#options;
@@ -335,7 +338,7 @@ export class Server {
     writeHello(connection.writer, {
       version: this.#options.protocolVersion ?? PROTOCOL_VERSION,
       role: hello.role,
-      // Who does not know it is not told: this comes before anything that could be proven.
+      // The caller is not authenticated yet, so do not disclose a cluster id that it lacks.
       clusterId: hello.clusterId === 0n ? 0n : clusterId,
       nodeId,
       targetId: hello.nodeId,
@@ -396,9 +399,7 @@ export class Server {
     return hello !== undefined && this.#options.isMember(hello.nodeId) ? hello.nodeId : NO_NODE;
   }
 
-  /**
-   * The socket is gone. What the other side did wrong is worth a line; how else it ended is not.
-   */
+  /** Cleans up after a closed socket. Logs the close only if it was the remote side's fault. */
   #forget(connection: Connection): void {
     this.#connections.delete(connection);
     this.#keepTraffic(connection);
@@ -413,13 +414,13 @@ export class Server {
   }
 }
 
-/** Where a connection comes from, without the port. */
+/** Returns a connection's remote address without the port. */
 function addressOf({ remote }: Connection): string {
   const colon = remote.lastIndexOf(':');
   return colon < 0 ? remote : remote.slice(0, colon);
 }
 
-/** Ends the handshake: from here on the connection is its owner's. */
+/** Ends the handshake: applies the role's limits and resets the handlers for the new owner. */
 function settle(connection: Connection, limits: ConnectionLimits): void {
   connection.setLimits(limits);
   connection.onFrame = refuseFrame;

@@ -1,39 +1,38 @@
 /**
- * A number that a node shares with the threads in front of it: another one whenever its state is.
- * Who keeps an answer of the node sees by it, without asking, whether the node would answer so
- * still.
+ * A state version counter that a node shares with its gateway threads. It changes whenever the
+ * node's state does, so a thread can check that a cached response is still valid without a request.
  *
- * Invariant: it is raised in the turn in which the state changes, behind the change, and nobody is
- * told of the change before that turn has ended. So what was asked when the mark was what it is
- * now is answered as of now. It counts modulo 2^32.
+ * Invariant: the counter is incremented after a state change, in the same event-loop iteration, and
+ * no client learns of the change before that iteration ends. A response is therefore current if the
+ * counter has not changed since its request was sent. The counter wraps modulo 2^32.
  */
 
-/** The memory of a mark. */
+/** The shared memory that holds a StateMark. */
 export type MarkMemory = SharedArrayBuffer;
 
 const MARK_BYTES = Int32Array.BYTES_PER_ELEMENT;
 
-/** A mark, in whatever thread. */
+/** A handle to the state version counter, usable from any thread. */
 export class StateMark {
   readonly #word: Int32Array;
 
-  /** @param memory what it shares; when left out, nobody else sees it */
+  /** @param memory the shared counter; if omitted, the counter is private */
   constructor(memory: MarkMemory | ArrayBuffer = new ArrayBuffer(MARK_BYTES)) {
     this.#word = new Int32Array(memory);
   }
 
-  /** What it is now. */
+  /** The current value. */
   get now(): number {
     return Atomics.load(this.#word, 0);
   }
 
-  /** The state has changed. */
+  /** Increments the counter. Call it after the state has changed. */
   raise(): void {
     Atomics.add(this.#word, 0, 1);
   }
 }
 
-/** Makes the memory of a mark. */
+/** Creates the shared memory for a StateMark. */
 export function createMarkMemory(): MarkMemory {
   return new SharedArrayBuffer(MARK_BYTES);
 }

@@ -1,14 +1,14 @@
-/** Bytes that travelled, of connections that are gone and of those that are open. */
+/** Byte counters for the traffic of open and closed connections. */
 
-/** Bytes both ways. */
+/** Bytes received and sent. */
 export type Traffic = { receivedBytes: number; sentBytes: number };
 
-/** Nothing yet. */
+/** Creates counters at zero. */
 export function createTraffic(): Traffic {
   return { receivedBytes: 0, sentBytes: 0 };
 }
 
-/** Adds what another one counted. */
+/** Adds another set of counters to `total`. */
 export function addTraffic(total: Traffic, { receivedBytes, sentBytes }: Readonly<Traffic>): void {
   total.receivedBytes += receivedBytes;
   total.sentBytes += sentBytes;

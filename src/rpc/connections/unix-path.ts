@@ -1,22 +1,22 @@
-/** Sockets in the file system: a place whose address is `unix:PATH` has no port. */
+/** Unix domain sockets. Their address has the form `unix:PATH` and no port. */
 
 import { lstatSync, unlinkSync } from 'node:fs';
 
 const PREFIX = 'unix:';
 
-/** The address of a socket in the file system. @param path as the machine has it, maybe relative */
+/** Returns the address of the Unix domain socket at `path`, which may be relative. */
 export function unixAddress(path: string): string {
   return `${PREFIX}${path}`;
 }
 
-/** The path of a socket; undefined when the address is a host. */
+/** Returns the path of a Unix domain socket's address, or undefined if the address is a host. */
 export function unixPath(address: string): string | undefined {
   return address.startsWith(PREFIX) ? address.slice(PREFIX.length) : undefined;
 }
 
 /**
- * How Node is told where to listen. A socket that lies there was left behind by a process that is
- * gone, and goes, as with etcd: what a node keeps is guarded by its directory's lock.
+ * Returns the options for Node's `listen`. As in etcd, an existing socket file is assumed to be
+ * stale and is deleted; the directory lock is what protects a node's data.
  */
 export function listenOptions(
   address: string,

@@ -1,20 +1,19 @@
 /**
- * What all clients of a node leave unread has a bound: beyond, who has read nothing for the longest
- * is cut, of those the one that leaves the most.
+ * Limits the total size of the replies that a node's clients leave unread. Above the limit, the
+ * client that has stalled longest is disconnected; on a tie, the one with the most unread data.
  */
 
 import { ConnectionRole } from '../../../include/rpc.ts';
 import type { Connection } from './connection.ts';
 
-/** What is looked at of a connection. */
+/** The connection fields that findSlowest uses. */
 export type Unread = Pick<Connection, 'hello' | 'isClosed' | 'queuedBytes' | 'stalledTicks'>;
 
 /**
- * The client to be cut.
+ * Returns the client to disconnect, or undefined if the total is within the limit.
  *
- * @param bytesMax bytes that may wait for all but the one for which the most do: one largest reply
- *   has its place
- * @returns undefined when nobody need be
+ * @param bytesMax the limit on queued bytes. The largest queue is not counted, so that one reply of
+ *   the maximum size always fits
  */
 export function findSlowest<Each extends Unread>(
   connections: Iterable<Each>,

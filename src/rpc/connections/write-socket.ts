@@ -1,39 +1,40 @@
 /**
- * Writes to a socket at less cost than by `write`, which makes a request in C++, takes the bytes
- * through Node's streams and calls back in a tick of its own, also when the kernel has taken them
- * at once, as it nearly always does. Here they are given to the kernel first. What it has no room
- * for goes by `write`, which waits for room, and tells what is wrong with a socket.
+ * Writes to a socket more cheaply than `write` does. `write` creates a C++ request, passes the data
+ * through Node's streams and calls back in a separate tick, even when the kernel accepts the data
+ * at once, as it nearly always does. This file tries a direct system call first. Whatever the
+ * kernel does not accept goes through `write`, which waits for space and reports socket errors.
  *
- * Invariant: nothing overtakes what a stream holds. TLS, and what is no socket, goes by `write`.
+ * Invariant: a direct write never overtakes data buffered in the stream. TLS sockets and other
+ * streams always use `write`.
  */
 
 import { writeSync, writevSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 
-/** A socket with what Node keeps of it, and what is counted here. */
+/** A socket with Node's internal handle and this file's byte counter. */
 type PlainSocket = Socket & {
   readonly _handle?: { readonly fd?: number } | null;
   [PASSED_BYTES]?: number;
 };
 
-/** Bytes that went past a socket's own count. */
+/** Counts the bytes written directly, which the socket's `bytesWritten` omits. */
 const PASSED_BYTES = Symbol('passed bytes');
 
-/** What one call of the system takes (IOV_MAX). */
+/** The most buffers that one writev call accepts (IOV_MAX). */
 const PARTS_MAX = 1_024;
 
-/** Where a text becomes bytes. */
+/** A scratch buffer for encoding text. */
 const room: Buffer = Buffer.allocUnsafeSlow(48 * 1024);
 
-/** Characters that fit there, whatever they are. */
+/** The longest string that always fits in the scratch buffer as UTF-8. */
 const TEXT_LENGTH_MAX = room.length / 3;
 
 /**
- * Gives the kernel what it takes at once. A socket's own timeout does not learn of it.
+ * Writes as much as the kernel accepts without blocking. Does not reset the socket's idle timeout.
  *
  * @param parts borrowed
- * @returns how many bytes it took: the rest is the caller's to `write`
+ * @returns the number of bytes written; the caller must `write` the rest
  */
 export function writeAtOnce(stream: Duplex, parts: readonly Buffer[]): number {
   if (!isFree(stream)) return 0;
@@ -44,15 +45,15 @@ export function writeAtOnce(stream: Duplex, parts: readonly Buffer[]): number {
     stream[PASSED_BYTES] = (stream[PASSED_BYTES] ?? 0) + taken;
     return taken;
   } catch {
-    return 0; // It is full, or broken: `write` finds that again.
+    return 0; // The socket is full or broken; `write` will detect that again.
   }
 }
 
 /**
- * Writes what the kernel has not taken of some parts, in one piece.
+ * Writes the bytes of `parts` that writeAtOnce did not, as one corked write.
  *
- * @param parts the stream's until they are written
- * @param takenBytes fewer than they have
+ * @param parts retained by the stream until they are written
+ * @param takenBytes the bytes already written; less than the total
  */
 export function writeRest(
   stream: Duplex,
@@ -72,7 +73,7 @@ export function writeRest(
   stream.uncork();
 }
 
-/** Writes all of a text, as UTF-8. */
+/** Writes a whole string as UTF-8. */
 export function writeWholeText(stream: Duplex, text: string): void {
   if (text.length > TEXT_LENGTH_MAX || !isFree(stream)) {
     stream.write(text);
@@ -83,7 +84,7 @@ export function writeWholeText(stream: Duplex, text: string): void {
   if (taken < bytes.length) stream.write(Buffer.from(bytes.subarray(taken)));
 }
 
-/** Bytes that were written to a socket, either way. */
+/** Returns the bytes written to a socket, both directly and through `write`. */
 export function sentBytesOf(socket: PlainSocket): number {
   return socket.bytesWritten + (socket[PASSED_BYTES] ?? 0);
 }
