@@ -1,6 +1,6 @@
 /**
- * Answers from the state as it is: to reads whose index the store has reached, and to those that
- * take what is there.
+ * Serves reads from the current state: linearizable reads whose read index has been applied, and
+ * serializable reads.
  */
 
 import {
@@ -34,38 +34,38 @@ import type { Lessor } from './lessor.ts';
 import type { PendingLeaseChanges } from './pending-lease-changes.ts';
 import type { V2Clock } from './v2-clock.ts';
 
-/** What answering needs of a member. */
+/** What serving reads needs from the member. */
 export type AnswerOptions = {
   readonly store: Store;
   readonly lessor: Lessor;
-  /** Where reads go that take several turns. */
+  /** Schedules reads that take several event-loop iterations. */
   readonly longReads: LongReads;
   readonly memory: MemoryBudget;
   readonly v2Clock: Pick<V2Clock, 'now'>;
-  /** The head of a reply as of now. */
+  /** Returns a reply header for a revision. */
   readonly header: (revision: number) => ReplyHeader;
-  /** Whether what this member holds is known to be wrong. */
+  /** Returns whether this member's data is known to be corrupt. */
   readonly isCorrupt: () => boolean;
-  /** The alarms that are raised, and what this member knows of itself. */
+  /** Returns the raised alarms, including those known only to this member. */
   readonly alarms: () => readonly Alarm[];
-  /** Says who the members are. */
+  /** Responds with the member list. */
   readonly answerMembers: (asker: Asker, id: number) => void;
-  /** Points a client at the leader. */
+  /** Redirects a client to the leader. */
   readonly redirect: (asker: Asker, id: number) => void;
   /**
-   * A read was answered, or refused by what was read; `round` is undefined if it did not wait for
-   * one.
+   * Called when a read has completed, or the store has rejected it. `round` is undefined if the
+   * read needed no ReadIndex round.
    */
   readonly onAnswered: (read: Read, round: Round | undefined, isRefused: boolean) => void;
-  /** Puts a command into the log for a client; returns whether it was taken: refused, if not. */
+  /** Proposes a command for a client. Fails the request and returns false if not accepted. */
   readonly propose: (asker: Asker, id: number, command: InternalCommand) => boolean;
 };
 
-/** Answers a read. @param round that it waited for, if it did */
+/** Serves a read. @param round the ReadIndex round that it waited for, if any */
 export function answerRead(member: AnswerOptions, read: Read, round: Round | undefined): void {
   const { asker, id, request } = read;
   const isOfKeys = request.type !== FrameType.MemberList && request.type !== FrameType.AlarmList;
-  // Nothing is applied any more: of the alarms alone this member knows what is new.
+  // A halted store applies nothing, so only this member's alarms are still up to date.
   const isStale = member.store.isHalted() && request.type !== FrameType.AlarmList;
   if ((isOfKeys || isStale) && member.isCorrupt())
     return asker.refuse(id, ErrorCode.CorruptCluster, undefined);
@@ -113,12 +113,12 @@ export function answerKeepAliveEarly(
   return true;
 }
 
-/** Whether who asks may read that, as things are now. */
+/** Authorizes a read against the current permissions. Returns the error, or 0. */
 function checkRead({ auth }: Store, { asker, request }: Read): ErrorCode | 0 {
   return auth.status().isEnabled ? checkAccess(auth, asker.who, request) : 0;
 }
 
-/** Whether who asks may read all of that, as things are now. */
+/** Authorizes reading all spans against the current permissions. Returns the error, or 0. */
 function checkSpans({ auth }: Store, { who }: Asker, spans: readonly KeySpan[]): ErrorCode | 0 {
   for (const span of spans) {
     const refusal = auth.checkKeys(who, PermissionType.Read, span);
@@ -127,7 +127,7 @@ function checkSpans({ auth }: Store, { who }: Asker, spans: readonly KeySpan[]):
   return 0;
 }
 
-/** A read that takes turns looks again whenever rights have changed. */
+/** Wraps a multi-step read so that it is reauthorized whenever permissions change. */
 function guarded<T extends object>(
   { auth }: Store,
   check: () => ErrorCode | 0,
@@ -146,7 +146,7 @@ function guarded<T extends object>(
   };
 }
 
-/** Answers, or refuses what would rest on damage. */
+/** Runs `answer`, and rejects the request if that encounters store corruption. */
 function orLoss(asker: Asker, id: number, answer: () => void): void {
   try {
     answer();
@@ -156,7 +156,7 @@ function orLoss(asker: Asker, id: number, answer: () => void): void {
   }
 }
 
-/** One key costs so little that it never waits for longer reads. */
+/** Serves a range request. A single-key read is so cheap that it never waits for longer ones. */
 function readRange(
   member: AnswerOptions,
   read: Read,
@@ -165,7 +165,7 @@ function readRange(
 ): void {
   const { longReads, store } = member;
   const { asker, id } = read;
-  /** What is read of it, once that has begun: all of that must stay readable. */
+  /** The spans being read, once the read has begun. All of them must stay readable. */
   let spans: readonly KeySpan[] | undefined;
   const check = (): ErrorCode | 0 =>
     spans === undefined ? checkRead(store, read) : checkSpans(store, asker, spans);
@@ -182,7 +182,7 @@ function readRange(
   else longReads.addLong(asker, id, begin, onEnd);
 }
 
-/** Like a range, a transaction that may be long waits while much is gathered for other reads. */
+/** Serves a read-only transaction. One with a key range waits while other reads buffer a lot. */
 function readTxn(
   member: AnswerOptions,
   read: Read,
@@ -215,7 +215,7 @@ function reject({ memory }: AnswerOptions, asker: Asker, id: number, code: Error
   asker.refuse(id, code, `${what}, ${why}; set a limit to read in pages${orMore}`);
 }
 
-/** What concerns the time of a lease. */
+/** Serves a lease keep-alive or time-to-live request. */
 function answerLease(
   member: AnswerOptions,
   asker: Asker,
@@ -232,7 +232,7 @@ function answerLease(
   }
 }
 
-/** Names all leases that this member knows of, by id. */
+/** Responds with the ids of all leases in the local store, sorted. */
 export function answerLeaseList(member: AnswerOptions, asker: Asker, id: number): void {
   if (member.isCorrupt()) return asker.refuse(id, ErrorCode.CorruptCluster, undefined);
   orLoss(asker, id, () => {
@@ -244,7 +244,7 @@ export function answerLeaseList(member: AnswerOptions, asker: Asker, id: number)
   });
 }
 
-/** Hashes the history of keys, and answers when that is done. @param onHashed told before that */
+/** Hashes the key-value history, then responds. @param onHashed called before the response */
 export function answerHash(
   { store, longReads, header }: AnswerOptions,
   asker: Asker,
@@ -330,8 +330,8 @@ function answerTxn(
 }
 
 /**
- * Renews a lease. If the log says that less is left than the client will hear, that is cleared
- * first, and the entry that does it answers.
+ * Renews a lease. If the log has a checkpoint with less time than the client will be promised,
+ * proposes clearing it first. The response is then sent when that entry is applied.
  */
 function answerKeepAlive(member: AnswerOptions, asker: Asker, id: number, lease: bigint): void {
   const { lessor, store } = member;

@@ -1,14 +1,14 @@
 /**
- * Committed entries on their way into the store, and their answers on the way back.
+ * Applies committed entries to the store and responds to the clients that proposed them.
  *
- * Applied in log order, a slice a turn, so that a long backlog delays no heartbeat. An entry that
- * was proposed here answers its client; a refusal by the store is a result like any other, the same
- * on every member.
+ * Entries are applied in log order, one slice per event-loop iteration, so that a long backlog does
+ * not delay heartbeats. An entry proposed on this member produces a response. A rejection by the
+ * store is a result like any other, and is the same on every member.
  *
- * While a large deletion is under way, an entry that would write its keys waits, and all behind it.
+ * During a large deletion, an entry that would write its keys waits, as do all later entries.
  * A transaction over many keys is first prepared in steps, and later entries wait for that too.
  *
- * Invariant: the store's applied index ascends by one; entries it has already are skipped.
+ * Invariant: the store's applied index ascends by one. Entries already applied are skipped.
  */
 
 import {
@@ -48,59 +48,59 @@ import type { Asker } from '../requests/asker.ts';
 import type { Proposal, Proposals } from '../requests/proposals.ts';
 import type { Lessor } from './lessor.ts';
 
-/** What a member lends its applier. */
+/** What an Applier needs from its member. */
 export type ApplierOptions = {
   readonly store: Store;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly proposals: Proposals;
-  /** Told of what concerns the time of leases and sessions. */
+  /** Notified of changes to leases and sessions. */
   readonly lessor: Lessor;
   readonly metrics: NodeMetrics;
-  /** Milliseconds from which on an entry counts as slow. */
+  /** Threshold in milliseconds for counting an apply as slow. */
   readonly slowApplyMs: number;
-  /** The head of a reply as of now. */
+  /** Returns a reply header for a revision. */
   readonly header: (revision: number) => ReplyHeader;
-  /** Who belonged to the cluster when the entry was the last of the log. */
+  /** Returns the configuration in effect at a log index. */
   readonly configurationAt: (index: LogIndex) => Configuration;
-  /** A check was applied: to begin from the state as it is. */
+  /** Called when a HashCheck entry is applied. The hash must start from the current state. */
   readonly onHashCheck: (index: LogIndex) => void;
-  /** A configuration was applied. */
+  /** Called when a configuration entry is applied. */
   readonly onConfiguration: (entry: Entry, configuration: Configuration) => void;
-  /** A proposal was answered, or refused by the store. */
+  /** Called when a proposal has received its response or the store's rejection. */
   readonly onAnswered: (proposal: Proposal, nowMs: number, isRefused: boolean) => void;
-  /** A proposal that never took effect (its entry was overwritten), or that another must answer. */
+  /** Called for a proposal whose entry was overwritten, or that another leader must serve. */
   readonly onLost: (proposal: Proposal) => void;
 };
 
-/** A compaction that is answered once its data is gone. */
+/** A compaction request that waits until the compacted data is physically removed. */
 type PhysicalCompaction = {
   readonly revision: number;
   readonly proposal: Proposal;
   readonly result: WriteResult;
 };
 
-/** A write that is answered once the deletion it began has ended, or that of an earlier sending. */
+/** A write that waits for the deletion begun by it, or by an earlier attempt of the same write. */
 type WaitingDeletion = {
-  /** The revision that the deletion made. */
+  /** The revision of the deletion. */
   readonly revision: number;
   readonly proposal: Proposal;
 };
 
-/** A transaction that is answered once its deletions have ended. */
+/** A transaction whose response waits until its deletions have finished. */
 type WaitingTxn = { readonly proposal: Proposal; readonly result: WriteResult };
 
-/** The committed entries of a member that wait to be applied. */
+/** Queues and applies a member's committed entries. */
 export class Applier {
   readonly #options: ApplierOptions;
   readonly #waiting = new Ring<Entry>();
   #compactions: PhysicalCompaction[] = [];
   #deletions: WaitingDeletion[] = [];
   #txns: WaitingTxn[] = [];
-  /** The next entry waits for a deletion under way. */
+  /** The next entry is waiting for a deletion in progress. */
   #isHeldUp = false;
   /** The decoded command of the next entry, while that is held up or being prepared. */
   #nextCommand: LoggedCommand | undefined = undefined;
-  /** What the last entry was, if it was a write, and whether the store refused it. */
+  /** The type of the last entry if it was a write, and whether the store rejected it. */
   #appliedType: FrameType | undefined = undefined;
   #isRefused = false;
 
@@ -108,7 +108,7 @@ export class Applier {
     this.#options = options;
   }
 
-  /** Entries that wait. */
+  /** The number of entries waiting to be applied. */
   get backlog(): number {
     return this.#waiting.count;
   }
@@ -120,14 +120,14 @@ export class Applier {
     return this.#waiting.at(index - first.index);
   }
 
-  /** Takes committed entries, in log order. */
+  /** Queues committed entries, in log order. */
   add(entries: readonly Entry[]): void {
     for (let slot = 0; slot < entries.length; slot += 1) this.#waiting.push(entries[slot]!);
   }
 
   /**
-   * Applies a slice: by count, and by time, since one entry may end hundreds of leases. Stops while
-   * the store's flush lags too far behind.
+   * Applies one slice of entries. The slice is limited by count and also by time, because one entry
+   * may expire hundreds of leases. Pauses while the store has too much unflushed data.
    */
   run(): void {
     if (this.#waiting.count === 0) return;
@@ -174,7 +174,7 @@ export class Applier {
     }
   }
 
-  /** Counts the time of the last entry, if it was a write. */
+  /** Records the apply time of the last entry, if it was a write. */
   #measure(tookMs: number): void {
     if (this.#appliedType === undefined) return;
     const { applies } = this.#options.metrics;
@@ -182,14 +182,14 @@ export class Applier {
     if (this.#isRefused) applies.refused(this.#appliedType, tookMs / 1_000);
   }
 
-  /** Whether `run` could go on now. */
+  /** Whether `run` could make progress now. */
   get canRun(): boolean {
     const { store } = this.#options;
     if (this.#waiting.count === 0 || this.#isHeldUp || store.isHalted()) return false;
     return store.unflushedBytes() < UNFLUSHED_BYTES_MAX;
   }
 
-  /** A snapshot took the place of what waited. */
+  /** Discards the queued entries, because a snapshot replaces them. */
   clear(): void {
     this.#waiting.clear();
     this.#nextCommand = undefined;
@@ -197,8 +197,9 @@ export class Applier {
   }
 
   /**
-   * The snapshot is in place. What came of the writes in it, and of deletions that ended elsewhere,
-   * nobody can tell here: to send whoever waits to the leader would say that they had no effect.
+   * Resolves the waiting requests after a snapshot is installed. The outcome of writes that it
+   * covers, and of deletions that finished elsewhere, is unknown here. Those requests fail with
+   * LeaderChanged, because a redirect would tell the client that they had no effect.
    */
   replaced(): void {
     const { store, proposals, metrics } = this.#options;
@@ -215,7 +216,7 @@ export class Applier {
     this.#answerCompactions();
   }
 
-  /** Goes on with a deletion under way; answers those who waited for it. Whether more is left. */
+  /** Does one deletion step and responds to requests it completes. Returns whether more remains. */
   deleteStep(): boolean {
     const { store, clock, onAnswered } = this.#options;
     const { deletions } = store;
@@ -232,8 +233,8 @@ export class Applier {
   }
 
   /**
-   * Removes some of what is compacted; answers those who waited for it. Returns whether more is
-   * left.
+   * Does one step of physical compaction and responds to the requests that it completes. Returns
+   * whether more remains.
    */
   compactStep(): boolean {
     const hasMore = this.#options.store.compactStep();
@@ -270,7 +271,7 @@ export class Applier {
     return this.#nextCommand ?? proposals.commandOf(index, term) ?? decodeCommand(data);
   }
 
-  /** Returns the proposal that the entry was, if that is answered. */
+  /** Applies one entry. Returns its proposal if that has received its response. */
   #apply(entry: Entry, command: LoggedCommand | undefined): Proposal | undefined {
     const { store, proposals, onLost, configurationAt, onConfiguration, metrics } = this.#options;
     const { index, term } = entry;
@@ -304,7 +305,7 @@ export class Applier {
     return isAnswered ? proposal : undefined;
   }
 
-  /** Damage ends it in its midst: nobody knows then what becomes of it elsewhere. */
+  /** Applies a command. Corruption aborts it midway, with an unknown outcome on other members. */
   #carryOut(command: LoggedCommand, proposal: Proposal | undefined): ApplyResult {
     try {
       return applyCommand(this.#options.store, command);
@@ -316,7 +317,7 @@ export class Applier {
     }
   }
 
-  /** Refusals too: a write of a session may be refused the second time only. */
+  /** Notifies the lessor, even of rejections: a session write may be rejected only on its retry. */
   #tellLessor(logged: LoggedCommand, result: ApplyResult): void {
     const { lessor } = this.#options;
     const command = writeOf(logged);
@@ -332,7 +333,7 @@ export class Applier {
     }
   }
 
-  /** Answers, unless the answer has to wait; returns whether it did. */
+  /** Responds to a proposal, unless the response has to wait. Returns whether it responded. */
   #settle(proposal: Proposal, result: ApplyResult): boolean {
     const { asker, id, command: logged } = proposal;
     const command = writeOf(logged);
@@ -372,7 +373,7 @@ export class Applier {
     else asker.answer(id, reply);
   }
 
-  /** Who may not read is not told what was there before his write. */
+  /** Removes the previous value from a v2 result if the user may not read the key. */
   #tellable({ who }: Asker, { revision, v2 }: V2Result): V2Result {
     const { auth } = this.#options.store;
     if (!auth.status().isEnabled) return { revision, v2 };
@@ -385,8 +386,8 @@ export class Applier {
   }
 
   /**
-   * A checkpoint that somebody waits for is a renewal that clears one. Time is counted by who
-   * proposed it, or by the leader after.
+   * Responds to a keep-alive whose entry cleared a lease checkpoint. Only the leader that proposed
+   * it may renew the lease; if the term has changed, the client is redirected.
    */
   #answerKeepAlive(proposal: Proposal, lease: bigint, head: ReplyHeader): void {
     const { lessor, onLost } = this.#options;

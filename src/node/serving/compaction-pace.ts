@@ -1,34 +1,34 @@
 /**
  * Spreads a compaction over time while keys are written, as PostgreSQL does with a checkpoint.
  *
- * A step is cheap for the node's thread, but changes pages all over the store's file. Steps in
- * quick succession make flushes several times as large as writes do, and the log's syncs wait
- * behind them for the disk: on all members at once, so that no majority is spared.
+ * A step is cheap for the node's thread, but dirties pages all over the store's file. Steps in
+ * quick succession make flushes several times larger than writes alone do, and WAL syncs queue
+ * behind those flushes. That happens on all members at once, so every majority is affected.
  *
- * Invariant: a sweep may go through history faster than it is made, so it never falls behind for
- * its pace, nor is it held back for longer than SPREAD_MS_MAX.
+ * Invariant: compaction may remove history faster than writes create it, so pacing never makes it
+ * fall behind. Pacing never delays it for longer than SPREAD_MS_MAX.
  */
 
 import type { Store } from '../../kvstore/store.ts';
 
-/** Revisions that are swept for each that is made. */
+/** Revisions compacted per new revision. */
 const SWEPT_PER_MADE = 1.25;
 
-/** Milliseconds over which a compaction is spread when few are made. */
+/** Milliseconds over which a compaction is spread when there are few writes. */
 const SPREAD_MS_MAX = 60_000;
 
-/** Milliseconds without a new revision after which nothing is held back: longer than a stall. */
+/** Milliseconds without a new revision after which pacing stops. Longer than a stall. */
 const QUIET_MS = 250;
 
-/** What a pace looks at. */
+/** The part of the store that pacing reads. */
 type PacedStore = Pick<Store, 'revision' | 'compactRevision' | 'compactedPhysically'>;
 
-/** Says whether the compaction of a store may go on. */
+/** Decides when a store's compaction may take its next step. */
 export class CompactionPace {
   readonly #store: PacedStore;
-  /** How things stood when the compaction was first seen. */
+  /** The state when the current compaction was first seen. */
   #began = { target: Number.NaN, swept: 0, revision: 0, atMs: 0 };
-  /** The store's revision as it was last seen to change, and when. */
+  /** The last revision seen, and when it changed. */
   #revision = 0;
   #writtenMs = Number.NEGATIVE_INFINITY;
 
@@ -36,7 +36,7 @@ export class CompactionPace {
     this.#store = store;
   }
 
-  /** Whether the next step is due. To be asked again and again while there is something left. */
+  /** Returns whether the next step is due. Poll it for as long as work remains. */
   isDue(nowMs: number): boolean {
     const revision = this.#store.revision();
     const target = this.#store.compactRevision();

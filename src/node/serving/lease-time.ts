@@ -1,44 +1,44 @@
 /**
- * The time of one lease or session, as a leader counts it, in monotonic milliseconds.
+ * The deadline of one lease or session, as the leader tracks it, in monotonic milliseconds.
  *
- * Invariant: a timer never rings after the deadline, nor after the next checkpoint.
+ * Invariant: the timer is never set later than the deadline or the next checkpoint.
  */
 
 import { LEASE_CHECKPOINT_SECONDS, type Lease, type Session } from '../../../include/kvstore.ts';
 import type { LogIndex } from '../../../include/node.ts';
 import { type HeapTimer, NO_SLOT } from './timer-heap.ts';
 
-/** A lease's time. */
+/** The timer state of a lease. */
 export type LeaseTime = HeapTimer & {
   readonly kind: 'lease';
   readonly id: bigint;
   readonly grantIndex: LogIndex;
   readonly ttlSeconds: number;
   deadlineMs: number;
-  /** When what is left is to be told to the others; infinite when it is too little for that. */
+  /** When the remaining TTL is next checkpointed. Infinite if too little remains for that. */
   checkpointMs: number;
-  /** The log says, or may come to say, that less than the full time is left. */
+  /** The log has, or may come to have, a checkpoint with less than the full TTL. */
   isCheckpointed: boolean;
-  /** Its end is proposed. */
+  /** The lease's expiry has been proposed. */
   isExpiring: boolean;
 };
 
-/** A session's time. */
+/** The timer state of a session. */
 export type SessionTime = HeapTimer & {
   readonly kind: 'session';
   readonly id: number;
   readonly ttlSeconds: number;
   deadlineMs: number;
-  /** The last use when the deadline was set. */
+  /** The index of the session's last use, as of when the deadline was set. */
   lastIndex: LogIndex;
-  /** Its end is proposed. */
+  /** The session's expiry has been proposed. */
   isExpiring: boolean;
 };
 
-/** Either. */
+/** The timer state of a lease or a session. */
 export type Times = LeaseTime | SessionTime;
 
-/** Starts to count a lease: its full time, or what the last checkpoint left. */
+/** Returns a lease's initial timer state: its full TTL, or what its last checkpoint left. */
 export function startLease(lease: Lease, nowMs: number): LeaseTime {
   const { id, grantIndex, ttlSeconds, remainingSeconds } = lease;
   const isCheckpointed = remainingSeconds > 0;
@@ -59,7 +59,7 @@ export function startLease(lease: Lease, nowMs: number): LeaseTime {
   };
 }
 
-/** Starts to count a session. */
+/** Returns a session's initial timer state. */
 export function startSession(
   { session: id, ttlSeconds, lastIndex }: Session,
   nowMs: number,
@@ -78,15 +78,15 @@ export function startSession(
 }
 
 /**
- * When what is left of a lease is told next. Short leases are not worth it: a new leader gives them
- * their full time.
+ * Returns the time of a lease's next checkpoint. Short leases are not worth checkpointing, so a new
+ * leader gives them their full TTL.
  */
 export function checkpointAfter(nowMs: number, leftSeconds: number): number {
   if (leftSeconds <= LEASE_CHECKPOINT_SECONDS) return Number.POSITIVE_INFINITY;
   return nowMs + LEASE_CHECKPOINT_SECONDS * 1_000;
 }
 
-/** When the timer must ring at the latest. */
+/** Returns the latest time at which the timer may fire. */
 export function nextRing(time: Times): number {
   return time.kind === 'lease' ? Math.min(time.deadlineMs, time.checkpointMs) : time.deadlineMs;
 }

@@ -1,25 +1,26 @@
 /**
- * The time of leases and sessions, counted by the leader alone (etcd's lessor).
+ * Tracks the deadlines of leases and sessions, on the leader only (like etcd's lessor).
  *
- * The store knows what was granted; this knows since when. A leader proposes what has run out
- * (Expire), so that it ends at the same place of the log on every member, and now and then what is
- * left of long leases (LeaseCheckpoint), so that the next leader need not start them anew.
+ * The store holds the granted TTLs and the lessor holds the deadlines. The leader proposes expiries
+ * (Expire), so that a lease ends at the same log index on every member. It periodically proposes
+ * the remaining TTL of long leases (LeaseCheckpoint), so that the next leader need not restart
+ * them.
  *
- *   follow(term) --load--> counting --tick: run out--> expiring --applied: settle--> gone
+ *   follow(term) --load--> counting --tick: expired--> expiring --applied: settle--> gone
  *                             ^  '--renew--'              |
  *                             '------- still there -------'
  *
- * A new leader loads a slice a tick, and whatever it is asked about at once: time starts with that,
- * so a lease may live a second longer for it.
+ * A new leader loads one slice per tick, and loads a requested lease immediately. The TTL starts at
+ * loading, so a lease may live about a second longer.
  *
- * Invariants: only the leader of a term counts, and it starts every time anew at the beginning of
- * its term, so a lease ends late, never early; a timer never rings after its lease's deadline. A
- * renewal only moves the deadline: the timer rings in vain and is set again, so that a keep-alive
- * costs a look-up. A session's use is not even noted: when its timer rings, the store says whether
- * it was used, and its full time starts then.
+ * Invariants: only the leader of a term tracks deadlines, and it restarts them all when its term
+ * begins, so a lease may expire late but never early. A timer is never set later than its lease's
+ * deadline. A renewal only moves the deadline; the timer fires early and is reset, so a keep-alive
+ * costs one lookup. Session use is not tracked here at all: when the timer fires, the store shows
+ * whether the session was used, and if so its full TTL restarts.
  *
- * Limits: one Expire a tick, with DELETE_AT_ONCE_KEYS_MAX keys in all. EXPIRE_BATCH_MAX are
- * proposed and not yet applied: each write of a client waits behind them.
+ * Limits: one Expire per tick, with at most DELETE_AT_ONCE_KEYS_MAX keys in total. At most
+ * EXPIRE_BATCH_MAX expiries are proposed and unapplied, because client writes queue behind them.
  */
 
 import {
@@ -47,16 +48,16 @@ import {
 } from './lease-time.ts';
 import { TimerHeap } from './timer-heap.ts';
 
-/** What a lessor follows while its member does not lead. */
+/** The lessor's term while its member is not the leader. */
 export const NO_TERM: Term = 0;
 
-/** Leases and sessions that a new leader starts to count in one tick: a millisecond or two. */
+/** Leases and sessions that a new leader loads per tick, which takes a millisecond or two. */
 const LOAD_SLICE = 1_000;
 
-/** Milliseconds until a proposal that was not taken is tried again. */
+/** Milliseconds before a rejected proposal is retried. */
 const PROPOSE_AGAIN_MS = 100;
 
-/** What a member lends its lessor. */
+/** What a Lessor needs from its member. */
 export type LessorOptions = {
   readonly store: Pick<
     Store,
@@ -64,19 +65,19 @@ export type LessorOptions = {
   >;
   /** Stands still while the leader is stalled (lease-clock.ts). */
   readonly clock: Pick<Clock, 'nowMs'>;
-  /** Puts a command into the log; returns whether it was taken. */
+  /** Proposes a command and returns whether it was accepted. */
   readonly propose: (command: InternalCommand) => boolean;
 };
 
-/** What a new leader has not come across yet. */
+/** The leases and sessions that a new leader has not loaded yet. */
 type Unloaded = {
-  /** The next lease, by the order of the store. */
+  /** The id of the next lease, in store order. */
   nextLease: bigint;
   areLeasesLeft: boolean;
   readonly sessions: number[];
 };
 
-/** What one tick has to propose. */
+/** The expiries and checkpoints that one tick must propose. */
 type Due = {
   readonly expired: Times[];
   readonly checkpointed: LeaseTime[];
@@ -96,20 +97,17 @@ export class Lessor {
     this.#options = options;
   }
 
-  /** The term in which this member leads and counts; NO_TERM when it does not. */
+  /** The term in which this member is the leader and tracks deadlines, or NO_TERM. */
   get term(): Term {
     return this.#term;
   }
 
-  /** Leases and sessions whose time is counted; a new leader comes across them tick by tick. */
+  /** The number of tracked leases and sessions. On a new leader it grows as they are loaded. */
   get count(): number {
     return this.#leases.size + this.#sessions.size;
   }
 
-  /**
-   * Says in which term this member leads; NO_TERM when it does not. In a new term everything is
-   * counted from its start.
-   */
+  /** Sets the term in which this member leads, or NO_TERM. A new term restarts all deadlines. */
   follow(term: Term): void {
     if (term === this.#term) return;
     this.#term = term;
@@ -125,7 +123,7 @@ export class Lessor {
     this.#load(this.#unloaded);
   }
 
-  /** The ticks until something runs out, or is to be loaded. */
+  /** Returns the ticks until a timer fires or more must be loaded. */
   ticksToDue(): number {
     if (this.#unloaded !== undefined) return 1;
     const earliest = this.#timers.peek();
@@ -134,7 +132,7 @@ export class Lessor {
     return Math.max(1, Math.ceil(leftMs / TICK_MS));
   }
 
-  /** Proposes what has run out. */
+  /** Proposes the expiries and checkpoints that are due. */
   tick(): void {
     if (this.#unloaded !== undefined) this.#load(this.#unloaded);
     const nowMs = this.#options.clock.nowMs();
@@ -145,7 +143,7 @@ export class Lessor {
     if (due.checkpointed.length > 0) this.#proposeCheckpoint(due.checkpointed, nowMs);
   }
 
-  /** A grant or a revocation of the lease was applied, maybe not for the first time. */
+  /** Handles an applied grant or revocation of a lease. Idempotent. */
   leaseChanged(id: bigint): void {
     if (this.#term === NO_TERM) return;
     const lease = this.#options.store.lease(id);
@@ -157,14 +155,14 @@ export class Lessor {
     if (lease !== undefined) this.#countLease(lease);
   }
 
-  /** An opening of the session was applied, maybe not for the first time. */
+  /** Handles an applied SessionOpen. Idempotent. */
   sessionOpened(id: number): void {
     if (this.#term === NO_TERM || this.#sessions.has(id)) return;
     const session = this.#options.store.session(id);
     if (session !== undefined) this.#countSession(session);
   }
 
-  /** An expiry was applied: whatever it names and is still there counts on. */
+  /** Handles an applied Expire. The leases and sessions that survived it remain tracked. */
   settle(request: ExpireRequest): void {
     if (this.#term === NO_TERM) return;
     const { store, clock } = this.#options;
@@ -179,11 +177,11 @@ export class Lessor {
   }
 
   /**
-   * Gives a lease its full time again. The caller knows that this member still leads and that
-   * no committed, unapplied entry changes the lease; it clears the checkpoint first (see
+   * Restores a lease's full TTL. The caller must know that this member is still the leader and that
+   * no committed, unapplied entry changes the lease. It must clear any checkpoint first (see
    * `isCheckpointed`).
    *
-   * @returns its seconds; 0 when it is gone, or its end is in the log already
+   * @returns the TTL in seconds, or 0 if the lease is gone or its expiry has been proposed
    */
   renew(id: bigint): number {
     const lease = this.#find(id);
@@ -191,46 +189,46 @@ export class Lessor {
     const nowMs = this.#options.clock.nowMs();
     lease.deadlineMs = nowMs + lease.ttlSeconds * 1_000;
     lease.checkpointMs = checkpointAfter(nowMs, lease.ttlSeconds);
-    // The timer may stay: it rings at the old deadline or checkpoint, neither of which is later.
+    // The timer needs no reset: it fires at the old deadline or checkpoint, and neither is later.
     return lease.ttlSeconds;
   }
 
   /**
-   * Whether a renewal must first be told to the others: they would give the lease less than a
-   * client is told here.
+   * Returns whether a renewal must first clear a checkpoint through the log. Otherwise a new leader
+   * would give the lease less time than the client was promised.
    */
   isCheckpointed(id: bigint): boolean {
     const lease = this.#find(id);
     return lease?.isCheckpointed === true && !lease.isExpiring;
   }
 
-  /** Whether `renew` would succeed without an entry in the log. */
+  /** Returns whether `renew` would succeed without a log entry. */
   isRenewable(id: bigint): boolean {
     const lease = this.#find(id);
     return lease !== undefined && !lease.isExpiring && !lease.isCheckpointed;
   }
 
-  /** The clearing of a lease's checkpoint was proposed: none may follow it until it is applied. */
+  /** Postpones the next checkpoint, which must not follow a proposed but unapplied clearing. */
   clearing(id: bigint): void {
     const lease = this.#leases.get(id);
     assert(lease !== undefined, 'a checkpoint that is cleared is known', id);
     lease.checkpointMs = checkpointAfter(this.#options.clock.nowMs(), lease.ttlSeconds);
   }
 
-  /** It was applied. */
+  /** Records that the entry clearing a lease's checkpoint was applied. */
   cleared(id: bigint): void {
     const lease = this.#leases.get(id);
     if (lease !== undefined) lease.isCheckpointed = false;
   }
 
-  /** Whole seconds left of a lease; -1 when there is none. */
+  /** Returns a lease's remaining TTL in whole seconds, or -1 if it does not exist. */
   secondsLeft(id: bigint): number {
     const lease = this.#find(id);
     if (lease === undefined) return -1;
     return Math.max(0, Math.floor((lease.deadlineMs - this.#options.clock.nowMs()) / 1_000));
   }
 
-  /** A lease; one that is not loaded yet is counted from now on. */
+  /** Returns a lease's timer state, loading the lease now if necessary. */
   #find(id: bigint): LeaseTime | undefined {
     const known = this.#leases.get(id);
     if (known !== undefined || this.#unloaded === undefined) return known;
@@ -238,7 +236,7 @@ export class Lessor {
     return lease === undefined ? undefined : this.#countLease(lease);
   }
 
-  /** Starts to count some of what a new leader finds. */
+  /** Loads the next slice of sessions and leases on a new leader. */
   #load(unloaded: Unloaded): void {
     const { store } = this.#options;
     let left = LOAD_SLICE;
@@ -284,7 +282,7 @@ export class Lessor {
     else this.#sessions.delete(time.id);
   }
 
-  /** A session was used: its time starts anew. */
+  /** Restarts the TTL of a session that was used. */
   #restart(time: SessionTime, session: Session, nowMs: number): void {
     if (time.isExpiring) this.#expiringCount -= 1;
     time.isExpiring = false;
@@ -299,7 +297,7 @@ export class Lessor {
     this.#timers.add(time);
   }
 
-  /** Takes the timers that ring out of the heap; those that ring in vain are set again. */
+  /** Removes the due timers from the heap, and resets those that fired early. */
   #takeDue(nowMs: number): Due {
     const due: Due = { expired: [], checkpointed: [] };
     const room = EXPIRE_BATCH_MAX - this.#expiringCount;
@@ -312,7 +310,7 @@ export class Lessor {
         if (due.expired.length >= room) break;
         if (time.kind === 'lease')
           keysLeft -= this.#options.store.countLeaseKeys(time.id, keysLeft + 1);
-        // One of many keys goes alone: it is deleted step by step.
+        // A lease with many keys expires in an entry of its own, and is deleted in steps.
         if (keysLeft < 0 && due.expired.length > 0) break;
         due.expired.push(time);
         this.#timers.remove(time);
@@ -326,7 +324,7 @@ export class Lessor {
     return due;
   }
 
-  /** Whether a session goes on, or has ended otherwise: there is nothing to propose. */
+  /** Handles a session that was used or has ended. Returns true if it needs no expiry. */
   #isSettled(time: SessionTime, nowMs: number): boolean {
     const session = this.#options.store.session(time.id);
     if (session === undefined) {

@@ -10,10 +10,10 @@ import { FrameType } from '../../../include/rpc.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
 import { writeOf } from '../applying/write-of.ts';
 
-/** Most entries that one call of `scan` decodes: a millisecond or two. */
+/** Maximum entries that one call of `scan` decodes, which takes a millisecond or two. */
 const SCAN_ENTRIES_MAX = 1_000;
 
-/** What is known about the backlog of one member. */
+/** The lease changes found in one member's apply backlog. */
 export class PendingLeaseChanges {
   /** The last entry that changes each lease, in ascending order of index. */
   readonly #changes: Map<bigint, LogIndex> = new Map();
@@ -48,13 +48,13 @@ export class PendingLeaseChanges {
     return true;
   }
 
-  /** Whether a scanned entry changes the lease. */
+  /** Returns whether a scanned entry changes the lease. */
   has(id: bigint): boolean {
     return this.#changes.has(id);
   }
 }
 
-/** A grant is not among them: it fails if its lease exists. */
+/** Returns the leases that an entry changes. A grant changes none: it fails if the lease exists. */
 function leasesChangedBy({ type, data }: Entry): readonly { readonly id: bigint }[] {
   if (type !== EntryType.Command) return [];
   const command = writeOf(decodeCommand(data));

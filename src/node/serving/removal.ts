@@ -1,10 +1,10 @@
 /**
- * Removes what is deleted or compacted beside what the member serves, throttled, step by step, each
- * in a turn of the event loop of its own, as long as there is something.
+ * Physically removes deleted and compacted data in the background. The work is throttled and runs
+ * in steps, each in its own event-loop iteration, until none is left.
  *
- *   step --> more to delete: rest, next step
- *        --> more to compact: is it ahead of its pace? a later pump goes on
- *                             is it in memory? rest, next step
+ *   step --> more to delete: pause, next step
+ *        --> more to compact: ahead of its pace? a later pump continues
+ *                             pages in memory? pause, next step
  *                             else read ahead in another thread, then the next step
  */
 
@@ -16,35 +16,35 @@ import { CompactionPace } from './compaction-pace.ts';
 import type { Throttle } from './throttle.ts';
 
 /**
- * Milliseconds of rest for each that a step took, while others are served. Writes may wait for a
- * deletion; for a compaction none does, and all members make it at once.
+ * Milliseconds of pause per millisecond of work while the member is busy. Writes may be waiting for
+ * a deletion. None waits for a compaction, and all members compact at the same time.
  */
 const REST_FACTORS = { deletion: 1, compaction: 3 } as const;
 
-/** What a member lends. */
+/** What a Removal needs from its member. */
 export type RemovalOptions = {
   readonly store: Store;
   readonly clock: Clock;
   readonly throttle: Throttle;
   readonly metrics: NodeMetrics;
-  /** Whether the store may be used now. */
+  /** Returns whether the store may be used now. */
   readonly isOpen: () => boolean;
-  /** Goes on with a deletion; returns whether more is left. */
+  /** Does one deletion step and returns whether more remains. */
   readonly deleteStep: () => boolean;
-  /** Goes on with a compaction; returns whether more is left. */
+  /** Does one compaction step and returns whether more remains. */
   readonly compactStep: () => boolean;
-  /** A step was taken. */
+  /** Called after each step. */
   readonly onStep: () => void;
   readonly onFatal: (cause: unknown) => void;
 };
 
-/** The removal of one member. */
+/** Runs the background removal of one member. */
 export class Removal {
   readonly #options: RemovalOptions;
   readonly #pace: CompactionPace;
   #isStepDue = false;
   #isReadingAhead = false;
-  /** What the last step took. */
+  /** The duration of the last step. */
   #tookMs = 0;
 
   constructor(options: RemovalOptions) {
@@ -53,8 +53,8 @@ export class Removal {
   }
 
   /**
-   * Sees to it that there will be a step, if there is something to remove. Call it in each pump:
-   * removing must not outrun the flush that applying waits for, and goes on behind it.
+   * Schedules a step if there is anything to remove. Call it in every pump: removal pauses so as
+   * not to outrun the flush that apply waits for, and resumes after that flush.
    */
   run(): void {
     const { store, clock, throttle, isOpen, deleteStep, onStep } = this.#options;

@@ -1,8 +1,8 @@
 /**
- * What a member does with its store: applies what is committed, answers the reads that waited for
- * it, tells the watches, counts the time of leases, removes what is compacted, flushes.
+ * Drives a member's store: applies committed entries, serves the reads that waited for them,
+ * notifies watches, expires leases, removes compacted data and flushes.
  *
- * Called in each pump while the store may be used; never while a snapshot is being installed.
+ * Runs in every pump (pass of the member loop), except while a snapshot is being installed.
  */
 
 import { type Alarm, type AuthStatus, StoreDamage } from '../../../include/kvstore.ts';
@@ -58,7 +58,7 @@ import { Throttle } from './throttle.ts';
 import { V2Clock } from './v2-clock.ts';
 import { V2Expiry } from './v2-expiry.ts';
 
-/** What a member lends. */
+/** What Serving needs from its member. */
 export type ServingOptions = {
   readonly raft: core.Raft;
   readonly store: Store;
@@ -67,15 +67,15 @@ export type ServingOptions = {
   readonly reads: Reads;
   readonly metrics: NodeMetrics;
   readonly times: RequestTimes;
-  /** Whether the store may be used now. */
+  /** Returns whether the store may be used now. */
   readonly isOpen: () => boolean;
-  /** The head of a reply as of now. */
+  /** Returns a reply header for a revision. */
   readonly header: (revision: number) => ReplyHeader;
-  /** Points a client at the leader. */
+  /** Redirects a client to the leader. */
   readonly redirect: (asker: Asker, id: number) => void;
   readonly proposer: Proposer;
   readonly transport: Transport;
-  /** What this member speaks. */
+  /** This member's protocol version. */
   readonly protocolVersion: number;
   readonly upkeep: Upkeep;
   readonly limits: Pick<Limits, 'slowApplyMs' | 'memoryBytes'>;
@@ -83,18 +83,18 @@ export type ServingOptions = {
   /** Whether a write has failed for lack of space and is being retried. */
   readonly isDiskFull: () => boolean;
   readonly log: Log;
-  /** A configuration was applied. */
+  /** Called when a configuration entry is applied. */
   readonly onConfiguration: (entry: Entry, configuration: Configuration) => void;
-  /** Says who the members are. */
+  /** Responds with the member list. */
   readonly answerMembers: (asker: Asker, id: number) => void;
-  /** Raised when the state is another one. */
+  /** Signals state changes to threads that cache responses. */
   readonly mark: StateMark;
-  /** Asks for another pump. */
+  /** Schedules another pass of the member loop. */
   readonly schedulePump: () => void;
   readonly onFatal: (cause: unknown) => void;
 };
 
-/** Watches that one turn looks at when rights have changed. */
+/** Watches reauthorized per event-loop iteration after a permission change. */
 const LOOKS_MAX = 1_000;
 
 /**
@@ -103,7 +103,7 @@ const LOOKS_MAX = 1_000;
  */
 const KEEP_ALIVE_WAIT_MS = 50;
 
-/** The store of a member at work. */
+/** Drives the store of one member. */
 export class Serving {
   readonly #options: ServingOptions;
   readonly #lessor: Lessor;
@@ -112,24 +112,24 @@ export class Serving {
   readonly #applier: Applier;
   readonly #answers: AnswerOptions;
   readonly #upkeep: MemberUpkeep;
-  /** What time it is for the tree of v2. */
+  /** The clock of the v2 keyspace. */
   readonly v2Clock: V2Clock;
   readonly #v2Expiry: V2Expiry;
-  /** What the members speak. */
+  /** The members' protocol versions. */
   readonly versions: Versions;
   readonly #longReads: LongReads;
-  /** The state on its way out. */
+  /** Outgoing snapshots and backups. */
   readonly snapshots: SnapshotExports;
-  /** Reads of a round that is being answered. */
+  /** The completed reads of the round that is being served. */
   readonly #answered: Read[] = [];
   #isAnsweringRound = false;
   #rights: AuthStatus | undefined;
-  /** Begin to look, when users, roles or whether they count have changed, at who may still what. */
+  /** Each starts a stepwise reauthorization when users, roles or the auth setting change. */
   readonly rightsFollowers: Set<() => Iterator<void>> = new Set();
-  /** What they have left to look at. */
+  /** The remaining steps of the reauthorization in progress. */
   #looks: Iterator<void> | undefined;
   #readsCount = 0;
-  /** What the mark was raised for at last. */
+  /** The state at the last `mark.raise()`. */
   #marked = { index: 0, term: NO_TERM, isCorrupt: false };
   readonly #removal: Removal;
 
@@ -193,24 +193,24 @@ export class Serving {
     return this.#applier.backlog;
   }
 
-  /** Takes committed entries, in log order. */
+  /** Queues committed entries, in log order. */
   add(entries: readonly Entry[]): void {
     this.#applier.add(entries);
   }
 
-  /** A snapshot takes the place of what waits to be applied. */
+  /** Discards the unapplied entries, because a snapshot replaces them. */
   clear(): void {
     this.#applier.clear();
   }
 
-  /** The snapshot is in place. */
+  /** Updates watches and waiting requests after a snapshot is installed. */
   replaced(): void {
     this.#options.store.watches.storeReplaced();
     this.#applier.replaced();
     this.#raiseMark();
   }
 
-  /** The share of a pump: a slice of what there is to do; asks for another pump for the rest. */
+  /** Does one slice of the pending work, and schedules another pump if more remains. */
   run(): void {
     const { store, reads, clock, schedulePump } = this.#options;
     this.#followTerm();
@@ -219,7 +219,7 @@ export class Serving {
     this.#raiseMark();
     this.v2Clock.follow();
     const isLooking = this.#followRights();
-    // What waits for an entry that is not applied any more is refused.
+    // A halted store applies no more entries, so release all granted reads to be rejected.
     const index = store.isHalted() ? Number.POSITIVE_INFINITY : store.applied().index;
     for (;;) {
       const ready = reads.takeReady(index);
@@ -234,13 +234,13 @@ export class Serving {
     this.#removal.run();
   }
 
-  /** The ticks until one has something to do, that one included. */
+  /** Returns the ticks up to and including the next one that has work. */
   ticksToDue(): number {
     const v2Ticks = unlessDamaged(() => this.#v2Expiry.ticksToDue(), Number.POSITIVE_INFINITY);
     return Math.min(this.#lessor.ticksToDue(), v2Ticks);
   }
 
-  /** One tick of the clock, or several slept through. */
+  /** Runs the time-driven work after one or more ticks. */
   tick(): void {
     this.#followTerm();
     this.#observeStalls();
@@ -251,22 +251,22 @@ export class Serving {
     this.snapshots.tick();
   }
 
-  /** Takes what a peer says about itself. */
+  /** Handles a peer's report about itself. */
   hear(from: NodeId, report: MemberReport): void {
     this.#upkeep.hear(from, report);
   }
 
-  /** A peer can be reached again. */
+  /** Handles a peer that is reachable again. */
   peerIsBack(): void {
     this.#upkeep.peerIsBack();
   }
 
-  /** Whether what this member holds is known to be wrong: it must not be told to anybody. */
+  /** Whether this member's data is known to be corrupt and must not be served. */
   get isCorrupt(): boolean {
     return this.#upkeep.isCorrupt;
   }
 
-  /** The alarms that are raised, and what this member knows of itself. */
+  /** The raised alarms, including those known only to this member. */
   get alarms(): readonly Alarm[] {
     return this.#upkeep.alarms;
   }
@@ -276,28 +276,28 @@ export class Serving {
     return this.#upkeep.fitness;
   }
 
-  /** How far the looks at the store have come. */
+  /** The progress of the store scrub. */
   get scrub(): ScrubState {
     return this.#upkeep.scrub;
   }
 
-  /** Tells the watches that asked for it how far they are. */
+  /** Sends progress notifications to the watches that requested them. */
   tellProgress(): void {
     if (this.#options.isOpen()) this.#options.store.watches.tellProgress();
   }
 
-  /** Reads under way that take several turns. */
+  /** The number of multi-step reads in progress. */
   get readingsCount(): number {
     return this.#longReads.count;
   }
 
-  /** Answers a read from the store as it is. */
+  /** Serves a read from the current state, without a ReadIndex round. */
   answerRead(read: Read): void {
     answerRead(this.#answers, read, undefined);
     if (this.#longReads.count > 0) this.#options.schedulePump();
   }
 
-  /** Hashes the history of keys, and answers when that is done. */
+  /** Hashes the key-value history, then responds. */
   answerHash(asker: Asker, id: number, revision: number): void {
     const { clock, metrics, schedulePump } = this.#options;
     const beganMs = clock.nowMs();
@@ -307,13 +307,13 @@ export class Serving {
     schedulePump();
   }
 
-  /** Goes on with something turn by turn for a reader, until `step` says that it is done. */
+  /** Schedules `step` like a long read, one call at a time, until it returns true. */
   addSteps(reader: Reader, id: number, step: () => boolean): void {
     this.#longReads.addSteps(reader, id, step);
     this.#options.schedulePump();
   }
 
-  /** Names all leases. */
+  /** Responds with the ids of all leases. */
   answerLeaseList(asker: Asker, id: number): void {
     answerLeaseList(this.#answers, asker, id);
   }
@@ -338,7 +338,7 @@ export class Serving {
     return hasMore;
   }
 
-  /** Tells watches what is new, or ends them; returns whether some are left for another pump. */
+  /** Notifies the watches, or cancels them on corruption. Returns whether work remains. */
   #tellWatches(): boolean {
     const { watches } = this.#options.store;
     if (this.isCorrupt) return watches.endAll(ErrorCode.CorruptCluster);
@@ -350,9 +350,9 @@ export class Serving {
   }
 
   /**
-   * Has all watches looked at when rights have changed; returns whether some are left. A change
-   * that comes meanwhile has its turn behind: else many of them would keep the last watches from
-   * being looked at.
+   * Reauthorizes a batch of watches after a permission change, and returns whether more remain. A
+   * change during a pass waits for the next pass. Otherwise frequent changes would keep the last
+   * watches from ever being checked.
    */
   #followRights(): boolean {
     const status = this.#options.store.auth.status();
@@ -366,7 +366,7 @@ export class Serving {
     return this.#looks !== undefined || status !== this.#rights;
   }
 
-  /** Tells the threads in front of the node when it may answer otherwise than before. */
+  /** Signals the threads in front of the node that their cached responses may be stale. */
   #raiseMark(): void {
     const { store, raft, mark } = this.#options;
     const { index } = store.applied();
@@ -386,7 +386,7 @@ export class Serving {
     }, onFatal);
   }
 
-  /** The answers leave together, so they are timed together: a look at the clock costs as much. */
+  /** Serves a round's reads. They are timed together: a clock reading costs as much as a read. */
   #answerRound(round: Round): void {
     const { times, clock } = this.#options;
     const beganMs = clock.nowMs();
@@ -405,7 +405,7 @@ export class Serving {
     else if (read.receivedMs !== UNTIMED) times.read(read, round, clock.nowMs(), isRefused);
   }
 
-  /** Who may hold something wrong ends no leases. */
+  /** Gives the lessor the leader's term. A corrupt member must not expire leases. */
   #followTerm(): void {
     const { raft } = this.#options;
     const isLeading = raft.role === Role.Leader && !this.isCorrupt;
@@ -420,7 +420,7 @@ function* lookAll(followers: Iterable<() => Iterator<void>>): Generator<void> {
   }
 }
 
-/** Does something with the store, or not to its end: the damage it found is known then (Alarms). */
+/** Runs a store operation. On corruption, which Alarms then reports, returns `otherwise`. */
 function unlessDamaged<T, E>(run: () => T, otherwise: E): T | E {
   try {
     return run();

@@ -1,12 +1,11 @@
 /**
- * The state of a member on its way out: to a peer that needs a snapshot, and to clients that make a
- * backup.
+ * Exports a member's state: to a peer that needs a snapshot, and to clients that take a backup.
  *
- * A client's snapshot is throttled: while others are served it rests after each chunk for
- * REST_FACTOR times as long as reading it took, so that the node serves on nearly as before. Of a
- * large one it rests less, to be through in AIM_MS: until then LMDB reuses no page, and the file of
- * a busy store grows. It waits while the client has SNAPSHOT_QUEUED_BYTES to read. Once the file
- * grows beyond the quota it rests as little as possible, and may be aborted (snapshot-views.ts).
+ * A backup is throttled. While the member is busy, it pauses after each chunk for REST_FACTOR times
+ * the time spent reading it, so that other requests are barely affected. A large backup pauses less
+ * in order to finish within AIM_MS, because LMDB reuses no page until then and a busy store's file
+ * grows. A backup waits while the client has SNAPSHOT_QUEUED_BYTES unread. Once the file grows
+ * beyond the quota, it pauses as little as possible and may be aborted (snapshot-views.ts).
  */
 
 import { crc32 } from 'node:zlib';
@@ -29,47 +28,47 @@ import {
 } from './snapshot-views.ts';
 import type { Throttle } from './throttle.ts';
 
-/** Milliseconds of rest for each that reading a chunk took, while others are served. */
+/** Milliseconds of pause per millisecond spent reading a chunk, while the member is busy. */
 const REST_FACTOR = 25;
 
-/** The rest there is at least: others have half of the event loop. */
+/** The minimum pause factor, which leaves half of the event loop to other work. */
 const REST_FACTOR_MIN = 1;
 
-/** Milliseconds in which a snapshot is to be read out, however large. */
+/** Target duration of a backup in milliseconds, whatever its size. */
 const AIM_MS = 300_000;
 
-/** Milliseconds until a client that has too much to read is looked at again. */
+/** Milliseconds between polls of a client that has too much unread output. */
 const FULL_PAUSE_MS = 5;
 
 /** Milliseconds between checks whether the deletions that a snapshot waits for have ended. */
 const DELETION_PAUSE_MS = 10;
 
-/** Where a client's snapshot goes. */
+/** The destination of a client's backup. */
 export type SnapshotSink = {
   readonly isClosed: () => boolean;
-  /** Bytes that the client has not taken yet. */
+  /** Returns the bytes that the client has not read yet. */
   readonly queuedBytes: () => number;
-  /** What the tables come to, before the first chunk. */
+  /** Receives the table sizes, before the first chunk. */
   readonly sizes: (sizes: readonly TableSize[]) => void;
-  /** The bytes are copied at once. */
+  /** Receives a chunk and copies it before returning. */
   readonly chunk: (chunk: Buffer) => void;
-  /** All was sent. */
+  /** Called after the last chunk. */
   readonly end: (totals: SnapshotTotals, revision: number) => void;
 };
 
-/** What exports are made with. */
+/** What SnapshotExports needs from its member. */
 export type SnapshotExportsOptions = {
   readonly store: Store;
   readonly clock: Clock;
   readonly throttle: Throttle;
   readonly metrics: NodeMetrics;
   readonly quotaBytes: number;
-  /** Whether the store may be used now. */
+  /** Returns whether the store may be used now. */
   readonly isOpen: () => boolean;
   readonly onFatal: (cause: unknown) => void;
 };
 
-/** The snapshots that a member reads out. */
+/** The outgoing snapshots and backups of a member. */
 export class SnapshotExports {
   readonly #options: SnapshotExportsOptions;
   readonly #views: SnapshotViews;

@@ -1,34 +1,33 @@
 /**
- * Holds back work that goes on step by step beside what a member serves: a backup, the removal of
- * what is deleted or compacted.
+ * Throttles stepwise background work: backups, and the removal of deleted or compacted data.
  *
- * While others are served it rests after each step, for as long as its owner says. While nobody is,
- * the next step follows in the next turn.
+ * While the member serves requests, the work pauses after each step for the time that the caller
+ * specifies. While the member is idle, the next step runs in the next event-loop iteration.
  */
 
 import type { Clock } from '../../clock.ts';
 
-/** A member that served nobody for so many milliseconds is idle. */
+/** Milliseconds without serving a request after which a member counts as idle. */
 const IDLE_MS = 10;
 
-/** Says when a step follows the one before. */
+/** Schedules the steps of background work. */
 export class Throttle {
   readonly #clock: Clock;
   readonly #servedCount: () => number;
-  /** The count as it was last seen to change, and when. */
+  /** The last value of `servedCount`, and when it changed. */
   #seenCount = 0;
   #seenMs = Number.NEGATIVE_INFINITY;
 
-  /** @param servedCount what the member has done for others: another number when it did more */
+  /** @param servedCount returns a number that changes whenever the member serves a request */
   constructor(clock: Clock, servedCount: () => number) {
     this.#clock = clock;
     this.#servedCount = servedCount;
   }
 
   /**
-   * Goes on with `next` in another turn.
+   * Calls `next` in a later event-loop iteration.
    *
-   * @param restMs the rest while others are served
+   * @param restMs the pause to use if the member is busy
    */
   after(restMs: number, next: () => void): void {
     const nowMs = this.#clock.nowMs();

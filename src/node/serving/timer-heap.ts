@@ -1,34 +1,33 @@
 /**
- * Timers by the time they ring: the earliest is found at once, one is added or taken out in
- * O(log n).
+ * A priority queue of timers: O(1) to find the earliest, O(log n) to add or remove one.
  *
- * A binary heap (Knuth, TAOCP 5.2.3) in which every timer knows its slot. Invariant: no timer rings
- * before the one in the slot above it; `slot` is NO_SLOT outside the heap.
+ * It is a binary heap (Knuth, TAOCP 5.2.3) in which every timer stores its slot. Invariants: no
+ * timer fires before its parent, and `slot` is NO_SLOT outside the heap.
  */
 
 import { assert } from '../../assert.ts';
 
-/** Where a timer is that is not in a heap. */
+/** The slot of a timer that is not in a heap. */
 export const NO_SLOT = -1;
 
-/** What a heap holds: extended by whoever sets it. */
+/** A heap element. Callers extend it with their own fields. */
 export type HeapTimer = {
-  /** When it rings, in monotonic milliseconds. Not to be changed while it is in a heap. */
+  /** When it fires, in monotonic milliseconds. Must not change while it is in a heap. */
   ringMs: number;
-  /** The heap's own. */
+  /** The timer's position, maintained by the heap. */
   slot: number;
 };
 
-/** Timers by the time they ring. */
+/** A min-heap of timers, ordered by `ringMs`. */
 export class TimerHeap<T extends HeapTimer> {
   readonly #timers: T[] = [];
 
-  /** How many there are. */
+  /** The number of timers. */
   get count(): number {
     return this.#timers.length;
   }
 
-  /** The one that rings first; undefined when there is none. */
+  /** Returns the earliest timer, or undefined if the heap is empty. */
   peek(): T | undefined {
     return this.#timers[0];
   }
@@ -40,7 +39,7 @@ export class TimerHeap<T extends HeapTimer> {
     this.#rise(timer, this.#timers.length - 1);
   }
 
-  /** Takes a timer out; does nothing when it is not in. */
+  /** Removes a timer. Does nothing if it is not in a heap. */
   remove(timer: T): void {
     const { slot } = timer;
     if (slot === NO_SLOT) return;
@@ -52,13 +51,13 @@ export class TimerHeap<T extends HeapTimer> {
     else this.#sink(last, slot);
   }
 
-  /** Takes all out. */
+  /** Removes all timers. */
   clear(): void {
     for (const timer of this.#timers) timer.slot = NO_SLOT;
     this.#timers.length = 0;
   }
 
-  /** Puts a timer into a free slot, or above it. */
+  /** Sifts a timer up from the free slot `from`. */
   #rise(timer: T, from: number): void {
     let slot = from;
     while (slot > 0) {
@@ -71,7 +70,7 @@ export class TimerHeap<T extends HeapTimer> {
     this.#place(timer, slot);
   }
 
-  /** Puts a timer into a free slot, or below it. */
+  /** Sifts a timer down from the free slot `from`. */
   #sink(timer: T, from: number): void {
     const count = this.#timers.length;
     let slot = from;

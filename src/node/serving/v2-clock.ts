@@ -1,16 +1,16 @@
 /**
- * What time it is for the tree of v2 (V2Time in include/v2.ts).
+ * The clock of the v2 keyspace (V2Time in include/v2.ts).
  *
- * Each entry of the tree says what time its leader had. A member that applies one knows that it is
- * at least that late, and counts on from there with its monotonic clock; so does a new leader.
+ * Each v2 entry carries its leader's time. A member that applies one knows that it is at least that
+ * late, and counts on from there with its monotonic clock. So does a new leader.
  *
  *   leader A     10 ------ 11 ------ 12 x
  *   member B        10 ------ 11 ------ 12 ---- 13 leads: 13 ------ 14
  *
- * Invariant: a leader's clock is never ahead of the one before, so what was promised by that one
- * ends late, by what an entry takes to be applied, and never early. For that it says no time before
- * it has applied all that came before its term, and each time that is heard counts, be it behind
- * what was thought.
+ * Invariant: a leader's clock is never ahead of its predecessor's. A TTL granted by the predecessor
+ * may thus expire late, by the apply latency of an entry, but never early. To ensure this, a leader
+ * stamps no entry until it has applied all entries of earlier terms, and a member adopts every
+ * applied timestamp, even one that is behind its own estimate.
  */
 
 import type { V2Time } from '../../../include/kvstore.ts';
@@ -19,53 +19,53 @@ import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Raft } from '../raft/raft.ts';
 
-/** Milliseconds by which what people are shown may differ from the wall clock. */
+/** Milliseconds by which the time shown to clients may differ from the wall clock. */
 const WALL_GAP_MAX_MS = 1_000;
 
-/** What a member lends its clock. */
+/** What a V2Clock needs from its member. */
 export type V2ClockOptions = {
   readonly store: Pick<Store, 'v2' | 'applied'>;
   readonly raft: Pick<Raft, 'role' | 'term'>;
   readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>;
 };
 
-/** The clock of one member. */
+/** The v2 clock of one member. */
 export class V2Clock {
   readonly #options: V2ClockOptions;
-  /** It showed this when the monotonic clock showed `#sinceMs`; 0 before the first time. */
+  /** The v2 time when the monotonic clock showed `#sinceMs`, or 0 before the first reading. */
   #baseMs = 0;
   #sinceMs = 0;
-  /** What the wall clock shows above it. */
+  /** The wall clock's offset from the v2 time. */
   #wallGapMs = 0;
-  /** The last time that was heard of. */
+  /** The last applied timestamp. */
   #heard: V2Time | undefined = undefined;
-  /** The term in which this member has said a time itself. */
+  /** The last term in which this member issued a timestamp. */
   #ledTerm: Term = 0;
 
   constructor(options: V2ClockOptions) {
     this.#options = options;
   }
 
-  /** Whether this member leads and knows all times that were said before. */
+  /** Whether this member is the leader and has applied all timestamps of earlier terms. */
   get isLeading(): boolean {
     const { raft, store } = this.#options;
     return raft.role === Role.Leader && store.applied().term === raft.term;
   }
 
-  /** Hears what was applied. */
+  /** Adopts the last applied timestamp. */
   follow(): void {
     const { store, clock, raft } = this.#options;
     const time = store.v2.time();
     if (time === this.#heard || time.clockMs === 0) return;
     this.#heard = time;
-    // Its own times say nothing new.
+    // This member's own timestamps add no information.
     if (this.#ledTerm === raft.term) return;
     this.#baseMs = time.clockMs;
     this.#sinceMs = clock.nowMs();
     this.#wallGapMs = time.wallMs - time.clockMs;
   }
 
-  /** What time it is. Who leads may say it in an entry, if `isLeading`. */
+  /** Returns the current time. It may be written into an entry only if `isLeading`. */
   now(): V2Time {
     const { clock, raft } = this.#options;
     this.follow();

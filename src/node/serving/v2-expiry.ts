@@ -1,9 +1,8 @@
 /**
- * Ends what has run out in the tree of v2: the leader proposes it, each member does it where the
- * entry stands.
+ * Expires v2 nodes. The leader proposes the expiry, and each member applies it at that log index.
  *
- * While something is to run out, it also says now and then what time it is: a cluster that was down
- * goes on from there.
+ * While any node has a TTL, the leader also logs the time periodically, so that a cluster that was
+ * down resumes from there.
  */
 
 import { LEASE_CHECKPOINT_SECONDS } from '../../../include/kvstore.ts';
@@ -14,10 +13,10 @@ import { lastIndex, type Raft } from '../raft/raft.ts';
 import type { Proposer } from '../requests/proposer.ts';
 import type { V2Clock } from './v2-clock.ts';
 
-/** Milliseconds until something is due that is not known. */
+/** The delay when nothing is scheduled to expire. */
 const NEVER_MS = Number.POSITIVE_INFINITY;
 
-/** What a member lends. */
+/** What a V2Expiry needs from its member. */
 export type V2ExpiryOptions = {
   readonly store: Pick<Store, 'v2' | 'applied'>;
   readonly raft: Raft;
@@ -25,24 +24,24 @@ export type V2ExpiryOptions = {
   readonly proposer: Pick<Proposer, 'propose'>;
 };
 
-/** The expiries of one member. */
+/** Proposes v2 expiries while its member is the leader. */
 export class V2Expiry {
   readonly #options: V2ExpiryOptions;
-  /** The entry proposed last: nothing is proposed until it is applied. */
+  /** The index of the last proposed expiry. No other is proposed until it is applied. */
   #proposed: LogIndex = 0;
 
   constructor(options: V2ExpiryOptions) {
     this.#options = options;
   }
 
-  /** The ticks until something runs out, that one included. */
+  /** Returns the ticks up to and including the one at which an entry is due. */
   ticksToDue(): number {
     const { time } = this.#options;
     const dueMs = time.isLeading ? this.#dueMs() : NEVER_MS;
     return dueMs === NEVER_MS ? NEVER_MS : Math.max(1, Math.ceil(dueMs / TICK_MS));
   }
 
-  /** Proposes to end what has run out. */
+  /** Proposes an expiry if one is due. */
   tick(): void {
     const { store, raft, time, proposer } = this.#options;
     if (!time.isLeading || this.#dueMs() > 0) return;
@@ -52,7 +51,7 @@ export class V2Expiry {
     if (proposer.propose(command)) this.#proposed = lastIndex(raft);
   }
 
-  /** Milliseconds until there is something to say; 0 and less: now. */
+  /** Returns the milliseconds until the next expiry or time entry is due; 0 or less means now. */
   #dueMs(): number {
     const { store, time } = this.#options;
     // Nodes that are being removed may look due, and another expiry would hold up the log.
