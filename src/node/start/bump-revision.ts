@@ -21,8 +21,8 @@ import { configurationAsOf, createConfigurations } from '../raft/configurations.
 import type { Recovered } from '../wal/recover.ts';
 
 /**
- * Whether an earlier start has already made this bump: the member has no others to remove, and its
- * history is compacted beyond `count`, as every bump by `count` leaves it.
+ * Returns whether an earlier start has already made this bump: the member has no others to remove,
+ * and its history is compacted beyond `count`, as every bump by `count` leaves it.
  */
 export function isBumped(id: NodeId, recovered: Recovered, store: Store, count: number): boolean {
   const applied = store.applied();

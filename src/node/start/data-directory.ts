@@ -1,21 +1,21 @@
 /**
- * The directory that holds all a member has: who it is, its log, its store. Held by one process or
- * thread at a time.
+ * The data directory, which holds a member's identity, WAL and store. Only one process or thread
+ * may hold it at a time.
  *
- *   identity   format version, cluster and node id; text; first written when log and store exist;
- *              of one made from a snapshot also the list of members that it is started with
+ *   identity   format version, cluster id and node id, as text; first written once WAL and store
+ *              exist; a restored directory also has the cluster id derived from its member list
  *   incarnation  see incarnation-file.ts
  *   lock       see disk/directory-lock.ts
- *   promise    for how many milliseconds the member may have promised its leader to elect nobody
- *              else (read-lease-options.ts); not there if it promises nothing
- *   wal/       the log (docs/STORAGE.md)
+ *   promise    for how many milliseconds the member may have promised its leader not to elect
+ *              another (read-lease-options.ts); absent if it makes no such promise
+ *   wal/       the write-ahead log (docs/STORAGE.md)
  *   store/     the applied state
- *   set-aside-TIME/  a log and a store that were given up; kvorum never deletes them
- *   events     what a server remembers of its log (commands/server/kept-events.ts)
+ *   set-aside-TIME/  a discarded WAL and store; kvorum never deletes them
+ *   events     the server's recent log events (commands/server/kept-events.ts)
  *
- * Invariant: an identity file or a store means that the member has run, so its log must exist: it
- * is made before both. A member that lost its log has forgotten its vote (thesis 3.8), so it may
- * start from nothing only as a new incarnation.
+ * Invariant: an identity file or a store means that the member has run, so its WAL must exist,
+ * because the WAL is created before both. A member that lost its WAL has forgotten its vote (Raft
+ * thesis 3.8), so it may start empty only as a new incarnation.
  */
 
 import * as fs from 'node:fs';
@@ -43,15 +43,12 @@ import {
   writeIncarnationFile,
 } from './incarnation-file.ts';
 
-/** Who the member is that opens a directory. */
+/** The path of a data directory, and the identity of the member that opens it. */
 export type DataDirectoryOptions = {
   readonly path: string;
   readonly clusterId: bigint;
   readonly nodeId: NodeId;
-  /**
-   * Of a directory made from a snapshot: the id that the list of members alone would give its
-   * cluster.
-   */
+  /** For a restored directory, the cluster id derived from the member list alone. */
   readonly bornId?: bigint;
 };
 
@@ -64,13 +61,13 @@ export type DataDirectory = IncarnationKeeper & {
   readonly storePath: string;
   /** No identity and no store yet, or the old data was moved aside: the log may be created. */
   readonly isNew: boolean;
-  /** Other users may look into it. Its files are not for them, but their names and sizes are. */
+  /** Other OS users can list the directory. They see file names and sizes, but no content. */
   readonly isOpenToOthers: boolean;
-  /** For how long a member that ran here may have promised to elect nobody; 0 if it did not. */
+  /** For how long an earlier run may have promised not to elect another leader, or 0. */
   readonly promisedMs: number;
-  /** Writes that down, 0 to forget it. Synchronous. Does nothing once the directory is free. */
+  /** Persists that duration; 0 removes it. Synchronous. Does nothing after `close`. */
   readonly notePromise: (promisedMs: number) => void;
-  /** Writes the identity, once log and store exist. Does nothing when it is there. Synchronous. */
+  /** Writes the identity file if needed. Call it once the WAL and the store exist. Synchronous. */
   readonly confirm: () => void;
   /**
    * Moves the closed log and store aside. The directory must then be closed and opened again.
@@ -79,11 +76,11 @@ export type DataDirectory = IncarnationKeeper & {
    * @throws NodeFault DirectoryUnusable
    */
   readonly setAside: (replacement: OwnIncarnation, wallMs: number) => string;
-  /** Gives the directory free. */
+  /** Unlocks the directory. */
   readonly close: () => Promise<void>;
 };
 
-/** Whose a directory is. */
+/** The cluster and node that a directory belongs to. */
 export type Identity = Pick<DataDirectoryOptions, 'clusterId' | 'nodeId' | 'bornId'>;
 
 const IDENTITY_NAME = 'identity';
@@ -94,7 +91,7 @@ const IDENTITY_PATTERN =
 const FORMAT_PATTERN = /^format (\d{1,9})$/m;
 
 /**
- * Opens a data directory, or makes it, and locks it.
+ * Opens or creates a data directory, and locks it.
  *
  * @throws NodeFault DirectoryUnusable, DirectoryLocked, DirectoryDamaged, DirectoryForeign,
  *   DirectoryNewer
@@ -180,7 +177,7 @@ export function rewriteIdentity({ path }: DataDirectory, identity: Identity): vo
 }
 
 /**
- * Whose directory this is; undefined when no member has run in it, or there is none.
+ * Returns a directory's identity, or undefined if it is missing or no member has run in it.
  *
  * @throws NodeFault DirectoryUnusable, DirectoryDamaged, DirectoryNewer
  */
@@ -196,10 +193,10 @@ export function readIdentity(path: string): Identity | undefined {
 }
 
 /**
- * Closes a directory that somebody made for this member. One with files in it may serve others, and
- * stays as it is.
+ * Restricts an empty, pre-created directory to its owner. A directory with files may have other
+ * uses and is left unchanged.
  *
- * @returns whether it is closed now
+ * @returns whether only the owner has access now
  */
 function closeToOthers(path: string): boolean {
   const isClosed = (): boolean => (fs.statSync(path).mode & 0o077) === 0;
@@ -207,7 +204,7 @@ function closeToOthers(path: string): boolean {
   try {
     fs.chmodSync(path, DIRECTORY_MODE);
   } catch {
-    // It belongs to another user, or its file system knows no modes.
+    // The directory belongs to another user, or its file system does not support modes.
   }
   return isClosed();
 }
@@ -246,7 +243,7 @@ function parseIdentity(text: string, path: string): Identity {
   return born === undefined ? identity : { ...identity, bornId: BigInt(`0x${born}`) };
 }
 
-/** What cannot be understood is taken for the longest promise that there may be. */
+/** Reads the promise file. Malformed content counts as the longest possible promise. */
 function readPromise(path: string): number {
   const promisePath = join(path, PROMISE_NAME);
   if (!fs.existsSync(promisePath)) return 0;
@@ -259,12 +256,12 @@ function writePromise(path: string, promisedMs: number): void {
   else removePromise(path);
 }
 
-/** Where it cannot be removed it costs the next start as long, and nothing else. */
+/** Removes the promise file. A failure only makes the next start wait out the promise again. */
 function removePromise(path: string): void {
   try {
     fs.rmSync(join(path, PROMISE_NAME), { force: true });
   } catch {
-    // See above.
+    // Harmless: see above.
   }
 }
 

@@ -9,7 +9,7 @@ export const DIRECTORY_MODE = 0o700;
 
 const FILE_MODE = 0o600;
 
-/** Makes a directory and those above it, each name stable in its parent. */
+/** Creates a directory and its missing parents, and syncs each new name to disk. */
 export function makeDirectory(path: string): void {
   const first = fs.mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE });
   fs.accessSync(path, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
@@ -24,7 +24,7 @@ export function hasFiles(path: string): boolean {
   return fs.existsSync(path) && fs.readdirSync(path).length > 0;
 }
 
-/** Writes a file: whole under another name, then renamed, each step stable. */
+/** Writes a file atomically and durably: to a temporary name, then renamed, syncing each step. */
 export function writeWhole(path: string, name: string, text: string): void {
   const draft = join(path, `${name}.tmp`);
   try {
@@ -42,7 +42,7 @@ export function writeWhole(path: string, name: string, text: string): void {
   }
 }
 
-/** Makes the names in a directory stable. */
+/** Syncs a directory, which makes its entries durable. */
 export function syncDirectory(path: string): void {
   const directory = fs.openSync(path, 'r');
   try {

@@ -1,11 +1,11 @@
 /**
- * The last survivor of a cluster becomes a cluster of one: a configuration without the others goes
- * into its log, in a term above all that it has seen; if no election can go on from that, in the
- * term behind its last entry's.
+ * Turns the last survivor of a cluster into a single-member cluster. It appends a configuration
+ * without the other members, in a term above any that the survivor has seen. If that term is too
+ * high for further elections, it uses the term after that of its last entry.
  *
- * What its log holds stays, also what it does not know to be committed: acknowledged writes may be
- * among that (etcd throws it away). The others count as removed: one that comes back is refused,
- * and stops. What only they had is lost.
+ * The whole log is kept, including entries not known to be committed, because they may include
+ * acknowledged writes (etcd discards them). The other members count as removed: one that returns is
+ * refused and stops. Entries that only they had are lost.
  */
 
 import {
@@ -28,20 +28,20 @@ import type { Recovered } from '../wal/recover.ts';
 import type { Wal } from '../wal/wal.ts';
 import { lastTermOf } from './usable-term.ts';
 
-/** Who survived. */
+/** The surviving member. */
 export type Survivor = {
   readonly id: NodeId;
-  /** What is known of the members while no configuration says it. */
+  /** The member records to use if the configuration has no roster. */
   readonly roster: Roster;
   /** Whether the configuration is written even if the member is alone already. */
   readonly isAlwaysWritten?: boolean;
 };
 
 /**
- * Puts the configuration into the log, unless the member is alone already.
+ * Appends the single-member configuration, unless the member is already alone.
  *
- * @returns what the log holds then; its newest part is synced before anything rests on it
- * @throws NodeFault when the log does not know the member, or its entries leave no term to go on
+ * @returns the log's new content; the new entry is synced before anything depends on it
+ * @throws NodeFault if the node is not a member, or its entries leave no usable term
  */
 export function forceNewCluster(
   { id, roster: known, isAlwaysWritten = false }: Survivor,

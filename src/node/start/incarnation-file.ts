@@ -29,7 +29,7 @@ const PATTERN = new RegExp(
     '(?:moving (set-aside-[0-9TZ-]+)\n)?$',
 );
 
-/** Reads the file. A missing or damaged one gives undefined: a new incarnation is always safe. */
+/** Reads the file. Returns undefined if missing or corrupt: a new incarnation is always safe. */
 export function readIncarnationFile(path: string): IncarnationFile | undefined {
   const file = join(path, NAME);
   const match = fs.existsSync(file) ? PATTERN.exec(fs.readFileSync(file, 'utf8')) : null;

@@ -46,15 +46,15 @@ export function forgetEmptyUpgrade(directory: DataDirectory, wal: Wal): void {
     directory.noteIncarnation({ ...own, isUpgraded: false });
 }
 
-/** Returns whether a start failed on a damaged log that the other members can replace. */
+/** Returns whether a start failed on a corrupt or missing WAL that other members can replace. */
 export function isReplaceable(cause: unknown, store: Store, id: NodeId): cause is NodeFault {
   if (!(cause instanceof NodeFault) || !LOST_LOG.includes(cause.kind)) return false;
   return canReadmit(store.applied().configuration, id);
 }
 
 /**
- * Cuts all incarnations out of the log after a downgrade, so that the older release can open it.
- * The store must be flushed before the log is closed.
+ * Truncates all incarnations out of the log after a downgrade, so that the older release can open
+ * it. The store must be flushed before the log is closed.
  *
  * @returns a function to call between the two, or undefined if the log must keep its incarnations
  */

@@ -1,7 +1,7 @@
 /**
- * What a node that starts tells its core of read leases: for how long it may promise, and for how
- * long a promise that it gave before may still hold. A crash forgets the promise, so the data
- * directory remembers the longest: it is written there before the first one is given.
+ * Computes the Raft core's read lease options at start-up: for how long the node may promise not to
+ * elect another leader, and for how long a promise from an earlier run may still hold. A crash
+ * loses the promise, so the data directory stores the longest duration before any promise is made.
  */
 
 import {
@@ -14,14 +14,14 @@ import {
 import type { Clock } from '../../clock.ts';
 import type { DataDirectory } from './data-directory.ts';
 
-/** What of a node's options matters here. */
+/** The node options that affect read leases. */
 export type LeaseSettings = {
   readonly reads?: ReadMode;
   readonly heartbeatMs?: number;
   readonly clock: Clock;
 };
 
-/** Reads what was promised, and writes down what may be. @throws NodeFault */
+/** Returns the read lease options, and persists the longest promise. @throws NodeFault */
 export function readLeaseOptions(
   { reads = 'quorum', heartbeatMs = HEARTBEAT_MS, clock }: LeaseSettings,
   directory: Pick<DataDirectory, 'promisedMs' | 'notePromise'>,
@@ -30,7 +30,7 @@ export function readLeaseOptions(
   const promiseMs = reads === 'lease' ? Math.ceil(leaseMs * CLOCK_RATIO_MAX) : 0;
   const { promisedMs: boundMs } = directory;
   if (promiseMs > boundMs) directory.notePromise(promiseMs);
-  // It promises nothing more, and what it has promised ends.
+  // This run makes no promises, so remove the file once the earlier promise has expired.
   if (promiseMs === 0 && boundMs > 0) clock.after(boundMs, () => directory.notePromise(0));
   return { promiseMs, nowMs: clock.nowMs(), boundMs };
 }

@@ -1,9 +1,10 @@
 /**
- * Brings log and store together when a node starts.
+ * Reconciles the WAL with the store when a node starts.
  *
- * The store may be ahead: it applies what a majority has, maybe before the own log has it, and a
- * snapshot is in the store before the log says so. Then the log starts anew behind what is applied,
- * all of which is committed. It may not be behind what the log has dropped.
+ * The store may be ahead of the WAL. It applies entries that a majority has, possibly before the
+ * local WAL has them, and it installs a snapshot before the WAL records it. The WAL then restarts
+ * after the applied index, up to which everything is committed. The store must not be behind the
+ * start of the WAL.
  */
 
 import { EntryType, FaultKind, NodeFault, type SnapshotMeta } from '../../../include/node.ts';
@@ -13,7 +14,7 @@ import type { Wal } from '../wal/wal.ts';
 import type { DataDirectory } from './data-directory.ts';
 
 /**
- * Returns what was recovered, as the store has it.
+ * Returns the recovered log, adjusted to the store's applied state.
  *
  * @throws NodeFault StoreBehind
  */

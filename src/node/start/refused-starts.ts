@@ -1,23 +1,23 @@
-/** Directories that a node must not start from, although they are whole. */
+/** Checks that refuse to start a node from a directory that is intact but must not be used. */
 
 import { FaultKind, NodeFault, type NodeId } from '../../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { wasRemoved } from '../peers/roster.ts';
 
-/** Who is about to start. */
+/** The node that is about to start. */
 export type Starting = {
   readonly id: NodeId;
   readonly dataDir: string;
   readonly protocolVersion?: number;
 };
 
-/** @throws NodeFault when what it has applied says that it was removed */
+/** @throws NodeFault if the applied configuration shows that the node was removed */
 export function refuseRemoved(options: Starting, store: Store): void {
   if (wasRemoved(store.applied().configuration, options.id)) throw removedFault(options);
 }
 
-/** @throws NodeFault when its cluster has left the version that it speaks behind */
+/** @throws NodeFault if the cluster version is newer than the node's protocol version */
 export function refuseNewer(
   { protocolVersion = PROTOCOL_VERSION, dataDir }: Starting,
   store: Store,
@@ -29,7 +29,7 @@ export function refuseNewer(
   throw new NodeFault(FaultKind.DirectoryNewer, what, { path: dataDir, remedy });
 }
 
-/** What a member that was removed is told, when it starts and when it runs. */
+/** Returns the fault for a removed member, used both at start-up and while it runs. */
 export function removedFault({ id, dataDir }: Starting): NodeFault {
   return new NodeFault(FaultKind.MemberRemoved, `node ${id} was removed from the cluster`, {
     path: dataDir,

@@ -1,18 +1,18 @@
-/** What is logged of a start. */
+/** Logs the start of a node. */
 
 import type { Log } from '../../../include/log.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Recovered } from '../wal/recover.ts';
 import type { DataDirectory } from './data-directory.ts';
 
-/** What a node has found. */
+/** The state that a node found at start-up. */
 export type Found = {
   readonly directory: Pick<DataDirectory, 'path' | 'isOpenToOthers'>;
   readonly recovered: Recovered;
   readonly store: Pick<Store, 'revision'>;
 };
 
-/** Logs that a node has started, and what was odd. @param place where it listens */
+/** Logs that a node has started, with any warnings. @param place the listen address */
 export function reportStart(
   log: Log,
   place: { readonly address: string; readonly port: number },

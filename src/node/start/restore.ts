@@ -1,9 +1,10 @@
 /**
- * A data directory made from a snapshot, for a member of a new cluster: all members are made so,
- * each on its machine, of one snapshot and one list of members.
+ * Restores a snapshot into a data directory for a member of a new cluster. Every member is restored
+ * on its own machine, from the same snapshot and the same member list.
  *
- * It is made beside its place and put there by one rename, so that a crash leaves nothing that a
- * node could start from. Log and store begin behind the snapshot's entry, in its term.
+ * The directory is built next to its destination and moved there with one rename, so that a crash
+ * leaves nothing that a node could start from. The WAL and the store continue from the snapshot's
+ * index and term.
  */
 
 import { createHash } from 'node:crypto';
@@ -37,38 +38,38 @@ import {
 } from './data-directory.ts';
 import { syncDirectory } from './directory-files.ts';
 
-/** The file that says where a directory's state came from. */
+/** The name of the file that records where a restored directory's state came from. */
 export const ORIGIN_NAME = 'origin';
 
-/** What is restored, and for whom. */
+/** The source, destination and member identity of a restore. */
 export type RestoreOptions = {
-  /** Where to; empty, or not there. */
+  /** The destination, which must be empty or not exist. */
   readonly dataDir: string;
   readonly nodeId: NodeId;
-  /** The list of members it will be started with, and the new cluster. */
+  /** The id derived from the member list. `clusterId` is the id of the new cluster. */
   readonly bornId: bigint;
   readonly clusterId: bigint;
   readonly configuration: Configuration;
-  /** Makes the state. */
+  /** Fills the new store. */
   readonly fill: FillStore;
-  /** What is to be known later of where the state came from: kept in the file ORIGIN_NAME. */
+  /** A description of the source, saved in the file ORIGIN_NAME. */
   readonly origin?: string;
 } & Pick<SnapshotChanges, 'bumpRevision' | 'marksCompacted'>;
 
 /**
- * The id of a cluster that is made from a snapshot: the same for all who restore it alike, and no
- * other cluster's.
+ * Returns the id of a restored cluster. It is the same for all members that restore with the same
+ * inputs, and differs from that of any other cluster.
  *
- * @param bornId of its list of members
- * @param sha256 of the snapshot
- * @param token tells two clusters apart that are restored alike
+ * @param bornId the id derived from the member list
+ * @param sha256 the hash of the snapshot
+ * @param token distinguishes clusters that are restored from the same snapshot and member list
  */
 export function restoredClusterId(bornId: bigint, sha256: Buffer, token: string): bigint {
   const hash = createHash('sha1').update(`${bornId} ${token} `).update(sha256);
   return hash.digest().readBigUInt64BE(0);
 }
 
-/** The cluster of a directory that was restored: as nodes.conf has it, by the id it got then. */
+/** Returns the nodes.conf cluster, with the id assigned at restore if the directory has one. */
 export function restoredCluster(cluster: ClusterConfig, dataDir: string): ClusterConfig {
   const identity = readIdentity(dataDir);
   if (identity?.bornId !== cluster.clusterId) return cluster;
@@ -99,9 +100,9 @@ export async function adoptRestoredCluster(
 }
 
 /**
- * Makes the directory.
+ * Creates the restored data directory.
  *
- * @throws NodeFault, StoreError, KvorumError (as rejection): nothing is left behind
+ * @throws NodeFault, StoreError, KvorumError (as rejection), leaving no files behind
  */
 export async function restoreDirectory(options: RestoreOptions): Promise<RestoredStore> {
   const path = resolve(options.dataDir);
@@ -110,7 +111,7 @@ export async function restoreDirectory(options: RestoreOptions): Promise<Restore
   fs.rmSync(draft, { recursive: true, force: true });
   try {
     const restored = await fill(draft, options);
-    // An empty directory gives way to the rename.
+    // The rename replaces an existing empty directory.
     fs.renameSync(draft, path);
     syncDirectory(dirname(path));
     return restored;
@@ -121,7 +122,7 @@ export async function restoreDirectory(options: RestoreOptions): Promise<Restore
   }
 }
 
-/** Fills a directory that is nobody's yet. */
+/** Creates the store, the WAL and the identity in the temporary directory. */
 async function fill(path: string, options: RestoreOptions): Promise<RestoredStore> {
   const { clusterId, nodeId, bornId } = options;
   const directory = await openDataDirectory({ path, clusterId, nodeId, bornId });
@@ -140,7 +141,7 @@ async function fill(path: string, options: RestoreOptions): Promise<RestoredStor
   }
 }
 
-/** A log that starts behind the snapshot. Its vote in that term was the old cluster's affair. */
+/** Creates a WAL that starts after the snapshot. The old cluster's vote in that term is dropped. */
 async function beginLog(
   { walPath: directory }: DataDirectory,
   { clusterId, nodeId }: RestoreOptions,

@@ -1,12 +1,13 @@
 /**
- * Terms from which elections can go on: a log whose term is near the largest is refused. Elections
- * alone do not lead there; a stranger at the port of an older release may have.
+ * Refuses to start from a log whose term is too close to the maximum for further elections.
+ * Elections alone never get there, but a non-member that connected to an older release may have
+ * caused it.
  */
 
 import { FaultKind, NodeFault, TERM_USABLE_MAX, type Term } from '../../../include/node.ts';
 import type { Recovered } from '../wal/recover.ts';
 
-/** The term of the last entry that a log holds. */
+/** Returns the term of the last entry in a log. */
 export function lastTermOf({ entries, snapshot }: Recovered): Term {
   return entries.at(-1)?.term ?? snapshot.term;
 }
