@@ -1,4 +1,4 @@
-/** Alarms, and what is done to one. Byte tables: docs/PROTOCOL.md 5 and 6. */
+/** Codecs for alarms and alarm requests. Byte tables: docs/PROTOCOL.md 5 and 6. */
 
 import { type Alarm, AlarmAction, AlarmKind, type AlarmRequest } from '../../../include/kvstore.ts';
 import type { AlarmsReply, ReplyHeader } from '../../../include/rpc.ts';
@@ -8,7 +8,7 @@ import type { FrameWriter } from '../frames/writer.ts';
 /** Bytes of an alarm: node, kind. */
 const ALARM_BYTES = 5;
 
-/** Puts the body of an ALARM_SET. */
+/** Encodes the body of an ALARM_SET. */
 export function putAlarmRequest(writer: FrameWriter, request: AlarmRequest): void {
   writer.u8(request.action);
   putAlarm(writer, request);
@@ -26,7 +26,7 @@ export function readAlarmRequest(body: BodyReader): AlarmRequest {
   return { action, ...alarm };
 }
 
-/** Puts alarms: the reply to an ALARM_LIST or ALARM_SET after its header. */
+/** Encodes a list of alarms, such as the reply to an ALARM_LIST or ALARM_SET after its header. */
 export function putAlarms(writer: FrameWriter, alarms: readonly Alarm[]): void {
   writer.u32(alarms.length);
   for (const alarm of alarms) putAlarm(writer, alarm);

@@ -1,8 +1,8 @@
 /**
- * Users and roles: changes, questions and what they come to. Byte tables: docs/PROTOCOL.md 5 and 6.
+ * Codecs for RBAC changes, queries and their replies. Byte tables: docs/PROTOCOL.md 5 and 6.
  *
- * Names travel behind a length as u32, so that one that is too long arrives, and is refused as what
- * it is. Bytes read are views of the frame.
+ * Names have a u32 length prefix, so that an overlong name can be decoded and rejected with a
+ * specific error. Decoded byte fields are views of the frame.
  */
 
 import {
@@ -31,7 +31,7 @@ const QUESTION_MAX: number = AuthQuestion.RoleList;
 
 // ---- changes ----
 
-/** Puts the body of an AUTH. */
+/** Encodes the body of an AUTH. */
 export function putAuthRequest(writer: FrameWriter, request: AuthRequest): void {
   writer.u8(request.action);
   switch (request.action) {
@@ -138,7 +138,7 @@ function readTokenGrant(body: BodyReader): AuthRequest {
   return { action: AuthAction.TokenGrant, user, authRevision, digest };
 }
 
-/** Puts the body of a TOKEN_USES, or what is behind the action of a TokenEnd. */
+/** Encodes the body of a TOKEN_USES, or the fields after the action of a TokenEnd. */
 export function putDigests(writer: FrameWriter, digests: readonly Buffer[]): void {
   writer.u32(digests.length);
   for (let slot = 0; slot < digests.length; slot += 1) writer.bytes(digests[slot]!);
@@ -153,9 +153,9 @@ export function readDigests(body: BodyReader): TokenUses {
   return { digests };
 }
 
-// ---- questions and answers ----
+// ---- queries and replies ----
 
-/** Puts the body of an AUTH_ASK. */
+/** Encodes the body of an AUTH_ASK. */
 export function putAuthQuery(writer: FrameWriter, query: AuthQuery): void {
   writer.u8(query.question);
   putName(writer, query.name);
@@ -168,7 +168,7 @@ export function readAuthQuery(body: BodyReader): AuthQuery {
   return { question: question as AuthQuestion, name: readName(body, 'name') };
 }
 
-/** Puts the answer to an AUTH_ASK, behind its header. */
+/** Encodes the reply to an AUTH_ASK after its header. */
 export function putAuthAnswer(writer: FrameWriter, answer: AuthAnswer): void {
   const { status, names, permissions, filtersRanges } = answer;
   writer.flag(status.isEnabled);
@@ -180,7 +180,7 @@ export function putAuthAnswer(writer: FrameWriter, answer: AuthAnswer): void {
   for (const permission of permissions) putPermission(writer, permission);
 }
 
-/** Reads the answer to an AUTH_ASK, behind its header. @throws KvorumError FrameMalformed */
+/** Reads the reply to an AUTH_ASK after its header. @throws KvorumError FrameMalformed */
 export function readAuthAskReply(body: BodyReader, header: ReplyHeader): AuthAskReply {
   const isEnabled = body.flag('is enabled');
   const status = { isEnabled, revision: body.u64('auth revision') };
@@ -207,7 +207,7 @@ function readPermission(body: BodyReader): Permission {
   return { type, key, rangeEnd, isDenial };
 }
 
-/** Puts a text as UTF-8 behind its length as u32. */
+/** Encodes a string as UTF-8, prefixed by its u32 length. */
 export function putName(writer: FrameWriter, name: string): void {
   writer.sized(Buffer.from(name, 'utf8'));
 }

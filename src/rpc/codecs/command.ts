@@ -1,12 +1,12 @@
 /**
- * Writes, as they travel and as the log keeps them: an entry's data is the type byte and the body
- * of the frame that asked for it, as it came. Byte tables: docs/PROTOCOL.md 5 and 11.
+ * Codecs for writes, on the wire and in the log. An entry's data is the type byte and the unchanged
+ * body of the request frame. Byte tables: docs/PROTOCOL.md 5 and 11.
  *
- * `Expire`, `LeaseCheckpoint`, `ClusterVersion`, `HashCheck` and `V2Expire` are a leader's own:
- * from a client they are refused, alone and within a ONCE alike. An AS says who asked for the write
- * in it.
+ * Only the leader proposes `Expire`, `LeaseCheckpoint`, `ClusterVersion`, `HashCheck` and
+ * `V2Expire`. They are rejected from clients, whether alone or inside a ONCE. An AS envelope names
+ * the principal of the write that it wraps.
  *
- * Everything read is a view of the bytes.
+ * Decoded byte fields are views of the input.
  */
 
 import {
@@ -61,7 +61,7 @@ import {
 
 const body = new BodyReader();
 
-/** Whether a client may ask for a write in a frame of this type; a Txn of it may be a read. */
+/** Returns whether this frame type is a client write. A Txn counts even if it only reads. */
 export function isWriteType(type: number): boolean {
   switch (type) {
     case FrameType.Put:
@@ -84,10 +84,10 @@ export function isWriteType(type: number): boolean {
 }
 
 /**
- * Copies a write out of its frame, as the data of a log entry: type byte, then body.
- * The result is owned by the caller; of the body nothing is checked (see decodeWrite).
+ * Copies a write out of its frame as log entry data: the type byte, then the body. The caller owns
+ * the result. The body is not validated; see decodeWrite.
  *
- * @throws KvorumError FrameUnknown for what is no write, or a leader's own
+ * @throws KvorumError FrameUnknown if the type is not a write that a client may send
  */
 export function commandFromFrame(type: number, buffer: Buffer, start: number, end: number): Buffer {
   if (!isWriteType(type)) throw noWrite(type);
@@ -98,7 +98,7 @@ export function commandFromFrame(type: number, buffer: Buffer, start: number, en
 }
 
 /**
- * Reads a write that a client sent, out of commandFromFrame's copy. Keys and values are views of
+ * Decodes a client's write from the copy that commandFromFrame made. Keys and values are views of
  * `data`.
  *
  * @throws KvorumError FrameMalformed, FrameUnknown, TooManyOperations: the client's fault
@@ -113,8 +113,8 @@ export function decodeWrite(data: Buffer): Command | OnceCommand {
 /**
  * Reads the data of a log entry of type Command. Keys and values are views of `data`.
  *
- * @throws KvorumError FrameMalformed, FrameUnknown, TooManyOperations: the log holds what no node
- * of this version proposes
+ * @throws KvorumError FrameMalformed, FrameUnknown, TooManyOperations: the log holds a command that
+ *   no node of this version would propose
  */
 export function decodeCommand(data: Buffer): LoggedCommand {
   body.open(data, 0, data.length);
@@ -123,7 +123,7 @@ export function decodeCommand(data: Buffer): LoggedCommand {
   return command;
 }
 
-/** The data of a log entry, the caller's own: what decodeCommand reads. */
+/** Encodes a command as log entry data, which the caller owns. The inverse of decodeCommand. */
 export function encodeCommand(command: LoggedCommand): Buffer {
   return encodeBody((writer) => {
     writer.u8(command.type);
@@ -131,7 +131,7 @@ export function encodeCommand(command: LoggedCommand): Buffer {
   }, takeEntryMemory);
 }
 
-/** Puts the body of a write into the open frame. */
+/** Encodes the body of a write into the open frame. */
 export function putCommand(writer: FrameWriter, command: LoggedCommand): void {
   switch (command.type) {
     case FrameType.Put:
@@ -192,7 +192,10 @@ export function readWrite(body: BodyReader, type: number): Command | OnceCommand
   return { type, mark, command: readCommand(body, inner) };
 }
 
-/** What opens a session cannot be part of one; what may be repeated need not be. */
+/**
+ * Returns whether a write may be wrapped in a ONCE. Opening or ending a session cannot be part of a
+ * session, and idempotent writes need no sequence number.
+ */
 function takesNumber(type: number): boolean {
   const isOfSessions = type === FrameType.SessionOpen || type === FrameType.SessionEnd;
   return !isOfSessions && type !== FrameType.AlarmSet && type !== FrameType.Downgrade;

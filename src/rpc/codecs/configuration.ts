@@ -1,13 +1,11 @@
-/**
- * A configuration at the end of a body: the rest of it. Byte table: docs/PROTOCOL.md 11.
- */
+/** Codec for a configuration, as the last field of a body. Byte table: docs/PROTOCOL.md 11. */
 
 import type { Configuration } from '../../../include/node.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../configuration.ts';
 import { type BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
-/** Puts a configuration into the open frame, as the last thing there. */
+/** Encodes a configuration into the open frame. It must be the last field. */
 export function putConfiguration(writer: FrameWriter, configuration: Configuration): void {
   writer.bytes(encodeConfiguration(configuration));
 }

@@ -1,5 +1,5 @@
 /**
- * Frames about the connection itself: HELLO, ERROR, REDIRECT, PING, PONG.
+ * Codecs for connection-level frames: HELLO, ERROR, CANCEL, REDIRECT, PING, PONG.
  * Byte tables: docs/PROTOCOL.md 4.
  */
 
@@ -39,8 +39,8 @@ export function writeHello(writer: FrameWriter, hello: Hello): void {
 }
 
 /**
- * Reads the body of a HELLO frame. Magic and version are judged before anything that another
- * version may have laid out differently.
+ * Reads the body of a HELLO frame. It checks the magic number and version first, because another
+ * version may lay out the other fields differently.
  *
  * @throws KvorumError HelloExpected, VersionMismatch, FrameMalformed
  */
@@ -71,8 +71,8 @@ export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
 /**
  * Writes an ERROR frame.
  *
- * @param id the request refused; 0 when the connection itself is
- * @param text cut to ERROR_TEXT_BYTES_MAX
+ * @param id the rejected request, or 0 if the error applies to the connection
+ * @param text truncated to ERROR_TEXT_BYTES_MAX
  */
 export function writeError(writer: FrameWriter, id: number, code: ErrorCode, text: string): void {
   writer.begin(FrameType.Error, id);
@@ -91,19 +91,19 @@ export function decodeError(buffer: Buffer, start: number, end: number): KvorumE
   return new KvorumError(code, text.length === 0 ? undefined : text);
 }
 
-/** Writes a CANCEL frame: request `id` is taken back. */
+/** Writes a CANCEL frame, which cancels request `id`. */
 export function writeCancel(writer: FrameWriter, id: number): void {
   writer.begin(FrameType.Cancel, id);
   writer.end();
 }
 
-/** Reads the body of a CANCEL frame, which has none. @throws KvorumError FrameMalformed */
+/** Checks that the body of a CANCEL frame is empty. @throws KvorumError FrameMalformed */
 export function decodeCancel(buffer: Buffer, start: number, end: number): void {
   body.open(buffer, start, end);
   body.close();
 }
 
-/** Writes a REDIRECT frame as the answer to request `id`. */
+/** Writes a REDIRECT frame as the response to request `id`. */
 export function writeRedirect(writer: FrameWriter, id: number, redirect: Redirect): void {
   assert(redirect.port > 0, 'a leader listens on a port', redirect.port);
   writer.begin(FrameType.Redirect, id);
@@ -128,7 +128,7 @@ export function decodeRedirect(buffer: Buffer, start: number, end: number): Redi
 /**
  * Writes a PING frame.
  *
- * @param stamp comes back in the PONG: the asker's own clock, 0 to 2^53 - 1
+ * @param stamp the sender's clock, 0 to 2^53 - 1; echoed in the PONG
  */
 export function writePing(writer: FrameWriter, stamp: number): void {
   writer.begin(FrameType.Ping, 0);
@@ -136,7 +136,7 @@ export function writePing(writer: FrameWriter, stamp: number): void {
   writer.end();
 }
 
-/** Writes the answer to a PING. */
+/** Writes a PONG frame, the response to a PING. */
 export function writePong(writer: FrameWriter, id: number, stamp: number): void {
   writer.begin(FrameType.Pong, id);
   writer.u64(stamp);
@@ -151,7 +151,7 @@ export function decodeStamp(buffer: Buffer, start: number, end: number): number 
   return stamp;
 }
 
-/** The text's UTF-8, cut between characters. */
+/** Encodes an error text as UTF-8, truncated to the limit at a character boundary. */
 function cutText(text: string): Buffer {
   const bytes = Buffer.from(text, 'utf8');
   if (bytes.length <= ERROR_TEXT_BYTES_MAX) return bytes;

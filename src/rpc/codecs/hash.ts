@@ -1,11 +1,11 @@
-/** Hashes of the history of keys. Byte tables: docs/PROTOCOL.md 5, 6 and 10. */
+/** Codecs for hashes of the key-value history. Byte tables: docs/PROTOCOL.md 5, 6 and 10. */
 
 import type { HashResult } from '../../../include/kvstore.ts';
 import type { HashKvReply, HashKvRequest, HashReport, ReplyHeader } from '../../../include/rpc.ts';
 import type { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
-/** Puts the body of a HASH_KV. */
+/** Encodes the body of a HASH_KV. */
 export function putHashKvRequest(writer: FrameWriter, request: HashKvRequest): void {
   writer.i64(request.revision);
 }
@@ -15,7 +15,7 @@ export function readHashKvRequest(body: BodyReader): HashKvRequest {
   return { revision: body.i64('revision') };
 }
 
-/** Puts a reply to a HASH_KV after its header. */
+/** Encodes a reply to a HASH_KV after its header. */
 export function putHashKvReply(writer: FrameWriter, reply: HashKvReply): void {
   putHash(writer, { ...reply, revision: reply.hashRevision });
 }
@@ -26,7 +26,7 @@ export function readHashKvReply(body: BodyReader, header: ReplyHeader): HashKvRe
   return { ...header, hashRevision, compactRevision, hash };
 }
 
-/** Puts the body of a HASH_REPORT. */
+/** Encodes the body of a HASH_REPORT. */
 export function putHashReport(writer: FrameWriter, report: HashReport): void {
   writer.u64(report.index);
   putHash(writer, report);

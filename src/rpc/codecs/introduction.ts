@@ -1,4 +1,4 @@
-/** A member's introduction, in an INTRODUCE frame or after a HELLO. Docs/PROTOCOL.md 4. */
+/** Codec for a member's introduction, in an INTRODUCE or HELLO frame. See docs/PROTOCOL.md 4. */
 
 import { INCARNATION_MAX, type Incarnation, type Introduction } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
@@ -22,7 +22,7 @@ export function decodeIntroduction(buffer: Buffer, start: number, end: number): 
   return introduction;
 }
 
-/** Puts an introduction into the open frame. */
+/** Encodes an introduction into the open frame. */
 export function putIntroduction(writer: FrameWriter, introduction: Introduction): void {
   writer.u64(introduction.incarnation);
   writer.u64(introduction.cluster);

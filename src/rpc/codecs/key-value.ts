@@ -1,8 +1,8 @@
 /**
- * Requests about keys, and what they come to: the bodies of PUT, RANGE, DELETE_RANGE and COMPACT,
- * which a transaction carries too. Byte tables: docs/PROTOCOL.md 5 and 6.
+ * Codecs for key-value requests and their results: the bodies of PUT, RANGE, DELETE_RANGE and
+ * COMPACT. Transactions reuse the first three. Byte tables: docs/PROTOCOL.md 5 and 6.
  *
- * Everything read is a view of the frame.
+ * Decoded byte fields are views of the frame.
  */
 
 import type {
@@ -31,16 +31,16 @@ const PUT_BITS = 7;
 const RANGE_SERIALIZABLE = 1;
 const RANGE_KEYS_ONLY = 2;
 const RANGE_COUNT_ONLY = 4;
-/** The four bounds follow. */
+/** The four revision bounds follow. */
 const RANGE_BOUNDS = 8;
-/** The bytes of a page follow. */
+/** The page size in bytes follows. */
 const RANGE_PAGE = 16;
 const RANGE_UNCOUNTED = 32;
-/** Of a request by itself: members of older versions know no such operation. */
+/** Valid only in a standalone RANGE: older members do not support it inside a transaction. */
 const RANGE_AS_MESSAGES = 64;
 const RANGE_BITS = 63;
 
-/** Of an answer: what it was cut by, and how its pairs are written. */
+/** Result flags: whether more keys remain, and whether the pairs are encoded as protobuf. */
 const RESULT_MORE = 1;
 const RESULT_MESSAGES = 2;
 const RESULT_BITS = 3;
@@ -52,7 +52,7 @@ const SORT_TARGET_MAX = 4;
 
 // ---- requests ----
 
-/** Puts the body of a PUT into the open frame. */
+/** Encodes the body of a PUT into the open frame. */
 export function putPutRequest(writer: FrameWriter, put: PutRequest): void {
   const bits =
     (put.prevKv ? PUT_PREV_KV : 0) |
@@ -81,9 +81,9 @@ export function readPutRequest(body: BodyReader): PutRequest {
 }
 
 /**
- * Puts the body of a RANGE. A negative limit travels as 0, which means the same. Revisions keep
- * their sign: within a transaction a negative one is compacted, and no key is below a negative
- * bound.
+ * Encodes the body of a RANGE. A negative limit is sent as 0, which also means no limit. Revisions
+ * keep their sign: in a transaction a negative revision counts as compacted, and no key is below a
+ * negative bound.
  */
 export function putRangeRequest(writer: FrameWriter, range: RangeRequest): void {
   const hasBounds =
@@ -115,7 +115,7 @@ export function putRangeRequest(writer: FrameWriter, range: RangeRequest): void 
   writer.bytes(range.rangeEnd);
 }
 
-/** Reads the body of a RANGE that is a request by itself. @throws KvorumError FrameMalformed */
+/** Reads the body of a standalone RANGE request. @throws KvorumError FrameMalformed */
 export function readWholeRange(body: BodyReader): RangeRequest {
   return readRangeRequest(body, RANGE_BITS | RANGE_AS_MESSAGES);
 }
@@ -155,7 +155,7 @@ export function readRangeRequest(body: BodyReader, knownBits = RANGE_BITS): Rang
   return (bits & RANGE_AS_MESSAGES) === 0 ? range : { ...range, asMessages: true };
 }
 
-/** Puts the body of a DELETE_RANGE. */
+/** Encodes the body of a DELETE_RANGE. */
 export function putDeleteRangeRequest(writer: FrameWriter, deletion: DeleteRangeRequest): void {
   writer.flag(deletion.prevKv);
   writer.sized(deletion.key);
@@ -170,7 +170,7 @@ export function readDeleteRangeRequest(body: BodyReader): DeleteRangeRequest {
   return { key, rangeEnd, prevKv };
 }
 
-/** Puts the body of a COMPACT. */
+/** Encodes the body of a COMPACT. */
 export function putCompactRequest(writer: FrameWriter, compact: CompactRequest): void {
   writer.flag(compact.physical);
   writer.i64(compact.revision);
@@ -183,24 +183,24 @@ export function readCompactRequest(body: BodyReader): CompactRequest {
   return { revision, physical };
 }
 
-// ---- results; their revision travels before them, in the head of a reply or of an operation ----
+// ---- results; their revision precedes them, in the header of the reply or operation ----
 
-/** Puts what a put came to. */
+/** Encodes the result of a put. */
 export function putPutResult(writer: FrameWriter, result: Omit<PutResult, 'revision'>): void {
   writer.flag(result.prevKv !== undefined);
   if (result.prevKv !== undefined) putPair(writer, result.prevKv);
 }
 
-/** Reads what a put came to. @throws KvorumError FrameMalformed */
+/** Reads the result of a put. @throws KvorumError FrameMalformed */
 export function readPutResult(body: BodyReader, revision: number): PutResult {
   const prevKv = body.flag('has previous pair') ? readPair(body) : undefined;
   return { revision, prevKv };
 }
 
-/** What a range came to, and how it is to be written. */
+/** The result of a range, and the encoding to use for its pairs. */
 type RangeAnswer = Pick<RangeReply, 'kvs' | 'more' | 'count' | 'asMessages'>;
 
-/** Puts what a range came to. */
+/** Encodes the result of a range. */
 export function putRangeResult(writer: FrameWriter, result: RangeAnswer): void {
   putRangeHead(writer, result);
   const { kvs, asMessages } = result;
@@ -208,7 +208,7 @@ export function putRangeResult(writer: FrameWriter, result: RangeAnswer): void {
   for (let slot = 0; slot < kvs.length; slot += 1) put(writer, kvs[slot]!);
 }
 
-/** Puts all of it but the pairs, which follow. */
+/** Encodes the fields of a range result that precede its pairs. */
 export function putRangeHead(writer: FrameWriter, result: RangeAnswer): void {
   const { more, count, kvs, asMessages } = result;
   writer.u8((more ? RESULT_MORE : 0) | (asMessages === true ? RESULT_MESSAGES : 0));
@@ -216,7 +216,7 @@ export function putRangeHead(writer: FrameWriter, result: RangeAnswer): void {
   if (asMessages !== true) writer.u32(kvs.length);
 }
 
-/** Reads what a range came to. @throws KvorumError FrameMalformed */
+/** Reads the result of a range. @throws KvorumError FrameMalformed */
 export function readRangeResult(
   body: BodyReader,
   revision: number,
@@ -228,7 +228,7 @@ export function readRangeResult(
   return { revision, kvs: NO_PAIRS, more, count, messages: body.rest() };
 }
 
-/** Puts what a deletion came to. */
+/** Encodes the result of a delete. */
 export function putDeleteRangeResult(
   writer: FrameWriter,
   result: Omit<DeleteRangeResult, 'revision'>,
@@ -237,7 +237,7 @@ export function putDeleteRangeResult(
   putPairs(writer, result.prevKvs);
 }
 
-/** Reads what a deletion came to. @throws KvorumError FrameMalformed */
+/** Reads the result of a delete. @throws KvorumError FrameMalformed */
 export function readDeleteRangeResult(body: BodyReader, revision: number): DeleteRangeResult {
   const deleted = body.u64('deleted');
   const prevKvs = readPairs(body);

@@ -1,6 +1,6 @@
 /**
- * Leases: requests, what they come to, and what a leader proposes about them, and about sessions,
- * on its own account. Byte tables: docs/PROTOCOL.md 5, 6 and 11.
+ * Codecs for lease requests and replies, and for the entries that the leader itself proposes about
+ * leases and sessions. Byte tables: docs/PROTOCOL.md 5, 6 and 11.
  */
 
 import type {
@@ -25,14 +25,14 @@ import type { FrameWriter } from '../frames/writer.ts';
 const LEASE_ID_BYTES = 8;
 const SIZED_BYTES_MIN = 4;
 
-/** Bytes of what ends: a lease or session, and the entry that it hangs on. */
+/** Bytes of one expired item: a lease or session id, and a log index. */
 const EXPIRED_BYTES = 16;
 
 const CHECKPOINT_BYTES = 16;
 
 // ---- requests ----
 
-/** Puts the body of a LEASE_GRANT. Negative seconds travel as 0: both are raised to the least. */
+/** Encodes the body of a LEASE_GRANT. A negative TTL is sent as 0; both mean the minimum TTL. */
 export function putLeaseGrantRequest(writer: FrameWriter, grant: LeaseGrantRequest): void {
   writer.lease(grant.id);
   writer.u64(Math.max(grant.ttlSeconds, 0));
@@ -45,7 +45,7 @@ export function readLeaseGrantRequest(body: BodyReader): LeaseGrantRequest {
   return { id, ttlSeconds };
 }
 
-/** Puts the body of a LEASE_REVOKE or LEASE_KEEP_ALIVE: the lease meant. */
+/** Encodes the body of a LEASE_REVOKE or LEASE_KEEP_ALIVE: the lease id. */
 export function putLeaseId(
   writer: FrameWriter,
   request: LeaseRevokeRequest | LeaseKeepAliveRequest,
@@ -58,7 +58,7 @@ export function readLeaseId(body: BodyReader): LeaseRevokeRequest & LeaseKeepAli
   return { id: body.lease('lease') };
 }
 
-/** Puts the body of a LEASE_TIME_TO_LIVE. */
+/** Encodes the body of a LEASE_TIME_TO_LIVE. */
 export function putTimeToLiveRequest(writer: FrameWriter, request: LeaseTimeToLiveRequest): void {
   writer.lease(request.id);
   writer.flag(request.keys);
@@ -71,9 +71,9 @@ export function readTimeToLiveRequest(body: BodyReader): LeaseTimeToLiveRequest 
   return { id, keys };
 }
 
-// ---- what a leader proposes ----
+// ---- entries that the leader proposes ----
 
-/** Puts the data of an Expire entry, behind its type. */
+/** Encodes the data of an Expire entry after its type. */
 export function putExpireRequest(writer: FrameWriter, expire: ExpireRequest): void {
   writer.u32(expire.leases.length);
   for (const { id, grantIndex } of expire.leases) {
@@ -87,7 +87,7 @@ export function putExpireRequest(writer: FrameWriter, expire: ExpireRequest): vo
   }
 }
 
-/** Reads the data of an Expire entry, behind its type. @throws KvorumError FrameMalformed */
+/** Reads the data of an Expire entry after its type. @throws KvorumError FrameMalformed */
 export function readExpireRequest(body: BodyReader): ExpireRequest {
   const leases = readMany(body, 'leases', EXPIRED_BYTES, () => {
     const id = body.lease('lease');
@@ -102,7 +102,7 @@ export function readExpireRequest(body: BodyReader): ExpireRequest {
   return { leases, sessions };
 }
 
-/** Puts the data of a LeaseCheckpoint entry, behind its type. */
+/** Encodes the data of a LeaseCheckpoint entry after its type. */
 export function putCheckpointRequest(writer: FrameWriter, request: LeaseCheckpointRequest): void {
   writer.u32(request.checkpoints.length);
   for (const { id, remainingSeconds } of request.checkpoints) {
@@ -112,7 +112,7 @@ export function putCheckpointRequest(writer: FrameWriter, request: LeaseCheckpoi
 }
 
 /**
- * Reads the data of a LeaseCheckpoint entry, behind its type.
+ * Reads the data of a LeaseCheckpoint entry after its type.
  *
  * @throws KvorumError FrameMalformed
  */
@@ -125,33 +125,33 @@ export function readCheckpointRequest(body: BodyReader): LeaseCheckpointRequest 
   return { checkpoints };
 }
 
-// ---- replies, behind their header ----
+// ---- replies, after their header ----
 
-/** Puts the answer to a grant. */
+/** Encodes the reply to a LEASE_GRANT. */
 export function putLeaseGrantReply(writer: FrameWriter, reply: LeaseGrantReply): void {
   writer.lease(reply.id);
   writer.u64(reply.ttlSeconds);
 }
 
-/** Reads the answer to a grant. @throws KvorumError FrameMalformed */
+/** Reads the reply to a LEASE_GRANT. @throws KvorumError FrameMalformed */
 export function readLeaseGrantReply(body: BodyReader, header: ReplyHeader): LeaseGrantReply {
   const id = body.lease('lease');
   const ttlSeconds = body.u64('seconds');
   return { ...header, id, ttlSeconds };
 }
 
-/** Puts the answer to a renewal. */
+/** Encodes the reply to a LEASE_KEEP_ALIVE. */
 export function putKeepAliveReply(writer: FrameWriter, reply: LeaseKeepAliveReply): void {
   writer.lease(reply.id);
   writer.u64(reply.ttlSeconds);
 }
 
-/** Reads the answer to a renewal. @throws KvorumError FrameMalformed */
+/** Reads the reply to a LEASE_KEEP_ALIVE. @throws KvorumError FrameMalformed */
 export function readKeepAliveReply(body: BodyReader, header: ReplyHeader): LeaseKeepAliveReply {
   return readLeaseGrantReply(body, header);
 }
 
-/** Puts what is left of a lease. */
+/** Encodes the reply to a LEASE_TIME_TO_LIVE. */
 export function putTimeToLiveReply(writer: FrameWriter, reply: LeaseTimeToLiveReply): void {
   writer.lease(reply.id);
   writer.i64(reply.ttlSeconds);
@@ -160,7 +160,7 @@ export function putTimeToLiveReply(writer: FrameWriter, reply: LeaseTimeToLiveRe
   for (let slot = 0; slot < reply.keys.length; slot += 1) writer.sized(reply.keys[slot]!);
 }
 
-/** Reads what is left of a lease; its keys are views. @throws KvorumError FrameMalformed */
+/** Reads the reply to a LEASE_TIME_TO_LIVE; keys are views. @throws KvorumError FrameMalformed */
 export function readTimeToLiveReply(body: BodyReader, header: ReplyHeader): LeaseTimeToLiveReply {
   const id = body.lease('lease');
   const ttlSeconds = body.i64('seconds left');
@@ -169,13 +169,13 @@ export function readTimeToLiveReply(body: BodyReader, header: ReplyHeader): Leas
   return { ...header, id, ttlSeconds, grantedTtlSeconds, keys };
 }
 
-/** Puts the leases that there are. */
+/** Encodes the reply to a LEASE_LIST. */
 export function putLeaseListReply(writer: FrameWriter, reply: LeaseListReply): void {
   writer.u32(reply.ids.length);
   for (let slot = 0; slot < reply.ids.length; slot += 1) writer.lease(reply.ids[slot]!);
 }
 
-/** Reads the leases that there are. @throws KvorumError FrameMalformed */
+/** Reads the reply to a LEASE_LIST. @throws KvorumError FrameMalformed */
 export function readLeaseListReply(body: BodyReader, header: ReplyHeader): LeaseListReply {
   const ids = readMany(body, 'leases', LEASE_ID_BYTES, () => body.lease('lease'));
   return { ...header, ids };

@@ -1,14 +1,14 @@
-/** What a node has logged last: the answer to LOG_TAIL. Byte table: docs/PROTOCOL.md 6. */
+/** Codec for the LOG_TAIL reply: a node's latest log lines. Byte table: docs/PROTOCOL.md 6. */
 
 import { LOG_LEVELS, type LoggedEvent, type LogLevel } from '../../../include/log.ts';
 import type { LogTailReply, ReplyHeader } from '../../../include/rpc.ts';
 import type { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
-/** Bytes of an event without texts: time, level, two lengths. */
+/** Bytes of an event without its strings: time, level, two lengths. */
 const EVENT_BYTES_MIN = 13;
 
-/** Puts the events into the open frame, behind its header. */
+/** Encodes the reply to a LOG_TAIL after its header. */
 export function putLogTail(writer: FrameWriter, { nowMs, level, events }: LogTailReply): void {
   writer.u64(nowMs);
   writer.u8(LOG_LEVELS.indexOf(level));
@@ -21,7 +21,7 @@ export function putLogTail(writer: FrameWriter, { nowMs, level, events }: LogTai
   }
 }
 
-/** Reads what `putLogTail` puts. @throws KvorumError FrameMalformed */
+/** Reads the reply to a LOG_TAIL after its header. @throws KvorumError FrameMalformed */
 export function readLogTailReply(body: BodyReader, header: ReplyHeader): LogTailReply {
   const nowMs = body.u64('now');
   const level = readLevel(body);

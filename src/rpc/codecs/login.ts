@@ -1,7 +1,7 @@
 /**
- * Who asks: logins, and the envelope AS. Byte tables: docs/PROTOCOL.md 5, 6 and 11.
+ * Codecs for logins and for the AS envelope. Byte tables: docs/PROTOCOL.md 5, 6 and 11.
  *
- * The envelope stands before what is asked: in a frame of a gateway, and in the log.
+ * The envelope precedes a request and names its principal, in a gateway's frames and in the log.
  */
 
 import { CLUSTER, type Identity } from '../../../include/kvstore.ts';
@@ -21,12 +21,12 @@ import { takeEntryMemory } from '../frames/entry-memory.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putName, readName } from './auth.ts';
 
-/** How an envelope names who asks. */
+/** How an envelope identifies the principal. */
 const AskerKind = { Cluster: 0, User: 1, VouchedFor: 2, TokenBearer: 3, From: 4 } as const;
 
 // ---- logins ----
 
-/** Puts the body of a LOGIN. */
+/** Encodes the body of a LOGIN. */
 export function putLoginRequest(writer: FrameWriter, login: LoginRequest): void {
   writer.u8(login.method);
   switch (login.method) {
@@ -66,7 +66,7 @@ export function readLoginRequest(body: BodyReader): LoginRequest {
   }
 }
 
-/** Puts the answer to a LOGIN, behind its header. */
+/** Encodes the reply to a LOGIN after its header. */
 export function putLoginResult(writer: FrameWriter, result: LoginResult): void {
   writer.u64(result.authRevision);
   putName(writer, result.user);
@@ -74,7 +74,7 @@ export function putLoginResult(writer: FrameWriter, result: LoginResult): void {
   writer.sized(result.secret);
 }
 
-/** Reads the answer to a LOGIN, behind its header. @throws KvorumError FrameMalformed */
+/** Reads the reply to a LOGIN after its header. @throws KvorumError FrameMalformed */
 export function readLoginReply(body: BodyReader, header: ReplyHeader): LoginReply {
   const authRevision = body.u64('auth revision');
   const user = readName(body, 'user');
@@ -84,10 +84,10 @@ export function readLoginReply(body: BodyReader, header: ReplyHeader): LoginRepl
 
 // ---- the envelope ----
 
-/** For whom a gateway asks, and where he comes from. */
+/** The principal on whose behalf a gateway sends a request, and the request's origin. */
 type Party = Pick<AsRequest, 'asker' | 'origin'>;
 
-/** Puts who asks; the type and the body of what he asks follow. */
+/** Encodes a principal. The type and body of its request follow. */
 export function putAsker(writer: FrameWriter, asker: SpokenFor): void {
   if (asker === CLUSTER) return writer.u8(AskerKind.Cluster);
   if ('token' in asker) {
@@ -99,7 +99,7 @@ export function putAsker(writer: FrameWriter, asker: SpokenFor): void {
   putName(writer, asker.user);
 }
 
-/** Puts where he comes from who asks, and who that is. */
+/** Encodes a request's origin, if it has one, and then its principal. */
 export function putParty(writer: FrameWriter, { asker, origin }: Party): void {
   if (origin !== undefined) {
     writer.u8(AskerKind.From);
@@ -108,7 +108,7 @@ export function putParty(writer: FrameWriter, { asker, origin }: Party): void {
   putAsker(writer, asker);
 }
 
-/** Reads both, of a frame. @throws KvorumError FrameMalformed */
+/** Reads the origin and principal of an AS frame. @throws KvorumError FrameMalformed */
 export function readParty(body: BodyReader): Party {
   const kind = body.choice('asker', AskerKind.From);
   if (kind !== AskerKind.From) return { asker: readAskerOf(body, kind) };
@@ -128,7 +128,7 @@ function readAskerOf(body: BodyReader, kind: number): SpokenFor {
   return { user, authRevision, isVouchedFor: kind === AskerKind.VouchedFor };
 }
 
-/** Reads who asked, of an entry: nobody has a token there. @throws KvorumError FrameMalformed */
+/** Reads a log entry's principal, which cannot be a token. @throws KvorumError FrameMalformed */
 export function readAsker(body: BodyReader): Identity | typeof CLUSTER {
   const asker = readSpokenFor(body);
   if (asker !== CLUSTER && 'token' in asker) throw malformed('asker', 'a token in the log');
@@ -136,9 +136,9 @@ export function readAsker(body: BodyReader): Identity | typeof CLUSTER {
 }
 
 /**
- * The data of an entry that says who asked for it.
+ * Returns entry data that wraps a write in an AS envelope naming its principal.
  *
- * @param data of the same entry without: type and body of a write; copied
+ * @param data the unwrapped entry data (the write's type and body); copied
  */
 export function dataAs(asker: Identity | typeof CLUSTER, data: Buffer): Buffer {
   return encodeBody((writer) => {
@@ -148,7 +148,7 @@ export function dataAs(asker: Identity | typeof CLUSTER, data: Buffer): Buffer {
   }, takeEntryMemory);
 }
 
-/** What an AS frame says, and where in its buffer the request's own body begins. */
+/** A decoded AS envelope, with the type of the inner request and the offset of its body. */
 export type Envelope = Party & {
   readonly type: number;
   readonly start: number;
@@ -156,7 +156,7 @@ export type Envelope = Party & {
 
 const head = new BodyReader();
 
-/** Opens an AS frame: of the request in it only the type is read. @throws KvorumError */
+/** Decodes an AS frame's envelope, but not the inner request's body. @throws KvorumError */
 export function openEnvelope(buffer: Buffer, start: number, end: number): Envelope {
   head.open(buffer, start, end);
   const party = readParty(head);

@@ -1,4 +1,4 @@
-/** Asking for the members and changing them. Byte tables: docs/PROTOCOL.md 5 and 6. */
+/** Codecs for listing and changing members. Byte tables: docs/PROTOCOL.md 5 and 6. */
 
 import {
   MEMBER_STEPS_MAX,
@@ -15,13 +15,13 @@ import { type BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putConfiguration, readConfiguration } from './configuration.ts';
 
-/** Bytes of a step without its texts: kind, id, flag, ports, lengths. */
+/** Bytes of a step without its strings: kind, id, flag, ports, lengths. */
 const STEP_BYTES_MIN = 14;
 
 const KIND_MAX: number = MemberStepKind.Update;
 const ID_BYTES = 4;
 
-/** Puts the body of a MEMBER_LIST. */
+/** Encodes the body of a MEMBER_LIST. */
 export function putMemberListRequest(writer: FrameWriter, request: MemberListRequest): void {
   writer.flag(request.serializable);
 }
@@ -31,7 +31,7 @@ export function readMemberListRequest(body: BodyReader): MemberListRequest {
   return { serializable: body.flag('serializable') };
 }
 
-/** Puts the body of a MEMBER_CHANGE. */
+/** Encodes the body of a MEMBER_CHANGE. */
 export function putMemberChangeRequest(writer: FrameWriter, request: MemberChangeRequest): void {
   writer.flag(request.force);
   writer.u32(request.steps.length);
@@ -58,7 +58,7 @@ export function readMemberChangeRequest(body: BodyReader): MemberChangeRequest {
   return { steps, force };
 }
 
-/** Puts a reply to a MEMBER_LIST after its header. */
+/** Encodes a reply to a MEMBER_LIST after its header. */
 export function putMemberListReply(writer: FrameWriter, reply: MemberListReply): void {
   putConfiguration(writer, withoutIncarnations(reply.configuration));
 }
@@ -68,7 +68,7 @@ export function readMemberListReply(body: BodyReader, header: ReplyHeader): Memb
   return { ...header, configuration: readConfiguration(body) };
 }
 
-/** Puts a reply to a MEMBER_CHANGE after its header. */
+/** Encodes a reply to a MEMBER_CHANGE after its header. */
 export function putMemberChangeReply(writer: FrameWriter, reply: MemberChangeReply): void {
   writer.u32(reply.added.length);
   for (const id of reply.added) writer.node(id);

@@ -1,4 +1,4 @@
-/** What a node measures about itself: the answer to METRICS. Byte table: docs/PROTOCOL.md 6. */
+/** Codec for the reply to METRICS. Byte table: docs/PROTOCOL.md 6. */
 
 import {
   type HistogramSample,
@@ -16,19 +16,19 @@ import type { FrameWriter } from '../frames/writer.ts';
 
 const KIND_MAX = 2;
 
-/** Bytes of a family without samples: kind, two texts, how many samples. */
+/** Bytes of an empty metric family: kind, two string lengths, sample count. */
 const FAMILY_BYTES_MIN = 9;
 
-/** Bytes of a sample without labels: how many labels, the number. */
+/** Bytes of a sample without labels: label count, value. */
 const SAMPLE_BYTES_MIN = 9;
 
-/** Puts the families into the open frame, behind its header. */
+/** Encodes the reply to METRICS after its header. */
 export function putMetricsReply(writer: FrameWriter, { families }: MetricsReply): void {
   writer.u32(families.length);
   for (const family of families) putFamily(writer, family);
 }
 
-/** Reads what `putMetricsReply` puts. @throws KvorumError FrameMalformed */
+/** Reads the reply to METRICS after its header. @throws KvorumError FrameMalformed */
 export function readMetricsReply(body: BodyReader, header: ReplyHeader): MetricsReply {
   const count = body.count('families', FAMILY_BYTES_MIN);
   atMost('families', count, METRIC_FAMILIES_MAX);

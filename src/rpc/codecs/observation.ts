@@ -1,4 +1,4 @@
-/** What a member does at a moment: the answer to OBSERVE. Byte table: docs/PROTOCOL.md 6. */
+/** Codec for the reply to OBSERVE: a member's live Raft state. Byte table: docs/PROTOCOL.md 6. */
 
 import { MessageType, type NodeId, type Role } from '../../../include/node.ts';
 import type {
@@ -13,13 +13,13 @@ import type { FrameWriter } from '../frames/writer.ts';
 
 const ROLE_MAX = 3;
 
-/** Least bytes of one of each list. */
+/** The minimum size of one element of each list. */
 const NODE_BYTES = 4;
 const ENTRY_BYTES_MIN = 10;
 const SNAPSHOT_BYTES = 20;
 const TRAFFIC_BYTES = 22;
 
-/** Puts what a member does into the open frame, behind its header. */
+/** Encodes the reply to OBSERVE after its header. */
 export function putObservation(writer: FrameWriter, seen: ObserveReply): void {
   writer.u8(seen.role);
   writer.node(seen.leader);
@@ -55,7 +55,7 @@ export function putObservation(writer: FrameWriter, seen: ObserveReply): void {
   }
 }
 
-/** Reads what `putObservation` puts. @throws KvorumError FrameMalformed */
+/** Reads the reply to OBSERVE after its header. @throws KvorumError FrameMalformed */
 export function readObservation(body: BodyReader, header: ReplyHeader): ObserveReply {
   return {
     ...header,

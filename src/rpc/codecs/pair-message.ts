@@ -1,12 +1,12 @@
 /**
- * Pairs as etcd's protocol has them: fields `kvs` of a RangeResponse, each a KeyValue in protobuf,
- * whose fields that are zero or empty are left out. A gateway passes them on as they are.
+ * Encodes key-value pairs in etcd's protobuf format: as `kvs` fields of a RangeResponse, each a
+ * KeyValue message without its zero or empty fields. A gateway forwards them unchanged.
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
-/** Tags: a field's number and how it is written, 0 for a number and 2 for bytes. */
+/** Protobuf tags: the field number and the wire type, 0 for a varint and 2 for bytes. */
 const KVS = (2 << 3) | 2;
 const KEY = (1 << 3) | 2;
 const CREATE_REVISION = 2 << 3;
@@ -17,7 +17,7 @@ const LEASE = 6 << 3;
 
 const LOW_WORD = 0xffff_ffffn;
 
-/** Puts a pair into the open frame. */
+/** Encodes a key-value pair into the open frame as a protobuf `kvs` field. */
 export function putPairMessage(writer: FrameWriter, pair: KeyValue): void {
   const { key, value, createRevision, modRevision, version, lease } = pair;
   const counters = countBytes(createRevision) + countBytes(modRevision) + countBytes(version);
@@ -34,7 +34,7 @@ export function putPairMessage(writer: FrameWriter, pair: KeyValue): void {
   putBig(writer, lease);
 }
 
-/** Bytes of a number, without its tag. */
+/** Returns the size of a varint, without its tag. */
 function varintBytes(value: number): number {
   let count = 1;
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) count += 1;

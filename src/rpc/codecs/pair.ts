@@ -1,7 +1,7 @@
 /**
- * Pairs of key and value, as replies and watch events carry them. Byte table: docs/PROTOCOL.md 6.
+ * Codec for key-value pairs in replies and watch events. Byte table: docs/PROTOCOL.md 6.
  *
- * Keys and values read are views of the frame: copy what is kept for long.
+ * Decoded keys and values are views of the frame; copy them to keep them for long.
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
@@ -13,7 +13,7 @@ const PAIR_BYTES_MIN = 40;
 
 const NO_PAIRS: readonly KeyValue[] = Object.freeze([]);
 
-/** Puts a pair into the open frame. */
+/** Encodes a pair into the open frame. */
 export function putPair(writer: FrameWriter, pair: KeyValue): void {
   writer.u64(pair.createRevision);
   writer.u64(pair.modRevision);
@@ -38,13 +38,13 @@ export function readPair(body: BodyReader): KeyValue {
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-/** Puts pairs behind their number. */
+/** Encodes a list of pairs, prefixed by their count. */
 export function putPairs(writer: FrameWriter, pairs: readonly KeyValue[]): void {
   writer.u32(pairs.length);
   for (let slot = 0; slot < pairs.length; slot += 1) putPair(writer, pairs[slot]!);
 }
 
-/** Reads pairs behind their number. @throws KvorumError FrameMalformed */
+/** Reads a list of pairs, prefixed by their count. @throws KvorumError FrameMalformed */
 export function readPairs(body: BodyReader): readonly KeyValue[] {
   const count = body.count('pairs', PAIR_BYTES_MIN);
   if (count === 0) return NO_PAIRS;

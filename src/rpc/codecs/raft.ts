@@ -1,8 +1,8 @@
 /**
- * Messages between two cores, all in one layout. Byte table: docs/PROTOCOL.md 10.
+ * Codec for Raft messages, which all share one layout. Byte table: docs/PROTOCOL.md 10.
  *
- * The entries of an Append are copied out of the frame once, together; each entry's data is a view
- * of that copy, which nobody writes to again.
+ * The entries of an Append are copied out of the frame together, once. Each entry's data is a view
+ * of that copy, which is never modified.
  */
 
 import {
@@ -23,7 +23,7 @@ const body = new BodyReader();
 const ENTRY_BYTES_MIN = 21;
 const ENTRY_TYPE_MAX: number = EntryType.Configuration;
 
-/** Whether a frame of this type is a message between two cores. */
+/** Returns whether a frame of this type is a Raft message. */
 export function isMessageType(type: number): boolean {
   return type >= MessageType.PreVote && type <= MessageType.TimeoutNow;
 }
@@ -47,10 +47,10 @@ export function writeMessage(writer: FrameWriter, message: Message): void {
 }
 
 /**
- * Reads a message.
+ * Reads a Raft message.
  *
- * Its entries follow each other and the message's index without a gap, in terms that never fall and
- * never exceed the sender's.
+ * Checks that its entries are consecutive after the message's index, and that their terms neither
+ * decrease nor exceed the sender's term.
  *
  * @throws KvorumError FrameUnknown, FrameMalformed
  */
@@ -92,7 +92,7 @@ export function decodeMessage(type: number, buffer: Buffer, start: number, end: 
 }
 
 /**
- * Reads a message that must be of one member to another.
+ * Reads a Raft message and checks that it is from member `from` and addressed to member `to`.
  *
  * @throws KvorumError FrameUnknown, FrameMalformed
  */

@@ -1,8 +1,8 @@
 /**
- * What nodes answer: one writer and one decoder for all of it. All are REPLY frames; the asker
- * knows by the frame's id what it asked. Byte tables: docs/PROTOCOL.md 6.
+ * The encoder and decoder for all replies. Every reply is a REPLY frame, and the client uses the
+ * frame's id to look up the request's type. Byte tables: docs/PROTOCOL.md 6.
  *
- * Keys and values read are views of the frame: copy what is kept for long.
+ * Decoded keys and values are views of the frame; copy them to keep them for long.
  */
 
 import {
@@ -76,7 +76,7 @@ export function writeReply(writer: FrameWriter, id: number, reply: Reply): void 
   writer.end();
 }
 
-/** Begins the reply to a range: its pairs follow, and the frame is not ended. */
+/** Begins the reply to a range. The caller writes the pairs and ends the frame. */
 export function beginRangeReply(writer: FrameWriter, id: number, reply: RangeReply): void {
   writer.begin(FrameType.Reply, id);
   putHeader(writer, reply);
@@ -86,7 +86,7 @@ export function beginRangeReply(writer: FrameWriter, id: number, reply: RangeRep
 /**
  * Reads the reply to a request.
  *
- * @param type of the request; of a write in a session that of the write
+ * @param type the request's type; for a write in a session (ONCE), the inner write's type
  * @throws KvorumError FrameMalformed
  */
 export function decodeReply<T extends Reply['type']>(
@@ -247,7 +247,7 @@ function readReply(type: Reply['type']): Reply {
   }
 }
 
-// The frequent replies are made field by field: a spread costs ten times as much.
+// Frequent replies are built field by field, because an object spread costs ten times as much.
 
 function readPutReply(): PutReply {
   const { clusterId, nodeId, revision, term } = readHeader();

@@ -1,4 +1,4 @@
-/** What members tell their leader about themselves, on their links. Docs/PROTOCOL.md 10. */
+/** Codecs for the reports that members send to the leader about themselves. docs/PROTOCOL.md 10. */
 
 import { type FitnessReport, FrameType, type MemberReport } from '../../../include/rpc.ts';
 import { BodyReader } from '../frames/body-reader.ts';
@@ -9,7 +9,7 @@ import { putHashReport, readHashReport } from './hash.ts';
 
 const body = new BodyReader();
 
-/** Whether a frame of this type is a report. */
+/** Returns whether a frame of this type is a member's report. */
 export function isReportType(type: number): type is MemberReport['type'] {
   return (
     type === FrameType.AlarmSet ||

@@ -1,7 +1,7 @@
 /**
- * What clients ask: one writer and one decoder for all of it. Byte tables: docs/PROTOCOL.md 5.
+ * The encoder and decoder for all client requests. Byte tables: docs/PROTOCOL.md 5.
  *
- * Writes are read by decodeRequest too; a node that stores them uses command.ts, which copies them
+ * decodeRequest also decodes writes, but a node that stores them uses command.ts, which copies them
  * out of the frame once.
  */
 
@@ -105,7 +105,7 @@ function putRequest(writer: FrameWriter, request: Request): void {
   }
 }
 
-/** Nobody logs in for somebody else. */
+/** Reads an AS envelope and its request. A login on behalf of another principal is rejected. */
 function readAsRequest(): AsRequest {
   const party = readParty(body);
   const request = readRequest(body.u8('type of request'));

@@ -1,4 +1,4 @@
-/** Sessions: requests and what they come to. Byte tables: docs/PROTOCOL.md 5 and 6. */
+/** Codecs for session requests and replies. Byte tables: docs/PROTOCOL.md 5 and 6. */
 
 import type {
   SessionEndRequest,
@@ -21,7 +21,7 @@ const LISTED_BYTES = 40;
 
 // ---- requests ----
 
-/** Puts the body of a SESSION_OPEN. */
+/** Encodes the body of a SESSION_OPEN. */
 export function putSessionOpenRequest(writer: FrameWriter, open: SessionOpenRequest): void {
   writer.u64(Math.max(open.ttlSeconds, 0));
 }
@@ -31,14 +31,14 @@ export function readSessionOpenRequest(body: BodyReader): SessionOpenRequest {
   return { ttlSeconds: body.u64('seconds') };
 }
 
-/** Puts what comes first in the body of a ONCE. */
+/** Encodes the session id and sequence numbers at the start of a ONCE. */
 export function putSessionMark(writer: FrameWriter, mark: SessionMark): void {
   writer.u64(mark.session);
   writer.u64(mark.sequence);
   writer.u64(mark.acknowledged);
 }
 
-/** Reads what comes first in the body of a ONCE. @throws KvorumError FrameMalformed */
+/** Reads the session id and sequence numbers of a ONCE. @throws KvorumError FrameMalformed */
 export function readSessionMark(body: BodyReader): SessionMark {
   const session = body.u64('session');
   const sequence = body.u64('sequence');
@@ -47,7 +47,7 @@ export function readSessionMark(body: BodyReader): SessionMark {
   return { session, sequence, acknowledged };
 }
 
-/** Puts the body of a SESSION_END: the session meant. */
+/** Encodes the body of a SESSION_END: the session id. */
 export function putSessionEndRequest(writer: FrameWriter, end: SessionEndRequest): void {
   writer.u64(end.session);
 }
@@ -57,7 +57,7 @@ export function readSessionEndRequest(body: BodyReader): SessionEndRequest {
   return { session: body.u64('session') };
 }
 
-/** Puts the body of a SESSION_LIST. */
+/** Encodes the body of a SESSION_LIST. */
 export function putSessionListRequest(writer: FrameWriter, list: SessionListRequest): void {
   writer.u64(list.from);
 }
@@ -67,35 +67,35 @@ export function readSessionListRequest(body: BodyReader): SessionListRequest {
   return { from: body.u64('from') };
 }
 
-// ---- replies, behind their header ----
+// ---- replies, after their header ----
 
-/** Puts the answer to the opening of a session. */
+/** Encodes the reply to a SESSION_OPEN. */
 export function putSessionOpenReply(writer: FrameWriter, reply: SessionOpenReply): void {
   writer.u64(reply.session);
   writer.u64(reply.ttlSeconds);
 }
 
-/** Reads the answer to the opening of a session. @throws KvorumError FrameMalformed */
+/** Reads the reply to a SESSION_OPEN. @throws KvorumError FrameMalformed */
 export function readSessionOpenReply(body: BodyReader, header: ReplyHeader): SessionOpenReply {
   const session = body.u64('session');
   const ttlSeconds = body.u64('seconds');
   return { ...header, session, ttlSeconds };
 }
 
-/** Puts the answer to the end of a session. */
+/** Encodes the reply to a SESSION_END. */
 export function putSessionEndReply(writer: FrameWriter, reply: SessionEndReply): void {
   writer.u64(reply.session);
   writer.flag(reply.ended);
 }
 
-/** Reads the answer to the end of a session. @throws KvorumError FrameMalformed */
+/** Reads the reply to a SESSION_END. @throws KvorumError FrameMalformed */
 export function readSessionEndReply(body: BodyReader, header: ReplyHeader): SessionEndReply {
   const session = body.u64('session');
   const ended = body.flag('ended');
   return { ...header, session, ended };
 }
 
-/** Puts sessions. */
+/** Encodes the reply to a SESSION_LIST. */
 export function putSessionListReply(writer: FrameWriter, reply: SessionListReply): void {
   writer.u64(reply.count);
   writer.u64(reply.answers);
@@ -110,7 +110,7 @@ export function putSessionListReply(writer: FrameWriter, reply: SessionListReply
   }
 }
 
-/** Reads sessions. @throws KvorumError FrameMalformed */
+/** Reads the reply to a SESSION_LIST. @throws KvorumError FrameMalformed */
 export function readSessionListReply(body: BodyReader, header: ReplyHeader): SessionListReply {
   const count = body.u64('count');
   const answers = body.u64('answers');

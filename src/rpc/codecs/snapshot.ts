@@ -1,6 +1,4 @@
-/**
- * Frames of a snapshot stream: begin, chunks, end, and the receiver's answer. docs/PROTOCOL.md 12.
- */
+/** Codecs for a snapshot stream: begin, chunks, end and the reply. See docs/PROTOCOL.md 12. */
 
 import type { TableSize } from '../../../include/kvstore.ts';
 import type { SnapshotMeta } from '../../../include/node.ts';
@@ -35,7 +33,7 @@ export function decodeSnapshotBegin(buffer: Buffer, start: number, end: number):
   return { index, term, configuration };
 }
 
-/** Writes what the tables of a snapshot come to. */
+/** Writes a frame with the pair count and size of each table in a snapshot. */
 export function writeSnapshotSizes(
   writer: FrameWriter,
   id: number,
@@ -49,7 +47,7 @@ export function writeSnapshotSizes(
   writer.end();
 }
 
-/** Reads what the tables of a snapshot come to. @throws KvorumError FrameMalformed */
+/** Reads the pair count and size of each snapshot table. @throws KvorumError FrameMalformed */
 export function decodeSnapshotSizes(buffer: Buffer, start: number, end: number): TableSize[] {
   body.open(buffer, start, end);
   const sizes: TableSize[] = [];
@@ -83,13 +81,13 @@ export function decodeSnapshotEnd(buffer: Buffer, start: number, end: number): S
   return totals;
 }
 
-/** Puts totals into the open frame. */
+/** Encodes a snapshot's size and checksum into the open frame. */
 export function putTotals(writer: FrameWriter, { bytes, crc32 }: SnapshotTotals): void {
   writer.u64(bytes);
   writer.u32(crc32);
 }
 
-/** Reads what follows the head of the reply to a client that asked for a snapshot. */
+/** Reads the reply to a SNAPSHOT_SAVE after its header. */
 export function readSnapshotSaveReply(from: BodyReader, header: ReplyHeader): SnapshotSaveReply {
   return { ...header, ...readTotals(from) };
 }
@@ -100,7 +98,7 @@ function readTotals(from: BodyReader): SnapshotTotals {
   return { bytes, crc32 };
 }
 
-/** Writes the receiver's answer: the snapshot is in place. */
+/** Writes the receiver's reply, which confirms that the snapshot is in place. */
 export function writeSnapshotReply(writer: FrameWriter, id: number): void {
   writer.begin(FrameType.Reply, id);
   writer.end();

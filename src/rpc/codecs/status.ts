@@ -1,4 +1,4 @@
-/** How a node is: the answer to a status request. Byte table: docs/PROTOCOL.md 6. */
+/** Codec for the reply to a status request. Byte table: docs/PROTOCOL.md 6. */
 
 import type { NodeStatus, PeerStatus, Role } from '../../../include/node.ts';
 import type { BodyReader } from '../frames/body-reader.ts';
@@ -13,7 +13,7 @@ const PEER_ONLINE = 1;
 const PEER_LEARNER = 2;
 const PEER_BITS = 3;
 
-/** Puts a status into the open frame. */
+/** Encodes a status into the open frame. */
 export function putStatus(writer: FrameWriter, status: NodeStatus): void {
   writer.id64(status.clusterId);
   writer.node(status.nodeId);

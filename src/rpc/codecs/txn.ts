@@ -1,11 +1,12 @@
 /**
- * Transactions and what they come to. Byte tables: docs/PROTOCOL.md 5 and 6.
+ * Codecs for transactions and their results. Byte tables: docs/PROTOCOL.md 5 and 6.
  *
- * An operation is the body of the request that it is, behind its kind and length. Depth and counts
- * are bounded here, before anything is made for them: a frame of two MiB could hold 200,000
- * operations. How many a list may have is for whoever checks requests: members have a limit each.
+ * An operation is encoded as its kind, its length and the body of the equivalent request. Nesting
+ * depth and the total count are limited here before anything is allocated, because a 2 MiB frame
+ * could hold 200,000 operations. The limit per list is configured per member and is enforced by
+ * request validation.
  *
- * Everything read is a view of the frame.
+ * Decoded byte fields are views of the frame.
  */
 
 import {
@@ -53,12 +54,12 @@ const KIND_MAX: number = OpKind.Txn;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** A transaction being read: how many compares and operations it may still have, and how deep. */
+/** The decoder's state: how many more compares and operations are allowed, and the depth. */
 type Reading = { readonly body: BodyReader; partsLeft: number; depth: number };
 
 // ---- requests ----
 
-/** Puts the body of a TXN into the open frame. */
+/** Encodes the body of a TXN into the open frame. */
 export function putTxnRequest(writer: FrameWriter, txn: TxnRequest): void {
   const { compares } = txn;
   writer.u32(compares.length);
@@ -151,7 +152,7 @@ function readOp(reading: Reading, kind: OpKind): TxnOp {
   }
 }
 
-/** More than a transaction may have is an error of the request, not of the frame. */
+/** Reads a count. Exceeding the transaction's limit fails the request, not the connection. */
 function countOf(reading: Reading, field: string, elementBytes: number): number {
   const count = reading.body.count(field, elementBytes);
   reading.partsLeft -= count;
@@ -161,7 +162,7 @@ function countOf(reading: Reading, field: string, elementBytes: number): number 
 
 // ---- results ----
 
-/** Puts what a transaction came to, without its revision. */
+/** Encodes the result of a transaction, without its revision. */
 export function putTxnResult(writer: FrameWriter, result: Omit<TxnResult, 'revision'>): void {
   writer.flag(result.succeeded);
   writer.u32(result.results.length);
@@ -176,7 +177,7 @@ export function putTxnResult(writer: FrameWriter, result: Omit<TxnResult, 'revis
   }
 }
 
-/** Reads what a transaction came to. @throws KvorumError FrameMalformed */
+/** Reads the result of a transaction. @throws KvorumError FrameMalformed */
 export function readTxnResult(body: BodyReader, revision: number): TxnResult {
   return readResult(body, revision, 1);
 }

@@ -1,9 +1,8 @@
 /**
- * The tree of etcd's v2 API: what is asked of it, and what it answers. Byte tables:
- * docs/PROTOCOL.md 5, 6 and 11.
+ * Codecs for the requests and replies of etcd's v2 API. Byte tables: docs/PROTOCOL.md 5, 6 and 11.
  *
- * A path that is too long, or too deep, arrives and is refused as what it is. Values read are views
- * of the frame.
+ * A path that is too long or too deep can be encoded, and the decoder rejects it with KeyTooLong.
+ * Decoded values are views of the frame.
  */
 
 import {
@@ -47,20 +46,20 @@ const WRITE_FLAGS = 63;
 
 const METHOD_MAX = 3;
 
-/** Bytes of the time that ends a write. */
+/** Bytes of the timestamp at the end of a write. */
 const TIME_BYTES = 16;
 
-/** Bytes of the shortest event behind its length. */
+/** Bytes of the shortest event, with its length prefix. */
 const EVENT_BYTES_MIN = 33;
 
-/** Names behind slashes, none of them empty, `.` or `..`; or the root. */
+/** Matches the root, or slash-prefixed names none of which is empty, `.` or `..`. */
 const CLEAN_PATH = /^(?:\/|(?:\/(?!\.{1,2}(?:\/|$))[^/]+)+)$/;
 
 const ERROR_CODES: readonly V2ErrorCode[] = Object.values(V2ErrorCode);
 
 // ---- requests ----
 
-/** Puts the body of a V2_WRITE. */
+/** Encodes the body of a V2_WRITE. */
 export function putV2Write(writer: FrameWriter, request: V2WriteRequest): void {
   const { prevExist, ttlSeconds } = request;
   writer.u8(request.method);
@@ -106,7 +105,7 @@ export function readV2Write(body: BodyReader): V2WriteRequest {
   };
 }
 
-/** Says when a write was proposed, in its bytes, be it in a session or not: they end with it. */
+/** Sets the proposal time in an encoded write. It is the last field, even inside a session. */
 export function stampV2Write(data: Buffer, { clockMs, wallMs }: V2Time): void {
   stamp(data, data.length - TIME_BYTES, clockMs);
   stamp(data, data.length - TIME_BYTES / 2, wallMs);
@@ -117,7 +116,7 @@ function stamp(data: Buffer, offset: number, timeMs: number): void {
   data.writeUInt32BE(timeMs >>> 0, offset + 4);
 }
 
-/** Puts the body of a V2_READ. */
+/** Encodes the body of a V2_READ. */
 export function putV2Read(writer: FrameWriter, request: V2ReadRequest): void {
   writer.flag(request.isRecursive);
   writer.flag(request.isLinearizable);
@@ -131,7 +130,7 @@ export function readV2Read(body: BodyReader): V2ReadRequest {
   return { path: readPath(body), isRecursive, isLinearizable };
 }
 
-/** Puts the body of a V2_WAIT. */
+/** Encodes the body of a V2_WAIT. */
 export function putV2Wait(writer: FrameWriter, request: V2WatchRequest): void {
   writer.u32(request.watchId);
   writer.flag(request.isRecursive);
@@ -150,12 +149,12 @@ export function readV2Wait(body: BodyReader): V2WatchRequest {
   return { watchId, path: readPath(body), isRecursive, fromIndex, eventsMax };
 }
 
-/** Puts the data of a V2Expire entry, behind its type. */
+/** Encodes the data of a V2Expire entry after its type. */
 export function putV2Expire(writer: FrameWriter, { time }: V2ExpireRequest): void {
   putTime(writer, time);
 }
 
-/** Reads the data of a V2Expire entry, behind its type. @throws KvorumError FrameMalformed */
+/** Reads the data of a V2Expire entry after its type. @throws KvorumError FrameMalformed */
 export function readV2Expire(body: BodyReader): V2ExpireRequest {
   return { time: readTime(body) };
 }
@@ -190,9 +189,9 @@ function readPath(body: BodyReader): string {
   return path;
 }
 
-// ---- answers ----
+// ---- replies ----
 
-/** Puts what is behind the header of the reply to V2_WRITE, V2_READ and V2_WAIT. */
+/** Encodes the reply to a V2_WRITE, V2_READ or V2_WAIT after its header. */
 export function putV2Answer(writer: FrameWriter, answer: V2Answer): void {
   const { refusal, events } = answer;
   writer.u64(answer.index);

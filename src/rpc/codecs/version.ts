@@ -1,24 +1,24 @@
-/** What changes a cluster's version. Byte tables: docs/PROTOCOL.md 5, 6 and 11. */
+/** Codecs for cluster version changes and downgrades. Byte tables: docs/PROTOCOL.md 5, 6 and 11. */
 
 import type { DowngradeAction, DowngradeRequest } from '../../../include/kvstore.ts';
 import type { ClusterVersionRequest, DowngradeReply, ReplyHeader } from '../../../include/rpc.ts';
 import type { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
-/** The highest number of an action. */
+/** The highest DowngradeAction value. */
 const ACTION_MAX = 2;
 
-/** Puts the data of a ClusterVersion entry, behind its type. */
+/** Encodes the data of a ClusterVersion entry after its type. */
 export function putClusterVersion(writer: FrameWriter, { version }: ClusterVersionRequest): void {
   writer.u16(version);
 }
 
-/** Reads the data of a ClusterVersion entry, behind its type. @throws KvorumError FrameMalformed */
+/** Reads the data of a ClusterVersion entry after its type. @throws KvorumError FrameMalformed */
 export function readClusterVersion(body: BodyReader): ClusterVersionRequest {
   return { version: body.u16('version') };
 }
 
-/** Puts the body of a DOWNGRADE. */
+/** Encodes the body of a DOWNGRADE. */
 export function putDowngradeRequest(writer: FrameWriter, request: DowngradeRequest): void {
   writer.u8(request.action);
   writer.u16(request.version);
@@ -30,7 +30,7 @@ export function readDowngradeRequest(body: BodyReader): DowngradeRequest {
   return { action, version: body.u16('version') };
 }
 
-/** Puts the reply to a DOWNGRADE after its header. */
+/** Encodes the reply to a DOWNGRADE after its header. */
 export function putDowngradeReply(writer: FrameWriter, { clusterVersion }: DowngradeReply): void {
   writer.u16(clusterVersion);
 }

@@ -1,8 +1,8 @@
 /**
- * Watches: requests, and what a node tells unasked, in frames whose id is the watch's.
- * Byte tables: docs/PROTOCOL.md 5 and 7.
+ * Codecs for watch requests and for the notifications that a node pushes, whose frame id is the
+ * watch id. Byte tables: docs/PROTOCOL.md 5 and 7.
  *
- * Keys and values read are views of the frame: copy what is kept for long.
+ * Decoded keys and values are views of the frame; copy them to keep them for long.
  */
 
 import { EventKind, type WatchBatch, type WatchEvent } from '../../../include/kvstore.ts';
@@ -29,7 +29,7 @@ const WATCH_PROGRESS_NOTIFY = 8;
 const WATCH_BITS = 15;
 
 const EVENT_DELETE = 1;
-/** The pair as it was before follows. */
+/** The previous key-value pair follows. */
 const EVENT_PREV_KV = 2;
 const EVENT_BITS = 3;
 
@@ -40,7 +40,7 @@ const WATCH_ID_MAX = 0xffff_ffff;
 
 // ---- requests ----
 
-/** Puts the body of a WATCH_CREATE. */
+/** Encodes the body of a WATCH_CREATE. */
 export function putWatchCreateRequest(writer: FrameWriter, watch: WatchCreateRequest): void {
   const bits =
     (watch.prevKv ? WATCH_PREV_KV : 0) |
@@ -73,7 +73,7 @@ export function readWatchCreateRequest(body: BodyReader): WatchCreateRequest {
   };
 }
 
-/** Puts the body of a WATCH_CANCEL. */
+/** Encodes the body of a WATCH_CANCEL. */
 export function putWatchId(writer: FrameWriter, request: WatchCancelRequest): void {
   const { watchId } = request;
   assert(Number.isInteger(watchId), 'a watch has a whole number', watchId);
@@ -89,24 +89,24 @@ export function readWatchId(body: BodyReader): WatchCancelRequest {
   return { watchId };
 }
 
-// ---- what a node tells ----
+// ---- notifications ----
 
-/** The batch written last, and its bytes once it was written twice. Pins that one batch. */
+/** The batch written last, and its cached encoding once it is written twice. Pins that batch. */
 let lastBatch: WatchBatch | undefined;
 let lastBytes: Buffer | undefined;
-/** Its number: no two batches have the same. */
+/** The unique sequence number of the batch written last. */
 let lastNumber = 0;
 
 /**
  * Writes a WATCH_EVENTS frame. A batch that is written many times in a row, for the watches that
- * share it, is encoded twice at most.
+ * share it, is encoded at most twice.
  *
  * @throws KvorumError ReplyTooLarge: nothing was written
  */
 export function writeWatchEvents(writer: FrameWriter, watchId: number, batch: WatchBatch): void {
   writer.begin(FrameType.WatchEvents, watchId);
   if (batch !== lastBatch) {
-    // A batch for one watch costs no copy.
+    // Encode directly, so that a batch for a single watch costs no copy.
     lastBatch = batch;
     lastNumber += 1;
     lastBytes = undefined;
@@ -119,10 +119,10 @@ export function writeWatchEvents(writer: FrameWriter, watchId: number, batch: Wa
 }
 
 /**
- * Tells a watch of a batch: by a WATCH_AGAIN frame where the connection was told of it last.
+ * Sends a batch to a watch, as a WATCH_AGAIN frame if it is the last batch sent on this connection.
  *
- * @param number of the batch that the last WATCH_EVENTS of the connection was about; 0 for none
- * @returns the same as of now
+ * @param number the number of the batch in the connection's last WATCH_EVENTS; 0 if none
+ * @returns the value to pass as `number` in the next call for this connection
  * @throws KvorumError ReplyTooLarge: nothing was written
  */
 export function tellWatch(
@@ -136,7 +136,7 @@ export function tellWatch(
   return lastNumber;
 }
 
-/** Writes a WATCH_AGAIN frame: the watch sees what the last WATCH_EVENTS was about. */
+/** Writes a WATCH_AGAIN frame, which repeats the last WATCH_EVENTS batch for another watch. */
 export function writeWatchAgain(writer: FrameWriter, watchId: number): void {
   writer.begin(FrameType.WatchAgain, watchId);
   writer.end();
@@ -155,8 +155,9 @@ export function decodeWatchEvents(buffer: Buffer, start: number, end: number): W
 }
 
 /**
- * Reads the body of a WATCH_AGAIN frame, which has none.
- * @param last what the last WATCH_EVENTS of the connection was about: what this is about too
+ * Checks that a WATCH_AGAIN frame is empty, and returns the batch that it repeats.
+ *
+ * @param last the batch of the connection's last WATCH_EVENTS
  * @throws KvorumError FrameMalformed
  */
 export function decodeWatchAgain(
@@ -171,7 +172,7 @@ export function decodeWatchAgain(
   return last;
 }
 
-/** Writes a WATCH_NOTE frame: all events of the watch up to `revision` were written before. */
+/** Writes a WATCH_NOTE, a progress notification: all events up to `revision` have been sent. */
 export function writeWatchNote(writer: FrameWriter, watchId: number, revision: number): void {
   writer.begin(FrameType.WatchNote, watchId);
   writer.u64(revision);
@@ -186,7 +187,7 @@ export function decodeWatchNote(buffer: Buffer, start: number, end: number): num
   return revision;
 }
 
-/** Writes a WATCH_CANCELLED frame: the watch was ended by the node. */
+/** Writes a WATCH_CANCELLED frame, which reports that the node has cancelled the watch. */
 export function writeWatchCancelled(
   writer: FrameWriter,
   watchId: number,
