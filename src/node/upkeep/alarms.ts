@@ -1,8 +1,8 @@
 /**
- * The alarms of one member: it measures its store against its quota, and raises what is wrong with
- * it, damage that was found in its file above all. The leader puts an alarm into the log; any other
- * member tells the leader, again and again until the alarm is there. The alarms of a member that
- * was removed go with it. Disk alarms, and how corruption affects leadership, are in fitness.ts.
+ * Raises a member's alarms: NOSPACE if its store exceeds the quota, and CORRUPT if it finds
+ * corruption, above all in its file. The leader proposes an alarm itself. Any other member reports
+ * it to the leader repeatedly until it is applied. A removed member's alarms are disarmed. Disk
+ * alarms, and how corruption affects leadership, are in fitness.ts.
  */
 
 import {
@@ -22,10 +22,10 @@ import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
 import type { Proposer } from '../requests/proposer.ts';
 
-/** Milliseconds until an alarm that is not there yet is raised again. */
+/** Milliseconds before retrying an alarm that has not been applied yet. */
 const RAISE_AGAIN_MS = 1_000;
 
-/** What a member lends its alarms. */
+/** What Alarms needs from its member. */
 export type AlarmsOptions = {
   readonly raft: core.Raft;
   readonly store: Pick<
@@ -40,32 +40,32 @@ export type AlarmsOptions = {
   readonly quotaBytes: number;
 };
 
-/** The alarms as one member deals with them. */
+/** Raises, logs and disarms alarms on one member. */
 export class Alarms {
   readonly #options: AlarmsOptions;
   #measuredMs = Number.NEGATIVE_INFINITY;
-  /** What was applied when the store was within its quota, with all of it in its file. */
+  /** The applied index at which the store was last fully flushed and within its quota. */
   #withinIndex: LogIndex = -1;
-  /** What was applied when it was first found above its quota; -1 while it is not. */
+  /** The applied index at which the store was first found over its quota, or -1. */
   #overIndex: LogIndex = -1;
   #raisedMs = Number.NEGATIVE_INFINITY;
   #damageRaisedMs = Number.NEGATIVE_INFINITY;
-  /** The damage that the log tells of. */
+  /** The corruption that was last logged. */
   #toldDamage: StoreDamage | undefined;
-  /** The alarms that it says are raised. */
+  /** The alarms that were last logged as raised. */
   #logged: ReadonlyMap<string, Alarm> = new Map();
 
   constructor(options: AlarmsOptions) {
     this.#options = options;
   }
 
-  /** Whether what this member holds is known to be wrong. */
+  /** Whether this member's data is known to be corrupt. */
   get isCorrupt(): boolean {
     const { raft } = this.#options;
     return this.#isWrong() || this.#isRaised({ nodeId: raft.id, kind: AlarmKind.Corrupt });
   }
 
-  /** Those raised, and what this member knows of itself, whether the log says it yet or not. */
+  /** The raised alarms, plus this member's own corruption even if that is not replicated yet. */
   get known(): readonly Alarm[] {
     const { raft, store } = this.#options;
     const own = { nodeId: raft.id, kind: AlarmKind.Corrupt };
@@ -73,7 +73,7 @@ export class Alarms {
     return !this.#isWrong() || this.#isRaised(own) ? raised : [...raised, own];
   }
 
-  /** Now and then: measures the store, and raises and logs alarms. */
+  /** Periodically checks the quota, and raises and logs alarms. */
   tick(): void {
     const nowMs = this.#options.clock.nowMs();
     if (nowMs - this.#measuredMs < DEADLINE_CHECK_MS) return;
@@ -88,8 +88,8 @@ export class Alarms {
     const { store, raft, quotaBytes } = this.#options;
     const { index } = store.applied();
     const isSettled = store.durableApplied() === index && store.unflushedBytes() === 0;
-    // A store at rest does not grow, and statistics of LMDB cost more than all else that is looked
-    // at as often.
+    // An idle store does not grow, and LMDB's statistics cost more than all the other checks that
+    // run this often.
     if (isSettled && index === this.#withinIndex) return;
     if (store.size().dbSizeInUseBytes <= quotaBytes) {
       this.#withinIndex = isSettled ? index : -1;
@@ -101,7 +101,7 @@ export class Alarms {
       this.#overIndex = -1;
       return;
     }
-    // What was removed is still in the file until it is flushed: a disarmed alarm waits for that.
+    // Removed data counts until it is flushed, so wait for that before raising the alarm again.
     if (this.#overIndex < 0) this.#overIndex = index;
     if (store.durableApplied() < this.#overIndex) return;
     if (nowMs - this.#raisedMs < RAISE_AGAIN_MS) return;
@@ -109,7 +109,7 @@ export class Alarms {
     this.raise(alarm);
   }
 
-  /** Alarms come and go by the log: here an operator is told. */
+  /** Logs the alarms that applied entries have raised or disarmed. */
   #logChanges(): void {
     const { store, log } = this.#options;
     const raised = new Map(store.alarms().map((alarm) => [`${alarm.nodeId} ${alarm.kind}`, alarm]));
@@ -122,7 +122,7 @@ export class Alarms {
     this.#logged = raised;
   }
 
-  /** A leader disarms the alarms of who is no member any more: nobody else would. */
+  /** On the leader, disarms the alarms of removed members, which nothing else would do. */
   #disarmRemoved(): void {
     const { store, raft, proposer } = this.#options;
     if (raft.role !== Role.Leader) return;
@@ -133,7 +133,7 @@ export class Alarms {
     }
   }
 
-  /** Tells the others of damage, until the alarm is there: a store that is halted never knows. */
+  /** Reports corruption until the alarm is applied. A halted store never applies it. */
   #tellDamage(nowMs: number): void {
     const { store, raft, log } = this.#options;
     const damage = store.damage();
@@ -148,7 +148,7 @@ export class Alarms {
     this.raise(alarm);
   }
 
-  /** Raises an alarm, unless it is there. */
+  /** Raises an alarm, unless it is already raised. */
   raise(alarm: Alarm): void {
     const { raft, proposer, transport } = this.#options;
     if (this.#isRaised(alarm)) return;
@@ -157,7 +157,7 @@ export class Alarms {
     else if (raft.leader !== NO_NODE) transport.report(raft.leader, command);
   }
 
-  /** Whether this member knows by itself: of damage, or that its log differs. */
+  /** Returns whether this member has itself detected store corruption or a diverged log. */
   #isWrong(): boolean {
     const { store, raft } = this.#options;
     return store.damage() !== undefined || raft.isContradicted;

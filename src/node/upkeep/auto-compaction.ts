@@ -1,10 +1,11 @@
 /**
- * Compaction without anybody asking for it (etcd --auto-compaction-mode). The leader proposes it;
- * every member notes revisions as time goes by, so that a new leader knows what was how long ago.
+ * Automatic compaction (etcd --auto-compaction-mode). The leader proposes it. Every member samples
+ * its revision over time, so that a new leader knows how old each revision is.
  *
- * - periodic: every retention, or hourly if that is longer, to what was noted a retention ago or a
- *   little more; the first time after a whole retention. Revisions are noted ten times as often.
- * - revision: every 5 minutes, to the retention below the current revision.
+ * - periodic: once per retention period, or hourly if the retention is longer, compacts to the
+ *   revision sampled at least one retention period ago. The first run is after a full period.
+ *   Revisions are sampled ten times per compaction interval.
+ * - revision: every 5 minutes, compacts to the current revision minus the retention.
  *
  * Source: etcd 3.4 to 3.6.
  */
@@ -13,30 +14,30 @@ import type { AutoCompaction } from '../../../include/node.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** Notes in the time between two compactions. */
+/** Revision samples per compaction interval. */
 const NOTES = 10;
 
-/** Milliseconds between two compactions by count of revisions. */
+/** Milliseconds between compactions in revision mode. */
 const REVISION_INTERVAL_MS = 300_000;
 
-/** What a member lends. */
+/** What an AutoCompactor needs from its member. */
 export type AutoCompactorOptions = {
   readonly policy: AutoCompaction;
   readonly nowMs: () => number;
   readonly revision: () => number;
   readonly compactRevision: () => number;
   readonly isLeader: () => boolean;
-  /** Proposes a compaction; whether it was taken. */
+  /** Proposes a compaction and returns whether it was accepted. */
   readonly compact: (revision: number) => boolean;
 };
 
-/** The compaction of one member by itself. */
+/** The automatic compaction of one member. */
 export class AutoCompactor {
   readonly #options: AutoCompactorOptions;
-  /** Milliseconds between two compactions, and between two looks. */
+  /** Milliseconds between compactions. `#lookMs` is the time between samples. */
   readonly #intervalMs: number;
   readonly #lookMs: number;
-  /** Revisions noted, the newest last; the first is a retention old, once there are enough. */
+  /** Sampled revisions, oldest first. Once it is full, the first is one retention period old. */
   readonly #noted: number[] = [];
   #nextLookMs: number;
   /** When the next compaction is due. */
@@ -54,7 +55,7 @@ export class AutoCompactor {
     this.#note();
   }
 
-  /** Compacts when that is due. */
+  /** Samples the revision, and proposes a compaction if one is due. */
   tick(): void {
     const { nowMs, isLeader, compact, compactRevision } = this.#options;
     const now = nowMs();
@@ -62,7 +63,7 @@ export class AutoCompactor {
     this.#nextLookMs = now + this.#lookMs;
     if (now >= this.#dueMs && isLeader()) {
       const target = this.#target();
-      // What is compacted already counts as done.
+      // A target that is already compacted counts as done.
       const isDone = target <= Math.max(0, compactRevision());
       if (isDone || compact(target)) this.#dueMs = now + this.#intervalMs;
     }

@@ -1,17 +1,17 @@
 /**
- * Which members hold something else than they should: those whose hash differs from that of a
- * majority of the voters. Where no hash can have a majority any more, nobody knows who is right:
- * then all that were compared are odd.
+ * Finds the members whose data has diverged: those whose hash differs from that of a majority of
+ * the voters. If no hash can still reach a majority, the correct one is unknown, and all compared
+ * members count as diverged.
  *
- * Hashes are compared among members that have compacted alike; others count as not heard from.
+ * Only hashes with the same compact revision are compared. Other members count as not reported.
  */
 
 import type { HashResult } from '../../../include/kvstore.ts';
 import type { Configuration, NodeId } from '../../../include/node.ts';
 
 /**
- * Judges what members have reported, maybe not all of them yet.
- * @param reports of hashes of one revision
+ * Returns the diverged members, given the reports received so far.
+ * @param reports hashes of the same revision
  */
 export function oddMembers(
   { voters }: Pick<Configuration, 'voters'>,
@@ -35,7 +35,7 @@ export function oddMembers(
 }
 
 /**
- * Whether a majority of the voters reported what this member did.
+ * Returns whether a majority of the voters reported the same hash as member `id`.
  *
  * @param without a voter that does not count
  */

@@ -106,7 +106,7 @@ export class Fitness {
   #reportedMs = Number.NEGATIVE_INFINITY;
   #leaderlessMs = 0;
   #handover: Handover | undefined;
-  /** Cached until the next tick, because every write asks while any member lacks space. */
+  /** Cached until the next tick, because every write checks it while any member lacks space. */
   #shortage: { readonly isLow: boolean; readonly isShort: boolean } | undefined;
   #isStallLogged = false;
 
@@ -137,7 +137,7 @@ export class Fitness {
     });
   }
 
-  /** Whether a member is fit to lead, as far as this member knows. */
+  /** Returns whether a member is fit to lead, as far as this member knows. */
   isFit(id: NodeId): boolean {
     return severityOf(this.#reportOf(id)) === Severity.Fit;
   }
@@ -287,7 +287,7 @@ export class Fitness {
     return SLOWER_FACTOR * this.#reportOf(id).latencyMs <= this.#meter.waitMs;
   }
 
-  /** Whether this leader, which lacks space, is likely to be replaced soon. */
+  /** Returns whether this leader, which lacks space, is likely to be replaced soon. */
   #expectsSuccessor(): boolean {
     const triedMs = this.#handover === undefined ? 0 : this.#tickedMs - this.#handover.beganMs;
     return triedMs <= HANDOVER_ELECTIONS_MAX * this.#electionMs && this.#reachesWritableMajority();
@@ -299,7 +299,7 @@ export class Fitness {
     return isMajority(raft, (id) => online.has(id) && canWrite(this.#reportOf(id)));
   }
 
-  /** Whether every reachable majority includes a voter that lacks space. */
+  /** Returns whether every reachable majority includes a voter that lacks space. */
   #isShortOfSpace(): boolean {
     const { raft, space } = this.#options;
     const { isLow } = space;
@@ -325,7 +325,7 @@ export class Fitness {
     return isAlarmed ? { ...report, isCorrupt: true } : report;
   }
 
-  /** This member and the peers that it can reach. */
+  /** Returns the ids of this member and the peers that it can reach. */
   #onlineIds(): ReadonlySet<NodeId> {
     const { raft, transport } = this.#options;
     const online = transport.peers().filter(({ isOnline }) => isOnline);
@@ -363,7 +363,7 @@ function causeOf({ isCorrupt, isFull, isStalled }: FitnessReport): string {
   return isStalled ? 'its disk is stalled' : 'its disk is low on space';
 }
 
-/** Whether a member can persist a vote and entries. A corrupt member can. */
+/** Returns whether a member can persist a vote and entries. A corrupt member can. */
 function canWrite({ isStalled, isFull }: FitnessReport): boolean {
   return !isStalled && !isFull;
 }
@@ -395,7 +395,7 @@ function hasVote({ progress }: core.Raft, id: NodeId): boolean {
   return progress.get(id)?.isLearner === false;
 }
 
-/** Whether the members that count are a majority; of both halves of a joint configuration. */
+/** Returns whether the members that count are a majority, in both halves if joint. */
 function isMajority(raft: core.Raft, counts: (id: NodeId) => boolean): boolean {
   const votes = (id: NodeId): boolean => hasVote(raft, id) && counts(id);
   return [raft.configuration.voters, raft.configuration.outgoing].every(

@@ -1,12 +1,12 @@
 /**
- * Members compare what they hold: now and then, and when one has come back, the leader puts a
- * HashCheck into the log. Each member hashes its store as of that entry, step by step, and tells
- * the leader; whose hash is odd (upkeep/differing-members.ts) gets the alarm Corrupt.
+ * Detects diverged stores. The leader proposes a HashCheck periodically, and after a member
+ * reconnects. Each member hashes its store as of that entry, in steps, and reports to the leader. A
+ * member whose hash differs (upkeep/differing-members.ts) gets a Corrupt alarm.
  *
  *   due --propose--> entry applied: begin --steps--> hash --report--> leader: judge --> alarm
  *
- * What is lost on the way (a report, the leader) is made up for by the next check. A check that
- * begins ends the one before it.
+ * If a report or the leader is lost, the next check makes up for it. A new check cancels the
+ * previous one.
  */
 
 import { AlarmKind, type HashResult, type Store } from '../../../include/kvstore.ts';
@@ -24,19 +24,19 @@ import type { Alarms } from './alarms.ts';
 import { oddMembers } from './differing-members.ts';
 
 /**
- * A member that has come back is compared with the others after this part of the time between; so
- * are all when a leader is new.
+ * The fraction of the check interval that applies after a member reconnects or a new leader is
+ * elected.
  */
 const EARLY_PART = 0.1;
 
 /**
- * Milliseconds between two checks that are asked for; and so many times as long as the last hash
- * took here, since the next check ends it where it takes longer.
+ * Requested checks are this many milliseconds apart, plus ASKED_AGAIN_FACTOR times the duration of
+ * the last local hash, because a new check cancels the hash of a slower member.
  */
 const ASKED_AGAIN_MS = 1_000;
 const ASKED_AGAIN_FACTOR = 10;
 
-/** What a member lends its checks. */
+/** What a HashCheck needs from its member. */
 export type HashCheckOptions = {
   readonly raft: Pick<Raft, 'id' | 'role' | 'leader'>;
   readonly store: Pick<Store, 'beginHash' | 'applied'>;
@@ -47,7 +47,7 @@ export type HashCheckOptions = {
   readonly longReads: LongReads;
   readonly alarms: Pick<Alarms, 'raise'>;
   readonly metrics: Pick<NodeMetrics, 'hashes'>;
-  /** A leader heard one more hash of a check: the reports so far, and who is odd by them. */
+  /** Called on the leader for each hash, with the reports so far and the diverged members. */
   readonly onReport: (
     index: LogIndex,
     reports: ReadonlyMap<NodeId, HashResult>,
@@ -57,19 +57,19 @@ export type HashCheckOptions = {
   readonly corruptCheckMs: number;
 };
 
-/** The newest check. */
+/** The newest check and its reports. */
 type Round = { readonly index: LogIndex; readonly reports: Map<NodeId, HashResult> };
 
-/** The checks of one member. */
+/** Runs hash checks on one member. */
 export class HashCheck {
   readonly #options: HashCheckOptions;
   #round: Round | undefined;
   #isHashing = false;
-  /** Of the last check that this member proposed, or of the last time that it did not lead. */
+  /** When this member last proposed a check, or last was not the leader. */
   #proposedMs = Number.NEGATIVE_INFINITY;
   #isWanted = true;
   #isAsked = false;
-  /** Milliseconds that the last hash took here. */
+  /** Milliseconds that the last local hash took. */
   #tookMs = 0;
 
   constructor(options: HashCheckOptions) {
@@ -91,7 +91,7 @@ export class HashCheck {
     this.#isAsked = false;
   }
 
-  /** Asks for a check soon, also where none are made by themselves. */
+  /** Requests a check soon, even if periodic checks are disabled. */
   ask(): void {
     this.#isAsked = true;
   }
@@ -103,12 +103,12 @@ export class HashCheck {
     return this.#isWanted ? corruptCheckMs * EARLY_PART : corruptCheckMs;
   }
 
-  /** A member can be reached again, maybe after a restart. */
+  /** Brings the next check forward, because a member has reconnected, possibly after a restart. */
   peerIsBack(): void {
     this.#isWanted = true;
   }
 
-  /** The entry of a check was applied. */
+  /** Starts hashing the store when a HashCheck entry is applied. */
   begin(index: LogIndex): void {
     const { store, longReads, raft, clock, metrics } = this.#options;
     const beganMs = clock.nowMs();
@@ -126,7 +126,7 @@ export class HashCheck {
     });
   }
 
-  /** Takes the hash of a member. */
+  /** Handles a member's hash on the leader, and raises alarms for diverged members. */
   hear(from: NodeId, { index, ...result }: HashReport): void {
     const { raft, store, log, alarms, onReport } = this.#options;
     const round = this.#round;

@@ -1,19 +1,19 @@
 /**
- * Members whose state is known to be wrong (the alarm Corrupt) are healed by their leader: it
- * streams them its own state, which takes the place of theirs; then all compare their hashes, and
- * when the healed one agrees with a majority of the others its alarm goes.
+ * Repairs members that have a Corrupt alarm. The leader streams its own state to the member, which
+ * replaces its store with it. All members then compare hashes, and the alarm is disarmed if the
+ * repaired member agrees with a majority of the others.
  *
  *   alarm --hash check--> trusted --snapshot--> delivered --hash check--> agrees: disarm
  *                            ^        |                        |
- *                            +--------+---- HEAL_AGAIN_MS -----+ still odd
+ *                            +--------+---- HEAL_AGAIN_MS -----+ still differs
  *
- * Trusted is a leader whose own hash a majority has, without the one that is to be healed: what is
- * wrong is not passed on.
+ * The leader is trusted if a majority, not counting the corrupt member, has the leader's hash. This
+ * keeps corruption from spreading.
  *
- * The member keeps its log, its vote and its place meanwhile: a majority of the voters can only
- * lose by it what the alarm took already. Still: one member at a time, and only while a majority of
- * the voters is sound and online without it. A member alone is never healed: nobody is there who
- * could.
+ * The member keeps its log, its vote and its membership throughout, so a repair costs the majority
+ * nothing beyond what the alarm already did. Even so, only one member is repaired at a time, and
+ * only while a majority of the voters is healthy and online without it. A single-member cluster is
+ * never repaired, because it has no other copy.
  */
 
 import { type Alarm, AlarmAction, AlarmKind, type HashResult } from '../../../include/kvstore.ts';
@@ -36,10 +36,10 @@ import type { Proposer } from '../requests/proposer.ts';
 import { isAgreed } from './differing-members.ts';
 import type { HashCheck } from './hash-check.ts';
 
-/** Protocol version from which on a member takes a snapshot of what its log has. */
+/** The first protocol version in which a member accepts a snapshot that its log already covers. */
 const HEALS_SINCE_VERSION = 3;
 
-/** What a member lends. */
+/** What Healing needs from its member. */
 export type HealingOptions = {
   readonly raft: Pick<core.Raft, 'id' | 'role' | 'configuration' | 'progress'>;
   readonly store: Pick<Store, 'applied'>;
@@ -49,37 +49,37 @@ export type HealingOptions = {
   readonly transport: Pick<Transport, 'peers' | 'sendSnapshot' | 'versionOf'>;
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly check: Pick<HashCheck, 'ask'>;
-  /** The alarms that are raised, and what this member knows of itself. */
+  /** Returns the raised alarms, including those known only to this member. */
   readonly alarms: () => readonly Alarm[];
 };
 
-/** The member that is being healed. */
+/** The member that is being repaired. */
 type Patient = {
   readonly id: NodeId;
-  /** What this member holds may be given to it. */
+  /** A hash check has confirmed the leader's state, so it may be sent. */
   isTrusted: boolean;
   isBeingSent: boolean;
-  /** The entry that the snapshot it has taken stands behind; undefined before. */
+  /** The index of the delivered snapshot. Undefined until one is delivered. */
   deliveredIndex: LogIndex | undefined;
-  /** Its hash was odd all the same. */
+  /** The member's hash still differed after the snapshot. */
   isOddStill: boolean;
 };
 
-/** What a member does for others that are corrupt, while it leads. */
+/** Repairs corrupt peers while this member is the leader. */
 export class Healing {
   readonly #options: HealingOptions;
   #patient: Patient | undefined;
   #lookedMs = Number.NEGATIVE_INFINITY;
-  /** When a snapshot was last begun, for whomever. */
+  /** When the last repair snapshot to any member began. */
   #beganMs = Number.NEGATIVE_INFINITY;
-  /** Whether the log says already that a member has to wait. */
+  /** Whether the warning that a repair has to wait has been logged. */
   #isWaitTold = false;
 
   constructor(options: HealingOptions) {
     this.#options = options;
   }
 
-  /** Now and then: goes on with the member that is being healed, or begins with one. */
+  /** Periodically continues the current repair, or starts one. */
   tick(): void {
     const { raft, clock, check } = this.#options;
     if (raft.role !== Role.Leader) this.#patient = undefined;
@@ -96,12 +96,12 @@ export class Healing {
     else if (nowMs - this.#beganMs >= HEAL_AGAIN_MS) this.#begin(patient, nowMs, corrupt);
   }
 
-  /** A member can be reached again: it may have died before it had made use of its snapshot. */
+  /** Restarts the repair on a reconnect: the member may have crashed before using its snapshot. */
   peerIsBack(): void {
     if (this.#patient?.isBeingSent === false) this.#patient = undefined;
   }
 
-  /** Hashes of a check are there: who agrees with a majority of the others is healed. */
+  /** Evaluates a check's hashes. The repair is done if a majority of the others agrees. */
   judge(index: LogIndex, reports: ReadonlyMap<NodeId, HashResult>, odd: readonly NodeId[]): void {
     const { raft, store, log, proposer, metrics } = this.#options;
     const { configuration } = store.applied();
@@ -120,7 +120,7 @@ export class Healing {
     this.#patient = undefined;
   }
 
-  /** The one that is being healed as long as that goes on, or the next one. */
+  /** Returns the member under repair if it is still corrupt and online, or else the next one. */
   #choose(corrupt: ReadonlySet<NodeId>): Patient | undefined {
     const { raft } = this.#options;
     const patient = this.#patient;
@@ -128,7 +128,7 @@ export class Healing {
       return patient;
     }
     if (corrupt.size === 0) this.#isWaitTold = false;
-    // Its own state is the last that others should be given.
+    // A corrupt leader must never send its state to others.
     if (corrupt.has(raft.id)) return undefined;
     const id = [...corrupt].sort((a, b) => a - b).find((each) => this.#mayTake(each));
     if (id === undefined) return undefined;
@@ -173,7 +173,7 @@ export class Healing {
     return new Set(raised.map(({ nodeId }) => nodeId));
   }
 
-  /** Whether it is a member that can be reached, knows what to do, and is not sent one anyway. */
+  /** Returns whether a peer is online, supports repair and is not already receiving a snapshot. */
   #mayTake(id: NodeId): boolean {
     const { raft, transport } = this.#options;
     const progress = raft.progress.get(id);
@@ -186,7 +186,7 @@ export class Healing {
     return this.#options.transport.peers().some((peer) => peer.id === id && peer.isOnline);
   }
 
-  /** Of the voters, and while they change also of those before. */
+  /** Returns whether healthy online voters form a majority, in both halves if joint. */
   #hasMajorityWithout(corrupt: ReadonlySet<NodeId>): boolean {
     const { raft } = this.#options;
     const { voters, outgoing } = raft.configuration;

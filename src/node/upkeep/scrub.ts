@@ -1,9 +1,9 @@
 /**
- * Looks at all that the store's file holds, at a slow pace, so that damage is found which nobody
- * reads: what a look finds, the store remembers (Alarms). And says that the store has served, so
- * that a later end of the process is not laid at its door.
+ * Scrubs the store: slowly verifies its whole file, to find corruption in data that no request
+ * reads. The store records what the scrub finds, and Alarms reports it. This module also confirms
+ * the store after STORE_PROVEN_MS, so that a later crash is not blamed on the store.
  *
- *   begun --due--> looking, a few leaves a tick --> done --scrubMs--> looking ...
+ *   started --due--> scrubbing, a few leaves per tick --> done --scrubMs--> scrubbing ...
  */
 
 import { SCRUB_BEGIN, StoreDamage } from '../../../include/kvstore.ts';
@@ -17,32 +17,32 @@ import {
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 
-/** What a member lends. */
+/** What a Scrub needs from its member. */
 export type ScrubOptions = {
   readonly store: Pick<Store, 'scrub' | 'damage' | 'confirm'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
-  /** Milliseconds between two looks; 0 for none. */
+  /** Milliseconds between scrubs. 0 disables them. */
   readonly scrubMs: number;
 };
 
-/** How far the looks at a store have come. */
+/** The progress of scrubbing. */
 export type ScrubState = {
-  /** Bytes that the look under way has read; 0 between two. */
+  /** Bytes read by the scrub in progress, or 0 between scrubs. */
   readonly readBytes: number;
-  /** Looks at everything that ended, since the start. */
+  /** Scrubs completed since start-up. */
   readonly count: number;
-  /** Seconds since the last of them ended; 0 before. */
+  /** Seconds since the last scrub ended, or 0 if none has. */
   readonly ageSeconds: number;
 };
 
-/** The looks of one member at its store. */
+/** Scrubs the store of one member. */
 export class Scrub {
   readonly #options: ScrubOptions;
   readonly #startedMs: number;
   #isConfirmed = false;
   #place = SCRUB_BEGIN;
-  /** When the next look begins, or the one under way did. */
+  /** When the next scrub begins, or when the current one began. */
   #beginMs: number;
   #readBytes = 0;
   #count = 0;
@@ -54,13 +54,13 @@ export class Scrub {
     this.#beginMs = this.#startedMs + Math.min(options.scrubMs, SCRUB_FIRST_MS);
   }
 
-  /** What is to be told of it. */
+  /** The progress, for metrics. */
   get state(): ScrubState {
     const ageMs = this.#count === 0 ? 0 : this.#options.clock.nowMs() - this.#endedMs;
     return { readBytes: this.#readBytes, count: this.#count, ageSeconds: ageMs / 1_000 };
   }
 
-  /** Goes on, as far as the pace allows. */
+  /** Continues the scrub as far as the rate limit allows. */
   tick(): void {
     const { store, clock, scrubMs } = this.#options;
     const nowMs = clock.nowMs();
@@ -78,7 +78,7 @@ export class Scrub {
     }
   }
 
-  /** Looks at one leaf. Returns the bytes read; 0 when there is no more to be done now. */
+  /** Verifies one leaf page. Returns the bytes read, or 0 if there is nothing more to do now. */
   #step(): number {
     try {
       const { next, readBytes } = this.#options.store.scrub(this.#place);

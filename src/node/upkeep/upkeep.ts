@@ -1,7 +1,7 @@
 /**
- * What a member does on its own account now and then: it measures its store against the quota,
- * compares it with the others', heals those that are corrupt, looks at all that its disk holds, and
- * compacts. It also decides whether it is fit to lead.
+ * A member's background maintenance. It checks the store against the quota, compares hashes with
+ * other members, repairs corrupt members, scrubs the store and compacts. It also decides whether
+ * the member is fit to lead.
  */
 
 import { type Alarm, AlarmAction } from '../../../include/kvstore.ts';
@@ -23,7 +23,7 @@ import { HashCheck } from './hash-check.ts';
 import { Healing } from './healing.ts';
 import { Scrub, type ScrubState } from './scrub.ts';
 
-/** What a member lends. */
+/** What maintenance needs from its member. */
 export type MemberUpkeepOptions = {
   readonly raft: core.Raft;
   readonly store: Store;
@@ -37,11 +37,11 @@ export type MemberUpkeepOptions = {
   readonly space: DiskSpace;
   /** Whether a write has failed for lack of space and is being retried. */
   readonly isDiskFull: () => boolean;
-  /** Asks for a pump. */
+  /** Schedules a pass of the member loop. */
   readonly schedulePump: () => void;
 };
 
-/** The upkeep of one member. */
+/** The maintenance tasks of one member. */
 export class MemberUpkeep {
   readonly fitness: Fitness;
   readonly #alarms: Alarms;
@@ -79,27 +79,27 @@ export class MemberUpkeep {
     });
   }
 
-  /** Whether what this member holds is known to be wrong: it must not be told to anybody. */
+  /** Whether this member's data is known to be corrupt and must not be served. */
   get isCorrupt(): boolean {
     return this.#alarms.isCorrupt;
   }
 
-  /** The alarms that are raised, and what this member knows of itself. */
+  /** The raised alarms, including those known only to this member. */
   get alarms(): readonly Alarm[] {
     return union(this.#alarms.known, this.fitness.alarms);
   }
 
-  /** The same, and the disk alarms of peers that do not affect this member. */
+  /** Like `alarms`, plus the disk alarms of peers that do not affect this member. */
   get clusterAlarms(): readonly Alarm[] {
     return union(this.#alarms.known, this.fitness.clusterAlarms);
   }
 
-  /** How far the looks at the store have come. */
+  /** The progress of the store scrub. */
   get scrub(): ScrubState {
     return this.#scrub.state;
   }
 
-  /** One tick of the clock. */
+  /** Runs the maintenance tasks that are due. */
   tick(): void {
     this.#alarms.tick();
     this.fitness.tick();
@@ -109,18 +109,18 @@ export class MemberUpkeep {
     this.#scrub.tick();
   }
 
-  /** The entry of a check was applied. */
+  /** Starts hashing the store when a HashCheck entry is applied. */
   beginCheck(index: LogIndex): void {
     this.#check.begin(index);
   }
 
-  /** A member can be reached again. */
+  /** Handles a peer that is reachable again. */
   peerIsBack(): void {
     this.#check.peerIsBack();
     this.#healing.peerIsBack();
   }
 
-  /** Takes what a peer says about itself. */
+  /** Handles a peer's report about itself. */
   hear(from: NodeId, { type, body }: MemberReport): void {
     if (type === FrameType.HashReport) this.#check.hear(from, body);
     if (type === FrameType.Fitness) this.fitness.hear(from, body);
