@@ -1,6 +1,6 @@
 /**
- * Changes of users, roles and tokens, as entries of the log bring them. Refusals, their order and
- * what counts as a change are etcd's.
+ * Applies changes to users, roles and tokens from the log. The errors, their order, and which
+ * requests advance the auth revision all match etcd.
  */
 
 import {
@@ -35,16 +35,16 @@ import {
 } from '../state/auth-table.ts';
 import { createTokens } from '../state/tokens.ts';
 
-/** What a change works on. */
+/** The context of an auth change. */
 export type AuthGround = {
   readonly map: ByteMap;
   readonly auth: AuthTable;
-  /** That of the entry being applied. */
+  /** The log index of the entry being applied. */
   readonly index: number;
   readonly limits: AuthLimits;
 };
 
-/** How much there may be: the same on all members. */
+/** Limits on users, roles, permissions and tokens. They must be the same on all members. */
 export type AuthLimits = {
   readonly usersMax: number;
   readonly rolesMax: number;
@@ -54,7 +54,7 @@ export type AuthLimits = {
   readonly tokensMax: number;
 };
 
-/** Those of a node. */
+/** The default auth limits. */
 export const AUTH_LIMITS: AuthLimits = {
   usersMax: USERS_MAX,
   rolesMax: ROLES_MAX,
@@ -64,7 +64,7 @@ export const AUTH_LIMITS: AuthLimits = {
   tokensMax: TOKENS_MAX,
 };
 
-/** Applies a change. @returns why it is refused, or 0 */
+/** Applies an auth change. @returns the error code, or 0 on success */
 export function changeAuth(ground: AuthGround, request: AuthRequest): ErrorCode | 0 {
   switch (request.action) {
     case AuthAction.Enable:
@@ -146,7 +146,7 @@ function deleteUser(ground: AuthGround, name: string): ErrorCode | 0 {
   return noteChange(ground);
 }
 
-/** Who has no password gets none (etcd). */
+/** Changes a password. As in etcd, a user without a password does not get one. */
 function changePassword(ground: AuthGround, name: string, hash: string): ErrorCode | 0 {
   const user = ground.auth.users.get(name);
   if (user === undefined) return ErrorCode.UserNotFound;
@@ -186,7 +186,7 @@ function addRole(ground: AuthGround, name: string): ErrorCode | 0 {
   return putRole(ground, name, [], false);
 }
 
-/** Whoever had the role loses it. */
+/** Deletes a role, and revokes it from all users. */
 function deleteRole(ground: AuthGround, name: string): ErrorCode | 0 {
   const { auth, map } = ground;
   if (auth.status.isEnabled && name === ROOT) return ErrorCode.InvalidAuthManagement;
@@ -200,7 +200,7 @@ function deleteRole(ground: AuthGround, name: string): ErrorCode | 0 {
   return noteChange(ground);
 }
 
-/** In order of their keys; those of one key as they were granted, as etcd lists them. */
+/** Adds or replaces a permission. As in etcd, they are sorted by key, then by grant order. */
 function grantPermission(ground: AuthGround, name: string, permission: Permission): ErrorCode | 0 {
   if (!isPermissible(permission)) return ErrorCode.InvalidAuthManagement;
   const role = ground.auth.roles.get(name);
@@ -231,7 +231,7 @@ function filterRanges(ground: AuthGround, name: string, filtersRanges: boolean):
   return putRole(ground, name, role.permissions, filtersRanges);
 }
 
-/** Whose password was changed while it was checked, has to log in again. */
+/** Grants a token. If the password changed while it was verified, the user must log in again. */
 function grantToken(
   ground: AuthGround,
   name: string,
@@ -277,21 +277,21 @@ function putRole(
   return noteChange(ground);
 }
 
-/** Counts a change. */
+/** Advances the auth revision. */
 function noteChange({ auth, map }: AuthGround): 0 {
   auth.status = { ...auth.status, revision: auth.status.revision + 1 };
   saveStatus(map, auth);
   return 0;
 }
 
-/** Whether permissions are more than one role may have. */
+/** Returns whether the keys of a role's permissions exceed ROLE_BYTES_MAX. */
 export function isRoleTooLarge(permissions: readonly KeySpan[]): boolean {
   let sizeBytes = 0;
   for (const { key, rangeEnd } of permissions) sizeBytes += key.length + rangeEnd.length;
   return sizeBytes > ROLE_BYTES_MAX;
 }
 
-/** A key, or a range that can hold one (etcd 3.5). */
+/** Returns whether a permission names a key or a non-empty range, as etcd 3.5 requires. */
 function isPermissible({ key, rangeEnd }: KeySpan): boolean {
   if (key.length === 0) return false;
   const isOpen = rangeEnd.length === 0 || (rangeEnd.length === 1 && rangeEnd[0] === 0);

@@ -1,15 +1,16 @@
 /**
- * What a request needs of who makes it. Rules are those of late releases of etcd.
+ * Authorizes requests (RBAC). The rules match recent etcd releases. `asker` is the principal.
  *
- * - What touches keys needs the right to each: to read what is compared or answered, pairs from
- *   before a write too, and to write what is changed. Of a transaction all is looked at, both
- *   branches and what is nested in them, whichever is taken.
- * - Where a role says so, which etcd does not have, a range that is read by itself is answered as
- *   far as it may be read: answeredParts.
- * - A lease is its keys: who ends or renews it, or hangs a key on it, which is then deleted with
- *   the others, needs the right to write all of them.
- * - A path of v2 is the key of its bytes; a directory is all that is in it too (checkV2Path).
- * - What concerns the cluster needs the role root, the rest somebody who is known.
+ * - A request needs read permission for the keys that it compares or returns, including previous
+ *   pairs, and write permission for the keys that it changes. For a transaction, both branches and
+ *   all nested transactions are checked, whichever branch runs.
+ * - A role can filter ranges, which etcd does not support: a range read outside a transaction then
+ *   returns only the readable keys (answeredParts).
+ * - Revoking or renewing a lease needs write permission for all its keys. So does attaching a key,
+ *   which is then deleted together with the others.
+ * - A v2 path is checked as the key with the same bytes. A directory also includes everything below
+ *   it (checkV2Path).
+ * - Cluster administration needs the root role. Other requests need an authenticated user.
  */
 
 import {
@@ -33,19 +34,19 @@ import {
 import { ErrorCode, FrameType, type OwnRequest } from '../../../include/rpc.ts';
 import { isSingleKey } from '../reads/key-range.ts';
 
-/** The byte that follows a slash. */
+/** The byte value after '/'. */
 const BEHIND_SLASH = 0x30;
 
-/** The smallest key there is: what a watch means by an empty one. */
+/** The smallest key. A watch with an empty key starts here. */
 const FIRST_KEY = Buffer.of(0);
 
 /**
- * Whether somebody may make a request, as things are now.
+ * Checks whether a principal may make a request, under the current auth state.
  *
- * A write of a session is judged as the write that it is. Whose session it is, Auth.claimSession
- * says.
+ * A session write is authorized as the write that it wraps. Auth.claimSession checks who owns the
+ * session.
  *
- * @returns why not (UserEmpty, AuthOldRevision, PermissionDenied), or 0
+ * @returns UserEmpty, AuthOldRevision or PermissionDenied, or 0 if the request is allowed
  */
 export function checkAccess(auth: Auth, asker: Asker, request: OwnRequest): ErrorCode | 0 {
   if (!auth.status().isEnabled || asker === CLUSTER) return 0;
@@ -81,7 +82,7 @@ export function checkAccess(auth: Auth, asker: Asker, request: OwnRequest): Erro
       return checkAuthRequest(auth, asker, request.body);
     case FrameType.Login:
     case FrameType.AuthAsk:
-      // A login is what one makes who is nobody yet; Auth.ask looks at who asks.
+      // A login comes from an unauthenticated client, and Auth.ask authorizes its own queries.
       return 0;
     case FrameType.LeaseGrant:
     case FrameType.LeaseList:
@@ -98,7 +99,7 @@ export function checkAccess(auth: Auth, asker: Asker, request: OwnRequest): Erro
   }
 }
 
-/** Whether somebody may be told of changes: of all keys that the watch is about. */
+/** Checks that a principal may read all keys of a watch. Returns the error code, or 0. */
 export function checkWatch(
   auth: Auth,
   asker: Asker,
@@ -109,8 +110,8 @@ export function checkWatch(
 }
 
 /**
- * Whether somebody has a right to a path of v2.
- * @param isWhole whether to all that is below it as well
+ * Checks that a principal has a permission for a v2 path. Returns the error code, or 0.
+ * @param isWhole whether the permission must also cover everything below the path
  */
 export function checkV2Path(
   auth: Auth,
@@ -124,7 +125,7 @@ export function checkV2Path(
   return auth.checkKeys(asker, type, namesIn(path));
 }
 
-/** All keys that are a path below a directory. */
+/** Returns the key range of all paths below a directory. */
 function namesIn(directory: string): KeySpan {
   const key = Buffer.from(directory === '/' ? directory : `${directory}/`);
   const rangeEnd = Buffer.from(key);
@@ -133,10 +134,10 @@ function namesIn(directory: string): KeySpan {
 }
 
 /**
- * Whether somebody may make a write to the tree of v2. A comparison tells the value that is there;
- * the name that a Post makes is known later.
+ * Checks that a principal may make a v2 write. A prevValue comparison reveals the stored value, so
+ * it also needs read permission. A POST's name is not known yet, so it needs the whole directory.
  *
- * @param isDirectory whether its path is one
+ * @param isDirectory whether the path is a directory
  */
 export function checkV2Write(
   auth: Auth,
@@ -152,7 +153,7 @@ export function checkV2Write(
   return checkV2Path(auth, asker, type, path, isWhole);
 }
 
-/** Whether somebody may change users, roles or tokens. Tokens are the cluster's own affair. */
+/** Checks that a principal may make an auth change. Only the cluster may change tokens. */
 export function checkAuthRequest(auth: Auth, asker: Asker, request: AuthRequest): ErrorCode | 0 {
   if (asker === CLUSTER) return 0;
   const { action } = request;
@@ -161,8 +162,8 @@ export function checkAuthRequest(auth: Auth, asker: Asker, request: AuthRequest)
 }
 
 /**
- * What of a range somebody is answered with, in key order, if a role of his says that this is what
- * he may read of it. Undefined if none does: then he gets the whole range or nothing.
+ * Returns the readable parts of a range, in key order, if one of the principal's roles filters
+ * ranges. Otherwise returns undefined, and the principal gets the whole range or nothing.
  */
 export function answeredParts(
   auth: Auth,
@@ -191,7 +192,7 @@ function checkDeleteRange(auth: Auth, asker: Asker, request: DeleteRangeRequest)
 }
 
 function checkTxn(auth: Auth, asker: Asker, request: TxnRequest): ErrorCode | 0 {
-  // Many puts of a transaction may name one lease, which may have many keys.
+  // Check each lease once: many puts may name the same lease, which may have many keys.
   const leases = new Set<bigint>();
   return (
     auth.checkUser(asker) ||

@@ -1,12 +1,12 @@
 /**
- * Which keys may be read or written, merged from any number of rules into intervals that neither
- * overlap nor touch, in order:
+ * Merges any number of permissions into the readable and the writable keys, each stored as sorted
+ * intervals that neither overlap nor touch:
  *
  *   from  [ b     m     x ]
  *   to    [ d     q     END ]      b <= key < d, ...
  *
- * So a range is permitted when one interval holds all of it, whichever rules that is made of, and
- * is found by halving. Keys are latin-1 strings, whose order is that of the bytes.
+ * A range is permitted if one interval contains all of it, whichever permissions formed that
+ * interval. Lookup is by binary search. Keys are latin-1 strings, which sort like their bytes.
  */
 
 import {
@@ -16,10 +16,10 @@ import {
   type Role,
 } from '../../../include/kvstore.ts';
 
-/** Behind every key: no latin-1 string has this character. */
+/** Sorts after every key, because no latin-1 string has this character. */
 const END = '\u0100';
 
-/** What follows a key at once. */
+/** Appending this to a key gives its immediate successor. */
 const ZERO = '\0';
 
 /** from <= key < to. */
@@ -28,21 +28,21 @@ type Interval = { readonly from: string; readonly to: string };
 /** Intervals that neither overlap nor touch, in order. */
 export type Intervals = readonly Interval[];
 
-/** What somebody may do. */
+/** A user's effective permissions. */
 export type KeyRights = {
   readonly read: Intervals;
   readonly write: Intervals;
-  /** One of his roles says that a range is answered with what of it may be read. */
+  /** Whether one of the user's roles filters range reads to the readable keys. */
   readonly filtersRanges: boolean;
 };
 
-/** The rules of one role for reading, or for writing, each kind merged. */
+/** One role's merged grants and denials, for either reading or writing. */
 type Rules = { readonly permitted: Intervals; readonly denied: Intervals };
 
-/** Those of roles that somebody has: a role is replaced when it changes. */
+/** Caches each role's rules. Entries cannot go stale, because a changed role is a new object. */
 const RULES = new WeakMap<Role, { readonly read: Rules; readonly write: Rules }>();
 
-/** What roles permit together, less what any of them denies. */
+/** Returns the union of what the roles permit, minus what any of them denies. */
 export function mergeRights(roles: readonly Role[]): KeyRights {
   const rules = roles.map(rulesOf);
   return {
@@ -52,14 +52,14 @@ export function mergeRights(roles: readonly Role[]): KeyRights {
   };
 }
 
-/** Whether all keys of a span are in the intervals. */
+/** Returns whether the intervals contain all keys of a span. */
 export function covers(intervals: Intervals, keys: KeySpan): boolean {
   const { from, to } = intervalOf(keys);
   const holder = intervals[slotBehind(intervals, from) - 1];
   return holder !== undefined && from < holder.to && to <= holder.to;
 }
 
-/** The parts of a span that are in the intervals, in order. */
+/** Returns the parts of a span that are within the intervals, in order. */
 export function partsWithin(intervals: Intervals, keys: KeySpan): KeySpan[] {
   const { from, to } = intervalOf(keys);
   const parts: KeySpan[] = [];
@@ -80,8 +80,8 @@ export function partsWithin(intervals: Intervals, keys: KeySpan): KeySpan[] {
 }
 
 /**
- * Where the interval that holds a key ends: a `rangeEnd`, FROM_KEY when nothing follows it.
- * Undefined when none holds the key.
+ * Returns the end of the interval that contains a key, as a `rangeEnd` (FROM_KEY if unbounded).
+ * Returns undefined if no interval contains the key.
  */
 export function endOfHolder(intervals: Intervals, key: Buffer): Buffer | undefined {
   const text = key.toString('latin1');
@@ -110,7 +110,7 @@ function rulesFor(permissions: readonly Permission[], type: PermissionType): Rul
   };
 }
 
-/** Each role's are in order already, which sorting makes use of. */
+/** Merges the rules of several roles. Each role's intervals are sorted, which speeds the sort. */
 function mergeRules(rules: readonly Rules[]): Intervals {
   if (rules.length === 1 && rules[0]!.denied.length === 0) return rules[0]!.permitted;
   const permitted = merge(rules.flatMap((rule) => rule.permitted));
@@ -118,7 +118,7 @@ function mergeRules(rules: readonly Rules[]): Intervals {
   return denied.length === 0 ? permitted : subtract(permitted, denied);
 }
 
-/** Joins what overlaps or touches. */
+/** Sorts intervals, and merges those that overlap or touch. */
 function merge(intervals: Interval[]): Intervals {
   intervals.sort((a, b) => (a.from < b.from ? -1 : a.from > b.from ? 1 : 0));
   const merged: Interval[] = [];
@@ -131,7 +131,7 @@ function merge(intervals: Interval[]): Intervals {
   return merged;
 }
 
-/** Both in order: each is walked over once. */
+/** Returns `intervals` minus `others`, in one pass. Both must be sorted. */
 function subtract(intervals: Intervals, others: Intervals): Intervals {
   const left: Interval[] = [];
   let slot = 0;
@@ -147,7 +147,7 @@ function subtract(intervals: Intervals, others: Intervals): Intervals {
   return left;
 }
 
-/** The first slot whose interval begins behind a key. */
+/** Returns the first slot whose interval starts after `key`. */
 function slotBehind(intervals: Intervals, key: string): number {
   let low = 0;
   let high = intervals.length;
@@ -168,7 +168,7 @@ function intervalOf({ key, rangeEnd }: KeySpan): Interval {
 
 function spanOf({ from, to }: Interval): KeySpan {
   const rangeEnd = to === END ? ZERO : to;
-  // A single key is said to be one.
+  // A single key is returned with an empty range end.
   const isSingle = to === from + ZERO;
   return {
     key: Buffer.from(from, 'latin1'),

@@ -1,4 +1,4 @@
-/** Users, roles and rights as the store's owner sees them (Auth in include/auth.ts). */
+/** Implements Auth (include/auth.ts): the store's users, roles and permissions. */
 
 import {
   type Asker,
@@ -34,27 +34,27 @@ import {
   partsWithin,
 } from './key-rights.ts';
 
-/** Who may do everything: the cluster, a user with the role root, anybody while auth is off. */
+/** Unrestricted access: the cluster, a user with the root role, or anyone while auth is off. */
 const ALL = 'all';
 
-/** What somebody may do, or why nothing. */
+/** A principal's permissions, or the error that rejects the principal. */
 type Rights = ErrorCode | KeyRights | typeof ALL;
 
-/** The owner of a session that is the cluster's: of a gateway, which writes in it for many. */
+/** The owner of a cluster-owned session, in which a gateway writes for many users. */
 const CLUSTERS_OWN = '';
 
-/** What users may do, merged when it is first asked for. */
+/** Cache of each user's merged permissions, filled on first use. */
 type MergedRights = {
-  /** That of the table that they were merged from: each change replaces it. */
+  /** The auth status that the cache is valid for. Each auth change replaces that object. */
   status: AuthStatus | undefined;
   readonly byUser: Map<string, KeyRights>;
 };
 
 /**
- * The users, roles and rights of a store.
+ * Creates the Auth interface of a store.
  *
- * @param change runs what changes the state, and halts the store when it comes across damage
- * @param limits others than those of a node in tests
+ * @param change runs a state change, and halts the store on corruption
+ * @param limits overridden by tests
  */
 export function createAuth(
   state: () => StoreState,
@@ -111,14 +111,14 @@ function applyChange(
   return { revision };
 }
 
-/** What a session remembers must not be told to another user who gets the name later. */
+/** Ends a user's sessions, so that a later user of that name cannot read their responses. */
 function endSessionsOf({ sessions }: StoreState, user: string): void {
   for (const { session, owner } of sessions.open.values()) {
     if (owner === user) endSession(sessions, session);
   }
 }
 
-/** Who somebody is: why he is nobody, a user, or who may do everything. */
+/** Resolves a principal to an error, an ordinary user, or ALL for unrestricted access. */
 function standingOf({ auth }: StoreState, asker: Asker): ErrorCode | UserRecord | typeof ALL {
   if (!auth.status.isEnabled || asker === CLUSTER) return ALL;
   if (asker === undefined || asker.user === '') return ErrorCode.UserEmpty;
@@ -154,13 +154,13 @@ function checkKeys(rights: Rights, type: PermissionType, keys: KeySpan): ErrorCo
   return isPermitted ? 0 : ErrorCode.PermissionDenied;
 }
 
-/** The intervals that must all hold what is asked for. */
+/** Returns the interval sets that must each contain the requested keys. */
 function intervalsOf({ read, write }: KeyRights, type: PermissionType): readonly Intervals[] {
   if (type === PermissionType.ReadWrite) return [read, write];
   return [type === PermissionType.Read ? read : write];
 }
 
-/** A lease may have a million keys: of those in one interval only the first is looked at. */
+/** Checks access to a lease's keys. There may be a million, so it reads one key per interval. */
 function checkLease(
   state: StoreState,
   rights: Rights,
@@ -181,7 +181,7 @@ function checkLease(
   return 0;
 }
 
-/** The first key of a lease from one on, without those that a deletion under way removes. */
+/** Returns a lease's first key at or after `from`, skipping ranges that are being deleted. */
 function firstLeaseKey(state: StoreState, lease: bigint, from: Buffer): Buffer | undefined {
   let first: Buffer | undefined;
   for (const part of visibleParts(state, { from, to: undefined, reverse: false }, state.revision)) {
@@ -235,7 +235,7 @@ function answer(state: StoreState, asker: Asker, query: AuthQuery): AuthAnswer |
   }
 }
 
-/** Root may ask all, anybody how things stand, a user about himself and his roles. */
+/** Root may query everything, anyone the status, and users their own record and roles. */
 function checkQuery(state: StoreState, asker: Asker, query: AuthQuery): ErrorCode | 0 {
   if (query.question === AuthQuestion.Status) return 0;
   const found = standingOf(state, asker);
