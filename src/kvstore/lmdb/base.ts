@@ -1,17 +1,16 @@
 /**
- * The durable base on LMDB: one file, a copy-on-write B+tree a table.
+ * The durable base on LMDB: one file, with one copy-on-write B+tree per table.
  *
- * One overlay is one LMDB transaction, made by a thread of its own (lmdb/writer.ts): it copies keys
- * and values into pages, writes the pages, calls fdatasync, and then writes the meta page through a
+ * A writer thread (lmdb/writer.ts) commits each overlay as one LMDB transaction. It copies keys and
+ * values into pages, writes the pages, calls fdatasync, and then writes the meta page through a
  * descriptor opened with O_DSYNC. `overlappingSync` and `noSync` are off: both commit before they
- * sync, which a power failure can turn into a meta page that points at pages never written.
+ * sync, so a power failure could leave a meta page that points to unwritten pages.
  *
- * Reads go through one read transaction that moves on at refresh, so that what is seen changes only
- * there, and never in the middle of a count or a scan. Values are copied out of LMDB's shared
- * buffer.
+ * Reads use one read transaction, which only `refresh` renews, so the visible data never changes
+ * during a count or a scan. Values are copied out of LMDB's shared buffer.
  *
- * Records lie sealed in the file (seal.ts). What a read finds damaged, and what LMDB itself refuses
- * to read, is thrown as StoreDamage.
+ * Every record has a checksum (seal.ts). A checksum mismatch or an LMDB read error is thrown as
+ * StoreDamage.
  *
  * Limits: keys of 1 to WHOLE_KEY_BYTES_MAX bytes.
  */
@@ -38,12 +37,12 @@ import { Findings, SEAL_BYTES } from './seal.ts';
 import { type LmdbTrees, sealIn, type Tree } from './trees.ts';
 import { LmdbWriter } from './writer.ts';
 
-/** Keys of the first leap of a count: what a short range is counted in vain. */
+/** Keys skipped by the first probe of a count. For a shorter range, that probe is wasted. */
 const COUNT_LEAP_KEYS_MIN = 64;
 
 /**
- * What LMDB says of pages that it cannot follow while it writes (lmdb.h): page not found, corrupt,
- * no file of LMDB, a transaction that has failed of them, a problem. All else is the disk's.
+ * LMDB error codes (lmdb.h) that mean corrupt pages during a write: page not found, corrupted, not
+ * an LMDB file, bad transaction, unexpected problem. Any other error is treated as a disk failure.
  */
 const PAGE_FAULTS: ReadonlySet<number> = new Set([-30_797, -30_796, -30_793, -30_782, -30_779]);
 
@@ -51,10 +50,10 @@ const PAGE_FAULTS: ReadonlySet<number> = new Set([-30_797, -30_796, -30_793, -30
 const META_PAGES = 2;
 
 /**
- * Makes a base of a file that is open, and is the base's from then on.
+ * Creates a base on an open file, and takes ownership of the file.
  *
- * @param path the file; LMDB keeps its lock file beside it
- * @param untilRoom attempts again what found no room on the disk
+ * @param path the file's path; LMDB keeps its lock file next to it
+ * @param untilRoom the retry policy for a full disk
  */
 export function createLmdbBase(path: string, file: LmdbTrees, untilRoom: UntilRoom): MapBase {
   assert(file.isSealed, 'a file of unsealed records is rewritten before it is used');
@@ -68,13 +67,13 @@ class LmdbBase implements MapBase {
   readonly #findings: Findings;
   readonly #pageBytes: number;
   #view: View;
-  /** As of the view; undefined until somebody asks. LMDB's statistics cost as much as 50 puts. */
+  /** Cached until the next refresh, because LMDB's statistics cost as much as 50 puts. */
   #size: StoreSize | undefined;
   /** The size of LMDB's memory map; updated with #size. */
   #mapBytes = 0;
-  /** What other threads are reading. */
+  /** Prefetches in flight on other threads. */
   readonly #readings = new Set<Promise<void>>();
-  /** Started by the first write: a store that is only read needs none. */
+  /** Started by the first write, because a read-only store needs no writer. */
   #writer: LmdbWriter | undefined;
 
   constructor(path: string, file: LmdbTrees, untilRoom: UntilRoom) {
@@ -160,7 +159,7 @@ class LmdbBase implements MapBase {
     await this.#file.root.close();
   };
 
-  /** LMDB must not run out of disk space or address space in the midst of a transaction. */
+  /** Reserves disk space and checks address space: LMDB must not run out during a transaction. */
   #reserve({ count, sizeBytes }: SharedRecords): Promise<void> {
     const { dbSizeBytes, dbSizeInUseBytes } = this.size();
     const addedBytes = transactionBytesMax(this.#pageBytes, dbSizeInUseBytes, count, sizeBytes);
@@ -213,13 +212,13 @@ class View implements ByteMapSnapshot {
     });
   };
 
-  /** The first keys in bounds. */
+  /** Returns the first `countMax` keys within bounds. */
   readonly keys = (table: Table, bounds: ScanBounds, countMax: number): Buffer[] => {
     const options = { ...rangeOptions(bounds, this.#transaction), limit: countMax };
     return readPages(this.#findings, () => Array.from(this.#trees[table]!.getKeys(options)));
   };
 
-  /** LMDB counts to the end of a range. Leaps that double show where that is too far. */
+  /** LMDB can only count a whole range, so probes of doubling length find where to stop. */
   readonly countSome = (table: Table, bounds: ScanBounds, countMax: number): PartCount =>
     readPages(this.#findings, () => this.#countSome(table, bounds, countMax));
 
@@ -227,7 +226,7 @@ class View implements ByteMapSnapshot {
     if (isEmptyRange(bounds)) return;
     const tree = this.#trees[table]!;
     readPages(this.#findings, () => {
-      // Read by key, a value costs no buffer of its own.
+      // Looking up each value by key avoids allocating a buffer per value.
       for (const key of tree.getKeys(rangeOptions(bounds, this.#transaction))) {
         const shared = tree.getBinaryFast(key, this.#options);
         if (shared === undefined) throw this.#findings.damage('a key leads nowhere');
@@ -240,7 +239,7 @@ class View implements ByteMapSnapshot {
 
   readonly close = (): void => this.#transaction.done();
 
-  /** A record with its seal, in a buffer that the next read overwrites; its length is set. */
+  /** Returns a record with its checksum. The next read overwrites the buffer and its `length`. */
   #find(table: Table, key: Buffer): Buffer | undefined {
     try {
       return this.#trees[table]!.getBinaryFast(key, this.#options);
@@ -266,7 +265,7 @@ class View implements ByteMapSnapshot {
     return { count: count + tree.getKeysCount(rest), rest: undefined };
   }
 
-  /** The key that comes after `count` others; undefined when it is out of bounds. */
+  /** Returns the key after the first `count` keys, or undefined if it is out of bounds. */
   #keyBehind(tree: Tree, bounds: ScanBounds, count: number): Buffer | undefined {
     const options = { ...rangeOptions(bounds, this.#transaction), offset: count, limit: 1 };
     for (const key of tree.getKeys(options)) {
@@ -276,7 +275,7 @@ class View implements ByteMapSnapshot {
   }
 }
 
-/** The iterator of lmdb-js as a cursor. Its keys and values are copies, unless they are lent. */
+/** Adapts an lmdb-js iterator to a cursor. Keys and values are copies, unless values are lent. */
 class LmdbCursor implements PairCursor {
   key: Buffer | undefined;
   value: Buffer | undefined;
@@ -321,7 +320,7 @@ class LmdbCursor implements PairCursor {
   }
 }
 
-/** Reads from LMDB. @throws StoreDamage in place of what LMDB throws */
+/** Runs an LMDB read. @throws StoreDamage instead of an LMDB error */
 function readPages<T>(findings: Findings, read: () => T): T {
   try {
     return read();
@@ -330,18 +329,18 @@ function readPages<T>(findings: Findings, read: () => T): T {
   }
 }
 
-/** What LMDB cannot read is damaged: nothing else fails in a read of pages that are mapped. */
+/** Converts an LMDB error to StoreDamage: only corruption can fail a read of mapped pages. */
 function asDamage(cause: unknown, findings: Findings): unknown {
   if (cause instanceof StoreDamage || !isLmdbError(cause)) return cause;
   return findings.damage(cause.message, cause);
 }
 
-/** Errors of LMDB have its number. */
+/** Recognizes LMDB errors by their numeric `code`. */
 function isLmdbError(cause: unknown): cause is Error & { readonly code: number } {
   return cause instanceof Error && 'code' in cause && typeof cause.code === 'number';
 }
 
-/** lmdb-js counts downwards from an inclusive start to an exclusive end, unless told. */
+/** Converts bounds. By default, a reverse lmdb-js range includes its start and excludes its end. */
 function rangeOptions(bounds: ScanBounds, transaction: Transaction): RangeOptions {
   const { from, to } = bounds;
   if (!bounds.reverse)
@@ -350,7 +349,7 @@ function rangeOptions(bounds: ScanBounds, transaction: Transaction): RangeOption
   return to === undefined ? down : { ...down, start: to, exclusiveStart: true };
 }
 
-/** Pages of a tree, from its statistics under a path. */
+/** Returns a tree's page count, from the statistics found under `path`. */
 function treePages(stats: unknown, path: readonly string[]): number {
   let pages = 0;
   for (const field of ['treeBranchPageCount', 'treeLeafPageCount', 'overflowPages']) {
@@ -359,7 +358,7 @@ function treePages(stats: unknown, path: readonly string[]): number {
   return pages;
 }
 
-/** Reads a number out of lmdb-js's statistics, which its types leave open. */
+/** Reads a number from lmdb-js's statistics, which are untyped. */
 function readNumber(stats: unknown, path: readonly string[]): number {
   let found = stats;
   for (const field of path) {

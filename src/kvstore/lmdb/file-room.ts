@@ -1,40 +1,40 @@
 /**
- * Room in LMDB's file for a transaction, taken before it begins: LMDB answers a lack of room in the
- * midst of one with an error that does not say so, and lmdb-js does not survive it.
+ * Preallocates disk space in LMDB's file before a transaction. If the disk fills up during a
+ * transaction, LMDB reports a misleading error and lmdb-js crashes.
  *
- * The file is made longer by zeros behind its last page; LMDB writes over them and never looks at
- * them before. On a file system that puts rewritten blocks elsewhere (btrfs, zfs) this is no
- * promise: there a transaction can still fail, and ends the node.
+ * The file is extended with zeros after its last page; LMDB overwrites them without reading them.
+ * On a copy-on-write file system (btrfs, zfs) this guarantees nothing: a transaction can still fail
+ * there, which terminates the node.
  */
 
 import { open } from 'node:fs/promises';
 
-/** Attempts what may find no room on the disk, again if it likes. */
+/** A retry policy: runs an operation that may fail on a full disk, and may retry it. */
 export type UntilRoom = (attempt: () => Promise<void>) => Promise<void>;
 
-/** Fails when there is no room. */
+/** The policy that never retries. */
 export const ONCE: UntilRoom = (attempt) => attempt();
 
-/** Pages of any transaction: the meta pages, the roots, the list of free pages. */
+/** Pages allowed for every transaction: the meta pages, the roots and the free list. */
 const PAGES_MIN = 256;
 
-/** Pairs of a branch page are at least so many: one in so many pages is a branch. */
+/** Minimum fanout of a branch page, so at most one in this many pages is a branch. */
 const BRANCH_FANOUT_MIN = 16;
 
-/** Branch pages on the way to a pair, at most. */
+/** Most branch pages on the path to a pair. */
 const BRANCHES_MAX = 3;
 
-/** By how much pages that are split, and values that lie in pages of their own, take more. */
+/** Space amplification allowed for page splits and overflow pages. */
 const SPLIT_FACTOR = 3;
 
 const ZEROS = Buffer.alloc(1024 * 1024);
 
 /**
- * The most that a transaction can add to a file, in bytes: LMDB copies every page that it changes,
- * a leaf and some branches a pair, and puts what is new into new pages.
+ * Returns an upper bound on the bytes that a transaction adds to a file. LMDB copies every page
+ * that it changes (one leaf and some branches per pair), and stores new data in new pages.
  *
  * @param pageBytes the file's page size
- * @param usedBytes of the pages in use; free pages are never copied
+ * @param usedBytes size of the pages in use; free pages are never copied
  * @param pairCount pairs written or deleted
  * @param pairBytes bytes of these pairs
  */
@@ -52,9 +52,9 @@ export function transactionBytesMax(
 }
 
 /**
- * Makes a file at least so long, by zeros that take their place on the disk.
+ * Extends a file to at least `endBytes` by writing zeros, which allocates the disk blocks.
  *
- * @throws the system's error; what was added until then stays, and does no harm
+ * @throws the system's error; the zeros written until then remain, and are harmless
  */
 export async function reserve(path: string, endBytes: number): Promise<void> {
   const file = await open(path, 'r+');

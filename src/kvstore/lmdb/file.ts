@@ -1,7 +1,7 @@
 /**
- * A look at an LMDB file before LMDB opens it: opening a damaged one ends the process in lmdb-js
- * 3.5.6, where an operator should read what is wrong. Finds files that are something else, cut
- * short, or not to be written to. Damage inside the trees is for others to find (unproven.ts).
+ * Validates an LMDB file before LMDB opens it. lmdb-js 3.5.6 crashes when it opens a corrupt file,
+ * and the operator needs an error message instead. This detects files that are not stores, are
+ * truncated, or are not writable. unproven.ts handles corruption inside the trees.
  *
  * The two meta pages at the file's start (liblmdb/mdb.c, MDB_meta), little-endian:
  *
@@ -12,7 +12,7 @@
  *   48      48     free list's tree: page size u32, the file's flags u16, ..., root page u64
  *   96      48     main tree; its last 8 bytes are the root's page
  *   144     8      last page in use
- *   152     8      transaction: the meta page with the higher one counts
+ *   152     8      transaction ID: the meta page with the higher one is current
  */
 
 import * as fs from 'node:fs';
@@ -34,11 +34,11 @@ const MAIN_ROOT_OFFSET = 136;
 const TRANSACTION_OFFSET = 152;
 const META_BYTES = 160;
 
-/** Stands for the root of an empty tree. */
+/** The root page number of an empty tree. */
 const NO_PAGE = 0xffff_ffff_ffff_ffffn;
 
 /**
- * Checks a file that may or may not be there.
+ * Validates a store file, which may be missing.
  * @returns the bytes that LMDB must map to open it; 0 if it is missing or empty
  * @throws StoreError
  */

@@ -1,10 +1,10 @@
 /**
- * A file of LMDB filled without LMDB: pairs that come in order are written once, as the pages they
- * end in. LMDB would write pages again and again, sync them in between, and ask for room before.
+ * Bulk-loads an LMDB file without using LMDB: sorted pairs are written once, as their final pages.
+ * LMDB would rewrite pages repeatedly, sync between transactions, and need preallocated space.
  *
- * LMDB itself makes the file, with its trees and none in them. Our pages follow its last one; at
- * the end the trees' records and the file's last page are changed in their places. So the file is
- * nothing before `end` has resolved.
+ * LMDB creates the file with empty trees, and the new pages are appended to it. Finally, the tree
+ * records and the last page number are updated in place. The file is not a valid store until `end`
+ * has resolved.
  */
 
 import { type FileHandle, open } from 'node:fs/promises';
@@ -16,13 +16,13 @@ import { sealOf } from './seal.ts';
 import { PageBuilder, TreeBuilder } from './tree-builder.ts';
 import { openLmdbTrees, TREE_NAMES } from './trees.ts';
 
-/** Opens a new file to be filled. @throws StoreError, and what the system says */
+/** Creates a file for bulk loading. @throws StoreError, or the system's error */
 export async function createFill(path: string): Promise<LmdbFill> {
   await openLmdbTrees(path).root.close();
   return new LmdbFill(await open(path, 'r+'));
 }
 
-/** Takes the pairs of all tables. */
+/** Bulk-loads the pairs of all tables. */
 export class LmdbFill {
   readonly #file: FileHandle;
   readonly #pages: Pages;
@@ -46,22 +46,22 @@ export class LmdbFill {
     }
   }
 
-  /** As MapFill. */
+  /** As MapFill.put. */
   put(table: Table, key: Buffer, value: Buffer): boolean {
     return this.#trees[table]!.put(key, value, sealOf(table, key, value));
   }
 
-  /** As MapFill. */
+  /** As MapFill.settle. */
   settle(): Promise<void> {
     return this.#out.settle();
   }
 
-  /** Makes it a store's file, which is closed. */
+  /** Completes the store file, syncs it and closes it. */
   async end(): Promise<void> {
     const records = new Map<string, Buffer>();
     for (const [table, name] of TREE_NAMES) {
       const record = this.#trees[table]!.end();
-      // lmdb-js ends names with a zero.
+      // lmdb-js terminates tree names with a zero byte.
       if (record !== undefined) records.set(`${name}\0`, record);
     }
     await this.#nameTrees(records);
@@ -69,7 +69,7 @@ export class LmdbFill {
     await this.close();
   }
 
-  /** Closes the file, whatever it is. */
+  /** Closes the file, complete or not. */
   async close(): Promise<void> {
     if (!this.#isOpen) return;
     this.#isOpen = false;
@@ -77,7 +77,7 @@ export class LmdbFill {
     await this.#file.close();
   }
 
-  /** Writes the leaf that names the trees again, and how long the file is. */
+  /** Rewrites the main tree's leaf with the new tree records, and updates the last page number. */
   async #nameTrees(records: ReadonlyMap<string, Buffer>): Promise<void> {
     const { main, transaction } = this.#pages.meta;
     assert(main?.depth === 1, 'the names of all trees have room in one page', main?.depth);
@@ -89,7 +89,7 @@ export class LmdbFill {
     }
     const page = leaf.close(LEAF, main.root, Number(transaction));
     await writeAll(this.#file, page, main.root * NEW_PAGE_BYTES);
-    // LMDB writes the two meta pages by turns.
+    // LMDB alternates between the two meta pages.
     const meta = Number(transaction % 2n) * NEW_PAGE_BYTES;
     const lastPage = Buffer.alloc(8);
     lastPage.writeBigUInt64LE(BigInt(this.#out.nextPage - 1));

@@ -1,15 +1,15 @@
 /**
- * The directory a store lives in:
+ * The store's directory layout:
  *
  *   <dataDir>/store/store.lmdb            the map
- *   <dataDir>/store/store.lmdb-unproven   there while it is not proven (unproven.ts)
+ *   <dataDir>/store/store.lmdb-unproven   the crash-loop marker (unproven.ts)
  *   <dataDir>/store.incoming/store.lmdb   a snapshot being received
  *
- * A received snapshot takes the map's place by one rename of one file, so a crash leaves either the
- * old map or the new one; what is left in store.incoming is removed at the next open.
+ * A received snapshot replaces the map by a single rename, so a crash leaves either the old map or
+ * the new one. The next open removes anything left in store.incoming.
  *
- * A map whose records are not sealed (an older kvorum wrote it) is written anew in the same way
- * when it is opened: a start does it once, and takes as long as to read and write it all.
+ * A map without record checksums, written by an older kvorum, is rewritten in the same way when it
+ * is opened. This happens once, and delays that start by the time to read and write the whole map.
  */
 
 import { constants } from 'node:fs';
@@ -32,7 +32,7 @@ import { type LmdbTrees, openLmdbTrees } from './trees.ts';
 import { confirmOpening, noteOpening } from './unproven.ts';
 import { copyUnsealed } from './unsealed.ts';
 
-/** The owner alone: the store holds every value. */
+/** Owner only, because the store holds every value. */
 const DIRECTORY_MODE = 0o700;
 
 /** Returns the path of the store's file in a data directory. */
@@ -41,10 +41,10 @@ export function storeFileOf(dataDir: string): string {
 }
 
 /**
- * Makes the home in a data directory, which must exist and belong to this process alone.
+ * Creates the StoreHome for a data directory, which must exist and be used by this process only.
  *
- * @param untilRoom how flushes wait for room on the disk; a snapshot that finds none is refused,
- *   since it may be what takes the room
+ * @param untilRoom how flushes wait for disk space. An incoming snapshot fails instead of waiting,
+ *   because it may itself be what fills the disk
  */
 export function createLmdbHome(dataDir: string, untilRoom: UntilRoom = ONCE): StoreHome {
   const directory = join(dataDir, 'store');
@@ -54,7 +54,7 @@ export function createLmdbHome(dataDir: string, untilRoom: UntilRoom = ONCE): St
 
   const openMap = async (path: string, filePath: string, trees: LmdbTrees, until: UntilRoom) => {
     const map = createLayeredMap(createLmdbBase(filePath, trees, until));
-    // LMDB syncs the file, not the names that lead to it.
+    // LMDB syncs the file, but not the directory entries that lead to it.
     await syncDirectory(path);
     await syncDirectory(dataDir);
     return map;
@@ -112,7 +112,7 @@ export function createLmdbHome(dataDir: string, untilRoom: UntilRoom = ONCE): St
   };
 }
 
-/** Fills a file in a directory. @param openMap opens it when it is whole */
+/** Starts bulk-loading a file. @param openMap opens the file once it is complete */
 async function fillFile(
   directory: string,
   filePath: string,
@@ -130,7 +130,7 @@ async function fillFile(
       return ending;
     },
     close: async () => {
-      // One that could not be ended has told its caller.
+      // If `end` failed, it has already reported the error to its caller.
       const map = await ending?.catch(() => undefined);
       await map?.close();
       long.close();
@@ -148,7 +148,7 @@ async function syncDirectory(path: string): Promise<void> {
   }
 }
 
-/** Gives the errors of the file system a path and a remedy. */
+/** Runs an operation, and wraps its errors in a StoreError with the path and a remedy. */
 async function withPath<T>(path: string, run: () => Promise<T>): Promise<T> {
   try {
     return await run();

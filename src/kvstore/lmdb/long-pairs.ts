@@ -1,8 +1,8 @@
 /**
- * Pairs with long keys that come while a file is filled: how they lie in a map, only the map knows
- * (map/long-keys.ts). So they wait until it is there, in a file beside it.
+ * Spools the pairs with long keys to a temporary file during a bulk load. Only the map knows how to
+ * store long keys (map/long-keys.ts), so they are written after it has been opened.
  *
- *   pair   table u8 | bytes of the key u32 | bytes of the value u32 | key | value
+ *   pair   table u8 | key length u32 | value length u32 | key | value
  */
 
 import { closeSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,19 +13,19 @@ const HEAD_BYTES = 9;
 
 const FILE_MODE = 0o600;
 
-/** Keeps them. */
+/** A temporary file of pairs with long keys. */
 export class LongPairs {
   readonly #path: string;
-  /** Made for the first pair: hardly anybody has long keys. */
+  /** Created for the first pair, because few stores have long keys. */
   #file: number | undefined;
   #sizeBytes = 0;
 
-  /** @param path of the file, made anew */
+  /** @param path the temporary file; an existing file is overwritten */
   constructor(path: string) {
     this.#path = path;
   }
 
-  /** Both buffers are borrowed. @returns true: it need not come in order */
+  /** Appends a pair. Both buffers are borrowed. @returns true, because any order is accepted */
   add(table: Table, key: Buffer, value: Buffer): true {
     this.#file ??= openSync(this.#path, 'w+', FILE_MODE);
     const head = Buffer.alloc(HEAD_BYTES);
@@ -38,7 +38,7 @@ export class LongPairs {
     return true;
   }
 
-  /** Writes them into a map, and makes that durable. @returns the map */
+  /** Writes all spooled pairs to a map and flushes it. @returns the map */
   async write(map: ByteMap): Promise<ByteMap> {
     for (let offset = 0; offset < this.#sizeBytes; ) {
       const head = this.#read(offset, HEAD_BYTES);

@@ -1,21 +1,21 @@
 /**
- * A file that pages are appended to: they gather in memory, and are written piece by piece in the
- * order they were made. The disk is kept busy meanwhile, so that little is left to sync at the end.
+ * Appends pages to a file. Pages are buffered and written in order, in chunks. The file is synced
+ * periodically in the background, so that little is left to sync at the end.
  */
 
 import type { FileHandle } from 'node:fs/promises';
 import { NEW_PAGE_BYTES } from './pages.ts';
 
-/** Bytes that are written at once. */
+/** Size of one write. */
 const PIECE_BYTES = 1024 * 1024;
 
-/** Pieces that the system may have to write while the next are filled. */
+/** Writes that may be in flight while the next chunk is filled. */
 const WRITES_MAX = 4;
 
-/** Written bytes after which a sync is begun. */
+/** A background sync starts each time this many bytes have been written. */
 const SYNC_BYTES = 32 * 1024 * 1024;
 
-/** Takes pages. `bytes` has the memory of those reserved last, from `offset` on. */
+/** An append-only page writer. The pages reserved last are at `offset` in `bytes`. */
 export class PageFile {
   bytes: Buffer = Buffer.allocUnsafeSlow(PIECE_BYTES);
   offset = 0;
@@ -23,22 +23,22 @@ export class PageFile {
   nextPage: number;
   readonly #file: FileHandle;
   #usedBytes = 0;
-  /** Where the piece that is being filled belongs. */
+  /** The file offset of the chunk that is being filled. */
   #position: number;
   #unsyncedBytes = 0;
-  /** Pieces to be filled again. */
+  /** Chunk buffers available for reuse. */
   readonly #free: Buffer[] = [];
   readonly #writes: Promise<void>[] = [];
   #syncing: Promise<void> = Promise.resolve();
 
-  /** @param file stays the caller's */
+  /** @param file remains owned by the caller */
   constructor(file: FileHandle, firstPage: number) {
     this.#file = file;
     this.nextPage = firstPage;
     this.#position = firstPage * NEW_PAGE_BYTES;
   }
 
-  /** Room for pages in a row, to be filled at once. @returns the number of the first */
+  /** Reserves consecutive pages, to be filled immediately. @returns the first page's number */
   reserve(pageCount: number): number {
     const sizeBytes = pageCount * NEW_PAGE_BYTES;
     if (this.#usedBytes + sizeBytes > this.bytes.length) {
@@ -52,12 +52,12 @@ export class PageFile {
     return this.nextPage - pageCount;
   }
 
-  /** Resolves when few pieces are waiting for the system. @throws what it says of them */
+  /** Resolves when at most WRITES_MAX writes are in flight. @throws the error of a failed write */
   async settle(): Promise<void> {
     while (this.#writes.length > WRITES_MAX) await this.#writes.shift();
   }
 
-  /** Writes the rest, and makes all of it durable. */
+  /** Writes the buffered pages, and syncs the file. */
   async end(): Promise<void> {
     this.#write();
     await Promise.all(this.#writes);
@@ -65,7 +65,7 @@ export class PageFile {
     await this.#file.datasync();
   }
 
-  /** Resolves when nothing is done with the file any more, however that went. */
+  /** Resolves when all writes and syncs have finished, successfully or not. */
   async stop(): Promise<void> {
     await Promise.allSettled([...this.#writes, this.#syncing]);
   }
@@ -74,7 +74,7 @@ export class PageFile {
     const writing = this.#writePiece(this.bytes, this.#usedBytes, this.#position);
     this.#position += this.#usedBytes;
     this.#usedBytes = 0;
-    // Whoever waits for it is told.
+    // The error is reported to the caller that awaits this write.
     writing.catch(() => {});
     this.#writes.push(writing);
   }
@@ -90,7 +90,7 @@ export class PageFile {
   }
 }
 
-/** Writes bytes to a place in a file. */
+/** Writes all of `bytes` at a position in a file. */
 export async function writeAll(file: FileHandle, bytes: Buffer, position: number): Promise<void> {
   for (let offset = 0; offset < bytes.length; ) {
     const rest = bytes.length - offset;

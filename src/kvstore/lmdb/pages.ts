@@ -1,17 +1,17 @@
 /**
- * LMDB's pages, read from the file itself and checked before anything in them is believed: a
- * damaged header or pointer ends the process in LMDB, which follows them unchecked. Pure but for
- * reading the file; nobody may write to it meanwhile.
+ * Reads LMDB's pages directly from the file and validates them before use. LMDB follows headers and
+ * pointers unchecked, so a corrupt one crashes the process. This code has no side effects other
+ * than reading the file, which must not be written to meanwhile.
  *
  * Layout (liblmdb/mdb.c), little-endian; the meta pages record the page size:
  *
  *   page       number u64 | transaction u64 | pad u16 | flags u16 | lower u16 | upper u16
- *              | offset of a node u16, up to lower | room | nodes, from upper on;
- *              lower, upper and offsets count from behind the head, which has 24 bytes
+ *              | node offsets u16, up to lower | free space | nodes, from upper on;
+ *              lower, upper and offsets are relative to the end of the 24-byte header
  *   overflow   number u64 | transaction u64 | pad u16 | flags u16 | pages u32 | data
  *   node       lo u16 | hi u16 | flags u16 | key bytes u16 | key | data
- *              in a branch lo, hi and flags are the child's number; in a leaf lo and hi are bytes
- *   large data pages in a row: number u64 | transaction u64 | pages u64
+ *              branch: lo, hi and flags are the child's number; leaf: lo and hi are the data size
+ *   large data points to consecutive overflow pages: number u64 | transaction u64 | pages u64
  *   tree       pad u32 | flags u16 | depth u16 | branches u64 | leaves u64 | overflow pages u64
  *              | entries u64 | root u64
  */
@@ -27,7 +27,7 @@ export const NEW_PAGE_BYTES = 4_096;
 /** LMDB's largest page size. */
 const PAGE_BYTES_MAX = 65_536;
 
-/** Sizes and places, as above. */
+/** Sizes and offsets of the layout above. */
 export const PAGE_HEAD_BYTES = 24;
 export const FLAGS_OFFSET = 18;
 export const LOWER_OFFSET = 20;
@@ -36,7 +36,7 @@ export const NODE_HEAD_BYTES = 8;
 export const LARGE_BYTES = 24;
 export const TREE_BYTES = 48;
 
-/** What a page is, and what a node of a leaf that is not data in its page. */
+/** Page flags, and the flags of leaf nodes that hold an overflow pointer or a tree record. */
 export const BRANCH = 0x01;
 export const LEAF = 0x02;
 export const OVERFLOW = 0x04;
@@ -49,28 +49,28 @@ const META_BYTES = 160;
 const META_PAGE_BYTES_OFFSET = 48;
 const META_FREE_OFFSET = 48;
 const META_MAIN_OFFSET = 96;
-/** Where a meta page names the last page of the file. */
+/** Offset of the last page number within a meta page. */
 export const META_LAST_PAGE_OFFSET = 144;
 const META_TRANSACTION_OFFSET = 152;
 
-/** The deepest tree that LMDB's cursors can go down. */
+/** The greatest tree depth that LMDB's cursors support. */
 const DEPTH_MAX = 32;
 
-/** Stands for the root of an empty tree. */
+/** The root page number of an empty tree. */
 const NO_PAGE = 0xffff_ffff_ffff_ffffn;
 
-/** What is wrong with a file. */
+/** Thrown when a page fails validation. */
 export class PageFault extends Error {}
 
-/** A tree as its record says. */
+/** A tree's depth and root page. */
 export type TreeRecord = { readonly depth: number; readonly root: number };
 
-/** What the newest meta page says. */
+/** The contents of the newest meta page. */
 export type Meta = {
   readonly transaction: bigint;
   readonly pageBytes: number;
   readonly pageCount: number;
-  /** The trees of free pages and of names; undefined when empty. */
+  /** The free list's tree, and the main tree of named trees; undefined if empty. */
   readonly free: TreeRecord | undefined;
   readonly main: TreeRecord | undefined;
 };
@@ -83,7 +83,7 @@ export type LeafRecord = {
   readonly isTree: boolean;
 };
 
-/** A checked page that leads to others. */
+/** A validated branch page. */
 type Branch = { readonly keys: readonly Buffer[]; readonly children: readonly number[] };
 
 /** Returns whether a store can have pages of this size. Smaller pages cannot hold its keys. */
@@ -91,7 +91,7 @@ export function isPageSize(bytes: number): boolean {
   return bytes >= NEW_PAGE_BYTES && bytes <= PAGE_BYTES_MAX && (bytes & (bytes - 1)) === 0;
 }
 
-/** The bytes of a meta page behind its head are believed: LMDB has looked at them. */
+/** Reads the newest meta page. It is trusted: LMDB or checkLmdbFile has validated it. */
 export function readMeta(file: number): Meta {
   const pageBytes = readPages(file, META_BYTES, 0, 1).readUInt32LE(META_PAGE_BYTES_OFFSET);
   if (!isPageSize(pageBytes)) throw new PageFault(`the page size, ${pageBytes}, is invalid`);
@@ -125,7 +125,7 @@ export function readTree(bytes: Buffer, offset: number, pageCount: number): Tree
 export class Pages {
   readonly meta: Meta;
   readonly #file: number;
-  /** The branches looked at last, by how deep they lie. */
+  /** The most recently read branch page at each depth. */
   readonly #branches: { number: number; branch: Branch }[] = [];
   readBytes = 0;
 
@@ -135,10 +135,10 @@ export class Pages {
   }
 
   /**
-   * Checks the leaf where a key belongs, and all on the way to it.
+   * Validates the leaf that covers a key, and all pages on the path to it.
    *
-   * @param from the leaf's first key or any other in it
-   * @returns its records, and where the next leaf begins; undefined behind the last
+   * @param from any key within the leaf's range
+   * @returns the leaf's records, and the next leaf's start key (undefined after the last leaf)
    * @throws PageFault
    */
   leafAt(
@@ -215,7 +215,7 @@ export class Pages {
     return records;
   }
 
-  /** Data that lies in pages of its own. */
+  /** Reads a value from its overflow pages. */
   #large(number: number, valueBytes: number): Buffer {
     const count = Math.ceil((PAGE_HEAD_BYTES + valueBytes) / this.meta.pageBytes);
     this.#known(number, 'a value lies in');
@@ -254,7 +254,7 @@ function checkHead(page: Buffer, number: number, kind: number, transaction: bigi
   if (flags !== kind) throw new PageFault(`page ${number} is of kind ${flags} in place of ${kind}`);
 }
 
-/** Where the nodes of a page begin. Its own offsets count from behind its head. */
+/** Returns the offsets of a page's nodes. The stored offsets exclude the page header. */
 function nodeOffsets(page: Buffer, number: number): number[] {
   const lower = PAGE_HEAD_BYTES + page.readUInt16LE(LOWER_OFFSET);
   const upper = PAGE_HEAD_BYTES + page.readUInt16LE(UPPER_OFFSET);
@@ -272,7 +272,7 @@ function nodeOffsets(page: Buffer, number: number): number[] {
   return offsets;
 }
 
-/** Nodes lie side by side: where they leave room, one is not told of. */
+/** Checks that the nodes fill their area exactly. A gap means that a node's offset is lost. */
 function checkFilled(page: Buffer, number: number, sizes: readonly number[]): void {
   const filled = sizes.reduce((sum, size) => sum + size + (size % 2), 0);
   const upper = PAGE_HEAD_BYTES + page.readUInt16LE(UPPER_OFFSET);
@@ -289,7 +289,7 @@ function keyOf(page: Buffer, offset: number, dataBytes: number, number: number):
   return page.subarray(start, end);
 }
 
-/** Keys ascend, from the one that leads to the page on, below the one that leads to the next. */
+/** Checks that the keys ascend and are within the parent's separators: low <= key < next. */
 function checkOrder(
   keys: readonly Buffer[],
   number: number,
@@ -308,7 +308,7 @@ function checkOrder(
   if (!isBelow) throw new PageFault(`page ${number} is out of order at its end`);
 }
 
-/** Reads pages; what the file does not have is a fault. */
+/** Reads pages. Throws PageFault if the file ends before they do. */
 function readPages(file: number, pageBytes: number, number: number, count: number): Buffer {
   const bytes = Buffer.allocUnsafe(count * pageBytes);
   const read = readSync(file, bytes, 0, bytes.length, number * pageBytes);

@@ -1,7 +1,6 @@
 /**
- * Looks at all that a file of LMDB holds, leaf after leaf: pages by themselves (lmdb/pages.ts), and
- * each record by its seal. A look at everything is made of steps, each as of the newest state then;
- * nobody may write during one.
+ * Scrubs an LMDB file leaf by leaf: validates the page structure (lmdb/pages.ts) and each record's
+ * checksum. Each step of a scrub reads the newest state, and no write may run during a step.
  */
 
 import { closeSync, openSync } from 'node:fs';
@@ -15,11 +14,11 @@ import { type LeafRecord, PageFault, Pages, readTree, type TreeRecord } from './
 import { type Findings, SEAL_BYTES } from './seal.ts';
 import { sealIn, TREE_NAMES } from './trees.ts';
 
-/** In the order of a look. */
+/** The tables, in scrub order. */
 const TABLES: readonly Table[] = [...TREE_NAMES.keys()];
 
 /**
- * Checks pages and seals of the leaf where a place is.
+ * Validates the pages and record checksums of the leaf at `place`.
  * @throws StoreDamage
  */
 export function scrubLeaf(path: string, place: ScrubPlace, findings: Findings): ScrubStep {
@@ -38,15 +37,15 @@ function scrub(pages: Pages, { table, from }: ScrubPlace, findings: Findings): S
     findings.check(table, key, bytes, sealIn(value, value.length));
   }
   const { readBytes } = pages;
-  // Copied: a view would keep its page.
+  // Copy the key, because a view would retain its page.
   if (leaf?.next !== undefined) return { next: { table, from: Buffer.from(leaf.next) }, readBytes };
   const after = TABLES[TABLES.indexOf(table) + 1];
   return { next: after === undefined ? undefined : { ...SCRUB_BEGIN, table: after }, readBytes };
 }
 
 /**
- * Checks all pages of a file that nobody has opened, whatever lies in them.
- * @returns what is wrong; undefined when LMDB may follow what they say
+ * Validates the structure of all pages of a file that is not open. Skips record checksums.
+ * @returns a description of the fault; undefined if LMDB can safely read the pages
  */
 export function findPageFault(path: string): string | undefined {
   try {
@@ -83,11 +82,11 @@ function walk(
   return found;
 }
 
-/** The tree of a name; undefined when it is empty. */
+/** Returns the tree with this name, or undefined if it is empty. */
 function treeOf(pages: Pages, name: string): TreeRecord | undefined {
   const { main, pageCount } = pages.meta;
   if (main === undefined) return undefined;
-  // lmdb-js ends names with a zero.
+  // lmdb-js terminates tree names with a zero byte.
   const key = Buffer.from(`${name}\0`);
   const { records } = pages.leafAt(main, key, Buffer.compare);
   const record = records.find((one) => one.key.equals(key));
@@ -95,7 +94,7 @@ function treeOf(pages: Pages, name: string): TreeRecord | undefined {
   return readTree(record.value, 0, pageCount);
 }
 
-/** Free pages are listed by number of transaction. */
+/** Compares keys of the free list, which are transaction IDs. */
 function compareNumbers(a: Buffer, b: Buffer): number {
   const [one, other] = [a, b].map((key) => (key.length < 8 ? 0n : key.readBigUInt64LE(0)));
   return one! < other! ? -1 : Number(one! > other!);

@@ -1,33 +1,33 @@
 /**
- * The seal of a record: a checksum over its table, its key and its value, which lies before the
- * value on disk and is looked at whenever the value is read. So neither bytes that have changed nor
- * a record that is found under another key, or in another table, is taken for what was written.
+ * Record checksums ("seals"). A checksum covers the record's table, key and value. It is stored
+ * before the value and verified on every read of the value. It detects changed bytes, and also a
+ * record that is found under the wrong key or in the wrong table.
  *
- *   on disk   seal u32 | value
+ *   on disk   checksum u32 | value
  *
- * Each change of a single byte, of the key as of the value, and each of up to 32 bits in a row of
- * the value changes the seal; of others, one in 2^32 does not.
+ * It detects every single-byte change to the key or the value, and every change within 32
+ * consecutive bits of the value. It misses one in 2^32 other changes.
  *
- * A file's findings are remembered: the first one stands, whoever came across it.
+ * The first corruption found in a file is remembered, whichever operation found it.
  */
 
 import { crc32 } from 'node:zlib';
 import { StoreDamage, type Table } from '../../../include/kvstore.ts';
 import { hashKey } from '../map/slabs.ts';
 
-/** Bytes of a seal. */
+/** Size of a record checksum. */
 export const SEAL_BYTES = 4;
 
-/** Spreads the few numbers of tables over all bits. */
+/** Spreads the small table numbers over all 32 bits. */
 const TABLE_FACTOR = 0x9e37_79b1;
 
-/** The seal of a record, 32 bits. */
+/** Returns the 32-bit checksum of a record. */
 export function sealOf(table: Table, key: Uint8Array, value: Uint8Array): number {
   const seed = hashKey(key) ^ Math.imul(table + 1, TABLE_FACTOR);
   return crc32(value, seed >>> 0);
 }
 
-/** What was found in the file of one map. */
+/** Tracks the corruption found in one map's file. */
 export class Findings {
   readonly #path: string;
   #first: StoreDamage | undefined;
@@ -36,19 +36,19 @@ export class Findings {
     this.#path = path;
   }
 
-  /** The first damage; undefined while there was none. */
+  /** The first corruption found; undefined if there is none. */
   get first(): StoreDamage | undefined {
     return this.#first;
   }
 
-  /** Holds a record to its seal. @throws StoreDamage */
+  /** Verifies a record's checksum. @throws StoreDamage */
   check(table: Table, key: Uint8Array, value: Uint8Array, seal: number): void {
     if (sealOf(table, key, value) !== seal) {
       throw this.damage(`a record of table ${table} is not as it was written`);
     }
   }
 
-  /** Notes damage. @returns the error to be thrown */
+  /** Records corruption. @returns the error to throw */
   damage(what: string, cause?: unknown): StoreDamage {
     const damage = new StoreDamage(this.#path, what, { cause });
     this.#first ??= damage;

@@ -1,14 +1,14 @@
 /**
- * Makes a tree of LMDB from pairs in the order of their keys: leaf after leaf, each full, and the
- * branches above them. pages.ts says how pages lie.
+ * Builds an LMDB tree bottom-up from sorted pairs: full leaves, and the branches above them.
+ * pages.ts describes the page layout.
  *
- *   branch     [ a  m ]  <- under way: one page a level
- *   leaves   [ a d ] [ m p ] [ t <- under way
+ *   branch     [ a  m ]  <- open: one page per level
+ *   leaves   [ a d ] [ m p ] [ t <- open
  *
- * A page that is full is closed: it gets its number and its place in the file, and the level above
- * a child. Memory does not grow with the tree.
+ * A full page is closed: it gets a page number, is appended to the file, and becomes a child of the
+ * level above. Memory use does not grow with the tree.
  *
- * Invariant: a branch has two children at least. LMDB ends the process where one has not.
+ * Invariant: a branch has at least two children. Otherwise LMDB aborts the process.
  */
 
 import { compareBytes, copyInto } from '../map/slabs.ts';
@@ -29,21 +29,21 @@ import {
 } from './pages.ts';
 import { SEAL_BYTES } from './seal.ts';
 
-/** Bytes of a node's place among the offsets at a page's start. */
+/** Size of one entry in the offset array at the start of a page. */
 const SLOT_BYTES = 2;
 
-/** The largest node: two fit into a page. What is larger has its data in pages of its own. */
+/** The largest node, such that two fit in a page. Larger data goes to overflow pages. */
 const NODE_BYTES_MAX = (NEW_PAGE_BYTES - PAGE_HEAD_BYTES) / 2 - SLOT_BYTES;
 
 const NO_KEY = Buffer.alloc(0);
 
-/** A page under way: nodes lie from its end downwards, their offsets from its start upwards. */
+/** A page being built. Nodes grow down from its end, and their offsets up from its start. */
 export class PageBuilder {
   readonly bytes: Buffer = Buffer.alloc(NEW_PAGE_BYTES);
   count = 0;
   /** Where the last node begins. */
   upper: number = NEW_PAGE_BYTES;
-  /** Of a branch, the key that leads to its first child: the page itself has none there. */
+  /** For a branch, the key of its first child, which the page itself does not store. */
   firstKey: Buffer = NO_KEY;
 
   hasRoom(nodeBytes: number): boolean {
@@ -52,9 +52,9 @@ export class PageBuilder {
   }
 
   /**
-   * Adds a node, for which there is room.
-   * @param head its first 48 bits, as two numbers: a size and flags, or the number of a child
-   * @returns where its data belongs
+   * Adds a node, which must fit. `headLow` and `headHigh` are the node's first 48 bits: the data
+   * size and flags, or a child's page number.
+   * @returns the offset at which to write the node's data
    */
   add(headLow: number, headHigh: number, key: Buffer, dataBytes: number): number {
     const { bytes } = this;
@@ -69,20 +69,20 @@ export class PageBuilder {
     return start + NODE_HEAD_BYTES + key.length;
   }
 
-  /** The key of a node; a view. */
+  /** Returns the key of a node, as a view. */
   keyAt(slot: number): Buffer {
     const start = this.#nodeAt(slot) + NODE_HEAD_BYTES;
     return this.bytes.subarray(start, start + this.bytes.readUInt16LE(start - 2));
   }
 
-  /** Orders a key and that of the last node: 0 or less when it does not come behind. */
+  /** Compares a key with the last node's key. Positive if `key` sorts after it. */
   compareToLast(key: Buffer): number {
     const start = this.upper + NODE_HEAD_BYTES;
     const lastBytes = this.bytes.readUInt16LE(start - 2);
     return compareBytes(key, 0, key.length, this.bytes, start, lastBytes);
   }
 
-  /** Takes the last child from a branch. */
+  /** Removes and returns the last child of a branch. */
   takeChild(): { readonly key: Buffer; readonly child: number } {
     const { bytes, upper } = this;
     const key = Buffer.from(this.keyAt(this.count - 1));
@@ -91,7 +91,7 @@ export class PageBuilder {
     return { key, child: bytes.readUInt32LE(upper) + bytes.readUInt16LE(upper + 4) * 2 ** 32 };
   }
 
-  /** Writes its head, by which it is whole. */
+  /** Completes the page by writing its header. */
   close(kind: number, number: number, transaction: number): Buffer {
     const { bytes } = this;
     writePageHead(bytes, 0, kind, number, transaction);
@@ -111,24 +111,24 @@ export class PageBuilder {
   }
 }
 
-/** Takes the pairs of a tree. */
+/** Builds one tree from sorted pairs. */
 export class TreeBuilder {
   readonly #file: PageFile;
   readonly #transaction: number;
-  /** The page under way of each level: the leaf first. */
+  /** The open page of each level, starting with the leaf. */
   readonly #levels: PageBuilder[] = [new PageBuilder()];
   #branchPages = 0;
   #leafPages = 0;
   #largePages = 0;
   #pairCount = 0;
 
-  /** @param transaction whose pages they are */
+  /** @param transaction the LMDB transaction ID to write into the pages */
   constructor(file: PageFile, transaction: number) {
     this.#file = file;
     this.#transaction = transaction;
   }
 
-  /** Takes a pair, and copies it. @returns false when its key is not behind the last one */
+  /** Copies a pair into the tree. @returns false if its key is not greater than the last one */
   put(key: Buffer, value: Buffer, seal: number): boolean {
     const leaf = this.#levels[0]!;
     if (leaf.count > 0 && leaf.compareToLast(key) <= 0) return false;
@@ -146,7 +146,7 @@ export class TreeBuilder {
     return true;
   }
 
-  /** Ends the tree. @returns its record (pages.ts); undefined when it is empty */
+  /** Completes the tree. @returns its record (pages.ts); undefined if it is empty */
   end(): Buffer | undefined {
     if (this.#pairCount === 0) return undefined;
     // Closing a page can add a level.
@@ -160,7 +160,7 @@ export class TreeBuilder {
     return record;
   }
 
-  /** Data in pages of its own. */
+  /** Adds a pair whose value goes to overflow pages. */
   #putLarge(leaf: PageBuilder, key: Buffer, value: Buffer, seal: number): void {
     const recordBytes = SEAL_BYTES + value.length;
     const pageCount = Math.ceil((PAGE_HEAD_BYTES + recordBytes) / NEW_PAGE_BYTES);
@@ -180,7 +180,7 @@ export class TreeBuilder {
     writeNumber(leaf.bytes, start + 16, pageCount);
   }
 
-  /** Writes the page under way of a level, and tells the level above. */
+  /** Writes the open page of a level, and adds it as a child to the level above. */
   #close(level: number): void {
     const page = this.#levels[level]!;
     const key = level === 0 ? Buffer.from(page.keyAt(0)) : page.firstKey;
@@ -193,14 +193,14 @@ export class TreeBuilder {
       addChild(branch, key, child);
       return;
     }
-    // The next branch begins with the last child of this one, so that it has two.
+    // Move this branch's last child to the next branch, so that the next one has two children.
     const moved = branch.takeChild();
     this.#close(above);
     addChild(branch, moved.key, moved.child);
     addChild(branch, key, child);
   }
 
-  /** Gives the page under way of a level its place. @returns its number */
+  /** Appends the open page of a level to the file. @returns its page number */
   #write(level: number): number {
     const number = this.#file.reserve(1);
     const { bytes, offset } = this.#file;
@@ -231,7 +231,7 @@ function writePageHead(
   bytes.writeUInt16LE(kind, offset + FLAGS_OFFSET);
 }
 
-/** Writes 64 bits. */
+/** Writes a little-endian u64. */
 function writeNumber(bytes: Buffer, offset: number, value: number): void {
   bytes.writeUInt32LE(value % 2 ** 32, offset);
   bytes.writeUInt32LE(Math.floor(value / 2 ** 32), offset + 4);

@@ -1,6 +1,6 @@
 /**
- * The file of a store as LMDB opens it: one environment, a tree a table, and one that says how
- * records lie in the others: sealed (seal.ts), or in a file of an older kvorum as they are.
+ * Opens a store file with LMDB: one environment, one tree per table, and a format tree. The format
+ * tree marks files whose records have checksums (seal.ts). Files of older releases have none.
  */
 
 import { type Database, open, type RootDatabase, type Transaction } from 'lmdb';
@@ -12,7 +12,7 @@ import { prepareLockFile } from './lock-file.ts';
 import { NEW_PAGE_BYTES } from './pages.ts';
 import { SEAL_BYTES } from './seal.ts';
 
-/** The owner alone: the store holds every value. */
+/** Owner only, because the store holds every value. */
 const FILE_MODE = 0o600;
 
 /** lmdb-js's Database with the options that its types leave out. */
@@ -39,15 +39,15 @@ export type LmdbTrees = {
   readonly root: RootDatabase<Buffer, Buffer>;
   /** By table. */
   readonly trees: readonly Tree[];
-  /** The same trees; the values that these hand out are lent (ScanBounds). */
+  /** The same trees, but returning lent values (ScanBounds.lends). */
   readonly lending: readonly Tree[];
-  /** The seal of the pair that an iteration came to last. */
+  /** Returns the stored checksum of the pair that an iterator returned last. */
   readonly lastSeal: () => number;
-  /** Whether records are sealed: those of an empty file will be. */
+  /** Whether the records have checksums. True for an empty file. */
   readonly isSealed: boolean;
 };
 
-/** Names of the trees, which the file keeps. */
+/** The name of each table's tree, as stored in the file. */
 export const TREE_NAMES: ReadonlyMap<Table, string> = new Map([
   [Table.Meta, 'meta'],
   [Table.Keys, 'keys'],
@@ -63,18 +63,18 @@ export const TREE_NAMES: ReadonlyMap<Table, string> = new Map([
 
 const NAMES: ReadonlySet<string> = new Set(TREE_NAMES.values());
 
-/** The tree that says how records lie in the others, its only key, and what that says. */
+/** The format tree's name, its only key, and that key's value. */
 const FORMAT_TREE = 'format';
 const FORMAT_KEY = Buffer.from('records');
 const FORMAT_SEALED = Buffer.from('sealed');
 
-/** No seal: what a record has that is shorter than one. */
+/** The checksum reported for a record that is too short to have one. It never matches. */
 const NO_SEAL = -1;
 
 /**
- * Keys and values are bytes as they are. Values that iterations hand out are copies in shared pools
- * of memory. lmdb-js by itself gives each memory of its own, which takes 1.5 µs instead of 0.2, and
- * so much of it that V8 marks its heap early, in steps that hold up the event loop.
+ * Keys and values are raw bytes. Iterators return values as copies in pooled memory. By default
+ * lmdb-js allocates each value separately, which takes 1.5 µs instead of 0.2, and makes V8 start
+ * marking its heap early, in steps that block the event loop.
  */
 const ENCODING = {
   encoding: 'binary',
@@ -82,7 +82,7 @@ const ENCODING = {
   encoder: { encode: (value: Buffer): Buffer => value },
 } as const;
 
-/** Hands out values without their seals, which it keeps one after the other. */
+/** Returns an encoding that strips each value's checksum and saves it in `kept`. */
 function sealedEncoding(kept: { seal: number }, reserve: (sizeBytes: number) => Buffer) {
   const decode = (bytes: Uint8Array, sizeBytes = bytes.length): Buffer => {
     kept.seal = sealIn(bytes, sizeBytes);
@@ -93,7 +93,7 @@ function sealedEncoding(kept: { seal: number }, reserve: (sizeBytes: number) => 
   return { ...ENCODING, encoder: { ...ENCODING.encoder, decode } } as const;
 }
 
-/** The seal of a record as it lies on disk. */
+/** Returns the checksum stored at the start of an on-disk record. */
 export function sealIn(bytes: Uint8Array, sizeBytes: number): number {
   if (sizeBytes < SEAL_BYTES) return NO_SEAL;
   return ((bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!) >>> 0;
@@ -130,7 +130,7 @@ function openTrees(path: string, mapBytes: number): LmdbTrees {
     overlappingSync: false,
     noSync: false,
     cache: false,
-    // Reads are scattered; read-ahead would fill memory with pages nobody asked for.
+    // Reads are random, so read-ahead would fill memory with unneeded pages.
     noReadAhead: true,
     ...ENCODING,
   } as const;
@@ -163,12 +163,12 @@ function openTrees(path: string, mapBytes: number): LmdbTrees {
 }
 
 /**
- * A tree whose name has changed is not found: an empty one would be made in its place, and a file
- * whose format is gone taken for one of unsealed records.
+ * Rejects unknown tree names. If a name were corrupt, LMDB would create an empty tree in its place,
+ * and a file that lost its format tree would be mistaken for one without checksums.
  */
 function checkNames(root: RootDatabase<Buffer, Buffer>, path: string): void {
   for (const key of root.getKeys({})) {
-    // lmdb-js ends names with a zero.
+    // lmdb-js terminates tree names with a zero byte.
     const name = key.toString('latin1', 0, key.length - 1);
     if (name === FORMAT_TREE || NAMES.has(name)) continue;
     void root.close();
@@ -178,7 +178,7 @@ function checkNames(root: RootDatabase<Buffer, Buffer>, path: string): void {
   }
 }
 
-/** Marks an empty file as one of sealed records. @returns whether it is such a file */
+/** Marks an empty file as having checksums. @returns whether the file's records have checksums */
 function markSealed(root: RootDatabase<Buffer, Buffer>, trees: readonly Tree[]): boolean {
   const own = { name: FORMAT_TREE, cache: false, ...ENCODING } as const;
   const format = root.openDB<Buffer, Buffer>(own) as Database & Tree;

@@ -1,10 +1,11 @@
 /**
- * A file beside the store's that says how often the process died soon after it opened the store:
- * written before LMDB opens it, removed by an orderly stop, and once the store has served a while.
+ * The crash-loop marker: a file next to the store that counts how often the process died soon after
+ * opening the store. It is written before LMDB opens the store, and removed on a clean shutdown or
+ * once the store has served for a while.
  *
- * LMDB believes what its pages say, so a damaged one may end the process without a word, again and
- * again. A process that is killed leaves the same trace; so it decides nothing by itself: it has
- * all pages looked at (findPageFault) before LMDB sees them, and what that finds is told.
+ * LMDB trusts its pages, so a corrupt page can crash the process silently on every start. A killed
+ * process leaves the same marker, so the marker alone proves nothing. It only triggers a check of
+ * all pages (findPageFault) before LMDB reads them, and any fault found is reported.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -16,11 +17,11 @@ import { findPageFault } from './scrub.ts';
 const FILE_MODE = 0o600;
 
 /**
- * Looks at the pages of a store's file if the last process died soon after it opened it, and notes
- * that this one opens it.
+ * Validates the store's pages if the last process died soon after opening it, and then writes the
+ * marker for this start.
  *
- * @param path of the store's file, which may not be there
- * @throws StoreError: pages are damaged
+ * @param path the store file, which may be missing
+ * @throws StoreError if a page is corrupt
  */
 export function noteOpening(path: string): void {
   const deaths = readDeaths(path);
@@ -35,12 +36,15 @@ export function noteOpening(path: string): void {
   try {
     writeFileSync(markOf(path), `${deaths + 1}\n`, { mode: FILE_MODE });
   } catch (error) {
-    // A full disk is no reason not to serve. What there is of the mark then counts as one death.
+    // A full disk must not prevent startup. A partly written marker counts as one crash.
     if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
   }
 }
 
-/** The store has been closed, or has served. Never rejects: a leftover mark only costs a check. */
+/**
+ * Removes the marker after a clean close, or once the store has served for a while. Never rejects:
+ * a leftover marker only costs a check.
+ */
 export async function confirmOpening(path: string): Promise<void> {
   await rm(markOf(path), { force: true }).catch(() => {});
 }

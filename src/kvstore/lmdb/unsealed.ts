@@ -1,12 +1,12 @@
 /**
- * Files of a kvorum that knew no seals: records lie in the trees as they are. They are copied into
- * a map that seals them; damage that was there before stays unseen.
+ * Migrates a file from a release without record checksums, by copying its records into a new map
+ * that adds them. Corruption that already exists goes undetected.
  */
 
 import { type MapFill, SNAPSHOT_CHUNK_BYTES, type Table } from '../../../include/kvstore.ts';
 import type { LmdbTrees } from './trees.ts';
 
-/** Writes all records of a file into a map, and makes them durable. */
+/** Copies all records of a file into a bulk load, and makes them durable. */
 export async function copyUnsealed({ root, trees }: LmdbTrees, fill: MapFill): Promise<void> {
   const transaction = root.useReadTransaction();
   let unsettledBytes = 0;

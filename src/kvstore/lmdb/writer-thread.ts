@@ -1,6 +1,6 @@
 /**
- * The body of the thread that writes a store's file (lmdb/writer.ts): an order is an overlay's
- * records, and becomes one LMDB transaction, synced when it is reported.
+ * The entry point of the writer thread (lmdb/writer.ts). Each request carries one overlay's
+ * records, which the thread commits as one LMDB transaction and syncs before it replies.
  */
 
 import { constants, getPriority, setPriority } from 'node:os';
@@ -10,22 +10,19 @@ import { copyInto, type SharedRecords, visitRecords } from '../map/slabs.ts';
 import { SEAL_BYTES, sealOf } from './seal.ts';
 import { joinLmdbTrees, type LmdbTrees, type Tree } from './trees.ts';
 
-/** What the thread is started with: the path of a file that is open in the other thread. */
+/** The thread's start data: the path of a file that the parent thread has open. */
 export type LmdbWriterData = { readonly path: string };
 
-/** Records to write; undefined: nothing more comes. */
+/** A request to the thread: the records to write, or undefined to close the file. */
 export type LmdbOrder = SharedRecords | undefined;
 
-/**
- * Why an order was not carried out, with the number that LMDB or the system gives it if there is
- * one; undefined when it was.
- */
+/** The thread's reply: undefined on success, else the error with its LMDB or system code. */
 export type LmdbReport = { readonly message: string; readonly code: unknown } | undefined;
 
-/** Room for a record; it grows with them. */
+/** Initial size of the buffer for encoding a record. It grows as needed. */
 const ROOM_BYTES = 16 * 1024;
 
-/** By how much this thread is nicer than the others: nobody waits for it while it keeps up. */
+/** Added to this thread's nice value. Nothing waits for the thread as long as it keeps up. */
 const NICENESS = 5;
 
 giveWay();
@@ -47,13 +44,13 @@ parentPort?.on('message', (order: LmdbOrder) => {
   }
 });
 
-/** On Linux a priority is that of a thread; elsewhere of the process. */
+/** Lowers this thread's priority, on Linux only: elsewhere the priority is per process. */
 function giveWay(): void {
   if (process.platform !== 'linux') return;
   try {
     setPriority(Math.min(getPriority() + NICENESS, constants.priority.PRIORITY_LOW));
   } catch {
-    // Where that is not allowed it runs as the others do.
+    // If that is not permitted, keep the normal priority.
   }
 }
 
@@ -86,7 +83,7 @@ function checkFollowsLastCommit(root: LmdbTrees['root']): void {
   throw new Error(`another process has changed the lock file: ${what}`);
 }
 
-/** A record as it lies on disk, where the next one will be made: LMDB copies it at once. */
+/** Prefixes a value with its checksum, in a reused buffer. LMDB copies it immediately. */
 function sealed(table: Table, key: Uint8Array, value: Uint8Array): Buffer {
   const sizeBytes = SEAL_BYTES + value.length;
   if (room.length < sizeBytes) room = Buffer.allocUnsafeSlow(2 * sizeBytes);
@@ -100,10 +97,10 @@ function put(tree: Tree, key: Uint8Array, value: Uint8Array, append: boolean): v
   if (!isWritten) throw new Error('LMDB did not take a pair');
 }
 
-/** Puts pairs that mostly come in ascending order: those at the end need no search. */
+/** Puts pairs that arrive mostly in ascending order. Appending to the tree needs no search. */
 class Appender {
   readonly #tree: Tree;
-  /** No key of the tree is behind it. */
+  /** An upper bound on the keys in the tree. */
   #last: Uint8Array | undefined;
 
   constructor(tree: Tree) {

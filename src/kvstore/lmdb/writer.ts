@@ -1,6 +1,6 @@
 /**
- * Writes a store's file from a thread of its own, so that no flush holds up the event loop of the
- * node. The thread gets an overlay's records in shared memory; LMDB lets this one read meanwhile.
+ * Writes a store's file from a worker thread, so that flushes do not block the node's event loop.
+ * The worker gets an overlay's records in shared memory. LMDB allows reads during the write.
  *
  * Like an open socket, the thread keeps the process alive until it is closed.
  */
@@ -11,10 +11,10 @@ import { startThread } from '../../thread.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import type { LmdbOrder, LmdbReport, LmdbWriterData } from './writer-thread.ts';
 
-/** MiB of the thread's heap for new objects: it makes views of records, which die at once. */
+/** The worker's young generation size in MiB. It allocates only short-lived views of records. */
 const YOUNG_MIB_MAX = 4;
 
-/** A running writer. */
+/** A handle to a running writer thread. */
 export class LmdbWriter {
   readonly #worker: Worker;
   #settle: ((error: Error | undefined) => void) | undefined;
@@ -36,7 +36,7 @@ export class LmdbWriter {
     this.#worker.on('exit', () => this.#fail(new Error('the thread that writes it has ended')));
   }
 
-  /** Writes records in one transaction and syncs it. One call at a time; they are borrowed. */
+  /** Commits and syncs records in one transaction. One call at a time; the records are borrowed. */
   write(records: SharedRecords): Promise<void> {
     return this.#ask(records);
   }
