@@ -1,25 +1,25 @@
 /**
- * Room to make the records of the store in, on their way into its map, which copies them.
+ * A circular scratch buffer for encoding records before the map copies them.
  *
- * A piece holds until so many more are reserved that its place comes round again: use it at once.
- * One that is too large for the room has memory of its own; where that is used again, it holds
- * until the next such piece: garbage of this size leaves holes in the process's memory.
+ * A reserved piece is valid only until the buffer wraps around to it, so use it immediately. A
+ * large piece gets its own allocation. With `keepsLarge`, the next large piece reuses that
+ * allocation, because garbage of this size fragments the process's memory.
  */
 
-/** Bytes of the room, unless told. */
+/** Default size of the buffer. */
 const ROOM_BYTES = 64 * 1024;
 
-/** Pieces larger than this part of the room get memory of their own. */
+/** Pieces larger than this fraction of the buffer get their own allocation. */
 const PIECE_PART_MAX = 1 / 4;
 
-/** What a room is like. */
+/** Options of an Arena. */
 export type ArenaOptions = {
   readonly roomBytes?: number;
-  /** Whether the memory of a piece too large for the room is used again; false when left out. */
+  /** Whether large pieces reuse one allocation. Default: false. */
   readonly keepsLarge?: boolean;
 };
 
-/** Cuts pieces from the room. `bytes` and `view` show the memory of the last one, at `offset`. */
+/** Allocates pieces of a circular buffer. The last piece is at `offset` in `bytes` and `view`. */
 export class Arena {
   /** The memory of the last piece reserved. */
   bytes: Buffer;
@@ -63,7 +63,7 @@ export class Arena {
     return this.offset;
   }
 
-  /** The last piece reserved. */
+  /** Returns the last piece reserved. */
   piece(): Buffer {
     return this.bytes.subarray(this.offset, this.offset + this.#sizeBytes);
   }

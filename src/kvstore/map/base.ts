@@ -1,6 +1,6 @@
 /**
- * The durable layer under the overlays of a map: LMDB (lmdb/base.ts), or the memory of a simulated
- * disk (test/kvstore/memory-base.ts). It changes only by whole overlays.
+ * The durable layer beneath a map's overlays: LMDB (lmdb/base.ts), or a simulated disk in memory
+ * (test/kvstore/memory-base.ts). It changes only by committing a whole overlay.
  */
 
 import type {
@@ -15,32 +15,30 @@ import type {
 import type { PairCursor } from './pair-cursor.ts';
 import type { SharedRecords } from './slabs.ts';
 
-/** A durable ordered map that is written one overlay, as records, at a time. */
+/** A durable ordered map that commits the records of one overlay at a time. */
 export type MapBase = {
-  /** The value of a key, in a buffer that may be kept. Any read may throw StoreDamage. */
+  /** Returns a key's value in a buffer that the caller may keep. Any read may throw StoreDamage. */
   readonly get: (table: Table, key: Buffer) => Buffer | undefined;
   readonly has: (table: Table, key: Buffer) => boolean;
-  /**
-   * A cursor over bounds that are not empty; valid until the current turn of the event loop ends.
-   */
+  /** Opens a cursor over non-empty bounds. It is valid during this event-loop iteration only. */
   readonly cursor: (table: Table, bounds: ScanBounds) => PairCursor;
   /** As ByteMap.countSome. */
   readonly countSome: (table: Table, bounds: ScanBounds, countMax: number) => PartCount;
   /** As ByteMap.readAhead. */
   readonly readAhead: ByteMap['readAhead'];
   /**
-   * Makes an overlay's records durable, all or nothing. They are borrowed, and must not change
-   * before this resolves. One at a time. What the other operations see changes at the next refresh.
+   * Commits an overlay's records atomically and durably. The records are borrowed and must not
+   * change until this resolves. Only one write may be in flight. Reads see it after `refresh`.
    */
   readonly write: (records: SharedRecords) => Promise<void>;
-  /** From now on reads see what was written. */
+  /** Makes the completed writes visible to reads. */
   readonly refresh: () => void;
-  /** A view of what was written last. */
+  /** Opens a view of the last completed write. */
   readonly snapshot: () => ByteMapSnapshot;
   readonly size: () => StoreSize;
   /** As ByteMap.damage. */
   readonly damage: () => StoreDamage | undefined;
-  /** As ByteMap.scrub; not while a write is under way. */
+  /** As ByteMap.scrub. Must not be called while a write is in flight. */
   readonly scrub: ByteMap['scrub'];
   /** As ByteMap.noteDamage. */
   readonly noteDamage: (what: string) => StoreDamage;

@@ -1,26 +1,26 @@
 /**
- * Finds the entries of a table by the hashes of their keys.
+ * A hash index from keys to the entries of an overlay table.
  *
- * A hash table that doubles holds up whoever adds the entry that makes it double. So it consists of
- * many small ones, shards, each of which doubles by itself, at a moment of its own: the highest
- * bits of a hash name its shard, the lowest its place there, or the next free one.
+ * Resizing one large hash table would stall the write that triggers it. The index therefore
+ * consists of many small shards that double independently. The high bits of a hash select the
+ * shard, and the low bits select the slot, with linear probing.
  */
 
 import { NO_ENTRY } from './sorted-entries.ts';
 
-/** How many shards there are: of a quarter of a million entries one has a thousand. */
+/** Number of shards. With 250,000 entries, each shard holds about 1,000. */
 export const SHARDS = 256;
 
-/** The bits of a hash above these name its shard. */
+/** The hash bits from this position up select the shard. */
 const SHARD_SHIFT = 24;
 
-/** Numbers of a place: the key's hash, and its entry + 1; 0 of a free one. */
+/** Integers per slot: the key's hash, and its entry + 1 (0 marks a free slot). */
 const PLACE_NUMBERS = 2;
 
-/** Places of a shard at least, once it has an entry; a power of two. */
+/** Minimum number of slots in a non-empty shard; a power of two. */
 const PLACES_MIN = 16;
 
-/** A shard without entries: one place, which stays free. */
+/** An empty shard: one slot, which is never filled. */
 const NO_PLACES = new Int32Array(PLACE_NUMBERS);
 
 /** The index of one table. */
@@ -28,7 +28,7 @@ export class EntryIndex {
   readonly #hasKey: (entry: number, key: Buffer) => boolean;
   readonly #shards: Int32Array[] = Array.from({ length: SHARDS }, () => NO_PLACES);
   readonly #counts = new Int32Array(SHARDS);
-  /** How many entries it has. */
+  /** The number of entries. */
   count = 0;
 
   /** @param hasKey whether an entry has this key */
@@ -36,7 +36,7 @@ export class EntryIndex {
     this.#hasKey = hasKey;
   }
 
-  /** The entry of a key, given its hash; NO_ENTRY when it is not here. */
+  /** Returns the entry of a key, given its hash, or NO_ENTRY. */
   find(key: Buffer, hash: number): number {
     const places = this.#shards[hash >>> SHARD_SHIFT]!;
     const mask = places.length - PLACE_NUMBERS;
@@ -47,13 +47,13 @@ export class EntryIndex {
     }
   }
 
-  /** Takes an entry whose key is not here yet. */
+  /** Adds an entry whose key is not in the index yet. */
   add(entry: number, hash: number): void {
     const shard = hash >>> SHARD_SHIFT;
     this.#counts[shard]! += 1;
     this.count += 1;
     let places = this.#shards[shard]!;
-    // Half of the places stay free.
+    // Keep the load factor at or below one half.
     if (this.#counts[shard]! * 2 * PLACE_NUMBERS > places.length) {
       places = doubled(places);
       this.#shards[shard] = places;
@@ -61,7 +61,7 @@ export class EntryIndex {
     takePlace(places, entry, hash);
   }
 
-  /** Forgets all entries and keeps their memory. */
+  /** Removes all entries, and keeps the memory for reuse. */
   clear(): void {
     if (this.count === 0) return;
     this.count = 0;

@@ -1,15 +1,15 @@
 /**
- * The ByteMap: up to two overlays over a durable base.
+ * Implements ByteMap as up to two in-memory overlays on a durable base.
  *
- *   active   what was written since the last flush began; writes go here
- *   frozen   what the flush in flight is making durable
- *   base     what completed flushes made durable
+ *   active   the writes since the last flush began; new writes go here
+ *   frozen   the writes of the flush in flight
+ *   base     the writes of completed flushes
  *
- * Keys that are too long for the base lie in it in pieces (long-keys.ts), as pairs like others.
+ * A read checks the layers in this order. Keys that are too long for the base are split into pieces
+ * (long-keys.ts), which are stored as ordinary pairs.
  *
- * A read asks them in this order. The base commits seldom and with full durability, off the event
- * loop, while the write-ahead log makes each write durable; an acknowledged write that the base
- * lacks after a crash is replayed from the log.
+ * The base commits infrequently, with full durability and off the event loop. The write-ahead log
+ * makes each write durable: after a crash, acknowledged writes that the base lacks are replayed.
  */
 
 import {
@@ -39,10 +39,10 @@ import { countLong, LongKeyCursor } from './piece-walk.ts';
 import { SlabPool } from './slab-pool.ts';
 import { NO_ENTRY } from './sorted-entries.ts';
 
-/** Looking at an entry of an overlay costs as much as counting so many keys of the base. */
+/** Examining one overlay entry costs as much as counting this many keys in the base. */
 const COUNTS_PER_ENTRY = 32;
 
-/** Makes a map over a base, which it owns. */
+/** Creates a map on top of `base`, and takes ownership of it. */
 export function createLayeredMap(base: MapBase): ByteMap {
   const map = new LayeredMap(base);
   return {
@@ -71,13 +71,13 @@ class LayeredMap {
   readonly #slabs = new SlabPool();
   #active = new Overlay(this.#slabs);
   #frozen: Overlay | undefined;
-  /** An empty one, to be written to next. */
+  /** An empty overlay, to be reused as the next active one. */
   #spare: Overlay | undefined;
-  /** The flush in flight; a failed one stays for good. */
+  /** The flush in flight. A failed flush is never cleared. */
   #flushing: Promise<void> | undefined;
-  /** Counts the base's changes: what an entry knows about the base holds for one epoch. */
+  /** Counts commits to the base. An entry's cached `isBelow` flag is valid for one epoch. */
   #epoch = 0;
-  /** Whether the base has keys in pieces; undefined: nobody has looked since it changed. */
+  /** Whether the base has long keys; undefined if not checked since the last commit. */
   #hasPiecesBelow: boolean | undefined;
   #scans = 0;
   #isClosed = false;
@@ -134,7 +134,7 @@ class LayeredMap {
     return { count: this.#countWhole(table, below, Number.POSITIVE_INFINITY).count + count, rest };
   }
 
-  /** Counts keys that do not lie in pieces. */
+  /** Counts the keys that are stored whole, that is, all but the long keys. */
   #countWhole(table: Table, bounds: ScanBounds | undefined, countMax: number): PartCount {
     if (bounds === undefined || isEmptyRange(bounds)) return { count: 0, rest: undefined };
     const { count, rest } = this.#base.countSome(table, bounds, countMax);
@@ -147,7 +147,7 @@ class LayeredMap {
     return { count: belowCount + over.count, rest: over.rest };
   }
 
-  /** By how much the overlays change a count. */
+  /** Returns how much the overlays add to, or subtract from, the base's count. */
   #countOver(table: Table, bounds: ScanBounds, entriesMax: number): PartCount {
     const cursors = this.#overlayCursors(table, bounds);
     let count = 0;
@@ -193,7 +193,7 @@ class LayeredMap {
     return withLongKeys(this.#base.snapshot());
   }
 
-  /** What is being written is not looked at. */
+  /** Scrubs one step of the base. Makes no progress while a flush is in flight. */
   scrub(place: ScrubPlace): ScrubStep {
     return this.#flushing === undefined ? this.#base.scrub(place) : { next: place, readBytes: 0 };
   }
@@ -204,12 +204,12 @@ class LayeredMap {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    // A flush that failed has told its caller; the base is closed all the same.
+    // A failed flush has already reported its error. Close the base regardless.
     await this.#flushing?.catch(() => {});
     await this.#base.close();
   }
 
-  /** Whether a table may have keys in pieces: in a store that has none, nobody looks for them. */
+  /** Returns whether a table may have long keys, so that scans can skip them if there are none. */
   #hasPieces(table: Table): boolean {
     if (table === Table.LongKeys) return false;
     if (this.#active.tables[Table.LongKeys]!.count > 0 || this.#hasPiecesBelow === true)
@@ -239,8 +239,8 @@ class LayeredMap {
 }
 
 /**
- * The cursor with the smallest key, the topmost layer's of equal ones; undefined when all are at
- * their end.
+ * Returns the cursor with the smallest key; the topmost layer wins a tie. Returns undefined if all
+ * cursors are exhausted.
  */
 function smallest(cursors: readonly EntryPairCursor[]): EntryPairCursor | undefined {
   let found: EntryPairCursor | undefined;

@@ -1,11 +1,11 @@
-/** Views of a map with long keys where they belong. */
+/** Adds long keys (long-keys.ts) to snapshots of a map. */
 
 import type { ByteMapSnapshot, ScanBounds, Table, VisitPair } from '../../../include/kvstore.ts';
 import { boundsOfWhole, getLong, hasLongKeys, isLong } from './long-keys.ts';
 import { isEmptyRange } from './pair-cursor.ts';
 import { LongKeyCursor } from './piece-walk.ts';
 
-/** A view that shows long keys where they belong. */
+/** Wraps a snapshot so that long keys appear in their own tables, in key order. */
 export function withLongKeys(view: ByteMapSnapshot): ByteMapSnapshot {
   const get: ByteMapSnapshot['get'] = (table, key) =>
     isLong(key) ? getLong(view, table, key) : view.get(table, key);
@@ -18,7 +18,7 @@ export function withLongKeys(view: ByteMapSnapshot): ByteMapSnapshot {
   return { sizes: view.sizes, get, scan, close: view.close };
 }
 
-/** Visits whole and long keys. */
+/** Visits the whole keys and the long keys, merged in order. */
 function scanBoth(view: ByteMapSnapshot, table: Table, bounds: ScanBounds, visit: VisitPair): void {
   const long = new LongKeyCursor(view, table, bounds);
   const visitLongBefore = (end: Buffer | undefined): boolean => {
@@ -37,7 +37,7 @@ function scanBoth(view: ByteMapSnapshot, table: Table, bounds: ScanBounds, visit
   const whole = boundsOfWhole(bounds);
   if (whole !== undefined) {
     view.scan(table, whole, (key, value) => {
-      // It is lent until something else is read.
+      // The next read invalidates the lent value, so copy it.
       const own = Buffer.from(value);
       isWanted = visitLongBefore(key) && visit(key, own);
       return isWanted;

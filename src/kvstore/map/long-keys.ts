@@ -1,27 +1,28 @@
 /**
- * Keys that are longer than a page takes. They lie in pieces in a table of their own, LongKeys, as
- * the letters of words do in a trie:
+ * Stores keys that are too long for an LMDB page. They are split into pieces, which form a trie in
+ * the LongKeys table. A *group* is a node of the trie, a *mark* points to a group, and a *place* is
+ * a key of LongKeys:
  *
- *   table u8                      -> mark of the first group: where the table's long keys lie
- *   group u48, piece              -> mark of the group in which its keys go on: of PIECE_BYTES
- *   group u48, the end of a key   -> the key's value: shorter than a piece, maybe empty
- *   ff                            -> the last group that was made, u48
+ *   table u8                    -> mark of the root group of that table's long keys
+ *   group u48, piece            -> mark of the child group; the piece has PIECE_BYTES
+ *   group u48, rest of a key    -> the key's value; the rest is shorter than a piece, maybe empty
+ *   ff                          -> the last group number allocated, u48
  *
- *   mark    group u48 | how many keys go on there u48
+ *   mark    group u48 | number of keys under that group u48
  *
- * The order of pieces is the order of keys, so a scan goes down into a group where it comes to its
- * mark. What many keys begin with is there once. A key costs its length in pieces, whatever other
- * keys there are; a count looks at one piece for all keys that begin with it.
+ * Pieces sort like their keys, so a scan descends into a group when it reaches the group's mark.
+ * Common prefixes are stored once. The cost of accessing a key depends only on its own length, and
+ * a count reads one mark for all keys that share that prefix.
  *
- * Invariant: a mark is there while a key goes on behind it.
+ * Invariant: a mark exists as long as there is a key under it.
  */
 
 import { type ScanBounds, Table, type VisitPair } from '../../../include/kvstore.ts';
 
-/** The longest key that lies in its table whole: LMDB takes no longer one with pages of 4 KiB. */
+/** The longest key that is stored whole in its table: LMDB's limit with 4 KiB pages. */
 export const WHOLE_KEY_BYTES_MAX = 1_978;
 
-/** Bytes of a piece: four of them and what they lead to fill a page. */
+/** Size of a piece. Four pieces and their marks fill a page. */
 export const PIECE_BYTES = 960;
 
 /** Bytes of a number of 48 bits. */
@@ -29,29 +30,29 @@ export const NUMBER_BYTES = 6;
 
 const LAST_GROUP = Buffer.of(0xff);
 
-/** Where pieces are read from. */
+/** A map that pieces are read from. */
 export type PieceSource = {
   readonly get: (table: Table, key: Buffer) => Buffer | undefined;
   readonly scan: (table: Table, bounds: ScanBounds, visit: VisitPair) => void;
 };
 
-/** Where they are written to. */
+/** A map that pieces are written to. */
 export type PieceTarget = PieceSource & {
   readonly write: (table: Table, key: Buffer, value: Buffer | undefined) => void;
 };
 
-/** Where keys go on. */
+/** A pointer to a group, with the number of keys under it. */
 export type Mark = { readonly group: number; readonly keyCount: number };
 
-/** A mark and its place. */
+/** A mark and its key in LongKeys. */
 type Step = Mark & { readonly place: Buffer };
 
-/** Whether a key lies in pieces. */
+/** Returns whether a key is too long to be stored whole. */
 export function isLong({ length }: Buffer): boolean {
   return length > WHOLE_KEY_BYTES_MAX;
 }
 
-/** The bounds of the whole keys that lie within others; undefined when there can be none. */
+/** Returns equivalent bounds for the keys stored whole, or undefined if none can match. */
 export function boundsOfWhole(bounds: ScanBounds): ScanBounds | undefined {
   const { from, to } = bounds;
   if (!isLong(from) && (to === undefined || !isLong(to))) return bounds;
@@ -59,7 +60,7 @@ export function boundsOfWhole(bounds: ScanBounds): ScanBounds | undefined {
   return lower && { ...bounds, from: lower, to: to && isLong(to) ? nextWhole(to) : to };
 }
 
-/** The first key behind a long one that may be whole; undefined when there is none. */
+/** Returns the smallest whole key that sorts after a long key, or undefined if there is none. */
 function nextWhole(key: Buffer): Buffer | undefined {
   let end = WHOLE_KEY_BYTES_MAX;
   while (end > 0 && key[end - 1] === 0xff) end -= 1;
@@ -69,12 +70,12 @@ function nextWhole(key: Buffer): Buffer | undefined {
   return next;
 }
 
-/** Whether a table has keys that lie in pieces. */
+/** Returns whether a table has long keys. */
 export function hasLongKeys(source: PieceSource, table: Table): boolean {
   return readMark(source, firstPlace(table)) !== undefined;
 }
 
-/** The value of a long key; undefined when it is absent. */
+/** Returns the value of a long key, or undefined if it is absent. */
 export function getLong(source: PieceSource, table: Table, key: Buffer): Buffer | undefined {
   let mark = readMark(source, firstPlace(table));
   let offset = 0;
@@ -84,7 +85,7 @@ export function getLong(source: PieceSource, table: Table, key: Buffer): Buffer 
   return mark && source.get(Table.LongKeys, placeOf(mark.group, key, offset));
 }
 
-/** Writes a long key, or with an undefined value deletes it. Both buffers are borrowed. */
+/** Writes a long key, or deletes it if `value` is undefined. Both buffers are borrowed. */
 export function writeLong(
   target: PieceTarget,
   table: Table,
@@ -106,8 +107,8 @@ export function writeLong(
 }
 
 /**
- * The marks that lead to the end of a key.
- * @param makes whether new ones take the place of those that are missing; else none are returned
+ * Returns the marks on the path from the root to a key.
+ * @param makes whether to allocate missing groups; if false, a missing mark yields undefined
  */
 function findSteps(
   target: PieceTarget,
@@ -119,7 +120,7 @@ function findSteps(
   let newGroup: number | undefined;
   let place = firstPlace(table);
   for (let offset = 0; ; offset += PIECE_BYTES) {
-    // Behind a new mark nothing can be.
+    // A newly allocated group is empty, so skip the lookup.
     let mark = newGroup === undefined ? readMark(target, place) : undefined;
     if (mark === undefined) {
       if (!makes) return undefined;
@@ -134,13 +135,13 @@ function findSteps(
   return steps;
 }
 
-/** The mark at a place; undefined when there is none. */
+/** Returns the mark stored under a LongKeys key, or undefined. */
 export function readMark(source: PieceSource, place: Buffer): Mark | undefined {
   const value = source.get(Table.LongKeys, place);
   return value && decodeMark(value);
 }
 
-/** Reads a mark. */
+/** Decodes a mark. */
 export function decodeMark(value: Buffer): Mark {
   return {
     group: value.readUIntBE(0, NUMBER_BYTES),
@@ -152,12 +153,12 @@ function lastGroup(source: PieceSource): number {
   return source.get(Table.LongKeys, LAST_GROUP)?.readUIntBE(0, NUMBER_BYTES) ?? 0;
 }
 
-/** Where the mark of a table's first group lies. */
+/** Returns the LongKeys key of the mark of a table's root group. */
 export function firstPlace(table: Table): Buffer {
   return Buffer.of(table);
 }
 
-/** Where the piece lies that starts at an offset of a key; the last one may be shorter. */
+/** Returns the LongKeys key of the piece at `offset` in `key`. The last piece is shorter. */
 export function placeOf(group: number, key: Buffer, offset: number): Buffer {
   const pieceBytes = Math.min(PIECE_BYTES, key.length - offset);
   const place = Buffer.allocUnsafe(NUMBER_BYTES + pieceBytes);
@@ -166,7 +167,7 @@ export function placeOf(group: number, key: Buffer, offset: number): Buffer {
   return place;
 }
 
-/** Numbers of 48 bits. */
+/** Encodes numbers as consecutive big-endian u48 values. */
 export function numbers(...all: readonly number[]): Buffer {
   const bytes = Buffer.allocUnsafe(all.length * NUMBER_BYTES);
   for (const [slot, each] of all.entries()) {

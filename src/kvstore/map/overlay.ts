@@ -1,18 +1,18 @@
 /**
- * A write buffer over the durable layer: the writes since the last flush, the newest of each key,
- * deletions included. One overlay becomes one transaction of the layer below.
+ * A write buffer on top of the durable layer. It holds the newest write of each key since the last
+ * flush, including deletions. Each overlay is committed as one transaction of the layer below.
  *
- * The pairs are records in slabs (slabs.ts); a table knows where the newest one of each key is.
- * It finds keys by their hash, and makes order only when a scan asks (sorted-entries.ts). The
- * Revisions table is written in ascending order but for the deletions of a compaction, so its
- * writes go to the end of an array, which costs a fifth of a hash table and is in order already:
+ * The pairs are records in slabs (slabs.ts), and each table tracks the newest record per key. A
+ * table finds keys by hash, and sorts them only when a scan needs it (sorted-entries.ts). Apart
+ * from compaction's deletions, the Revisions table is written in ascending order. Its writes are
+ * appended to an array, which costs a fifth as much as a hash table and is already sorted:
  *
- *   tail:   (7,0) (8,0) (8,1) (9,0)     puts above all before, found by binary search on numbers
- *   hashed: (2,0) (5,0)                 the rest
+ *   tail:   (7,0) (8,0) (8,1) (9,0)     ascending puts, found by binary search on numbers
+ *   hashed: (2,0) (5,0)                 all other writes
  *
- * An entry is a key that was written, numbered in the order of first writes.
+ * An *entry* is a key that was written. Entries are numbered in the order of their first write.
  *
- * Invariant: a key in both is newer in the tail, since a write looks there first.
+ * Invariant: if a key is in both, the tail's record is newer, because a write checks there first.
  */
 
 import type { ScanBounds, Table } from '../../../include/kvstore.ts';
@@ -24,16 +24,16 @@ import { hashKey, Records, type SharedRecords } from './slabs.ts';
 import type { EntryOrder } from './sort-entries.ts';
 import { type EntryWalk, NO_ENTRY, SortedEntries } from './sorted-entries.ts';
 
-/** Length of the keys that the tail takes: main revision u64, sub revision u32. */
+/** Length of the keys in the tail: main revision u64, sub revision u32. */
 const TAIL_KEY_BYTES = 12;
 
-/** Entries whose addresses a table has room for at least. */
+/** Initial capacity of a table, in entries. */
 const ENTRIES_MIN = 128;
 
 /** A cursor over an overlay's entries. */
 export type EntryPairCursor = PairCursor & {
   readonly isDeletion: boolean;
-  /** Whether the layer below holds the key, as was noted in this epoch; undefined: nobody did. */
+  /** Returns whether the base has the key, if that was cached in this epoch; else undefined. */
   readonly isBelow: (epoch: number) => boolean | undefined;
   readonly noteBelow: (epoch: number, isBelow: boolean) => void;
 };
@@ -43,12 +43,12 @@ export class OverlayTable {
   readonly #table: Table;
   readonly #records: Records;
   readonly #hasTail: boolean;
-  /** Where the newest record of each entry is. */
+  /** The address of each entry's newest record. */
   #addresses = new Int32Array(0);
   #count = 0;
-  /** Finds those that are not in the tail. */
+  /** Indexes the entries that are not in the tail. */
   readonly #index: EntryIndex;
-  /** Of each entry, in which epoch somebody noted whether the layer below holds it. */
+  /** Per entry, the cached `isBelow` flag and the epoch in which it was set. */
   #belowNotes = new Int32Array(0);
   readonly #order: EntryOrder;
   readonly #sorted: SortedEntries;
@@ -57,11 +57,11 @@ export class OverlayTable {
   #tailMains = new Float64Array(0);
   #tailCount = 0;
 
-  /** @param records where the overlay's records are */
+  /** @param records the overlay's record storage */
   constructor(table: Table, records: Records) {
     this.#table = table;
     this.#records = records;
-    // Its keys are revisions, mostly put in ascending order.
+    // The keys of Revisions are mostly put in ascending order.
     this.#hasTail = table === Tables.Revisions;
     const addressOf = (entry: number): number => this.#addresses[entry]!;
     this.#order = {
@@ -80,7 +80,7 @@ export class OverlayTable {
     return this.#count;
   }
 
-  /** The entry of a key; NO_ENTRY when it was not written. */
+  /** Returns the entry of a key, or NO_ENTRY if the key was not written. */
   find(key: Buffer): number {
     if (this.#tailCount > 0) {
       const entry = this.#findInTail(key);
@@ -89,12 +89,12 @@ export class OverlayTable {
     return this.#index.count === 0 ? NO_ENTRY : this.#index.find(key, hashKey(key));
   }
 
-  /** The key of an entry. */
+  /** Returns the key of an entry. */
   keyOf(entry: number): Buffer {
     return this.#records.keyAt(this.#addresses[entry]!);
   }
 
-  /** What was written to an entry last; undefined for a deletion. */
+  /** Returns the newest value of an entry, or undefined for a deletion. */
   valueOf(entry: number): Buffer | undefined {
     return this.#records.valueAt(this.#addresses[entry]!);
   }
@@ -103,7 +103,7 @@ export class OverlayTable {
     return this.#records.isDeletion(this.#addresses[entry]!);
   }
 
-  /** Writes a pair, or with an undefined value a deletion. Both buffers are borrowed. */
+  /** Writes a pair, or a deletion if `value` is undefined. Both buffers are borrowed. */
   write(key: Buffer, value: Buffer | undefined): void {
     if (this.#hasTail && key.length === TAIL_KEY_BYTES && this.#writeTail(key, value)) return;
     const hash = hashKey(key);
@@ -117,7 +117,7 @@ export class OverlayTable {
     this.#sorted.add(added);
   }
 
-  /** Cursors that together cover the entries in bounds, the newest layer first. */
+  /** Appends cursors that together cover the entries within bounds, newest layer first. */
   pushCursors(bounds: ScanBounds, cursors: EntryPairCursor[]): void {
     if (this.#tailCount > 0) {
       const tail = this.#tail.subarray(0, this.#tailCount);
@@ -138,7 +138,7 @@ export class OverlayTable {
     this.#belowNotes[entry] = ((epoch + 1) << 1) | (isBelow ? 1 : 0);
   }
 
-  /** Forgets all entries and keeps their memory. */
+  /** Removes all entries, and keeps the memory for reuse. */
   clear(): void {
     this.#index.clear();
     if (this.#belowNotes.length > 0) this.#belowNotes.fill(0);
@@ -162,7 +162,7 @@ export class OverlayTable {
     this.#addresses[entry] = this.#records.add(this.#table, key, value);
   }
 
-  /** Writes a key that is in the tail, or a pair that belongs at its end. */
+  /** Overwrites a key in the tail, or appends a put to it. Returns false if neither applies. */
   #writeTail(key: Buffer, value: Buffer | undefined): boolean {
     const main = readMain(key);
     const last = this.#tailCount - 1;
@@ -231,7 +231,7 @@ function grown(numbers: Int32Array<ArrayBuffer>, length: number): Int32Array<Arr
   return larger;
 }
 
-/** Walks over the tail of a table, either way. */
+/** Iterates over a table's tail in either direction. */
 class TailWalk {
   entry: number = NO_ENTRY;
   readonly #tail: Int32Array;
@@ -260,7 +260,7 @@ class TailWalk {
   }
 }
 
-/** The slot of the first entry at or behind a key. */
+/** Returns the slot of the first entry whose key is not less than `key`. */
 function slotOf(tail: Int32Array, order: EntryOrder, key: Buffer): number {
   let low = 0;
   let high = tail.length;
@@ -272,7 +272,7 @@ function slotOf(tail: Int32Array, order: EntryOrder, key: Buffer): number {
   return low;
 }
 
-/** The pairs of a walk over a table's entries. */
+/** Adapts an iterator over a table's entries to a cursor over pairs. */
 class OverlayCursor implements EntryPairCursor {
   key: Buffer | undefined;
   readonly #table: OverlayTable;
@@ -313,12 +313,12 @@ class OverlayCursor implements EntryPairCursor {
   }
 }
 
-/** The writes since a flush, all tables. */
+/** The writes to all tables since a flush began. */
 export class Overlay {
   readonly #records: Records;
   readonly tables: readonly OverlayTable[];
 
-  /** @param pool the memory that it shares with others */
+  /** @param pool the slab pool shared with the map's other overlays */
   constructor(pool?: SlabPool) {
     this.#records = new Records(pool);
     this.tables = Array.from(
@@ -331,22 +331,22 @@ export class Overlay {
     return this.sizeBytes === 0;
   }
 
-  /** Bytes of memory that the pairs take. */
+  /** Bytes of memory that the records use. */
   get sizeBytes(): number {
     return this.#records.sizeBytes;
   }
 
-  /** Writes a pair, or with an undefined value a deletion. Both buffers are borrowed. */
+  /** Writes a pair, or a deletion if `value` is undefined. Both buffers are borrowed. */
   write(table: Table, key: Buffer, value: Buffer | undefined): void {
     this.tables[table]!.write(key, value);
   }
 
-  /** All pairs and deletions, for whoever makes them durable. */
+  /** Returns all pairs and deletions, in shared memory, for the base to commit. */
   share(): SharedRecords {
     return this.#records.share();
   }
 
-  /** Forgets everything; the memory is for what is written next. */
+  /** Removes everything, and keeps the memory for later writes. */
   clear(): void {
     for (const table of this.tables) table.clear();
     this.#records.clear();

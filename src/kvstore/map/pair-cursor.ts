@@ -1,15 +1,15 @@
 /**
- * Ordered sources of pairs, and their merge: what a scan of a map made of layers walks over.
+ * Cursors over ordered pairs, and the merge that scans a layered map.
  *
- * A cursor stands on a pair or behind the last one. A layer that lies over another may hold a
- * deletion: a key without a value, which hides the key in the layers below.
+ * A cursor is positioned on a pair or past the last one. An upper layer may hold a deletion: a key
+ * without a value, which hides that key in the layers below.
  */
 
 import type { ScanBounds, VisitPair } from '../../../include/kvstore.ts';
 
-/** A place in an ordered source. Close it, read to the end or not. */
+/** A position in an ordered source. Always close it, even if it is exhausted. */
 export type PairCursor = {
-  /** The key it stands on; undefined behind the last. */
+  /** The current key; undefined once the cursor is exhausted. */
   readonly key: Buffer | undefined;
   /** The value; undefined for a deletion. */
   readonly value: Buffer | undefined;
@@ -18,17 +18,17 @@ export type PairCursor = {
   readonly close: () => void;
 };
 
-/** Called for a key that was deleted, in its place; return false to stop. */
+/** Called for each deleted key, in scan order. Return false to stop. */
 export type VisitDeleted = (key: Buffer) => boolean;
 
-/** Every key there is, upwards. */
+/** Bounds that cover all keys, in ascending order. */
 export const ALL_PAIRS: ScanBounds = Object.freeze({
   from: Buffer.alloc(0),
   to: undefined,
   reverse: false,
 });
 
-/** Bounds with no key between them: a scan of them visits nothing. */
+/** Returns whether bounds cannot contain any key. */
 export function isEmptyRange(bounds: ScanBounds): boolean {
   return bounds.to !== undefined && bounds.from.compare(bounds.to) >= 0;
 }
@@ -36,8 +36,8 @@ export function isEmptyRange(bounds: ScanBounds): boolean {
 /**
  * Visits the merge of cursors in order until a visit returns false, then closes them.
  *
- * @param cursors the topmost layer first: of one key in several layers, the first one's pair counts
- * @param visitDeleted called for keys whose first pair is a deletion
+ * @param cursors topmost layer first; if several layers have a key, the topmost one wins
+ * @param visitDeleted called for keys whose winning entry is a deletion
  */
 export function mergePairs(
   cursors: readonly PairCursor[],

@@ -1,4 +1,4 @@
-/** Goes over long keys (long-keys.ts) in their order, or counts them. */
+/** Iterates over long keys (long-keys.ts) in order, and counts them. */
 
 import { type PartCount, type ScanBounds, Table } from '../../../include/kvstore.ts';
 import {
@@ -13,21 +13,21 @@ import {
 } from './long-keys.ts';
 import type { PairCursor } from './pair-cursor.ts';
 
-/** Pieces that are read at once: few first, then more. */
+/** Pieces read per batch. Batches start small and grow. */
 const READ_PIECES_MIN = 4;
 const READ_PIECES_MAX = 256;
 
-/** Comes behind all pieces of a group. */
+/** Sorts after every piece of a group. */
 const BEHIND_PIECES = Buffer.alloc(PIECE_BYTES + 1, 0xff);
 
 const ZERO_BYTE = Buffer.alloc(1);
 
-/** What LongKeys has at a place of a group. */
+/** One pair of LongKeys: a mark, or the end of a key with its value. */
 type Piece = { readonly place: Buffer; readonly value: Buffer };
 
 /**
- * Counts a table's long keys in bounds, upwards.
- * @param piecesMax most pieces to look at, about
+ * Counts a table's long keys within bounds, in ascending order.
+ * @param piecesMax approximate limit on the pieces examined
  */
 export function countLong(
   source: PieceSource,
@@ -76,26 +76,26 @@ export class LongKeyCursor implements PairCursor {
   close(): void {}
 }
 
-/** A group that a walk is in. */
+/** The iteration state of one group (trie node). */
 type Group = {
-  /** The bounds that lie within it. */
+  /** The scan's bounds; each is undefined unless it falls within this group. */
   readonly from: Buffer | undefined;
   readonly to: Buffer | undefined;
-  /** Pieces that were read, and the next of them. */
+  /** The current batch of pieces, and the slot of the next one. */
   readonly pieces: Piece[];
   slot: number;
-  /** Where the others lie; undefined when there are none. */
+  /** The bounds of the unread pieces; undefined if there are none. */
   rest: ScanBounds | undefined;
   readMax: number;
 };
 
-/** Goes over pieces in order, within bounds of whole keys, and into the groups that it is told. */
+/** Iterates in order over the pieces within key bounds. The caller chooses when to descend. */
 class PieceWalk {
   readonly #source: PieceSource;
   readonly #isReverse: boolean;
-  /** From the first group to the one that it is in. */
+  /** The path from the root group to the current one. */
   readonly #groups: Group[] = [];
-  /** What the keys of the innermost group begin with; what is behind that is of no meaning. */
+  /** Starts with the key prefix of the current group. The remaining bytes are unused. */
   #start: Buffer = Buffer.alloc(4 * PIECE_BYTES);
 
   constructor(source: PieceSource, table: Table, bounds: ScanBounds) {
@@ -105,7 +105,7 @@ class PieceWalk {
     if (first !== undefined) this.#enter(first.group, bounds.from, bounds.to);
   }
 
-  /** The next piece of the innermost group that has one: what is behind it, is left out. */
+  /** Returns the next piece, leaving exhausted groups. It does not descend into marks. */
   next(): Piece | undefined {
     for (;;) {
       const group = this.#groups.at(-1);
@@ -120,7 +120,7 @@ class PieceWalk {
     }
   }
 
-  /** Goes into the group behind the mark that it came to last. */
+  /** Enters the group of the mark that `next` just returned. */
   descend(piece: Piece): void {
     const { from, to } = this.#groups.at(-1)!;
     const lower = this.#leadsInto(from, piece) ? from : undefined;
@@ -133,13 +133,13 @@ class PieceWalk {
     this.#enter(decodeMark(piece.value).group, lower, upper);
   }
 
-  /** Whether some keys behind the mark that it came to last may be out of bounds. */
+  /** Returns whether some keys under the mark that `next` just returned may be out of bounds. */
   isBoundBehind(piece: Piece): boolean {
     const { from, to } = this.#groups.at(-1)!;
     return this.#leadsInto(from, piece) || this.#leadsInto(to, piece);
   }
 
-  /** The key that ends with the piece that it came to last. */
+  /** Returns the key that ends with the piece that `next` just returned. */
   keyOf({ place }: Piece): Buffer {
     const startBytes = (this.#groups.length - 1) * PIECE_BYTES;
     const key = Buffer.allocUnsafe(startBytes + place.length - NUMBER_BYTES);
@@ -148,14 +148,14 @@ class PieceWalk {
     return key;
   }
 
-  /** Whether a bound that lies within the group lies behind a piece of it. */
+  /** Returns whether a bound within the current group falls under the given piece. */
   #leadsInto(bound: Buffer | undefined, { place }: Piece): boolean {
     const end = this.#groups.length * PIECE_BYTES;
     if (bound === undefined || bound.length <= end) return false;
     return bound.compare(place, NUMBER_BYTES, place.length, end - PIECE_BYTES, end) === 0;
   }
 
-  /** Bounds that do not lie within the group are undefined. */
+  /** Enters a group. Pass undefined for a bound that does not fall within it. */
   #enter(group: number, from: Buffer | undefined, to: Buffer | undefined): void {
     const offset = this.#groups.length * PIECE_BYTES;
     const lower = from === undefined ? numbers(group) : placeOf(group, from, offset);
@@ -175,7 +175,7 @@ class PieceWalk {
     pieces.length = 0;
     group.slot = 0;
     this.#source.scan(Table.LongKeys, rest, (place, value) => {
-      // Values may be lent.
+      // Copy the value, which may be lent.
       pieces.push({ place, value: Buffer.from(value) });
       return pieces.length < readMax;
     });

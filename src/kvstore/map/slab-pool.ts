@@ -1,35 +1,35 @@
 /**
- * Shared memory in pieces of one size, slabs, that are used again and again.
+ * A pool of reusable, fixed-size blocks of shared memory (slabs).
  *
- * The collector does not feel the weight of shared memory: what is dropped may stay for minutes,
- * and as long as it stays, so may hundreds of MiB. So a slab is dropped only when it was not needed
- * for a while, and what is written is cut to fit into slabs (slabs.ts).
+ * The garbage collector does not account for shared memory, so hundreds of MiB of dropped slabs can
+ * linger for minutes. A slab is therefore dropped only after it has been unused for a while, and
+ * large records are split to fit into slabs (slabs.ts).
  */
 
-/** Bytes of a slab: some 600 writes of 256 bytes. */
+/** Size of a slab: about 600 writes of 256 bytes. */
 export const SLAB_BYTES = 256 * 1024;
 
-/** Slabs that nobody needed while so many overlays came and went are dropped. */
+/** A slab is dropped if it stayed unused while this many overlays were released. */
 const OVERLAYS_WATCHED = 64;
 
-/** One slab, as numbers and as bytes. */
+/** One slab, viewed as 32-bit words and as bytes. */
 export type Slab = { readonly words: Int32Array; readonly bytes: Buffer };
 
 /** The slabs of a map that are not in use. */
 export class SlabPool {
   readonly #free: Slab[] = [];
-  /** The fewest that were free since some were dropped last, and the overlays that ended since. */
+  /** The low-water mark of the free list, and the overlays released, since the last trim. */
   #leastFree = 0;
   #overlayCount = 0;
 
-  /** Takes a slab; it holds what it held. */
+  /** Takes a slab from the pool, or allocates one. Its old contents are not cleared. */
   take(): Slab {
     const slab = this.#free.pop();
     this.#leastFree = Math.min(this.#leastFree, this.#free.length);
     return slab ?? createSlab();
   }
 
-  /** Gives back the slabs of an overlay. */
+  /** Returns an overlay's slabs to the pool. */
   give(slabs: readonly Slab[]): void {
     for (const slab of slabs) this.#free.push(slab);
     this.#overlayCount += 1;

@@ -1,18 +1,18 @@
 /**
- * Writes as bytes: records one behind the other in slabs of shared memory, in the order they were
- * made. The objects of the heap stay few however many writes there are, and the thread that makes
- * them durable (lmdb/writer.ts) reads the same memory.
+ * Stores writes as consecutive records in slabs of shared memory, in write order. The number of
+ * heap objects stays small however many writes there are, and the writer thread (lmdb/writer.ts)
+ * reads the same memory.
  *
  *   word  field
  *   0     table; STALE is set when a later record holds the same key
- *   1     bytes of the key
- *   2     bytes of the value; DELETED for a deletion
- *   3     the key, then the value; filled up to whole words
+ *   1     key length in bytes
+ *   2     value length in bytes; DELETED for a deletion
+ *   3     the key, then the value; padded to whole words
  *
- * A record is named by its address: the slab's number times the words of a slab, and the word it
- * starts at. The value of a large one goes on in the slabs behind.
+ * A record's address is its slab's number times the words per slab, plus its word offset. The value
+ * of a large record continues in the following slabs.
  *
- * Whatever is handed out is a copy: slabs are used again.
+ * The Records class returns copies of keys and values, because slabs are reused.
  */
 
 import type { Table } from '../../../include/kvstore.ts';
@@ -25,7 +25,7 @@ const SLAB_WORDS = SLAB_BYTES / WORD_BYTES;
 const SLAB_SHIFT = Math.log2(SLAB_WORDS);
 const WORD_MASK = SLAB_WORDS - 1;
 
-/** Larger records are cut where a slab ends, so that none is left half empty. */
+/** Larger records are split at slab boundaries, so that no slab is left half empty. */
 const SHARED_WORDS_MAX = SLAB_WORDS / 4;
 
 const KEY_BYTES_WORD = 1;
@@ -38,30 +38,30 @@ const TABLE_MASK = 0xff;
 const STALE = 0x100;
 const DELETED = -1;
 
-/** Copies of at most so many bytes are made one by one: a call costs more. */
+/** Up to this many bytes are copied in a loop, which is faster than a native call. */
 const LOOP_BYTES_MAX = 24;
 
 /**
- * From so many bytes on a copy is made by `fill`: to and from shared memory `set` goes byte by byte
- * where the two are not aligned alike, which for 4 kB takes thirteen times as long.
+ * Copies of at least this many bytes use `fill`. With shared memory, `set` copies byte by byte if
+ * source and target are aligned differently, which takes 13 times as long for 4 kB.
  */
 const FILL_BYTES_MIN = 192;
 
-/** Records as another thread gets them. */
+/** Records in the form that is passed to another thread. */
 export type SharedRecords = {
-  /** How many there are, stale ones included. */
+  /** The number of records, including stale ones. */
   readonly count: number;
-  /** Bytes that they take. */
+  /** Total size of the records. */
   readonly sizeBytes: number;
   readonly slabs: readonly SharedArrayBuffer[];
-  /** Words in use of each. */
+  /** The number of words in use, per slab. */
   readonly usedWords: readonly number[];
 };
 
-/** Called for each record. Key and value are views: used within the call. */
+/** Called for each record. Key and value are views, valid only during the call. */
 export type VisitRecord = (table: Table, key: Uint8Array, value: Uint8Array | undefined) => void;
 
-/** Records being written. */
+/** The append-only record storage of one overlay. */
 export class Records {
   readonly #pool: SlabPool;
   readonly #slabs: Slab[] = [];
@@ -69,12 +69,12 @@ export class Records {
   #usedBytes = 0;
   #count = 0;
 
-  /** @param pool where the memory comes from, and goes back to */
+  /** @param pool supplies the slabs and takes them back */
   constructor(pool: SlabPool = new SlabPool()) {
     this.#pool = pool;
   }
 
-  /** Bytes that the records take. */
+  /** Total size of the records. */
   get sizeBytes(): number {
     return this.#usedBytes;
   }
@@ -104,17 +104,17 @@ export class Records {
     return (slot << SLAB_SHIFT) | word;
   }
 
-  /** A later record has the same key. */
+  /** Marks a record as superseded by a later record with the same key. */
   markStale(address: number): void {
     this.#slabOf(address).words[address & WORD_MASK]! |= STALE;
   }
 
-  /** The key of a record. */
+  /** Returns a copy of a record's key. */
   keyAt(address: number): Buffer {
     return copyOf(this.#slabOf(address).bytes, keyStart(address), this.keyBytesAt(address));
   }
 
-  /** The value of a record; undefined for a deletion. */
+  /** Returns a copy of a record's value, or undefined for a deletion. */
   valueAt(address: number): Buffer | undefined {
     const { words, bytes } = this.#slabOf(address);
     const word = address & WORD_MASK;
@@ -132,7 +132,7 @@ export class Records {
     return words[(address & WORD_MASK) + VALUE_BYTES_WORD] === DELETED;
   }
 
-  /** Whether a record has this key. */
+  /** Returns whether a record has this key. */
   hasKey(address: number, key: Uint8Array): boolean {
     const { words, bytes } = this.#slabOf(address);
     if (words[(address & WORD_MASK) + KEY_BYTES_WORD] !== key.length) return false;
@@ -141,14 +141,14 @@ export class Records {
     return true;
   }
 
-  /** Orders the key of a record and another key: negative when it comes first. */
+  /** Compares a record's key with `key`. Negative if the record's key sorts first. */
   compareKey(address: number, key: Uint8Array): number {
     const { bytes } = this.#slabOf(address);
     const start = keyStart(address);
     return compareBytes(bytes, start, this.keyBytesAt(address), key, 0, key.length);
   }
 
-  /** Orders the keys of two records. */
+  /** Compares the keys of two records. */
   compareKeys(address: number, other: number): number {
     const { bytes } = this.#slabOf(address);
     const start = keyStart(address);
@@ -157,7 +157,7 @@ export class Records {
     return compareBytes(bytes, start, size, otherBytes, keyStart(other), this.keyBytesAt(other));
   }
 
-  /** How many bytes the keys of two records have in common at their start. */
+  /** Returns the length of the common prefix of two records' keys. */
   commonBytes(address: number, other: number): number {
     const { bytes } = this.#slabOf(address);
     const start = keyStart(address);
@@ -169,7 +169,7 @@ export class Records {
     return common;
   }
 
-  /** Four bytes of a record's key from an offset on, as `readWord` reads them. */
+  /** Returns four bytes of a record's key, starting at `offset`, as `readWord` reads them. */
   keyWordAt(address: number, offset: number): number {
     const { bytes } = this.#slabOf(address);
     return readWord(bytes, keyStart(address) + offset, this.keyBytesAt(address) - offset);
@@ -179,14 +179,14 @@ export class Records {
     return this.#slabOf(address).words[(address & WORD_MASK) + KEY_BYTES_WORD]!;
   }
 
-  /** The records for another thread, which only reads them. Nothing is added meanwhile. */
+  /** Returns the records for another thread to read. Do not add records while it reads. */
   share(): SharedRecords {
     const slabs = this.#slabs.map(({ words }) => words.buffer as SharedArrayBuffer);
     const { sizeBytes } = this;
     return { count: this.#count, sizeBytes, slabs, usedWords: [...this.#usedWords] };
   }
 
-  /** Forgets all records and gives their memory back. */
+  /** Removes all records, and returns their slabs to the pool. */
   clear(): void {
     this.#pool.give(this.#slabs);
     this.#slabs.length = 0;
@@ -199,7 +199,7 @@ export class Records {
     return this.#slabs[address >>> SLAB_SHIFT]!;
   }
 
-  /** The slot of a slab with so much room in one piece. */
+  /** Returns the slot of a slab with at least `words` contiguous free words. */
   #slabFor(words: number): number {
     const last = this.#slabs.length - 1;
     if (last >= 0 && words <= SLAB_WORDS - this.#usedWords[last]!) return last;
@@ -214,7 +214,7 @@ export class Records {
     return slot;
   }
 
-  /** Uses a slab up to a word, which may lie in one of those behind it. */
+  /** Marks a slab as used up to `endWord`, and adds slabs if that is past its end. */
   #use(slot: number, endWord: number): void {
     let last = slot;
     let end = endWord;
@@ -225,7 +225,7 @@ export class Records {
     this.#usedWords[last] = end;
   }
 
-  /** Copies a value into slabs, from a byte of the first on. */
+  /** Copies a value across slabs, starting at byte `start` of the first. */
   #cutInto(slot: number, start: number, value: Uint8Array): void {
     let offset = start;
     let at = 0;
@@ -238,7 +238,7 @@ export class Records {
   }
 }
 
-/** Fills `value` with what stands in slabs, from a byte of the first on. */
+/** Fills `value` from consecutive slabs, starting at byte `start` of the first. */
 function join(
   slabAt: (slot: number) => Uint8Array,
   first: number,
@@ -255,7 +255,7 @@ function join(
   }
 }
 
-/** Where the key of a record starts in its slab. */
+/** Returns the byte offset of a record's key within its slab. */
 function keyStart(address: number): number {
   return (address & WORD_MASK) * WORD_BYTES + KEY_OFFSET;
 }
@@ -263,9 +263,9 @@ function keyStart(address: number): number {
 /** Visits the newest record of each key, in the order they were written. */
 export function visitRecords({ slabs, usedWords }: SharedRecords, visit: VisitRecord): void {
   const slabAt = (slot: number): Uint8Array => new Uint8Array(slabs[slot]!);
-  /** Room for a value that was cut. */
+  /** Buffer for reassembling a value that spans slabs. */
   let whole = Buffer.alloc(0);
-  /** Where the first record of a slab starts: behind the end of one that was cut. */
+  /** The next record's offset. A slab may begin with the rest of a split record. */
   let word = 0;
   for (const [slot, slab] of slabs.entries()) {
     const words = new Int32Array(slab);
@@ -294,13 +294,13 @@ export function visitRecords({ slabs, usedWords }: SharedRecords, visit: VisitRe
   }
 }
 
-/** The hash of a key: FNV-1a, 32 bits. */
+/** Returns the 32-bit FNV-1a hash of a key, with a final mixing step. */
 export function hashKey(key: Uint8Array): number {
   let hash = 0x811c_9dc5 | 0;
   for (let at = 0; at < key.length; at += 1) {
     hash = Math.imul(hash ^ key[at]!, 0x0100_0193);
   }
-  // The low bits, which choose a place, depend on all others.
+  // Mix the high bits into the low bits, which select the slot.
   return hash ^ (hash >>> 15);
 }
 
@@ -308,7 +308,7 @@ function wordsOf(keyBytes: number, valueBytes: number): number {
   return KEY_WORD + ((keyBytes + valueBytes + WORD_BYTES - 1) >>> 2);
 }
 
-/** Copies bytes to a place. */
+/** Copies `from` into `bytes` at `start`, using the fastest method for its size. */
 export function copyInto(bytes: Buffer, start: number, from: Uint8Array): void {
   if (from.length >= FILL_BYTES_MIN) bytes.fill(from, start, start + from.length);
   else if (from.length > LOOP_BYTES_MAX) bytes.set(from, start);
@@ -321,7 +321,7 @@ function copyOf(bytes: Buffer, start: number, sizeBytes: number): Buffer {
   return copy;
 }
 
-/** Orders two parts of bytes: negative when the first comes first. */
+/** Compares two byte ranges. Negative if the first sorts first. */
 export function compareBytes(
   a: Uint8Array,
   aStart: number,

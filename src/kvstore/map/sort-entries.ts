@@ -1,8 +1,7 @@
 /**
- * Sorts many entries by their keys, several times faster than by comparing them in pairs: four
- * bytes of each key at a time become a number, and numbers are sorted by the runtime in one go.
- * What all keys begin with is passed over; entries that four bytes leave equal are sorted by the
- * next four, a few by comparing.
+ * Sorts entries by key, several times faster than pairwise comparison. It skips the common prefix,
+ * packs the next four bytes of each key into a number, and sorts the numbers natively. Ties are
+ * sorted by the next four bytes, or by comparison if there are only a few.
  *
  *   app/users/0017 app/users/0009 app/users/0012       all begin with app/users/00
  *             17             09             12         sorted as numbers
@@ -16,23 +15,23 @@ export type EntryOrder = {
   readonly compare: (entry: number, other: number) => number;
   /** Negative when the entry's key comes first. */
   readonly compareKey: (entry: number, key: Buffer) => number;
-  /** How many bytes two keys have in common at their start. */
+  /** Returns the length of the common prefix of two keys. */
   readonly commonBytes: (entry: number, other: number) => number;
-  /** Four bytes of a key from an offset on, as `readWord` reads them. */
+  /** Returns four bytes of a key, starting at `offset`, as `readWord` reads them. */
   readonly wordAt: (entry: number, offset: number) => number;
-  /** Bytes of a key. */
+  /** Returns the length of a key. */
   readonly keyBytes: (entry: number) => number;
 };
 
-/** Entries that are compared in pairs. */
+/** Up to this many entries are sorted by pairwise comparison. */
 const PAIRWISE_MAX = 16;
 
-/** Most entries that are sorted in one go: word and slot are one number of 53 bits. */
+/** Most entries per sort: a 32-bit word and a slot must fit in a 53-bit number. */
 export const SORTED_ENTRIES_MAX = 2 ** 21;
 
 const WORD_BYTES = 4;
 
-/** Sorts entries; those of equal keys as `compare` says. */
+/** Returns the entries sorted by key. `order.compare` breaks ties. */
 export function sortEntries(
   entries: ArrayLike<number>,
   order: Omit<EntryOrder, 'compareKey'>,
@@ -47,14 +46,14 @@ export function sortEntries(
   return sorted;
 }
 
-/** Four bytes as a number that is ordered as they are; zeros stand for those that are missing. */
+/** Reads up to four bytes as a big-endian number, padded on the right with zeros. */
 export function readWord(bytes: Buffer, start: number, sizeBytes: number): number {
   if (sizeBytes >= WORD_BYTES) return bytes.readUInt32BE(start);
   if (sizeBytes <= 0) return 0;
   return bytes.readUIntBE(start, sizeBytes) * 2 ** (8 * (WORD_BYTES - sizeBytes));
 }
 
-/** Sorts entries, in their place, whose keys are equal before an offset. */
+/** Sorts entries in place. Their keys must be equal before `offset`. */
 function sortFrom(
   entries: Int32Array,
   order: Omit<EntryOrder, 'compareKey'>,
@@ -65,7 +64,7 @@ function sortFrom(
     insert(entries, order);
     return;
   }
-  // Zeros of a key and those in place of its rest look alike.
+  // Padding is indistinguishable from real zero bytes, so compare once a key has ended.
   if (entries.some((entry) => order.keyBytes(entry) <= offset)) {
     entries.sort(order.compare);
     return;
@@ -90,7 +89,7 @@ function sortFrom(
   if (length - start > 1) sortFrom(entries.subarray(start), order, offset + WORD_BYTES);
 }
 
-/** Sorts a few entries. */
+/** Sorts a few entries by insertion sort. */
 function insert(entries: Int32Array, order: Pick<EntryOrder, 'compare'>): void {
   for (let slot = 1; slot < entries.length; slot += 1) {
     const entry = entries[slot]!;

@@ -1,40 +1,40 @@
 /**
- * The entries of one overlay table in key order, made as late as possible and no more of it than a
- * scan walks over: most entries are never scanned before they are flushed, and a scan after very
- * many writes must not sort them all at once.
+ * Keeps the entries of one overlay table in key order, sorting lazily and only the part that a scan
+ * visits. Most entries are flushed without ever being scanned, and a scan after very many writes
+ * must not sort them all at once.
  *
  *   pieces:  [ e c a d ] [ f g ] [ k m n ] [ z x ]    each covers the keys from its start up to the
  *              unsorted    sorted   sorted  unsorted  next one's; any may be empty
  *   pending: [ b y ]                                  not in their pieces yet
  *
- * A walk sorts the piece that it comes to. A large one is cut in two first, where the walk starts
- * or at some key in the middle, until what the walk meets first is small: for n entries that costs
- * 2 n comparisons, not n log n. What lies before the start of a walk stays unsorted: whatever is
- * removed from its front, step by step, never has what it wrote sorted.
+ * A walk sorts each piece when it reaches it. It first splits a large piece, at the walk's start
+ * key or near the median, until the part that it needs first is small. For n entries that costs 2 n
+ * comparisons instead of n log n. Entries before the start of a walk stay unsorted, so a stepwise
+ * removal from the front of a range never sorts its own writes.
  */
 
 import type { ScanBounds } from '../../../include/kvstore.ts';
 import { type EntryOrder, sortEntries } from './sort-entries.ts';
 
-/** Entries that are sorted at once; a larger piece is cut first. */
+/** Most entries that are sorted at once. A larger piece is split first. */
 export const SORTED_AT_ONCE_MAX = 1_024;
 
-/** Entries of a sorted piece: to insert one moves little. */
+/** Most entries in a sorted piece, which keeps insertion cheap. */
 const PIECE_ENTRIES_MAX = 256;
 
-/** Pending entries that are inserted where they belong; more are sorted with their piece. */
+/** Up to this many pending entries are inserted in order. More are sorted with their piece. */
 const INSERTED_MAX = 64;
 
-/** How many times fewer pending entries than others are worth finding their pieces. */
+/** If more than one in this many entries is pending, all pieces are merged into one. */
 const PLACED_RATIO = 4;
 
-/** Entries that there is room for at least. */
+/** Initial capacity, in entries. */
 const ADDED_MIN = 128;
 
-/** Entries among which one in the middle is looked for. */
+/** Number of samples used to estimate the median. */
 const SAMPLES = 9;
 
-/** No entry: behind the last one. */
+/** Stands for a missing entry, or for the end of a walk. */
 export const NO_ENTRY = -1;
 
 /** Entries with keys from `start` on. */
@@ -47,19 +47,19 @@ export class SortedEntries {
   readonly #order: EntryOrder;
   readonly #keyOf: (entry: number) => Buffer;
   #pieces: Piece[] = [];
-  /** All entries in the order they came; those from `placedCount` on are pending. */
+  /** All entries in insertion order; those from `placedCount` on are pending. */
   #added = new Int32Array(0);
   #addedCount = 0;
   #placedCount = 0;
 
-  /** @param keyOf the key of an entry, which may be kept */
+  /** @param keyOf returns an entry's key, in a buffer that may be retained */
   constructor(order: EntryOrder, keyOf: (entry: number) => Buffer) {
     this.#order = order;
     this.#keyOf = keyOf;
     this.clear();
   }
 
-  /** Takes an entry whose key is not here yet. */
+  /** Adds an entry whose key is not present yet. */
   add(entry: number): void {
     if (this.#addedCount === this.#added.length) {
       const added = new Int32Array(Math.max(ADDED_MIN, 2 * this.#added.length));
@@ -70,20 +70,20 @@ export class SortedEntries {
     this.#addedCount += 1;
   }
 
-  /** A walk over the entries in bounds. Valid until the next add. */
+  /** Returns an iterator over the entries within bounds. It is valid until the next `add`. */
   walk(bounds: ScanBounds): EntryWalk {
     this.#placePending();
     return new EntryWalk(this, this.#order, bounds);
   }
 
-  /** Forgets all entries and keeps the memory of those to come. */
+  /** Removes all entries, and keeps the memory for reuse. */
   clear(): void {
     this.#pieces = [{ start: FIRST_KEY, entries: [], isSorted: true }];
     this.#addedCount = 0;
     this.#placedCount = 0;
   }
 
-  /** The piece where a walk starts: the one that covers a key, or the last one. Sorted. */
+  /** Sorts and returns the piece where a walk from `key` starts; the last one if undefined. */
   pieceAt(key: Buffer | undefined, isReverse: boolean): Piece {
     if (key === undefined) return this.#sortedFrom(this.#pieces.length - 1, isReverse);
     let slot = this.#slotOf(key);
@@ -95,7 +95,7 @@ export class SortedEntries {
     return this.#sortedFrom(slot, isReverse);
   }
 
-  /** The piece behind another one on a walk, sorted; undefined if it is beyond the walk's end. */
+  /** Sorts and returns the next piece of a walk, or undefined if it is past the walk's end. */
   pieceBehind(piece: Piece, end: Buffer | undefined, isReverse: boolean): Piece | undefined {
     const slot = this.#pieces.indexOf(piece) + (isReverse ? -1 : 1);
     const next = this.#pieces[slot];
@@ -117,7 +117,7 @@ export class SortedEntries {
       this.#pieces.length > 2 &&
       pending.length * PLACED_RATIO > this.#addedCount
     ) {
-      // Finding the piece of each would cost more than to cut one large piece again.
+      // Finding each entry's piece would cost more than splitting one large piece again.
       const entries = Array.from(this.#added.subarray(0, this.#addedCount));
       this.#pieces = [{ start: FIRST_KEY, entries, isSorted: false }];
       return;
@@ -140,7 +140,7 @@ export class SortedEntries {
     );
   }
 
-  /** Sorts the part of a piece that a walk meets first. */
+  /** Sorts and returns the part of a piece that a walk reaches first. */
   #sortedFrom(first: number, isReverse: boolean): Piece {
     for (let slot = first; ; ) {
       const piece = this.#pieces[slot]!;
@@ -154,7 +154,7 @@ export class SortedEntries {
     }
   }
 
-  /** Sorts a piece, which becomes several. Returns the slot of the first, or the last. */
+  /** Sorts a piece and splits it up. Returns the first part's slot, or the last's if reverse. */
   #sort(slot: number, isReverse: boolean): number {
     const { start, entries } = this.#pieces[slot]!;
     const sorted = Array.from(sortEntries(entries, this.#order));
@@ -168,7 +168,7 @@ export class SortedEntries {
     return isReverse ? slot + pieces.length - 1 : slot;
   }
 
-  /** Cuts a piece in two at a key. Returns the slot of the one that starts there. */
+  /** Splits a piece in two at a key. Returns the slot of the upper part. */
   #cut(slot: number, key: Buffer): number {
     const { start, entries } = this.#pieces[slot]!;
     const below: number[] = [];
@@ -184,8 +184,8 @@ export class SortedEntries {
   }
 
   /**
-   * Joins the two pieces before a slot if neither is sorted, so that the steps of a removal do not
-   * leave a piece each. Returns the slot of the piece that was there.
+   * Merges the two pieces before `slot` if neither is sorted, so that a stepwise removal does not
+   * leave one piece per step. Returns the new slot of the piece that was at `slot`.
    */
   #joinBefore(slot: number): number {
     const left = this.#pieces[slot - 2];
@@ -196,7 +196,7 @@ export class SortedEntries {
     return slot - 1;
   }
 
-  /** A key with about as many entries below as above. Not the lowest, if there are others. */
+  /** Returns an approximate median key. It is never the lowest key, unless it is the only one. */
   #middleKey(entries: readonly number[]): Buffer {
     const samples: number[] = [];
     for (let sample = 0; sample < SAMPLES; sample += 1) {
@@ -206,7 +206,7 @@ export class SortedEntries {
     return this.#keyOf(samples[SAMPLES >> 1]!);
   }
 
-  /** The slot of the piece that covers a key. */
+  /** Returns the slot of the piece that covers a key. */
   #slotOf(key: Buffer): number {
     return pieceBefore(this.#pieces, (start) => start.compare(key));
   }
@@ -216,10 +216,10 @@ export class SortedEntries {
   }
 }
 
-/** Says where something lies from the place sought: negative before it. */
+/** Compares an item with the search target. Negative if the item comes first. */
 type Place<T> = (of: T) => number;
 
-/** The slot of the last piece that starts at or before a place. The first one always does. */
+/** Returns the slot of the last piece that starts at or before the target; at least 0. */
 function pieceBefore(pieces: readonly Piece[], place: Place<Buffer>): number {
   let low = 1;
   let high = pieces.length;
@@ -231,7 +231,7 @@ function pieceBefore(pieces: readonly Piece[], place: Place<Buffer>): number {
   return low - 1;
 }
 
-/** The slot of the first entry at or behind a place. */
+/** Returns the slot of the first entry at or after the target. */
 function entrySlot(entries: readonly number[], place: Place<number>): number {
   let low = 0;
   let high = entries.length;
@@ -243,14 +243,14 @@ function entrySlot(entries: readonly number[], place: Place<number>): number {
   return low;
 }
 
-/** Walks over entries in order, either way. */
+/** Iterates over entries in key order, in either direction. */
 export class EntryWalk {
-  /** Where it stands; NO_ENTRY behind the last. */
+  /** The current entry; NO_ENTRY once the walk has ended. */
   entry: number = NO_ENTRY;
   readonly #sorted: SortedEntries;
   readonly #order: EntryOrder;
   readonly #isReverse: boolean;
-  /** The far bound: exclusive upwards, inclusive downwards. */
+  /** The bound where the walk ends: exclusive if ascending, inclusive if descending. */
   readonly #end: Buffer | undefined;
   #piece: Piece;
   #slot: number;
@@ -276,7 +276,7 @@ export class EntryWalk {
     this.#settle();
   }
 
-  /** Goes over the edge of a piece, then shows the entry there unless it is out of bounds. */
+  /** Moves to the next piece if needed, and sets `entry`; NO_ENTRY if it is out of bounds. */
   #settle(): void {
     let entry = this.#piece.entries[this.#slot];
     while (entry === undefined) {
