@@ -1,6 +1,6 @@
 /**
- * A key found by a range, before its value is fetched: filters, sorting and the limit come first,
- * and most of them need no value.
+ * A candidate is a key that a range found, before its value is fetched. Filters, sorting and the
+ * limit are applied first, and most of them need no value.
  */
 
 import { type KeyValue, type StoreDamage, Table } from '../../../include/kvstore.ts';
@@ -32,13 +32,13 @@ export type Candidate = {
   readonly createRevision: number;
   readonly version: number;
   readonly lease: bigint;
-  /** What Keys holds of the key, where its newest revision is the one meant. */
+  /** The key's record in Keys; undefined if the candidate is an older revision of the key. */
   readonly keyRecord: Buffer | undefined;
   /** Undefined until it is fetched. */
   value: Buffer | undefined;
 };
 
-/** The key as of its newest revision. */
+/** Returns the candidate for a key's newest revision. */
 export function newestOf(key: Buffer, keyRecord: Buffer): Candidate {
   return {
     key,
@@ -52,10 +52,10 @@ export function newestOf(key: Buffer, keyRecord: Buffer): Candidate {
 }
 
 /**
- * The key as of a revision, not older than what is compacted.
- * @param chain the key's record, of Keys or of Tombstones
- * @param isDeleted whether it is of Tombstones
- * @returns undefined when the key did not exist then
+ * Returns the candidate for a key at `revision`, which must not be compacted.
+ * @param chain the key's record, from Keys or Tombstones
+ * @param isDeleted whether the record is from Tombstones
+ * @returns undefined if the key did not exist at that revision
  */
 export function asOf(
   state: StoreState,
@@ -73,9 +73,7 @@ export function asOf(
   return { key, modRevision, createRevision, version, lease, keyRecord: undefined, value };
 }
 
-/**
- * Walks a chain from its newest revision, which is too new, to the newest one not above `revision`.
- */
+/** Returns a chain's newest revision at or below `revision`. The head must be above it. */
 function findInChain(
   state: StoreState,
   chain: Buffer,
@@ -89,19 +87,19 @@ function findInChain(
     if (prev === 0) return undefined;
     if (prev <= revision) {
       const found = state.map.get(Table.Revisions, prevKey(record));
-      // A deletion that is compacted may be gone: then the key was not there.
+      // Compaction may have removed a deletion. In that case the key did not exist.
       return found === undefined ? undefined : { record: found, main: prev };
     }
     key = jumpMain(record) > revision ? jumpKey(record) : prevKey(record);
   }
 }
 
-/** A chain leads through revisions that are there. */
+/** Records that a chain points to a missing revision. Returns the corruption error to throw. */
 export function lostRevision({ map }: StoreState): StoreDamage {
   return map.noteDamage('a revision is gone that others lead to');
 }
 
-/** The value of a candidate; what is read so is kept for the next list. */
+/** Returns a candidate's value, and caches it for later range reads. */
 export function fetch(state: StoreState, candidate: Candidate): Buffer {
   if (candidate.value !== undefined) return candidate.value;
   const { keyRecord, modRevision } = candidate;
@@ -115,14 +113,14 @@ export function fetch(state: StoreState, candidate: Candidate): Buffer {
   return candidate.value;
 }
 
-/** What Revisions holds of the newest revision of a key. */
+/** Returns the Revisions record of a key's newest revision. */
 export function newestRevision(state: StoreState, keyRecord: Buffer): Buffer {
   const record = state.map.get(Table.Revisions, headKey(keyRecord));
   if (record === undefined) throw lostRevision(state);
   return record;
 }
 
-/** The answer's pair. */
+/** Builds the response's KeyValue from a candidate and its value. */
 export function toPair(candidate: Candidate, value: Buffer): KeyValue {
   const { key, createRevision, modRevision, version, lease } = candidate;
   return { key, value, createRevision, modRevision, version, lease };

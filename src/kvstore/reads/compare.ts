@@ -1,4 +1,4 @@
-/** Conditions of transactions (Compare in include/kvstore.ts), tried on the state as it is. */
+/** Evaluates transaction compares (Compare in include/kvstore.ts) against the current state. */
 
 import { type Compare, CompareResult, CompareTarget } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
@@ -11,7 +11,7 @@ import { liveRecord, scanLive } from './live-keys.ts';
 import { type Pace, type Steps, spendBytes } from './steps.ts';
 import { walkKeys } from './visit-keys.ts';
 
-/** Whether a condition holds: for its key, or for every key of its range. */
+/** Returns whether a compare holds for its key, or for every key in its range. */
 export function holds(state: StoreState, compare: Compare): boolean {
   if (isSingleKey(compare)) return holdsFor(state, compare, liveRecord(state, compare.key));
   let isEmpty = true;
@@ -45,7 +45,7 @@ export function* holdsInSteps(pace: Pace, compare: Compare): Steps<boolean> {
   return isEmpty ? holdsFor(state, compare, undefined) : doesHold;
 }
 
-/** @param record what Keys has of the key; undefined when it is absent */
+/** @param record the key's record in Keys; undefined if the key is absent */
 function holdsFor(state: StoreState, compare: Compare, record: Buffer | undefined): boolean {
   switch (compare.target) {
     case CompareTarget.Version:
@@ -65,7 +65,7 @@ function holdsFor(state: StoreState, compare: Compare, record: Buffer | undefine
   }
 }
 
-/** Whether what was found stands to the operand as it should; `found` is its order before it. */
+/** Applies the compare's operator. `found` is the sign of the stored value minus the operand. */
 function fits({ result }: Compare, found: number): boolean {
   switch (result) {
     case CompareResult.Equal:

@@ -1,16 +1,16 @@
 /**
- * How many keys a range has, at any revision.
+ * Counts the keys in a range, at any revision.
  *
- * The newest count comes from LMDB without a look at the keys, 30 to 50 ns each, and that of
- * everything is known. So a range is counted as it is, part by part, maybe at another revision
- * each; then what changed since the revision asked for is put right. A page of a list at an old
- * revision thus visits what it answers and what changed, not every key there is.
+ * LMDB counts current keys without returning them, at 30 to 50 ns per key, and the total number of
+ * keys is known. So a range is counted in its current state, part by part, possibly at a different
+ * revision per part. The count is then corrected for the changes since the requested revision. A
+ * list page at an old revision thus visits only the keys that it returns and the keys that changed.
  *
  *   parts      [a, f) as of 7    [f, p) as of 7    [p, z) as of 9
- *   changes    revisions 5 to 9 of a count as of 4: each key once, in the part it lies in
+ *   changes    revisions 5 to 9 for a count as of 4: each key once, against its own part
  *
- * Where too much changed, or a deletion under way is newer than the revision, keys are visited.
- * A later page of a list counts only the keys since the page before (recent-counts.ts).
+ * If too much has changed, or a deletion in progress is newer than the revision, every key is
+ * visited. A later page counts only the keys since the previous page (recent-counts.ts).
  */
 
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';
@@ -23,22 +23,22 @@ import { countLive } from './live-keys.ts';
 import { type Pace, type Steps, spendBytes, takeTurns } from './steps.ts';
 import { walkKeys } from './visit-keys.ts';
 
-/** Counting so many keys takes as long as visiting one. */
+/** Counting this many keys takes as long as visiting one. */
 const COUNTS_PER_VISIT = 32;
 
 /** Looking a changed key up costs about as much as visiting this many. */
 const VISITS_PER_CHANGE = 20;
 
-/** So few revisions are always worth looking through. */
+/** Up to this many revisions are always worth scanning for changes. */
 const CHANGES_MIN = 16;
 
-/** Bytes of revisions to look through at most: their values come along. */
+/** Most bytes of revisions to scan for changes. The records include their values. */
 const CHANGES_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Keys between two pages that are visited at most: the others may have gone to other members. */
+/** Most keys to visit between two pages. Other members may have served the pages in between. */
 const PASSED_KEYS_MAX = 50_000;
 
-/** A part of a range, counted at a moment. */
+/** A part of a range, and the revision at which it was counted. */
 type Part = {
   readonly from: Buffer;
   readonly to: Buffer | undefined;
@@ -47,7 +47,7 @@ type Part = {
 
 /**
  * Counts the keys of ranges as of a revision.
- * @param ranges upwards, in order, without a key in common
+ * @param ranges ascending, sorted and disjoint
  * @returns undefined when the revision was compacted meanwhile
  */
 export function* countKeys(
@@ -57,7 +57,7 @@ export function* countKeys(
 ): Steps<number | undefined> {
   const { counts, revision: newest } = pace.state();
   const [range] = ranges;
-  // The newest revision may be that of a transaction which goes on.
+  // Do not cache the newest revision: it may belong to a transaction that is still running.
   if (range === undefined || ranges.length > 1 || isEmptyRange(range) || revision >= newest) {
     return yield* countAnew(pace, ranges, revision);
   }
@@ -67,7 +67,7 @@ export function* countKeys(
   return count;
 }
 
-/** Counts by what an earlier page was told; undefined when there was none, or none near. */
+/** Derives the count from an earlier page's. Returns undefined if no nearby page is cached. */
 function* countRest(pace: Pace, range: ScanBounds, revision: number): Steps<number | undefined> {
   const before = pace.state().counts.find(range, revision);
   if (before === undefined) return undefined;
@@ -88,7 +88,7 @@ function* countAnew(
   return count ?? (yield* countVisiting(pace, ranges, revision, Number.POSITIVE_INFINITY));
 }
 
-/** Counts key by key; undefined when they are more than `countMax`, or were compacted. */
+/** Counts key by key. Returns undefined above `countMax`, or if the revision was compacted. */
 function* countVisiting(
   pace: Pace,
   ranges: readonly ScanBounds[],
@@ -105,7 +105,7 @@ function* countVisiting(
     : undefined;
 }
 
-/** Counts without visiting keys; undefined when that is no use. */
+/** Counts without visiting keys. Returns undefined if the caller must visit them instead. */
 function* countParts(
   pace: Pace,
   ranges: readonly ScanBounds[],
@@ -136,13 +136,13 @@ function* countParts(
 function hasChangedMuch(state: StoreState, revision: number): boolean {
   const changesMax = Math.max(CHANGES_MIN, state.keyCount / VISITS_PER_CHANGE);
   if (state.revision - revision > changesMax || revision < state.compactRevision) return true;
-  // What it has removed and what not, nothing tells but the keys.
+  // Only the keys themselves show how far a deletion in progress has come.
   return state.deletions.some(({ main }) => main > revision);
 }
 
 /**
- * By how much the parts had more keys as of a revision than when they were counted.
- * @returns undefined when there is too much to look through
+ * Returns the parts' key count at `revision` minus their count when they were counted.
+ * @returns undefined if there are too many changes to scan, or the revision was compacted
  */
 function* countChanges(
   pace: Pace,
@@ -171,15 +171,15 @@ function* countChanges(
   return change;
 }
 
-/** Keys that were changed, each with the part that it lies in. */
+/** Changed keys, each with the part that contains it. */
 type Changes = {
   readonly keys: readonly (readonly [Buffer, Part])[];
   readonly sizeBytes: number;
-  /** The first revision not looked at; undefined when all were. */
+  /** The first revision not scanned; undefined if all were. */
   readonly rest: Buffer | undefined;
 };
 
-/** Reads what some revisions changed of the parts. Most are of other keys, and cost little. */
+/** Reads a batch of revisions and returns the changed keys within the parts. Others are cheap. */
 function readChanges(pace: Pace, from: Buffer, to: Buffer, parts: readonly Part[]): Changes {
   const keys: (readonly [Buffer, Part])[] = [];
   let sizeBytes = 0;
@@ -200,7 +200,7 @@ function readChanges(pace: Pace, from: Buffer, to: Buffer, parts: readonly Part[
   return { keys, sizeBytes, rest };
 }
 
-/** The part that a key lies in, found by halving; undefined when it is in none. */
+/** Returns the part that contains a key, by binary search, or undefined. */
 function partOf(key: Buffer, parts: readonly Part[]): Part | undefined {
   let low = 0;
   let high = parts.length;
@@ -213,7 +213,7 @@ function partOf(key: Buffer, parts: readonly Part[]): Part | undefined {
   return part?.to === undefined || key.compare(part.to) < 0 ? part : undefined;
 }
 
-/** How many of one key there were as of a revision. */
+/** Returns 1 if the key existed at the revision, else 0. */
 function exists(state: StoreState, key: Buffer, revision: number): 0 | 1 {
   const live = state.map.get(Table.Keys, key);
   const chain = live ?? state.map.get(Table.Tombstones, key);

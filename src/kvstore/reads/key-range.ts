@@ -1,19 +1,19 @@
 /**
- * How a request names keys: one key, a range, or everything from a key on (compare etcd's
- * range_end).
+ * Interprets a request's `key` and `rangeEnd` like etcd's range_end: a single key, a range, or all
+ * keys from `key` on.
  */
 
 import { OpKind, type ScanBounds, type TxnOp, type TxnRequest } from '../../../include/kvstore.ts';
 
-/** The part of a request that names keys. */
+/** The fields of a request that select keys. */
 export type KeyRange = { readonly key: Buffer; readonly rangeEnd: Buffer };
 
-/** Whether it names the single key `key`. */
+/** Returns whether a range selects only the key `key`. */
 export function isSingleKey(range: KeyRange): boolean {
   return range.rangeEnd.length === 0;
 }
 
-/** Whether any compare or operation of a transaction, in either branch, names a range of keys. */
+/** Returns whether any compare or operation of a transaction, in either branch, has a range. */
 export function hasKeyRange({ compares, success, failure }: TxnRequest): boolean {
   return !compares.every(isSingleKey) || success.some(namesRange) || failure.some(namesRange);
 }
@@ -23,25 +23,25 @@ function namesRange(op: TxnOp): boolean {
   return op.kind !== OpKind.Put && !isSingleKey(op.request);
 }
 
-/** The bounds of a range that is not a single key, upwards. */
+/** Returns ascending scan bounds for a range that is not a single key. */
 export function boundsOf({ key, rangeEnd }: KeyRange): ScanBounds {
   return { from: key, to: isZeroByte(rangeEnd) ? undefined : rangeEnd, reverse: false };
 }
 
-/** The bounds of whatever a request names, be it a single key, upwards. */
+/** Returns ascending scan bounds for a range or a single key. */
 export function boundsOfSpan(range: KeyRange): ScanBounds {
   if (!isSingleKey(range)) return boundsOf(range);
   return { from: range.key, to: Buffer.concat([range.key, Buffer.of(0)]), reverse: false };
 }
 
-/** Whether two ranges may have a key in common. */
+/** Returns whether two ranges may have a key in common. */
 export function overlaps(a: Omit<ScanBounds, 'reverse'>, b: Omit<ScanBounds, 'reverse'>): boolean {
   const isBefore = a.to !== undefined && a.to.compare(b.from) <= 0;
   const isBehind = b.to !== undefined && a.from.compare(b.to) >= 0;
   return !isBefore && !isBehind;
 }
 
-/** Whether bounds hold every key there can be. */
+/** Returns whether bounds cover every possible key. */
 export function coversAll({ from, to }: ScanBounds): boolean {
   return to === undefined && isZeroByte(from);
 }

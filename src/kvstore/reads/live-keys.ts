@@ -1,9 +1,9 @@
 /**
- * The keys there are as of a revision, where a deletion under way has not removed all of its own.
+ * Reads live keys, hiding those that a deletion in progress has not physically removed yet.
  *
- * Invariant: while a deletion is under way nothing writes a key that it still has to remove, and,
- * if it is of a range, nothing writes in that range. So as of its revision and later, there is no
- * key in its range; or none on its lease.
+ * Invariant: while a deletion is in progress, nothing writes a key that it still has to remove, and
+ * nothing writes anywhere in the range of a range deletion. So from the deletion's revision on, its
+ * range (or its lease) has no keys.
  */
 
 import {
@@ -22,24 +22,24 @@ import { PAIR_BYTES } from './pair-list.ts';
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 
-/** The record of a key as of now; undefined when there is no such key. */
+/** Returns a key's current record, or undefined if the key does not exist. */
 export function liveRecord(state: StoreState, key: Buffer): Buffer | undefined {
   const record = state.map.get(Table.Keys, key);
   return record === undefined || isGone(state, key, record, state.revision) ? undefined : record;
 }
 
-/** Whether a deletion under way removes a key that Keys still has. */
+/** Returns whether a deletion in progress covers a key that is still in Keys. */
 export function removes(deletion: Deletion, key: Buffer, record: Buffer): boolean {
   const { lease } = deletion;
   return lease === 0n ? isWithin(deletion, key) : leaseOf(record) === lease;
 }
 
-/** Whether a key lies within the bounds of a deletion. */
+/** Returns whether a key is within the bounds of a deletion. */
 export function isWithin({ from, to }: Pick<Deletion, 'from' | 'to'>, key: Buffer): boolean {
   return key.compare(from) >= 0 && (to === undefined || key.compare(to) < 0);
 }
 
-/** Visits the keys there are now. */
+/** Visits the live keys within bounds. */
 export function scanLive(state: StoreState, bounds: ScanBounds, visit: VisitPair): void {
   const { revision } = state;
   let isOver = false;
@@ -52,7 +52,7 @@ export function scanLive(state: StoreState, bounds: ScanBounds, visit: VisitPair
   }
 }
 
-/** Counts keys there are now, as ByteMap.countSome does. */
+/** Counts live keys, like ByteMap.countSome. */
 export function countLive(state: StoreState, bounds: ScanBounds, countMax: number): PartCount {
   const { map, deletions, revision } = state;
   if (deletions.length === 0) {
@@ -88,7 +88,7 @@ export function leaseKeys(state: StoreState, id: bigint, bytesMax: number = NO_L
   return keys;
 }
 
-/** Whether a key that Keys still has did not exist any more as of a revision. */
+/** Returns whether a key that is still in Keys was logically deleted at or before `revision`. */
 export function isGone(state: StoreState, key: Buffer, record: Buffer, revision: number): boolean {
   for (const deletion of state.deletions) {
     if (deletion.main <= revision && removes(deletion, key, record)) return true;
@@ -97,8 +97,8 @@ export function isGone(state: StoreState, key: Buffer, record: Buffer, revision:
 }
 
 /**
- * Bounds without the ranges that are deleted as of a revision, in the order of the scan. Within the
- * parts there may be keys of leases that are gone.
+ * Returns the parts of `bounds`, in scan order, that no range deletion in progress hides at
+ * `revision`. The parts may still contain keys of ended leases.
  */
 export function visibleParts(
   state: StoreState,
@@ -121,7 +121,7 @@ export function visibleParts(
   return bounds.reverse ? visible.reverse() : visible;
 }
 
-/** The last revision from one on that, with all in between, is whole: all of it is written. */
+/** Returns the last revision such that all revisions from `from` to it are fully written. */
 export function lastWhole({ deletions, revision }: StoreState, from: number): number {
   const pending = deletions.find(({ main }) => main >= from);
   return pending === undefined ? revision : pending.main - 1;

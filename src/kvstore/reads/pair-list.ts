@@ -1,4 +1,4 @@
-/** The pairs of a range's answer, as they are found in the order of the answer. */
+/** Collects the pairs of a range response, in response order. */
 
 import type { KeyValue, RangeRequest } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
@@ -6,10 +6,10 @@ import { NO_VALUE } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { type Candidate, fetch, toPair } from './candidate.ts';
 
-/** Bytes an answer takes a pair besides key and value. */
+/** Bytes charged per pair in a response, in addition to its key and value. */
 export const PAIR_BYTES = 64;
 
-/** Whether a request restricts its answer beyond the range. */
+/** Returns whether a request has a mod revision or create revision filter. */
 export function hasFilter(request: RangeRequest): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   return (
@@ -20,7 +20,7 @@ export function hasFilter(request: RangeRequest): boolean {
   );
 }
 
-/** Whether a key passes the request's filters. */
+/** Returns whether a key passes the request's filters. */
 export function passes(request: RangeRequest, { modRevision, createRevision }: Candidate): boolean {
   if (request.minModRevision !== 0 && modRevision < request.minModRevision) return false;
   if (request.maxModRevision !== 0 && modRevision > request.maxModRevision) return false;
@@ -28,25 +28,25 @@ export function passes(request: RangeRequest, { modRevision, createRevision }: C
   return request.maxCreateRevision === 0 || createRevision <= request.maxCreateRevision;
 }
 
-/** Gathers pairs up to the request's limit and page. */
+/** Collects pairs up to the request's limit and page size. */
 export class PairList {
   readonly kvs: KeyValue[] = [];
-  /** There is a pair beyond the limit or the page. */
+  /** Whether there is a pair beyond the limit or the page size. */
   hasMore = false;
-  /** Why there is no answer; 0 while there may be one. */
+  /** The error that fails the request; 0 if there is none so far. */
   refusal: ErrorCode | 0 = 0;
   /** Bytes of keys and values. */
   pairBytes = 0;
   readonly #request: RangeRequest;
   readonly #bytesMax: number;
 
-  /** @param bytesMax most bytes to gather; beyond, it is refused with ReplyTooLarge */
+  /** @param bytesMax most bytes to collect; a larger response fails with ReplyTooLarge */
   constructor(request: RangeRequest, bytesMax: number) {
     this.#request = request;
     this.#bytesMax = bytesMax;
   }
 
-  /** Takes the next candidate that passed; returns whether more are wanted. */
+  /** Adds the next candidate that passed the filters. Returns whether more are wanted. */
   add(state: StoreState, candidate: Candidate): boolean {
     const { limit, pageBytes, keysOnly } = this.#request;
     const { kvs } = this;

@@ -1,10 +1,10 @@
 /**
- * Reads, with etcd's semantics (RangeRequest), a turn of the event loop after the other where there
- * is much to read (steps.ts).
+ * Range reads with etcd's semantics (RangeRequest). A large read spans several event-loop
+ * iterations (steps.ts).
  *
- * As in etcd the limit applies after filters and sorting, with one exception kept for the sake of
- * equal answers: a sort target without an order sorts, but only what the limit, applied in key
- * order, let through.
+ * As in etcd, the limit applies after filtering and sorting. One etcd exception is kept so that
+ * responses match: with a sort target but no sort order, the limit is applied in key order first,
+ * and only those keys are sorted.
  */
 
 import {
@@ -35,8 +35,8 @@ import { walkKeys } from './visit-keys.ts';
 const SELECT_PAIRS_MAX = 2_000;
 
 /**
- * Answers a range that passed checkRequest, in one turn.
- * @param bytesMax most bytes to gather for the answer; beyond, it is refused with ReplyTooLarge
+ * Serves a range that passed checkRequest, synchronously.
+ * @param bytesMax most bytes to collect; a larger response fails with ReplyTooLarge
  */
 export function range(
   state: StoreState,
@@ -49,9 +49,9 @@ export function range(
 }
 
 /**
- * Answers a range that passed checkRequest.
- * @param current the newest revision when it was asked: what is read if no other is
- * @param parts of the range, in order: as if there were no keys but theirs; all if undefined
+ * Serves a range that passed checkRequest, in steps.
+ * @param current the store's revision when the request arrived; the default revision to read
+ * @param parts restricts the read to these sorted subranges; undefined for the whole range
  * @param sortBytesMax most bytes of keys and values that a sort may consider
  */
 export function* readRange(
@@ -86,7 +86,7 @@ function checkRevision(state: StoreState, revision: number, current: number): Er
   return revision < state.compactRevision ? ErrorCode.Compacted : 0;
 }
 
-/** Answers a range of a single key. */
+/** Serves a range request for a single key. */
 function readKey(
   state: StoreState,
   request: RangeRequest,
@@ -100,7 +100,7 @@ function readKey(
   const pairs = new PairList(request, bytesMax);
   const isWanted = candidate !== undefined && !request.countOnly && passes(request, candidate);
   if (isWanted) {
-    // Not by what lists have read: single keys would take their room.
+    // Bypass the value cache: single-key reads would evict the values of lists.
     if (candidate.keyRecord !== undefined && !request.keysOnly) {
       candidate.value = storedValue(newestRevision(state, candidate.keyRecord));
     }
@@ -122,8 +122,8 @@ function findKey(state: StoreState, key: Buffer, revision: number): Candidate | 
 }
 
 /**
- * Gathers pairs in the order of their keys.
- * @returns how many keys the range has; undefined when not all were visited
+ * Collects pairs in key order.
+ * @returns the number of keys in the range; undefined if not all were visited
  */
 function* readInOrder(
   pace: Pace,
@@ -145,8 +145,8 @@ function* readInOrder(
 }
 
 /**
- * Gathers pairs in another order: all that pass are found first, in the order of their keys.
- * @returns as readInOrder
+ * Collects pairs in another order: finds all matching keys in key order, then sorts them.
+ * @returns the number of keys in the range; undefined if not all were visited
  */
 function* readSorted(
   pace: Pace,
@@ -172,7 +172,7 @@ function* readSorted(
     visited += 1;
     if (!passes(request, candidate)) return true;
     candidates.push(candidate);
-    // A value may be a view of its record, and keeps all of that.
+    // A value may be a view of its record, and then retains the whole record.
     const value = needsValues ? fetch(pace.state(), candidate) : undefined;
     const recordBytes = value === undefined ? 0 : revisionBytes(candidate.key, value);
     spendBytes(pace, recordBytes);

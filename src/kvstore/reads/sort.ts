@@ -1,4 +1,4 @@
-/** Orders what a range found. Ties stay in key order, so that all members answer the same. */
+/** Sorts the results of a range. Ties stay in key order, so all members return the same. */
 
 import { SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
@@ -7,13 +7,13 @@ import { type Pace, type Steps, takeTurns } from './steps.ts';
 
 type Compare = (a: Candidate, b: Candidate) => number;
 
-/** How many are sorted at once, and merged between two looks at the clock. */
+/** Number of candidates that are sorted or merged between two checks of the step budget. */
 const RUN_LENGTH = 512;
 
-/** Sorting or merging so many takes as long as visiting one key. */
+/** Sorting or merging this many candidates takes as long as visiting one key. */
 const SORTS_PER_VISIT = 4;
 
-/** Sorts candidates, whose values were fetched if that is what they are sorted by. */
+/** Sorts candidates in steps. To sort by value, the caller must fetch the values first. */
 export function* sortCandidates(
   pace: Pace,
   candidates: readonly Candidate[],

@@ -1,34 +1,34 @@
 /**
- * Reads that take several turns of the event loop.
+ * Runs reads that span several event-loop iterations.
  *
- * Such a read is a generator that yields wherever it has done enough for a turn. Before it goes on,
- * anything may have been applied, compacted, or replaced by a snapshot: so it reads as of one
- * revision throughout, and whatever it reads the state for comes from `pace.state()` anew.
+ * Such a read is a generator that yields when it has spent its budget for one iteration. Before it
+ * resumes, the store may apply entries, compact, or install a snapshot. The read must therefore use
+ * one revision throughout, and call `pace.state()` again after each yield.
  */
 
 import { OLD_KEY_BYTES_MAX } from '../../../include/kvstore.ts';
 import type { StoreState } from '../state/store-state.ts';
 
-/** Bytes of values that cost as much as visiting a key. */
+/** Reading this many bytes of values costs as much as visiting one key. */
 const VISIT_BYTES = 2_048;
 
-/** Bytes of a long key that do: it lies in pieces. */
+/** This many bytes of a long key cost as much as one visit, because it is stored in pieces. */
 const LONG_VISIT_BYTES = 256;
 
-/** A read under way, and what it comes to. */
+/** A read in progress that ends with a result of type T. */
 export type Steps<T> = Generator<undefined, T, undefined>;
 
-/** How a read goes on. */
+/** The state accessor and the work budget of a stepwise read. */
 export type Pace = {
-  /** The store's state as of now. */
+  /** Returns the store's current state. */
   readonly state: () => StoreState;
-  /** Visits of keys left in this turn. */
+  /** Key visits left in this event-loop iteration. */
   visitsLeft: number;
 };
 
 /**
- * Begins a read that takes turns.
- * @returns what it comes to if that is known in this turn
+ * Starts a stepwise read.
+ * @returns the result if the first step finishes the read, else an object to continue it
  */
 export function beginSteps<T>(
   state: () => StoreState,
@@ -45,7 +45,7 @@ export function beginSteps<T>(
   };
 }
 
-/** Does all of a read in one turn. */
+/** Runs a stepwise read to completion, synchronously. */
 export function runAll<T>(state: StoreState, read: (pace: Pace) => Steps<T>): T {
   const steps = read({ state: () => state, visitsLeft: Number.POSITIVE_INFINITY });
   for (;;) {
@@ -54,7 +54,7 @@ export function runAll<T>(state: StoreState, read: (pace: Pace) => Steps<T>): T 
   }
 }
 
-/** Ends the turn if it has done enough. */
+/** Yields if the budget is spent, and then renews it. */
 export function* takeTurns(pace: Pace): Steps<void> {
   if (pace.visitsLeft > 0) return;
   yield;
@@ -62,14 +62,14 @@ export function* takeTurns(pace: Pace): Steps<void> {
 }
 
 /**
- * How many visits one of a key counts as, and how many deletions: those of long keys cost more.
- * Members must agree, also with such as know only short keys.
+ * Returns the cost of visiting or deleting a key, in visits. Long keys cost more. All members must
+ * agree on it, including older ones that support only short keys.
  */
 export function visitsOf({ length }: Buffer): number {
   return length <= OLD_KEY_BYTES_MAX ? 1 : Math.ceil(length / LONG_VISIT_BYTES);
 }
 
-/** Counts bytes that were read. */
+/** Charges bytes that were read to the budget. */
 export function spendBytes(pace: Pace, sizeBytes: number): void {
   pace.visitsLeft -= sizeBytes / VISIT_BYTES;
 }

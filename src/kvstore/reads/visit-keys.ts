@@ -1,9 +1,9 @@
 /**
- * Visits the keys that there were as of a revision, in order and a slice at a time.
+ * Visits the keys that existed at a revision, in order, one slice per step.
  *
- * The newest state is in Keys alone. An older one is in Keys and Tombstones together, each key's
- * chain walked back where its newest revision is too new. A key may go from one table to the other
- * between two slices, so each covers the same keys of both.
+ * The newest state needs only Keys. An older state needs both Keys and Tombstones, and follows a
+ * key's chain back if its newest revision is too new. A key may move between the two tables between
+ * slices, so each slice covers the same key range in both.
  */
 
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';
@@ -11,11 +11,11 @@ import { asOf, type Candidate } from './candidate.ts';
 import { isGone, visibleParts } from './live-keys.ts';
 import { type Pace, type Steps, takeTurns, visitsOf } from './steps.ts';
 
-/** Keys of either table that are looked at before the two are merged: few first, then more. */
+/** Keys read from each table before the two are merged. Batches start small and grow. */
 const MERGED_VISITS_MIN = 16;
 const MERGED_VISITS_MAX = 256;
 
-/** Walking back a key's chain costs as much as visiting so many. */
+/** Following a key's chain back costs as much as visiting this many keys. */
 const CHAIN_VISITS = 3;
 
 const ZERO_BYTE = Buffer.alloc(1);
@@ -23,20 +23,20 @@ const ZERO_BYTE = Buffer.alloc(1);
 /** No more keys are wanted. */
 const ENOUGH = 'enough';
 
-/** Takes a key; returns false when no more are wanted. */
+/** Receives a key. Returns false to stop. */
 export type TakeCandidate = (candidate: Candidate) => boolean;
 
-/** A piece of one table. */
+/** A batch of keys from one table. */
 type Piece = {
   readonly candidates: Candidate[];
-  /** The last key looked at, where it was cut. */
+  /** The last key examined, if the batch stopped at its limit. */
   readonly cut: Buffer | undefined;
 };
 
 /**
- * Visits the keys of ranges until `take` wants no more.
- * @param ranges in the order of the visit, without a key in common
- * @returns whether the revision is not compacted
+ * Visits the keys of ranges until `take` returns false.
+ * @param ranges disjoint, in visiting order
+ * @returns false if the revision is compacted
  */
 export function* walkKeys(
   pace: Pace,
@@ -58,8 +58,8 @@ export function* walkKeys(
 }
 
 /**
- * Visits some keys of bounds, as many as the turn has left.
- * @returns what is left of the bounds; undefined when nothing is, ENOUGH when no more is wanted
+ * Visits keys within bounds until the step's budget is spent.
+ * @returns the remaining bounds; undefined if none remain, or ENOUGH if `take` returned false
  */
 function visitKeys(
   pace: Pace,
@@ -81,19 +81,19 @@ function visitKeys(
     : visitMerged(pace, part, revision, takeIfWanted);
   if (!isWanted) return ENOUGH;
   if (cut !== undefined) return behind(bounds, cut);
-  // What lies between this part and the next one is hidden.
+  // A deletion in progress hides the keys between this part and the next.
   if (bounds.reverse) return part.from === bounds.from ? undefined : { ...bounds, to: part.from };
   return part.to === undefined || part.to === bounds.to ? undefined : { ...bounds, from: part.to };
 }
 
-/** Bounds without what comes up to a key. */
+/** Returns the part of `bounds` after `key`, in scan order. */
 function behind(bounds: ScanBounds, key: Buffer): ScanBounds {
   return bounds.reverse
     ? { ...bounds, to: key }
     : { ...bounds, from: Buffer.concat([key, ZERO_BYTE]) };
 }
 
-/** Visits Keys. Returns the last key looked at, if there may be more. */
+/** Visits Keys. Returns the last key examined if there may be more. */
 function visitLive(
   pace: Pace,
   bounds: ScanBounds,
@@ -121,7 +121,7 @@ function visitLive(
   return cut;
 }
 
-/** Visits Keys and Tombstones. Returns the last key looked at, if there may be more. */
+/** Visits Keys and Tombstones. Returns the last key examined if there may be more. */
 function visitMerged(
   pace: Pace,
   bounds: ScanBounds,
@@ -136,7 +136,7 @@ function visitMerged(
     const deleted = readPiece(pace, Table.Tombstones, same, revision, visitsMax);
     const cut = deleted.cut ?? live.cut;
     for (const candidate of mergeByKey(live.candidates, deleted.candidates, bounds.reverse)) {
-      // Tombstones may have been cut before Keys: what lies between is looked at again.
+      // The Tombstones batch may end before the Keys batch. The keys in between are read again.
       if (cut !== undefined && isBehind(candidate.key, cut, bounds)) break;
       if (!take(candidate)) return cut;
     }
@@ -145,7 +145,7 @@ function visitMerged(
   }
 }
 
-/** Looks at the first keys of a table: about as many as `visitsMax`, few where they are long. */
+/** Reads about `visitsMax` keys of a table from the start of bounds; fewer if they are long. */
 function readPiece(
   pace: Pace,
   table: typeof Table.Keys | typeof Table.Tombstones,
@@ -180,7 +180,7 @@ function readPiece(
   return { candidates, cut };
 }
 
-/** Bounds of the keys up to one, itself included. */
+/** Returns the part of `bounds` up to and including `key`, in scan order. */
 function upTo(bounds: ScanBounds, key: Buffer): ScanBounds {
   return bounds.reverse
     ? { ...bounds, from: key }
