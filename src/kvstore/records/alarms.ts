@@ -1,7 +1,7 @@
 /**
- * The alarms of a store as they are kept: one record of Meta, there while any is raised.
+ * Stores the active alarms in one Meta record, which exists only while an alarm is active.
  *
- *   node u32 | kind u8     each, by node, then by kind
+ *   node u32 | kind u8     per alarm, sorted by node, then by kind
  */
 
 import { type Alarm, type AlarmKind, type ByteMap, Table } from '../../../include/kvstore.ts';
@@ -12,18 +12,18 @@ const ALARM_BYTES = 5;
 /**
  * Reads the alarms of a map that was just opened.
  *
- * @returns undefined when the record is something else
+ * @returns undefined if the record is malformed
  */
 export function loadAlarms(map: ByteMap): readonly Alarm[] | undefined {
   return decodeAlarms(map.get(Table.Meta, ALARMS_KEY) ?? Buffer.alloc(0));
 }
 
-/** Whether a key of Meta is that of the alarms. */
+/** Returns whether a Meta key is the key of the alarms record. */
 export function isAlarmsKey(key: Buffer): boolean {
   return key.equals(ALARMS_KEY);
 }
 
-/** Reads the record; undefined when it is something else. */
+/** Decodes the alarms record. Returns undefined if it is malformed. */
 export function decodeAlarms(record: Buffer): readonly Alarm[] | undefined {
   if (record.length % ALARM_BYTES !== 0) return undefined;
   const alarms: Alarm[] = [];
@@ -41,7 +41,7 @@ export function saveAlarms(map: ByteMap, alarms: readonly Alarm[]): void {
   else map.put(Table.Meta, key, encodeAlarms(alarms));
 }
 
-/** The record of alarms; empty when none is raised. */
+/** Encodes the alarms record, which is empty if no alarm is active. */
 export function encodeAlarms(alarms: readonly Alarm[]): Buffer {
   const record = Buffer.alloc(alarms.length * ALARM_BYTES);
   for (const [slot, { nodeId, kind }] of alarms.entries()) {

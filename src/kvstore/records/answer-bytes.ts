@@ -1,39 +1,39 @@
 /**
- * The fields of an answer that a session remembers (answer.ts), written into room of a fixed size
- * and read back. What is read was written here: it is trusted.
+ * Serializes the fields of a session's cached response (answer.ts) into a fixed-size buffer, and
+ * reads them back. The reader trusts its input, because the writer produced it.
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
 import { readCounter, readLease, writeCounter, writeLease } from './key.ts';
 
-/** Bytes of a pair besides key and value. */
+/** Bytes of an encoded pair, excluding key and value. */
 const PAIR_FIXED_BYTES = 40;
 
-/** Writes fields one behind the other. What has no room is left out, and `isFull` says so. */
+/** Appends fields to a buffer. Once a field does not fit, sets `isFull` and drops the rest. */
 export class AnswerWriter {
   readonly #bytes: Buffer;
   readonly #view: DataView;
   #used = 0;
   #isFull = false;
 
-  /** @param sizeBytes how much it takes */
+  /** @param sizeBytes the buffer's capacity */
   constructor(sizeBytes: number) {
     this.#bytes = Buffer.allocUnsafeSlow(sizeBytes);
     this.#view = new DataView(this.#bytes.buffer, this.#bytes.byteOffset, sizeBytes);
   }
 
-  /** Whether something had no room. */
+  /** Whether a field did not fit. */
   get isFull(): boolean {
     return this.#isFull;
   }
 
-  /** Starts anew. */
+  /** Empties the buffer. */
   clear(): void {
     this.#used = 0;
     this.#isFull = false;
   }
 
-  /** A copy of what was written. */
+  /** Returns a copy of the bytes written. */
   copy(): Buffer {
     const copy = Buffer.allocUnsafe(this.#used);
     this.#bytes.copy(copy, 0, 0, this.#used);
@@ -60,7 +60,7 @@ export class AnswerWriter {
     if (offset >= 0) writeLease(this.#view, offset, value);
   }
 
-  /** Bytes behind their length. */
+  /** Writes length-prefixed bytes. */
   sized(source: Buffer): void {
     const offset = this.#reserve(4 + source.length);
     if (offset < 0) return;
@@ -86,7 +86,7 @@ export class AnswerWriter {
     for (const kv of kvs) this.pair(kv);
   }
 
-  /** Where a field goes; -1 when there is no room for it, or was none for one before it. */
+  /** Returns the offset for a field, or -1 if it or an earlier field did not fit. */
   #reserve(sizeBytes: number): number {
     const offset = this.#used;
     this.#isFull ||= offset + sizeBytes > this.#bytes.length;
@@ -96,12 +96,12 @@ export class AnswerWriter {
   }
 }
 
-/** Reads fields one behind the other. */
+/** Reads fields sequentially. */
 export class AnswerReader {
   readonly #bytes: Buffer;
   #offset = 0;
 
-  /** @param bytes borrowed, keys and values read are views of it: it must not change */
+  /** @param bytes must not change, because the returned keys and values are views of it */
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
   }

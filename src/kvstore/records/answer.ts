@@ -1,15 +1,15 @@
 /**
- * Answers of writes as sessions remember them, in memory and on disk:
+ * Encodes the write responses that sessions cache, in memory and on disk:
  *
- *   0 | error code u32                                          refusal
- *   1 | revision u64                                            compaction, end of a lease
+ *   0 | error code u32                                          error
+ *   1 | revision u64                                            compaction, lease revocation
  *   2 | revision u64 | 0, or 1 and a pair                       put
  *   3 | revision u64 | deleted u64 | pairs                      deletion
- *   4 | revision u64 | lease i64 | seconds u64                  grant
- *   5 | revision u64 | succeeded u8 | count u32 | answers       transaction
- *   6 | revision u64 | more u8 | count u64 | pairs              range of a transaction
- *   7 | revision u64 | 12 bytes for what it comes to            deletion under way
- *   8 | revision, index, log index u64 | refusal u32, or 0      write of v2
+ *   4 | revision u64 | lease i64 | seconds u64                  lease grant
+ *   5 | revision u64 | succeeded u8 | count u32 | responses     transaction
+ *   6 | revision u64 | more u8 | count u64 | pairs              range in a transaction
+ *   7 | revision u64 | 12 bytes reserved for the result         deletion in progress
+ *   8 | revision, index, log index u64 | error u32, or 0        v2 write
  *     | bytes u32, cause | count u32, each: bytes u32, event
  *
  *   pairs   count u32, each: create, mod, version u64 | lease i64 | key length, value length u32
@@ -31,7 +31,7 @@ import { assert } from '../../assert.ts';
 import { decodeV2Event, encodeV2Event } from '../../v2-events.ts';
 import { AnswerReader, AnswerWriter } from './answer-bytes.ts';
 
-/** What a write came to. */
+/** The response to a write: its result or an error code. */
 export type Answer = WriteResult | ErrorCode;
 
 const AnswerKind = {
@@ -46,26 +46,26 @@ const AnswerKind = {
   V2: 8,
 } as const;
 
-/** The last error code that the first release has. */
+/** The highest error code that the first release knows. */
 const REFUSAL_KNOWN_MAX = 100;
 
 const writer = new AnswerWriter(SESSION_ANSWER_BYTES_MAX);
 
-/** The bytes of an answer; undefined when it takes more than SESSION_ANSWER_BYTES_MAX. */
+/** Encodes a response. Returns undefined if it exceeds SESSION_ANSWER_BYTES_MAX. */
 export function encodeAnswer(answer: Answer): Buffer | undefined {
   writer.clear();
   writeAnswer(answer);
   return writer.isFull ? undefined : writer.copy();
 }
 
-/** Whether the first release knows an answer: it has none of v2, and no refusals about users. */
+/** Returns whether the first release can decode a response: it knows no v2 and no auth errors. */
 export function isKnownAnswer(bytes: Buffer): boolean {
   const kind = bytes[0];
   if (kind === AnswerKind.Refusal) return bytes.readUInt32BE(1) <= REFUSAL_KNOWN_MAX;
   return kind !== AnswerKind.V2;
 }
 
-/** The answer that bytes stand for. They must not change: keys and values are views of them. */
+/** Decodes a response. Its keys and values are views of `bytes`, which must not change. */
 export function decodeAnswer(bytes: Buffer): Answer {
   const reader = new AnswerReader(bytes);
   const kind = reader.byte();

@@ -1,41 +1,44 @@
 /**
- * What a store remembers of deletions under way, and how the state's record keeps it:
+ * The state of deletions in progress, and its encoding within the store's state record:
  *
  *   count u32, each: revision u64 | compact revision + 1 u64 | lease i64 | session u64
- *   | sequence u64 | keys deleted u32 | flags u8: 1 has an end, 2 answers pairs, 4 has a long key,
+ *   | sequence u64 | keys deleted u32 | flags u8: 1 has an end, 2 returns pairs, 4 has a long key,
  *     8 belongs to a transaction, 16 shares its revision (0.2 ignores these two)
- *   | first key | end | next key, each length u16 and bytes; where one is long, u32
+ *   | first key | end | next key, each as length u16 and bytes; lengths are u32 with flag 4
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
 import { areCounters, readCounter, readLease, writeCounter, writeLease } from './key.ts';
 
-/** One deletion under way. */
+/** One deletion in progress. */
 export type Deletion = {
-  /** The revision it makes. */
+  /** The revision that the deletion creates. */
   readonly main: number;
-  /** Its keys lie from here on... */
+  /** The start of the key range, inclusive. */
   readonly from: Buffer;
-  /** ...to before here; undefined: to the last. */
+  /** The end of the key range, exclusive; undefined if unbounded. */
   readonly to: Buffer | undefined;
-  /** Of these the keys that hang on this lease, which ended; 0n: all of them. */
+  /** Restricts the deletion to the keys attached to this ended lease; 0n for all keys. */
   readonly lease: bigint;
-  /** What was compacted when it was applied: members are not equally far, and write the same. */
+  /**
+   * The compact revision when the entry was applied. Steps use it so that all members write the
+   * same records, however far each has progressed.
+   */
   readonly compactRevision: number;
-  /** Whether it answers the pairs it removes. */
+  /** Whether the response includes the deleted pairs. */
   readonly hasPrevKvs: boolean;
   /** Whether a transaction started it. The response is then known in advance. */
   readonly isOfTxn: boolean;
   /** Whether a transaction made other changes in the same revision. */
   readonly sharesRevision: boolean;
-  /** The session that asked for it, and the number of its write; 0 for none. */
+  /** The session and sequence number of the request; 0 for none. */
   session: number;
   sequence: number;
   /** Where the next step starts. */
   next: Buffer;
   /** The sub revision of the next key. Outside a transaction, also the number of keys deleted. */
   sub: number;
-  /** The pairs removed; undefined when there are too many, or some before a restart. Not kept. */
+  /** The deleted pairs. Not persisted: undefined after a restart, or if there are too many. */
   prevKvs: KeyValue[] | undefined;
   prevBytes: number;
 };
@@ -48,14 +51,14 @@ const KEY_COUNT = 3;
 
 const HAS_END = 1;
 const HAS_PREV_KVS = 2;
-/** A key is longer than 16 bits say. */
+/** The length of a key does not fit in 16 bits. */
 const HAS_LONG_KEY = 4;
 const IS_OF_TXN = 8;
 const SHARES_REVISION = 16;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** Encodes all deletions under way. */
+/** Encodes all deletions in progress. */
 export function encodeDeletions(deletions: readonly Deletion[]): Buffer {
   const count = Buffer.alloc(COUNT_BYTES);
   count.writeUInt32BE(deletions.length);
@@ -86,15 +89,15 @@ function encodeDeletion(deletion: Deletion): Buffer[] {
   return [fixed, ...keys.flatMap(encodeKey)];
 }
 
-/** Bytes of the lengths of a deletion's keys. */
+/** Returns the size in bytes of each key length field. */
 function lengthBytes(flags: number): number {
   return (flags & HAS_LONG_KEY) === 0 ? 2 : 4;
 }
 
 /**
- * Decodes all of them. Their keys are views of the bytes.
+ * Decodes all deletions in progress. Their keys are views of `bytes`.
  *
- * @returns undefined when the bytes are something else
+ * @returns undefined if the bytes are malformed
  */
 export function decodeDeletions(bytes: Buffer): Deletion[] | undefined {
   if (bytes.length < COUNT_BYTES) return undefined;

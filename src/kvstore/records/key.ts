@@ -1,24 +1,24 @@
 /**
- * What Keys and Tombstones hold of a key: where its newest revision is, and enough of its older
- * ones to link the next.
+ * The key record, stored in Keys and Tombstones. It points to the key's newest revision, and to the
+ * older revisions that are needed to link the next one.
  *
  *   offset  bytes  field
  *   0       4      index: how many revisions the key's chain has, the newest included
- *   4       8      create revision; 0 of a deletion
- *   12      8      version; 0 of a deletion
+ *   4       8      create revision; 0 for a deletion
+ *   12      8      version; 0 for a deletion
  *   20      8      lease
  *   28      12 n   the chain's landmarks, oldest first: revision keys (main u64, sub u32)
  *
- * The revisions of a key form a chain, numbered from 1. Each knows the one before it (prev) and a
- * landmark (jump): number i jumps to i with its lowest set bit cleared, as in a Fenwick tree, so
- * that any older revision is found in O(log² n) steps however long the chain is.
+ * The revisions of a key form a chain, numbered from 1. Each points to its predecessor (prev) and
+ * to a landmark (jump): revision i jumps to i with its lowest set bit cleared, as in a Fenwick
+ * tree. Any older revision can therefore be found in O(log² n) steps.
  *
  *   1 <- 2 <- 3 <- 4 <- 5 <- 6 <- 7       prev
  *        2 <- 3    4 <- 5                 jump
  *                  4 <------- 6 <- 7
  *
- * To link number i + 1 one must know i and the jumps that lead on from it, one for each set bit of
- * i: the landmarks, the last of which is the newest revision itself. Their keys end the record.
+ * Linking revision i + 1 requires i and the revisions reached by following jumps from it, one per
+ * set bit of i. These are the landmarks; the last one is the newest revision itself.
  *
  * Invariant: a record has as many landmarks as its index has bits set, each newer than the last.
  */
@@ -36,8 +36,8 @@ const LEASE_OFFSET = 20;
 const LANDMARKS_OFFSET = 28;
 
 /**
- * Chains start anew at a compaction; four thousand million puts of one key between two are too
- * many.
+ * The highest chain index that can be extended. Chains restart after a compaction, so reaching it
+ * takes four billion puts of one key between two compactions.
  */
 const INDEX_MAX = 0xffff_fffe;
 
@@ -55,30 +55,30 @@ export function writeCounter(view: DataView, offset: number, value: number): voi
   view.setUint32(offset + 4, value >>> 0);
 }
 
-/** Whether 8 bytes are a counter. */
+/** Returns whether the 8 bytes at `offset` are at most Number.MAX_SAFE_INTEGER. */
 export function isCounter(bytes: Buffer, offset: number): boolean {
   return bytes.readUInt32BE(offset) <= COUNTER_HIGH_MAX;
 }
 
-/** Whether there is a counter at each of these offsets. */
+/** Returns whether there is a valid counter at each of the offsets. */
 export function areCounters(bytes: Buffer, offsets: readonly number[]): boolean {
   return offsets.every((offset) => isCounter(bytes, offset));
 }
 
-/** Reads a lease: 64 bits, signed as in etcd. */
+/** Reads a lease ID: 64 bits, signed as in etcd. */
 export function readLease(bytes: Buffer, offset: number): bigint {
-  // Nearly all are 0, and making a bigint costs.
+  // Most keys have no lease, and creating a bigint is slow.
   if (bytes.readUInt32BE(offset) === 0 && bytes.readUInt32BE(offset + 4) === 0) return 0n;
   return bytes.readBigInt64BE(offset);
 }
 
-/** Writes a lease. */
+/** Writes a lease ID. */
 export function writeLease(view: DataView, offset: number, lease: bigint): void {
   if (lease === 0n) writeCounter(view, offset, 0);
   else view.setBigInt64(offset, lease);
 }
 
-/** Makes the key of a revision. */
+/** Encodes a revision key: main u64, sub u32. */
 export function encodeRevisionKey(main: number, sub: number): Buffer {
   const key = Buffer.allocUnsafe(REVISION_KEY_BYTES);
   key.writeUInt32BE(Math.floor(main / 0x1_0000_0000), 0);
@@ -87,12 +87,12 @@ export function encodeRevisionKey(main: number, sub: number): Buffer {
   return key;
 }
 
-/** Whether bytes are the key of a revision. */
+/** Returns whether the bytes are a well-formed revision key. */
 export function isRevisionKey(key: Buffer): boolean {
   return key.length === REVISION_KEY_BYTES && isCounter(key, 0);
 }
 
-/** Whether bytes are the record of a key. */
+/** Returns whether the bytes are a well-formed key record. */
 export function isKeyRecord(record: Buffer): boolean {
   if (record.length < LANDMARKS_OFFSET + REVISION_KEY_BYTES) return false;
   const landmarkBytes = countBits(chainIndexOf(record)) * REVISION_KEY_BYTES;
@@ -108,54 +108,54 @@ function areLandmarks(record: Buffer): boolean {
   return true;
 }
 
-/** Whether the landmark at an offset is newer than the one before it. */
+/** Returns whether the landmark at an offset is newer than the one before it. */
 function isAfterLast(record: Buffer, offset: number): boolean {
   const last = offset - REVISION_KEY_BYTES;
   return record.compare(record, last, offset, offset, offset + REVISION_KEY_BYTES) > 0;
 }
 
-/** The key of the newest revision. A view of the record. */
+/** Returns the revision key of the newest revision, as a view of the record. */
 export function headKey(record: Buffer): Buffer {
   return record.subarray(record.length - REVISION_KEY_BYTES);
 }
 
-/** The newest revision's main. */
+/** Returns the main revision of the key's newest change. */
 export function headMain(record: Buffer): number {
   return readCounter(record, record.length - REVISION_KEY_BYTES);
 }
 
-/** The newest revision's sub. */
+/** Returns the sub revision of the key's newest change. */
 export function headSub(record: Buffer): number {
   return record.readUInt32BE(record.length - 4);
 }
 
-/** Whether the newest revision is older than another. */
+/** Returns whether the key's newest change is older than (main, sub). */
 export function isHeadBefore(record: Buffer, main: number, sub: number): boolean {
   const head = headMain(record);
   return head < main || (head === main && headSub(record) < sub);
 }
 
-/** The revision that created the key. */
+/** Returns the revision that created the key. */
 export function createRevisionOf(record: Buffer): number {
   return readCounter(record, CREATE_OFFSET);
 }
 
-/** How many puts the key has seen since it was created. */
+/** Returns the key's version: the number of puts since it was created. */
 export function versionOf(record: Buffer): number {
   return readCounter(record, VERSION_OFFSET);
 }
 
-/** The lease the key hangs on. */
+/** Returns the ID of the lease that the key is attached to; 0n for none. */
 export function leaseOf(record: Buffer): bigint {
   return readLease(record, LEASE_OFFSET);
 }
 
-/** How many revisions the chain has. */
+/** Returns the number of revisions in the key's chain. */
 export function chainIndexOf(record: Buffer): number {
   return record.readUInt32BE(INDEX_OFFSET);
 }
 
-/** What a revision does to a key. */
+/** The revision of a change, and the key's metadata after it. */
 export type KeyChange = {
   readonly main: number;
   readonly sub: number;
@@ -165,17 +165,17 @@ export type KeyChange = {
 };
 
 /**
- * Where the next revision of a chain jumps to.
- * @param chain the key's record; undefined when the revision is its first
- * @param startsAnew whether all but the newest revision of the chain are compacted
- * @returns the offset in `chain` of a revision key; -1 for none
+ * Finds the jump target for the next revision of a chain.
+ * @param chain the key's record; undefined if this is the key's first revision
+ * @param startsAnew whether the chain restarts, because all but its newest revision are compacted
+ * @returns the offset of a revision key within `chain`; -1 for none
  */
 export function jumpOffset(chain: Buffer | undefined, startsAnew: boolean): number {
   const kept = keptLandmarks(chain, startsAnew);
   return kept === 0 ? -1 : LANDMARKS_OFFSET + (kept - 1) * REVISION_KEY_BYTES;
 }
 
-/** The record of a key after a change; `chain` and `startsAnew` as in jumpOffset. */
+/** Encodes a key's record after a change. See jumpOffset for `chain` and `startsAnew`. */
 export function encodeKeyRecord(
   arena: Arena,
   chain: Buffer | undefined,
@@ -205,7 +205,7 @@ function nextIndex(chain: Buffer | undefined, startsAnew: boolean): number {
   return index + 1;
 }
 
-/** How many landmarks of a chain its next revision keeps: all but those for the bits it clears. */
+/** Returns how many landmarks the next revision keeps: all but those of the bits it clears. */
 function keptLandmarks(chain: Buffer | undefined, startsAnew: boolean): number {
   if (chain === undefined || startsAnew) return 0;
   return countBits(nextIndex(chain, false)) - 1;

@@ -1,13 +1,13 @@
 /**
- * What a store holds that members below LONG_KEYS_VERSION do not take: keys of more than
- * OLD_KEY_BYTES_MAX bytes, and pairs of more than REQUEST_BYTES_MAX. A record of Meta, once there
- * was any: three counters in the order of the type.
+ * Tracks the data that members below LONG_KEYS_VERSION cannot accept: keys longer than
+ * OLD_KEY_BYTES_MAX and pairs larger than REQUEST_BYTES_MAX. Once any has been written, a Meta
+ * record holds the three counters of Outsized, in the order of its fields.
  */
 
 import { type ByteMap, Table } from '../../../include/kvstore.ts';
 import { areCounters, readCounter, writeCounter } from './key.ts';
 
-/** Counted as it is written: nobody has to look for it among all keys. */
+/** Counters of oversized data, updated on each write so that no scan of all keys is needed. */
 export type Outsized = {
   /** Live keys that are too long. */
   longCount: number;
@@ -21,12 +21,12 @@ const OUTSIZED_KEY = Buffer.from('outsized');
 const RECORD_BYTES = 24;
 const COUNTER_OFFSETS = [0, 8, 16];
 
-/** That of an empty store. */
+/** Returns the counters of an empty store. */
 export function noOutsized(): Outsized {
   return { longCount: 0, largeCount: 0, newestMain: 0 };
 }
 
-/** Reads it; undefined when it is malformed. */
+/** Reads the counters. Returns undefined if their record is malformed. */
 export function loadOutsized(map: ByteMap): Outsized | undefined {
   const record = map.get(Table.Meta, OUTSIZED_KEY);
   if (record === undefined) return noOutsized();
@@ -37,7 +37,7 @@ export function loadOutsized(map: ByteMap): Outsized | undefined {
   return { longCount, largeCount, newestMain };
 }
 
-/** Writes it, if there is anything to remember. */
+/** Writes the counters, unless no oversized pair has been written. */
 export function saveOutsized(map: ByteMap, outsized: Outsized): void {
   if (outsized.newestMain === 0) return;
   const record = Buffer.alloc(RECORD_BYTES);
@@ -48,7 +48,7 @@ export function saveOutsized(map: ByteMap, outsized: Outsized): void {
   map.put(Table.Meta, Buffer.from(OUTSIZED_KEY), record);
 }
 
-/** Removes it, when all of that is gone. */
+/** Deletes the record of the counters. Call it only when no oversized data is left. */
 export function dropOutsized(map: ByteMap): void {
   map.delete(Table.Meta, Buffer.from(OUTSIZED_KEY));
 }

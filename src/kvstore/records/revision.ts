@@ -1,18 +1,18 @@
 /**
- * What Revisions holds of a revision: the only place a value is kept.
+ * The revision record, stored in the Revisions table. It is the only place where a value is stored.
  *
  *   offset  bytes  field
- *   0       1      kind: 0 put, 1 deletion; twice what the length of the key is above 16 bits
- *   1       2      length of the key, its lower 16 bits
- *   3       12     prev: the revision of the same key before this one; zeros for none
- *   15      12     jump: an older one (records/key.ts); zeros for none
- *   27      8      create revision; 0 of a deletion
- *   35      8      version; 0 of a deletion
+ *   0       1      bit 0: kind (0 put, 1 deletion); bits 1 to 7: key length above 16 bits
+ *   1       2      key length, lower 16 bits
+ *   3       12     prev: the previous revision of the same key; zeros for none
+ *   15      12     jump: an older revision of the key (records/key.ts); zeros for none
+ *   27      8      create revision; 0 for a deletion
+ *   35      8      version; 0 for a deletion
  *   43      8      lease
  *   51             the key, then the value
  *
- * Prev and jump lead to older revisions, so that a chain ends. They may lead to one that a
- * compaction removed: it is then older than all that can be read.
+ * Prev and jump always point to older revisions, so every chain ends. They may point to a revision
+ * that compaction has removed, which is then older than every readable revision.
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
@@ -36,7 +36,7 @@ export const RevisionKind = { Put: 0, Deletion: 1 } as const;
 /** One of the values of RevisionKind. */
 export type RevisionKind = (typeof RevisionKind)[keyof typeof RevisionKind];
 
-/** What is above it in a record's first byte belongs to the length of the key. */
+/** Selects the kind in a record's first byte. The other bits belong to the key length. */
 const KIND_MASK = 1;
 
 const KEY_LENGTH_OFFSET = 1;
@@ -49,13 +49,13 @@ const KEY_OFFSET = 51;
 
 const COUNTER_OFFSETS = [PREV_OFFSET, JUMP_OFFSET, CREATE_OFFSET, VERSION_OFFSET];
 
-/** The value of a key that is not shown or not there. */
+/** The empty value, used when a value is omitted or absent. */
 export const NO_VALUE: Buffer = Buffer.alloc(0);
 
 /**
  * Encodes a revision.
- * @param chain the key's record before it, undefined when it is the key's first
- * @param startsAnew whether all but the newest revision of the chain are compacted
+ * @param chain the key's record before this revision; undefined if this is the key's first
+ * @param startsAnew whether the chain restarts, because all but its newest revision are compacted
  */
 export function encodeRevision(
   arena: Arena,
@@ -84,7 +84,7 @@ export function encodeRevision(
   return arena.piece();
 }
 
-/** Bytes of the record that has a key and a value. */
+/** Returns the size in bytes of the revision record for a key and a value. */
 export function revisionBytes(key: Buffer, value: Buffer): number {
   return KEY_OFFSET + key.length + value.length;
 }
@@ -101,7 +101,7 @@ function copyRevisionKey(
   view.setUint32(to + 8, isThere ? from.readUInt32BE(offset + 8) : 0);
 }
 
-/** Whether these can be the key and the record of a revision. */
+/** Returns whether a key and a record are a well-formed pair of the Revisions table. */
 export function isRevisionPair(key: Buffer, record: Buffer): boolean {
   return isRevisionKey(key) && isRevisionRecord(record) && leadsBack(key, record);
 }
@@ -117,17 +117,17 @@ function leadsBack(key: Buffer, record: Buffer): boolean {
   return key.compare(prevKey(record)) > 0 && key.compare(jumpKey(record)) > 0;
 }
 
-/** Whether the revision deleted its key. */
+/** Returns whether the revision deleted its key. */
 export function isDeletion(record: Buffer): boolean {
   return (record[0]! & KIND_MASK) === RevisionKind.Deletion;
 }
 
-/** The key that the revision changed. A view of the record. */
+/** Returns the key that the revision changed, as a view of the record. */
 export function storedKey(record: Buffer): Buffer {
   return record.subarray(KEY_OFFSET, KEY_OFFSET + keyBytes(record));
 }
 
-/** The value it put. A view of the record. */
+/** Returns the value that the revision put, as a view of the record. */
 export function storedValue(record: Buffer): Buffer {
   return record.subarray(KEY_OFFSET + keyBytes(record));
 }
@@ -136,27 +136,27 @@ function keyBytes(record: Buffer): number {
   return ((record[0]! >>> 1) << 16) | record.readUInt16BE(KEY_LENGTH_OFFSET);
 }
 
-/** Main revision of the one before it; 0 for none. */
+/** Returns the main revision of the key's previous change; 0 for none. */
 export function prevMain(record: Buffer): number {
   return readCounter(record, PREV_OFFSET);
 }
 
-/** Key of the one before it. A view of the record. */
+/** Returns the revision key of the key's previous change, as a view of the record. */
 export function prevKey(record: Buffer): Buffer {
   return record.subarray(PREV_OFFSET, PREV_OFFSET + REVISION_KEY_BYTES);
 }
 
-/** Main revision of where it jumps to; 0 for nowhere. */
+/** Returns the main revision of the jump target; 0 for none. */
 export function jumpMain(record: Buffer): number {
   return readCounter(record, JUMP_OFFSET);
 }
 
-/** Key of where it jumps to. A view of the record. */
+/** Returns the revision key of the jump target, as a view of the record. */
 export function jumpKey(record: Buffer): Buffer {
   return record.subarray(JUMP_OFFSET, JUMP_OFFSET + REVISION_KEY_BYTES);
 }
 
-/** The pair as the put left it. Its buffers are views of the record. */
+/** Returns the KeyValue that a put created, with the given value. Its key is a view. */
 export function toKeyValue(record: Buffer, modRevision: number, value: Buffer): KeyValue {
   return {
     key: storedKey(record),

@@ -8,7 +8,7 @@
 import { type ByteMap, Table } from '../../../include/kvstore.ts';
 import { isCounter, readCounter } from './key.ts';
 
-/** What is left to do of one entry. */
+/** The remaining work of one log entry. */
 export type V2Removal = {
   /** The index of the entry. */
   readonly logIndex: number;
