@@ -1,8 +1,8 @@
 /**
- * Whether a pair that came from outside can be one of its table: the lengths and kinds that whoever
- * reads it later relies on. What Meta and Sessions hold is judged when a store is made of it.
+ * Validates the pairs of a received snapshot: the lengths and kinds that later reads rely on. Meta
+ * and Sessions are validated when the store's state is loaded.
  *
- * A checksum says that a snapshot is as it was sent, not that its sender was sound.
+ * The checksum only proves that a snapshot arrived as sent, not that the sender's data was valid.
  */
 
 import { Table } from '../../../include/kvstore.ts';
@@ -12,7 +12,7 @@ import { isAuthPair } from '../state/auth-table.ts';
 import { isLeaseKey, isLeasePair } from '../state/lease-table.ts';
 import { isV2Pair } from '../state/v2-table.ts';
 
-/** Whether a table may hold this. */
+/** Returns whether a key and a value are a well-formed pair of the table. */
 export function isPair(table: Table, key: Buffer, value: Buffer): boolean {
   switch (table) {
     case Table.Keys:

@@ -1,9 +1,9 @@
 /**
- * A checksum of the history of keys up to a revision, equal on members that have compacted alike:
- * what `endpoint hashkv` prints, and what members compare with each other.
+ * Hashes the key history up to a revision (etcd's HashKV). The hash is equal on members with the
+ * same compact revision. `endpoint hashkv` prints it, and members compare it with each other.
  *
- * What is compacted must be gone and what is deleted be written, so it waits for the removals under
- * way to end; a compaction in the middle of it lets it start anew.
+ * Compacted revisions must be removed and deletions must be fully written, so hashing waits for
+ * both to finish. A compaction during hashing restarts it.
  */
 
 import { crc32 } from 'node:zlib';
@@ -17,15 +17,15 @@ import { isSwept } from '../writes/compaction.ts';
 const ZERO_BYTE = Buffer.alloc(1);
 
 /**
- * CRC-32 of all revisions up to one, in order.
- * @param asked 0 for the current one
+ * Computes the CRC-32 of all revisions up to `asked`, in order.
+ * @param asked a revision; 0 for the current one
  */
 export function* hashRevisions(pace: Pace, asked: number): Steps<HashResult | ErrorCode> {
   const revision = asked > 0 ? asked : pace.state().revision;
   for (;;) {
     const state = pace.state();
     const { compactRevision } = state;
-    // As etcd 3.4 has it: not of what is compacted to, unless that is all there is.
+    // As in etcd 3.4, the compact revision itself is rejected, unless it is implied by `asked` = 0.
     if (revision < compactRevision || asked === compactRevision) return ErrorCode.Compacted;
     if (revision > state.revision) return ErrorCode.FutureRevision;
     if (isSettled(state, revision)) {
@@ -38,7 +38,7 @@ export function* hashRevisions(pace: Pace, asked: number): Steps<HashResult | Er
   }
 }
 
-/** Whether the table holds what there is up to a revision, and no more. */
+/** Returns whether the sweep, and all deletions up to `revision`, have finished. */
 function isSettled(state: StoreState, revision: number): boolean {
   return isSwept(state) && state.deletions.every(({ main }) => main > revision);
 }

@@ -1,6 +1,6 @@
 /**
- * A checksum of what a store means: equal on members that applied the same entries, however far
- * each has come with removing what is deleted or compacted.
+ * Hashes a store's logical content. The hash is equal on members that applied the same entries,
+ * however far each has progressed with deletions and compaction.
  */
 
 import { crc32 } from 'node:zlib';
@@ -22,8 +22,8 @@ import {
 import { deleteStep } from '../writes/deletions.ts';
 
 /**
- * CRC-32 of revisions, keys, deletions, leases, users, roles, the tree of v2, alarms and sessions,
- * in order. Visits everything, and ends the deletions under way.
+ * Returns the CRC-32 of revisions, keys, tombstones, leases, users, roles, the v2 tree, alarms and
+ * sessions. It finishes the deletions in progress, and then scans everything.
  */
 export function hashState(state: StoreState): number {
   while (deleteStep(state));
@@ -51,7 +51,7 @@ export function hashState(state: StoreState): number {
   return hashSessions(state.sessions, state.arena, hash);
 }
 
-/** The revisions that the rest of the compaction under way will remove. */
+/** Returns the revisions that the compaction in progress has yet to remove. */
 function removableRevisions(state: StoreState): Set<string> {
   const removable = new Set<string>();
   state.map.scan(Table.Revisions, sweepBounds(state), (key, record) => {

@@ -1,13 +1,13 @@
 /**
- * Receives the stream of snapshots/stream.ts into a fresh map, checks it, and leaves the map ready
- * to be installed. The chunks may be cut anywhere.
+ * Loads a snapshot stream (snapshots/stream.ts) into a new map, validates it, and leaves the map
+ * ready to be installed. Chunk boundaries may fall anywhere.
  */
 
 import type { ByteMap, MapFill } from '../../../include/kvstore.ts';
 import { loadState, type StoreState } from '../state/store-state.ts';
 import { damaged, SnapshotPairs } from './pairs.ts';
 
-/** Takes a snapshot's chunks. */
+/** Imports a snapshot chunk by chunk. */
 export class SnapshotImport {
   readonly #fill: MapFill;
   readonly #pairs: SnapshotPairs;
@@ -19,15 +19,13 @@ export class SnapshotImport {
     });
   }
 
-  /**
-   * Takes a chunk and owns it. Resolves when the next may come; rejects when the stream is damaged.
-   */
+  /** Takes ownership of a chunk. Resolves when ready for the next, or rejects on corruption. */
   async write(chunk: Buffer): Promise<void> {
     this.#pairs.write(chunk);
     await this.#fill.settle();
   }
 
-  /** Checks that all came, and makes it durable. @returns what it has become */
+  /** Checks that the stream is complete, and makes it durable. @returns the map and its state */
   async finish(): Promise<{ readonly map: ByteMap; readonly state: StoreState }> {
     this.#pairs.finish();
     const map = await this.#fill.end();

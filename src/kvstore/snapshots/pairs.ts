@@ -1,6 +1,6 @@
 /**
- * Reads the stream of snapshots/stream.ts: gives its pairs, and checks that all came as they were
- * sent. The chunks may be cut anywhere.
+ * Parses a snapshot stream (snapshots/stream.ts) into pairs, and verifies that it is complete and
+ * intact. Chunk boundaries may fall anywhere.
  */
 
 import { crc32 } from 'node:zlib';
@@ -14,26 +14,26 @@ import { isPair } from './check-pair.ts';
 import { END_BYTES, END_MARK, LONG_KEY, PAIR_HEADER_BYTES, SNAPSHOT_TABLES } from './stream.ts';
 
 /**
- * The longest value in any table: an event of v2, which has what two largest requests wrote, or a
- * session's answers, and their heads.
+ * The longest value in any table, including headers: a v2 event with the values of two maximum-size
+ * requests, or a session's cached responses.
  */
 const VALUE_BYTES_MAX = Math.max(2 * REQUEST_BYTES_CEILING, SESSION_ANSWERS_BYTES_MAX) + 64 * 1024;
 
 /**
- * Is given a pair; all buffers are views of a chunk.
- * @param content key and value, which lie side by side
+ * Receives a pair. All buffers are views of a chunk.
+ * @param content the key followed by the value
  */
 export type TakePair = (table: Table, key: Buffer, value: Buffer, content: Buffer) => void;
 
-/** Takes a snapshot's chunks apart. */
+/** Parses a snapshot's chunks into pairs. */
 export class SnapshotPairs {
   readonly #take: TakePair;
   /** The start of a pair that the next chunk completes. */
   #rest: Buffer = Buffer.alloc(0);
   #pairCount = 0;
-  /** How many Keys has. */
+  /** The number of pairs in Keys. */
   #keyCount = 0;
-  /** The newest revision that is there or that a key names. */
+  /** The newest revision that is stored or that a key record points to. */
   #newestMain = 0;
   #checksum = 0;
   #isEnded = false;
@@ -42,7 +42,7 @@ export class SnapshotPairs {
     this.#take = take;
   }
 
-  /** Takes a chunk and owns it. @throws KvorumError FrameMalformed: the stream is damaged */
+  /** Takes ownership of a chunk. @throws KvorumError FrameMalformed if the stream is corrupt */
   write(chunk: Buffer): void {
     const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     let offset = 0;
@@ -56,17 +56,18 @@ export class SnapshotPairs {
       offset += sizeBytes;
     }
     this.#checksum = crc32(bytes.subarray(0, offset), this.#checksum);
-    // A copy, so that a small rest does not keep a large chunk.
+    // Copy the rest, so that a few bytes do not retain a large chunk.
     this.#rest = Buffer.from(bytes.subarray(offset));
   }
 
-  /** Checks that all came. @throws KvorumError FrameMalformed */
+  /** Checks that the stream is complete. @throws KvorumError FrameMalformed */
   finish(): void {
     if (!this.#isEnded) throw damaged('it was cut short');
   }
 
   /**
-   * Holds its state against the pairs. One behind them would make their revisions once more.
+   * Checks the state record against the pairs. A store whose revision is older than its pairs would
+   * reuse their revisions.
    * @throws KvorumError FrameMalformed
    */
   checkState(state: Pick<StoreState, 'revision' | 'keyCount'>): void {
@@ -93,7 +94,7 @@ export class SnapshotPairs {
     this.#take(table, key, value, item.subarray(keyOffset));
   }
 
-  /** @param before what the checksum lacks yet */
+  /** @param before the bytes before the trailer that are not in the checksum yet */
   #checkEnd(end: Buffer, before: Buffer): void {
     const pairCount = readCounter(end, 1);
     if (pairCount !== this.#pairCount) {
@@ -105,7 +106,7 @@ export class SnapshotPairs {
   }
 }
 
-/** The revision that a pair holds, or that its key had last; 0 for none. */
+/** Returns the main revision of a revision record or of a key's newest change; otherwise 0. */
 function mainOf(table: Table, key: Buffer, value: Buffer): number {
   switch (table) {
     case Table.Revisions:
@@ -124,7 +125,7 @@ function mainOf(table: Table, key: Buffer, value: Buffer): number {
   }
 }
 
-/** Bytes of the pair or end that starts at an offset; 0 when too little of it is there to say. */
+/** Returns the size of the pair or trailer at `offset`, or 0 if its header is incomplete. */
 function itemBytes(bytes: Buffer, offset: number): number {
   if (offset >= bytes.length) return 0;
   if (bytes[offset] === END_MARK) return END_BYTES;
@@ -143,19 +144,19 @@ function hasLongKey(bytes: Buffer, offset: number): boolean {
   return (bytes[offset]! & LONG_KEY) !== 0;
 }
 
-/** Bytes of a pair before its key. */
+/** Returns the header size of the pair at `offset`. */
 function headerBytes(bytes: Buffer, offset: number): number {
   return hasLongKey(bytes, offset) ? PAIR_HEADER_BYTES + 2 : PAIR_HEADER_BYTES;
 }
 
-/** Bytes of the key of the pair at an offset. */
+/** Returns the key length of the pair at `offset`. */
 function keyBytes(bytes: Buffer, offset: number): number {
   return hasLongKey(bytes, offset)
     ? bytes.readUInt32BE(offset + 1)
     : bytes.readUInt16BE(offset + 1);
 }
 
-/** What is wrong with a snapshot. */
+/** Returns the error for a corrupt snapshot. */
 export function damaged(how: string): KvorumError {
   return new KvorumError(ErrorCode.FrameMalformed, `kvorum: a snapshot is damaged: ${how}`);
 }

@@ -1,15 +1,15 @@
 /**
- * A store made from a snapshot, for a new cluster: what the snapshot holds, with other members, and
- * at a later revision if that is wanted.
+ * Restores a snapshot as the store of a new cluster: the same data with a new configuration, and
+ * optionally a higher revision.
  *
- * Alarms go: who raised them is no member of the new cluster, where a node that has the same number
- * would be taken for it.
+ * Alarms are dropped. They name members of the old cluster, and would be attributed to a new member
+ * with the same ID.
  *
- * Users and roles stay. Tokens go, and so does the secret of the old cluster: whoever has the
- * snapshot knows it, and it would open the new one.
+ * Users and roles are kept. Tokens and the cluster secret are dropped, because anyone with the
+ * snapshot could use the secret to access the new cluster.
  *
- * Index and term stay: sessions are named by the index of their entry, and a new one must never be
- * given the name of an old one.
+ * The log index and term are kept. A session's ID is the index of its entry, and a new session must
+ * never reuse an old one's ID.
  */
 
 import {
@@ -27,21 +27,21 @@ import { compact } from '../writes/compaction.ts';
 import { SnapshotImport } from './import.ts';
 import { hashMap } from './summary.ts';
 
-/** What a restored store is. */
+/** The applied position and the revision of a restored store. */
 export type RestoredStore = {
   readonly applied: AppliedPosition;
   readonly revision: number;
 };
 
 /**
- * Fills a map with a state, and ends that. Rejects when what it is made of is damaged.
- * @param path where the map is, for messages
+ * Bulk-loads a map and completes it. Rejects if the source is corrupt.
+ * @param path the map's location, for error messages
  */
 export type FillStore = (fill: MapFill, path: string) => Promise<ByteMap>;
 
 /**
- * Fills a map from the stream of a snapshot, cut anywhere.
- * @param hash what the snapshot says of its content (SnapshotFacts.hash): the map is read back
+ * Returns a FillStore that loads a snapshot stream. Chunk boundaries may fall anywhere.
+ * @param hash the snapshot's content hash (SnapshotFacts.hash); the map is read back to verify it
  */
 export function fillFromSnapshot(chunks: AsyncIterable<Buffer>, hash: number): FillStore {
   return async (fill, path) => {
@@ -56,9 +56,9 @@ export function fillFromSnapshot(chunks: AsyncIterable<Buffer>, hash: number): F
 }
 
 /**
- * Makes the store of a home.
+ * Creates the store in `home` from `fill`, with `changes` applied.
  *
- * @throws KvorumError, StoreError (as rejection): the snapshot is damaged, or the disk failed
+ * @throws KvorumError, StoreError (as a rejection) if the snapshot is corrupt or the disk fails
  */
 export async function restoreStore(
   home: StoreHome,

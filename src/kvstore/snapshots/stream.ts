@@ -1,10 +1,10 @@
 /**
- * A snapshot as a stream of bytes, cut into chunks of any size:
+ * Encodes a snapshot as a byte stream, split into chunks of any size:
  *
  *   pair   table u8 | key length u16 | value length u32 | key | value      tables and keys ascend
- *   end    0xff | pairs u64 | CRC-32 of all bytes before u32               nothing follows
+ *   end    0xff | pairs u64 | CRC-32 of all earlier bytes u32              nothing follows
  *
- * A key of more than 65,535 bytes has LONG_KEY in its table's byte, and a length of u32.
+ * A key longer than 65,535 bytes has LONG_KEY set in its table byte, and a u32 length.
  */
 
 import { crc32 } from 'node:zlib';
@@ -14,36 +14,36 @@ import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { isDowngradePair } from '../records/downgrade.ts';
 import { writeCounter } from '../records/key.ts';
 
-/** Bytes of a pair before its key, which has no mark. */
+/** Size of a pair's header without LONG_KEY. */
 export const PAIR_HEADER_BYTES = 7;
 
-/** Marks a table's byte before a key whose length takes 4 bytes instead of 2. */
+/** Flag in the table byte: the key length has 4 bytes instead of 2. */
 export const LONG_KEY = 0x80;
 
-/** The longest key without that mark. */
+/** The longest key without LONG_KEY. */
 const SHORT_KEY_BYTES_MAX = 0xffff;
 
-/** Stands in the place of a table before the end. */
+/** Replaces the table byte to mark the trailer. */
 export const END_MARK = 0xff;
 
-/** Bytes of the end. */
+/** Size of the trailer. */
 export const END_BYTES = 13;
 
 /**
- * The tables in the order of the stream, which is the order of their numbers. How long keys lie in
- * the map is each store's own affair.
+ * The tables in stream order, which is numeric order. LongKeys is omitted, because it is a storage
+ * detail of each store.
  */
 export const SNAPSHOT_TABLES: readonly Table[] = Object.values(Table).filter(
   (table) => table !== Table.LongKeys,
 );
 
-/** Cuts a view into chunks, as they are asked for. */
+/** Encodes a map snapshot into chunks, on demand. */
 export class SnapshotStream {
   readonly #view: ByteMapSnapshot;
   #table = 0;
-  /** Where to go on in the table: the key after the last one. */
+  /** The key at which the scan of the current table resumes. */
   #from = ALL_PAIRS.from;
-  /** Encoded bytes that had no room in the last chunk. */
+  /** Encoded bytes that did not fit in the last chunk. */
   #carry: Buffer = Buffer.alloc(0);
   #pairCount = 0;
   #checksum = 0;
@@ -55,7 +55,8 @@ export class SnapshotStream {
   }
 
   /**
-   * The next chunk, given away: SNAPSHOT_CHUNK_BYTES, less only at the end. Undefined behind it.
+   * Returns the next chunk, which the caller owns, or undefined at the end. Each chunk but the last
+   * has SNAPSHOT_CHUNK_BYTES.
    */
   next(): Buffer | undefined {
     if (this.#isClosed) throw new KvorumError(ErrorCode.Stopped, 'kvorum: the snapshot is closed');
@@ -86,10 +87,7 @@ export class SnapshotStream {
     return taken;
   }
 
-  /**
-   * Writes pairs of the current table until it or the chunk ends; returns how far the chunk is
-   * used.
-   */
+  /** Writes pairs until the table ends or the chunk is full. Returns the chunk's used length. */
   #fill(chunk: Buffer, used: number): number {
     const bounds = { from: this.#from, to: undefined, reverse: false };
     let isTableEnd = true;
@@ -142,7 +140,7 @@ export class SnapshotStream {
   }
 }
 
-/** Bytes of a pair before its key. */
+/** Returns the header size of a pair with this key. */
 function headerBytes(key: Buffer): number {
   return key.length > SHORT_KEY_BYTES_MAX ? PAIR_HEADER_BYTES + 2 : PAIR_HEADER_BYTES;
 }

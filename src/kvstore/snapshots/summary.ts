@@ -1,6 +1,6 @@
 /**
- * What a snapshot holds, from its stream alone: nothing is written anywhere. And the checksum by
- * which a store that was made from it is held to it.
+ * Summarizes a snapshot from its stream, without writing anything. Also computes the content hash
+ * that verifies a store restored from the snapshot.
  */
 
 import { crc32 } from 'node:zlib';
@@ -10,13 +10,13 @@ import { isAuthContent } from '../state/auth-table.ts';
 import { decodeState, isStateKey } from '../state/store-state.ts';
 import { damaged, SnapshotPairs } from './pairs.ts';
 
-/** What users see of a state; the other tables tell of this cluster only. */
+/** The tables with user-visible state. The others are specific to one cluster. */
 const HASHED_TABLES: readonly Table[] = [
   ...[Table.Keys, Table.Revisions, Table.Tombstones],
   ...[Table.Leases, Table.LeaseKeys, Table.Auth, Table.V2],
 ];
 
-/** Takes a snapshot's chunks, and says what they are. */
+/** Summarizes a snapshot chunk by chunk. */
 export class SnapshotSummary {
   readonly #pairs: SnapshotPairs;
   #state: Buffer | undefined = undefined;
@@ -29,12 +29,15 @@ export class SnapshotSummary {
     });
   }
 
-  /** Takes a chunk. @throws KvorumError FrameMalformed: the stream is damaged */
+  /** Processes a chunk. @throws KvorumError FrameMalformed if the stream is corrupt */
   write(chunk: Buffer): void {
     this.#pairs.write(chunk);
   }
 
-  /** What it was. @throws KvorumError FrameMalformed, StoreError: another version wrote it */
+  /**
+   * Returns the summary.
+   * @throws KvorumError FrameMalformed, or StoreError if the snapshot has another format version
+   */
   finish(): SnapshotFacts {
     this.#pairs.finish();
     if (this.#state === undefined) throw damaged('it says nothing of its state');
@@ -45,7 +48,7 @@ export class SnapshotSummary {
   }
 }
 
-/** The checksum that a snapshot of this map would have. Visits everything. */
+/** Returns the content hash that a snapshot of this map would have. Scans all hashed tables. */
 export function hashMap(map: ByteMap): number {
   let hash = 0;
   for (const table of HASHED_TABLES) {
@@ -57,7 +60,7 @@ export function hashMap(map: ByteMap): number {
   return hash;
 }
 
-/** Tokens are of this cluster only, and so is its secret. */
+/** Returns whether a pair is hashed. Tokens and the secret are cluster-specific, so are not. */
 function isHashed(table: Table, key: Buffer): boolean {
   return table === Table.Auth ? isAuthContent(key) : HASHED_TABLES.includes(table);
 }
