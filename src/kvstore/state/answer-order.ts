@@ -1,14 +1,14 @@
 /**
- * The answers that all sessions remember, in the order in which the log has their writes, so that
- * the oldest can be forgotten: the same ones on every member.
+ * Links the cached responses of all sessions in log order, so that every member evicts the same
+ * oldest ones. Eviction replaces a response with a placeholder (FACT).
  *
- *   oldest ... | first ... newest
- *    facts      answers that are larger than a fact, and facts
+ *   oldest ...    | first ... newest
+ *   placeholders    larger responses, and placeholders
  *
- * An answer given while the cluster was older than ANSWERS_BOUND_VERSION has no place in that order
- * (index 0): such ones come first, by session and number.
+ * A response cached while the cluster version was below ANSWERS_BOUND_VERSION has no log index
+ * (index 0). Such responses come first, ordered by session and sequence number.
  *
- * Invariant: no answer before `first` is larger than a fact, once `sort` was called.
+ * Invariant: after sortAnswers, no response before `first` is larger than the placeholder.
  */
 
 import type { LogIndex } from '../../../include/node.ts';
@@ -16,38 +16,38 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 import { encodeAnswer } from '../records/answer.ts';
 
-/** What is remembered of an answer that is forgotten: one piece of memory for all. */
+/** The placeholder for an evicted response: AnswerForgotten, encoded once and shared. */
 export const FACT: Buffer = encodeFact();
 
-/** An answer that a session remembers. */
+/** A response that a session has cached. */
 export type Remembered = {
   readonly session: number;
   readonly sequence: number;
-  /** The entry of its write; 0 if the cluster was older, or has become so. */
+  /** The log index of the write; 0 if it predates ANSWERS_BOUND_VERSION or a downgrade below it. */
   index: LogIndex;
-  /** As in records/answer.ts. */
+  /** The encoded response (records/answer.ts). */
   bytes: Buffer;
   older: Remembered | undefined;
   newer: Remembered | undefined;
 };
 
-/** The answers of all sessions. */
+/** A doubly linked list of the cached responses of all sessions. */
 export type AnswerOrder = {
   oldest: Remembered | undefined;
   newest: Remembered | undefined;
-  /** Where the search for what can be forgotten goes on. */
+  /** Where the search for a response to evict resumes. */
   first: Remembered | undefined;
   count: number;
-  /** Bytes of all of them. */
+  /** Total size of the responses. */
   sizeBytes: number;
 };
 
-/** Makes an order without any. */
+/** Creates an empty list of cached responses. */
 export function createAnswerOrder(): AnswerOrder {
   return { oldest: undefined, newest: undefined, first: undefined, count: 0, sizeBytes: 0 };
 }
 
-/** Adds the newest. */
+/** Appends a response as the newest. */
 export function appendAnswer(order: AnswerOrder, answer: Remembered): void {
   answer.older = order.newest;
   answer.newer = undefined;
@@ -59,7 +59,7 @@ export function appendAnswer(order: AnswerOrder, answer: Remembered): void {
   order.sizeBytes += answer.bytes.length;
 }
 
-/** Takes one out. */
+/** Unlinks a response from the list. */
 export function removeAnswer(order: AnswerOrder, answer: Remembered): void {
   const { older, newer } = answer;
   if (older === undefined) order.oldest = newer;
@@ -67,14 +67,14 @@ export function removeAnswer(order: AnswerOrder, answer: Remembered): void {
   if (newer === undefined) order.newest = older;
   else newer.older = older;
   if (order.first === answer) order.first = newer;
-  // Or it would keep all that came after it from the collector, once that has seen it grow old.
+  // Otherwise a dead node in the old generation would keep all later nodes from being collected.
   answer.older = undefined;
   answer.newer = undefined;
   order.count -= 1;
   order.sizeBytes -= answer.bytes.length;
 }
 
-/** The oldest answer that is larger than a fact; undefined when there is none. */
+/** Returns the oldest response that is larger than the placeholder, if any. */
 export function oldestLarge(order: AnswerOrder): Remembered | undefined {
   while (order.first !== undefined && order.first.bytes.length <= FACT.length) {
     order.first = order.first.newer;
@@ -82,13 +82,13 @@ export function oldestLarge(order: AnswerOrder): Remembered | undefined {
   return order.first;
 }
 
-/** Leaves of an answer only the fact. */
+/** Evicts a response: replaces its bytes with the placeholder. */
 export function forgetAnswer(order: AnswerOrder, answer: Remembered): void {
   order.sizeBytes -= answer.bytes.length - FACT.length;
   answer.bytes = FACT;
 }
 
-/** Puts answers that were added in any order into their own. */
+/** Sorts the responses by log index, then by session and sequence number. */
 export function sortAnswers(order: AnswerOrder): void {
   const all: Remembered[] = [];
   for (let each = order.oldest; each !== undefined; each = each.newer) all.push(each);

@@ -1,5 +1,5 @@
 /**
- * Users, roles and tokens: in memory, and as they are kept. Each change writes its records at once.
+ * Users, roles and tokens, in memory and on disk. Each change writes its records immediately.
  *
  *   Auth   's'              -> enabled u8 | revision u64 | the cluster's secret, if there is one
  *          'r', name        -> filters ranges u8 | permissions, each: type u8, with DENIAL
@@ -9,7 +9,7 @@
  *          'u', name        -> proven since u64 | hash length u16 | hash
  *                              | roles, each: length u16 | name
  *
- * Invariant: what a user's roles name is a role, or root; who has a token is a user.
+ * Invariant: every role of a user exists or is root, and every token belongs to an existing user.
  */
 
 import {
@@ -29,10 +29,10 @@ import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { isCounter, readCounter, writeCounter } from '../records/key.ts';
 import { createTokens, type Tokens } from './tokens.ts';
 
-/** A user with his password's hash, which is empty when he has none. */
+/** A user with the password hash, which is empty if the user has no password. */
 export type UserRecord = Omit<User, 'hasPassword'> & { readonly passwordHash: string };
 
-/** What a store remembers of who may do what. Users and roles are replaced, not changed. */
+/** A store's auth state. User and role objects are replaced, never mutated. */
 export type AuthTable = {
   /** Replaced by each change. */
   status: AuthStatus;
@@ -45,17 +45,17 @@ export type AuthTable = {
 const STATE_KEY = Buffer.from('s');
 const KIND = { role: 0x72, state: 0x73, token: 0x74, user: 0x75 } as const;
 
-/** In the type of a permission: it forbids. */
+/** Flag in a permission's type byte: the permission denies access. */
 const DENIAL = 0x80;
 
-/** In the type of a permission: its key or its end has more than 65,535 bytes. */
+/** Flag in a permission's type byte: its key or range end is longer than 65,535 bytes. */
 const LONG_KEY = 0x40;
 
 const STATE_BYTES = 9;
 const USER_HEAD_BYTES = 10;
 const PERMISSION_TYPES: readonly number[] = Object.values(PermissionType);
 
-/** That of an empty store. */
+/** Creates the auth state of an empty store. */
 export function createAuthTable(): AuthTable {
   return {
     status: { isEnabled: false, revision: 1 },
@@ -67,9 +67,9 @@ export function createAuthTable(): AuthTable {
 }
 
 /**
- * Reads the table of a map that was just opened.
+ * Reads the Auth table of a map that was just opened.
  *
- * @returns undefined when it holds something else
+ * @returns undefined if the table is malformed or inconsistent
  */
 export function loadAuth(map: ByteMap): AuthTable | undefined {
   const table = createAuthTable();
@@ -90,7 +90,7 @@ export function loadAuth(map: ByteMap): AuthTable | undefined {
   return isWhole && isConsistent(table) ? table : undefined;
 }
 
-/** Takes a pair of the table that is no token into one in memory. */
+/** Adds a stored role, user or status record to the in-memory table. Ignores tokens. */
 export function addAuthPair(table: AuthTable, key: Buffer, record: Buffer): void {
   const name = key.toString('utf8', 1);
   if (key[0] === KIND.role) table.roles.set(name, decodeRole(name, record));
@@ -98,7 +98,7 @@ export function addAuthPair(table: AuthTable, key: Buffer, record: Buffer): void
   else if (key[0] === KIND.state) decodeStatus(table, record);
 }
 
-/** Whether a pair can be one of the table. */
+/** Returns whether a key and a record are a well-formed pair of the Auth table. */
 export function isAuthPair(key: Buffer, record: Buffer): boolean {
   const nameBytes = key.length - 1;
   const isName = nameBytes > 0 && nameBytes <= AUTH_NAME_BYTES_MAX;
@@ -119,7 +119,7 @@ export function isAuthPair(key: Buffer, record: Buffer): boolean {
   }
 }
 
-/** Whether a pair tells who may do what, and not of this cluster alone: no token and no secret. */
+/** Returns whether a key is that of a user or role. Tokens and the secret are cluster-specific. */
 export function isAuthContent(key: Buffer): boolean {
   return key[0] === KIND.role || key[0] === KIND.user;
 }
@@ -133,21 +133,21 @@ export function saveStatus(map: ByteMap, { status, secret }: AuthTable): void {
   map.put(Table.Auth, Buffer.from(STATE_KEY), whole);
 }
 
-/** Writes a user; removes him when there is none of the name any more. */
+/** Writes a user's record, or deletes it if the user no longer exists. */
 export function saveUser(map: ByteMap, { users }: AuthTable, name: string): void {
   const user = users.get(name);
   if (user === undefined) map.delete(Table.Auth, keyOf(KIND.user, name));
   else map.put(Table.Auth, keyOf(KIND.user, name), encodeUser(user));
 }
 
-/** Writes a role; removes it when there is none of the name any more. */
+/** Writes a role's record, or deletes it if the role no longer exists. */
 export function saveRole(map: ByteMap, { roles }: AuthTable, name: string): void {
   const role = roles.get(name);
   if (role === undefined) map.delete(Table.Auth, keyOf(KIND.role, name));
   else map.put(Table.Auth, keyOf(KIND.role, name), encodeRole(role));
 }
 
-/** Writes a token. @param index of the entry that granted it */
+/** Writes a token. @param index the log index of the entry that granted it */
 export function saveToken(map: ByteMap, digest: string, user: string, index: number): void {
   const head = Buffer.alloc(8);
   writeNumber(head, 0, index);
@@ -159,14 +159,14 @@ export function deleteToken(map: ByteMap, digest: string): void {
   map.delete(Table.Auth, tokenKey(digest));
 }
 
-/** Removes all that there is, of a cluster without users. */
+/** Clears the auth state of a cluster that has no users or roles. */
 export function dropAuth({ map, auth }: { readonly map: ByteMap; readonly auth: AuthTable }): void {
   for (const [digest] of auth.tokens.entries()) deleteToken(map, digest);
   Object.assign(auth, createAuthTable());
   map.delete(Table.Auth, Buffer.from(STATE_KEY));
 }
 
-/** Removes what is of one cluster only: its tokens and its secret. */
+/** Removes the cluster-specific auth state: the tokens and the secret. */
 export function dropClusterOwn(map: ByteMap, table: AuthTable): void {
   for (const [digest] of table.tokens.entries()) deleteToken(map, digest);
   table.tokens = createTokens();
@@ -275,12 +275,12 @@ function isRole(record: Buffer): boolean {
   return offset === record.length;
 }
 
-/** Bytes of the lengths of a permission, by its first byte. */
+/** Returns the size in bytes of a permission's length fields, given its type byte. */
 function lengthBytes(head: number): number {
   return (head & LONG_KEY) === 0 ? 2 : 4;
 }
 
-/** Whether all that is named is there. */
+/** Returns whether every role and user that is referenced exists. */
 function isConsistent({ users, roles, tokens }: AuthTable): boolean {
   for (const user of users.values()) {
     if (!user.roles.every((role) => role === ROOT || roles.has(role))) return false;

@@ -1,15 +1,15 @@
 /**
- * What is kept of leases:
+ * The tables that store leases:
  *
  *   Leases       lease i64 -> seconds granted u64 | seconds left at the last checkpoint u64
  *                             | index of the entry that granted it u64
  *   LeaseKeys    lease i64, key -> nothing
  *
- * Nothing of it is kept in memory: a store may have a million leases, and only a write with a lease
- * looks here.
+ * Leases are not cached in memory: a store may have a million, and the only key writes that read
+ * these tables are those with a lease.
  *
- * Invariant: LeaseKeys has a pair for each live key whose record names a lease, and no other; a
- * lease that is named is in Leases.
+ * Invariant: LeaseKeys has exactly one pair per live key that is attached to a lease, and each such
+ * lease is in Leases.
  */
 
 import {
@@ -25,36 +25,36 @@ import { areCounters, readCounter, readLease, writeCounter, writeLease } from '.
 import { NO_VALUE } from '../records/revision.ts';
 import type { StoreState } from './store-state.ts';
 
-/** What is written to: a store, or a map that is being filled. */
+/** The target of a write: a store, or a map that is being bulk-loaded. */
 type Writable = { readonly map: Pick<ByteMap, 'put'>; readonly arena: Arena };
 
 /** Bytes of a lease's id. */
 const LEASE_BYTES = 8;
 
-/** The longest key of any table, as far as the map shows it: a lease and a key. */
+/** The longest key of any table, as the map's callers see it: a lease ID plus a key. */
 export const TABLE_KEY_BYTES_MAX: number = LEASE_BYTES + KEY_BYTES_MAX;
 
 const LEASE_RECORD_BYTES = 24;
 const COUNTER_OFFSETS = [0, 8, 16];
 
-/** Whether a pair can be one of Leases. */
+/** Returns whether a key and a record are a well-formed pair of the Leases table. */
 export function isLeasePair(key: Buffer, record: Buffer): boolean {
   if (key.length !== LEASE_BYTES || record.length !== LEASE_RECORD_BYTES) return false;
   return areCounters(record, COUNTER_OFFSETS);
 }
 
-/** Whether a pair can be one of LeaseKeys. */
+/** Returns whether a key and a value are a well-formed pair of the LeaseKeys table. */
 export function isLeaseKey(key: Buffer, value: Buffer): boolean {
   return key.length > LEASE_BYTES && value.length === 0;
 }
 
-/** The lease of an id; undefined when there is none. */
+/** Returns the lease with this ID, or undefined. */
 export function findLease(state: StoreState, id: bigint): Lease | undefined {
   const record = state.map.get(Table.Leases, leaseKey(state, id));
   return record === undefined ? undefined : decodeLease(id, record);
 }
 
-/** Whether there is a lease of an id. */
+/** Returns whether a lease with this ID exists. */
 export function hasLease(state: StoreState, id: bigint): boolean {
   return state.map.get(Table.Leases, leaseKey(state, id)) !== undefined;
 }
@@ -74,7 +74,7 @@ export function deleteLease(state: StoreState, id: bigint): void {
   state.map.delete(Table.Leases, leaseKey(state, id));
 }
 
-/** Visits leases by their ids as unsigned numbers, from one on, until `visit` returns false. */
+/** Visits leases in unsigned ID order, starting at `from`, until `visit` returns false. */
 export function visitLeases(
   state: StoreState,
   visit: (lease: Lease) => unknown,
@@ -88,7 +88,7 @@ export function visitLeases(
   );
 }
 
-/** Visits the keys in bounds that hang on a lease, in key order. Views of the table's keys. */
+/** Visits a lease's keys within bounds, in key order, as views of the table's keys. */
 export function scanLeaseKeys(
   state: StoreState,
   id: bigint,
@@ -100,7 +100,7 @@ export function scanLeaseKeys(
   );
 }
 
-/** Whether any key in bounds hangs on a lease. */
+/** Returns whether any key within bounds is attached to a lease. */
 export function hasLeaseKeys(state: StoreState, id: bigint, bounds: ScanBounds): boolean {
   let isAny = false;
   scanLeaseKeys(state, id, bounds, () => {
@@ -110,7 +110,7 @@ export function hasLeaseKeys(state: StoreState, id: bigint, bounds: ScanBounds):
   return isAny;
 }
 
-/** The last key that hangs on a lease. */
+/** Returns the greatest key attached to a lease. */
 export function lastLeaseKey(state: StoreState, id: bigint): Buffer | undefined {
   let last: Buffer | undefined;
   const bounds = { ...attachmentBounds(state, id, ALL_PAIRS), reverse: true };
@@ -121,7 +121,7 @@ export function lastLeaseKey(state: StoreState, id: bigint): Buffer | undefined 
   return last;
 }
 
-/** Counts the keys in bounds that hang on a lease, up to about `countMax`. */
+/** Counts a lease's keys within bounds, up to about `countMax`. */
 export function countLeaseKeys(
   state: StoreState,
   id: bigint,
@@ -136,12 +136,12 @@ export function countLeaseKeys(
   return count;
 }
 
-/** Hangs a key, which is borrowed, on a lease. */
+/** Attaches a key to a lease. The key is borrowed. */
 export function attachKey(state: Writable, id: bigint, key: Buffer): void {
   state.map.put(Table.LeaseKeys, attachment(state, id, key), NO_VALUE);
 }
 
-/** Takes a key, which is borrowed, off a lease. */
+/** Detaches a key from a lease. The key is borrowed. */
 export function detachKey(state: StoreState, id: bigint, key: Buffer): void {
   state.map.delete(Table.LeaseKeys, attachment(state, id, key));
 }
@@ -169,7 +169,7 @@ function attachment(state: Pick<StoreState, 'arena'>, id: bigint, key: Buffer): 
   return state.arena.piece();
 }
 
-/** Behind the last lease, which is -1 since ids are ordered as bytes, there is no other. */
+/** Converts key bounds to LeaseKeys bounds. IDs sort as bytes, so lease -1 has no successor. */
 function attachmentBounds(state: StoreState, id: bigint, { from, to }: ScanBounds): ScanBounds {
   const behind = id === -1n ? undefined : Buffer.from(leaseKey(state, id + 1n));
   return {

@@ -1,26 +1,26 @@
 /**
- * How many keys ranges had that were counted lately. Each page of a list asks how many are left:
- * that is what an earlier page was told, less the keys between the two.
+ * Caches the key counts of recent ranges. Each page of a paginated list needs the number of
+ * remaining keys, which is an earlier page's count minus the keys between the two pages.
  *
- * Only counts of revisions that are past are given here, and those never change.
+ * Only counts at past revisions are cached, and those never change.
  *
- * Limit: LISTS_MAX counts, of ranges whose ends are not long; the oldest is forgotten.
+ * Limit: LISTS_MAX counts, and only for ranges with short bounds. The oldest count is evicted.
  */
 
 import { OLD_KEY_BYTES_MAX, type ScanBounds } from '../../../include/kvstore.ts';
 
-/** Lists that may be read at the same time, each with its count. */
+/** Number of concurrent paginated lists whose counts are cached. */
 const LISTS_MAX = 64;
 
-/** How many keys there were from one on. */
+/** The number of keys between `from` and the end of a range. */
 export type Counted = { readonly from: Buffer; readonly count: number };
 
-/** The last count of each list: of each revision, and end of a range. */
+/** The latest count of each list. A list is identified by its revision and range end. */
 export class RecentCounts {
-  /** Keys are texts here: a small buffer would keep all that was cut beside it. */
+  /** Keys are stored as strings, because a small Buffer would retain its whole allocation pool. */
   readonly #lists: Map<string, { readonly from: string; readonly count: number }> = new Map();
 
-  /** The count of a range that ends alike and begins no later; undefined when none is known. */
+  /** Returns the cached count of a range with the same end and the same or an earlier start. */
   find(range: ScanBounds, revision: number): Counted | undefined {
     const known = isShort(range) ? this.#lists.get(listOf(range, revision)) : undefined;
     if (known === undefined) return undefined;
@@ -28,7 +28,7 @@ export class RecentCounts {
     return from.compare(range.from) <= 0 ? { from, count: known.count } : undefined;
   }
 
-  /** Keeps the count of a range, which is borrowed. */
+  /** Caches the count of a range. The bounds are borrowed. */
   add(range: ScanBounds, revision: number, count: number): void {
     if (!isShort(range)) return;
     const list = listOf(range, revision);

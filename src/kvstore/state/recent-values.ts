@@ -1,26 +1,26 @@
 /**
- * Values that lists have read lately. A list is asked for again and again while most
- * of what it names stays as it is, and a value takes ten times as long from LMDB as from here.
+ * Caches the values that range reads fetched recently. Clients repeat the same list while most of
+ * its keys stay unchanged, and reading a value from LMDB takes ten times as long as from here.
  *
- * A revision never changes: what is here is right as long as the store is the same. One that a
- * compaction removed may be here still; no key leads to it.
+ * Revisions are immutable, so the cache is valid until the store is replaced. It may still hold a
+ * compacted revision, but no key points to that.
  *
- * Limit: RECENT_BYTES_MAX in two halves. What is read comes into the new one; when that is full it
- * becomes the old one, and what was in that and was not read since is forgotten.
+ * Limit: RECENT_BYTES_MAX, split into two generations. Values that are read enter the new one. When
+ * that is full it becomes the old one, and the previous old generation is dropped.
  */
 
 import { RECENT_BYTES_MAX } from '../../../include/kvstore.ts';
 
-/** Bytes that values are copied into together: nothing else keeps that memory. */
+/** Size of the slabs that values are copied into. Only the cache references these slabs. */
 const SLAB_BYTES = 64 * 1024;
 
-/** Larger values are not kept: what they take is their copy, here as there. */
+/** Larger values are not cached: copying dominates their cost, with or without the cache. */
 const VALUE_BYTES_MAX = SLAB_BYTES / 4;
 
-/** What a value takes besides its bytes. */
+/** Memory overhead per cached value. */
 const ENTRY_BYTES = 150;
 
-/** Values by the main revision, each of the first key that it changed. */
+/** A cache of values by main revision. It holds only the first change (sub 0) of each. */
 export class RecentValues {
   #new: Map<number, Buffer> = new Map();
   #old: Map<number, Buffer> = new Map();
@@ -28,7 +28,7 @@ export class RecentValues {
   #slab: Buffer = Buffer.alloc(0);
   #usedBytes = 0;
 
-  /** The value of a revision; undefined when it is not here. */
+  /** Returns the cached value of a revision, or undefined. */
   get(main: number): Buffer | undefined {
     const value = this.#new.get(main);
     if (value !== undefined) return value;
@@ -37,7 +37,7 @@ export class RecentValues {
     return older;
   }
 
-  /** Keeps a copy of a value. */
+  /** Caches a copy of a value. */
   add(main: number, value: Buffer): void {
     const { length } = value;
     if (length > VALUE_BYTES_MAX) return;

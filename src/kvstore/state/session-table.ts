@@ -1,18 +1,19 @@
 /**
- * What is kept of sessions: in memory, and written beside the state's record at each flush.
+ * Sessions are held in memory, and written together with the state record at each flush.
  *
  *   Sessions     session u64          -> seconds u64 | last index u64 | acknowledged u64
  *                                        | OWNED u8 and the owner, once there is one
- *                session u64, n u64   -> the answers to writes 256 n up to 256 n + 255, each
- *                                        sequence u64 | length u32 | answer (records/answer.ts)
+ *                session u64, n u64   -> the responses to writes 256 n to 256 n + 255, each
+ *                                        sequence u64 | length u32 | response (records/answer.ts)
  *
- * An answer that has a place in the log's order (answer-order.ts) has INDEXED in its length, and
- * index u64 before the answer.
+ * A response that has a log index (answer-order.ts) has INDEXED set in its length, and index u64
+ * before the response.
  *
- * So a write of a session costs no write of its own, unless very many sessions write: then those
- * that changed first are written before the flush, which would hold up the event loop. Answers lie
- * in blocks: a client with thousands of writes in flight costs a flush tens of pairs, and one that
- * never acknowledges costs it what changed since the last, not all that is remembered.
+ * A session write therefore needs no extra map write. If very many sessions change, those that
+ * changed first are written early, because writing all at the flush would block the event loop.
+ *
+ * Responses are stored in blocks. A client with thousands of writes in flight adds only tens of
+ * pairs to a flush. For a client that never acknowledges, a flush writes only the changed blocks.
  */
 
 import { crc32 } from 'node:zlib';
@@ -32,25 +33,25 @@ import {
   sortAnswers,
 } from './answer-order.ts';
 
-/** Writes whose answers share a pair of the table. */
+/** Number of writes whose responses share one block, which is one pair of the table. */
 const BLOCK_WRITES = 256;
 
 const SESSION_KEY_BYTES = 8;
 const HEAD_BYTES = 24;
 const HEAD_OFFSETS = [0, 8, 16];
 
-/** Stands before a session's owner. */
+/** Marker byte before a session's owner. */
 const OWNED = 1;
 const NO_OWNER = Buffer.alloc(0);
 
-/** Bytes of an answer in a block besides its own, and of its index if it has one. */
+/** Bytes of a response's header in a block, and of its optional log index. */
 const ANSWER_HEAD_BYTES = 12;
 const INDEX_BYTES = 8;
 
-/** In a length: an index follows. Answers are far shorter. */
+/** Flag in a length field: a log index follows. Real lengths are far smaller. */
 const INDEXED = 0x8000_0000;
 
-/** Changed sessions that wait for a flush: to write so many takes a millisecond or two. */
+/** Most changed sessions that may wait for a flush. Writing this many takes 1 or 2 ms. */
 export const CHANGED_SESSIONS_MAX = 1_024;
 
 /** A session that has not ended. */
@@ -59,25 +60,25 @@ export type OpenSession = {
   readonly ttlSeconds: number;
   lastIndex: number;
   acknowledged: number;
-  /** The answers remembered, by the number of their write. */
+  /** The cached responses, by sequence number. */
   readonly answers: NumberTable<Remembered>;
-  /** Bytes of these answers. */
+  /** Total size of the cached responses. */
   answerBytes: number;
-  /** Who alone may write in it: a user, '' for the cluster; undefined while nobody is named. */
+  /** The only user who may write in the session; '' for the cluster, undefined if unclaimed. */
   owner: string | undefined;
 };
 
 /** The sessions of a store. */
 export type Sessions = {
-  /** Those that have not ended, by id, ascending. */
+  /** The open sessions, in ascending ID order. */
   readonly open: Map<number, OpenSession>;
-  /** What all of them remember. */
+  /** The cached responses of all sessions. */
   readonly order: AnswerOrder;
-  /** The sessions that differ from the table, ended ones too, each with its blocks that do. */
+  /** The sessions with unsaved changes, including ended ones, each with its changed blocks. */
   readonly changed: Map<number, Set<number>>;
 };
 
-/** Makes a session as it is when it is opened. */
+/** Creates a session with no cached responses and no owner. */
 export function createSession(
   session: number,
   ttlSeconds: number,
@@ -95,7 +96,7 @@ export function createSession(
   };
 }
 
-/** Notes that a session differs from the table. Returns its blocks that do, to be added to. */
+/** Marks a session as changed. Returns its set of changed blocks, for the caller to add to. */
 export function noteChange(sessions: Sessions, session: number): Set<number> {
   let blocks = sessions.changed.get(session);
   if (blocks === undefined) {
@@ -105,7 +106,7 @@ export function noteChange(sessions: Sessions, session: number): Set<number> {
   return blocks;
 }
 
-/** Adds an answer to what a session remembers. */
+/** Adds a response to a session's cache. */
 export function addAnswer(
   { open, order }: Pick<Sessions, 'open' | 'order'>,
   answer: Pick<Remembered, 'session' | 'sequence' | 'index' | 'bytes'>,
@@ -119,14 +120,14 @@ export function addAnswer(
   appendAnswer(order, known);
 }
 
-/** Takes an answer from what a session remembers. */
+/** Removes a response from a session's cache. */
 export function dropAnswer({ order }: Sessions, session: OpenSession, answer: Remembered): void {
   session.answers.delete(answer.sequence);
   session.answerBytes -= answer.bytes.length;
   removeAnswer(order, answer);
 }
 
-/** The block that holds the answer to a write. */
+/** Returns the number of the block that holds the response to a write. */
 export function blockOf(sequence: number): number {
   return Math.floor(sequence / BLOCK_WRITES);
 }
@@ -134,7 +135,7 @@ export function blockOf(sequence: number): number {
 /**
  * Reads the sessions of a map that was just opened.
  *
- * @returns undefined when the table holds something else
+ * @returns undefined if the table is malformed
  */
 export function loadSessions(map: ByteMap): Sessions | undefined {
   const sessions = { open: new Map(), order: createAnswerOrder(), changed: new Map() };
@@ -149,8 +150,8 @@ export function loadSessions(map: ByteMap): Sessions | undefined {
 }
 
 /**
- * Writes into a map what changed since the last time, what changed first before the rest.
- * @param leftCount changed sessions that may be left
+ * Writes the changed sessions to a map, in the order in which they first changed.
+ * @param leftCount how many changed sessions may remain unwritten
  */
 export function saveSessions(
   sessions: Sessions,
@@ -172,7 +173,7 @@ export function saveSessions(
   }
 }
 
-/** A checksum of what sessions mean, continued from another. */
+/** Returns the CRC-32 of the sessions' logical content, continued from `start`. */
 export function hashSessions(sessions: Sessions, arena: Arena, start: number): number {
   let hash = start;
   for (const session of sessions.open.values()) {
@@ -191,7 +192,7 @@ function saveBlock(map: ByteMap, arena: Arena, session: OpenSession, block: numb
   else map.put(Table.Sessions, key, encodeAnswers(arena, session, sequences));
 }
 
-/** The writes of a block whose answers are remembered, ascending. */
+/** Returns the sequence numbers of a block's cached responses, in ascending order. */
 function sequencesOf({ answers, acknowledged }: OpenSession, block: number): number[] {
   if (block < blockOf(acknowledged)) return [];
   if (answers.size < BLOCK_WRITES) {
@@ -202,7 +203,7 @@ function sequencesOf({ answers, acknowledged }: OpenSession, block: number): num
   return all.filter((sequence) => answers.has(sequence));
 }
 
-/** Scanned for, since nobody knows which of its blocks are in the table. */
+/** Deletes a session's pairs. It scans, because nothing tracks which blocks are stored. */
 function deleteSession(map: ByteMap, arena: Arena, id: number): void {
   const keys: Buffer[] = [];
   const from = Buffer.from(headKey(arena, id));
@@ -235,7 +236,7 @@ function encodeAnswers(arena: Arena, session: OpenSession, sequences: readonly n
   return arena.piece();
 }
 
-/** Takes one pair of the table; returns whether it can be one. */
+/** Loads one pair of the Sessions table. Returns false if it is malformed. */
 function loadRecord(sessions: Sessions, key: Buffer, record: Buffer): boolean {
   const { open } = sessions;
   if (key.length < SESSION_KEY_BYTES) return false;
@@ -258,7 +259,7 @@ function loadBlock(sessions: Sessions, session: number, block: Buffer): boolean 
     const sequence = readCounter(block, offset);
     const index = isIndexed ? readCounter(block, head) : 0;
     const piece = block.subarray(start, end);
-    // A copy, so that one answer does not keep a whole block.
+    // Copy the bytes, so that one response does not retain the whole block.
     const bytes = piece.equals(FACT) ? FACT : Buffer.from(piece);
     addAnswer(sessions, { session, sequence, index, bytes });
     offset = end;

@@ -1,4 +1,4 @@
-/** What a store remembers between requests, and the record that makes it durable. */
+/** The store's in-memory state, and the state record that persists it. */
 
 import { INCARNATIONS_VERSION } from '../../../include/incarnation.ts';
 import {
@@ -40,62 +40,62 @@ import { RecentValues } from './recent-values.ts';
 import { loadSessions, type Sessions, saveSessions } from './session-table.ts';
 import { loadV2, saveV2, type V2Table } from './v2-table.ts';
 
-/** The state of a store beside its tables. */
+/** The state of a store, apart from its tables. */
 export type StoreState = {
   readonly map: ByteMap;
   readonly arena: Arena;
-  /** What lists have read. */
+  /** Cache of the values that range reads fetched. */
   readonly recent: RecentValues;
-  /** What they were told is left. */
+  /** Cache of the remaining key counts of paginated lists. */
   readonly counts: RecentCounts;
   /** The newest revision. An empty store is at 1. */
   revision: number;
   /** The oldest revision that can be read. */
   compactRevision: number;
-  /** How far the removal of compacted revisions has come: all up to this revision are done. */
+  /** The compaction sweep's position: it has processed everything up to this revision. */
   sweptMain: number;
   sweptSub: number;
-  /** Pairs in Keys: a count of everything need not visit them. */
+  /** Number of pairs in Keys, so that counting all keys needs no scan. */
   keyCount: number;
-  /** Pairs in Tombstones: while there are none, nobody looks. */
+  /** Number of pairs in Tombstones. Lookups skip that table while this is 0. */
   tombstoneCount: number;
   readonly sessions: Sessions;
   /** Users, roles and tokens. */
   readonly auth: AuthTable;
   /** The tree of etcd's v2 API. */
   readonly v2: V2Table;
-  /** The deletions under way, by their revisions. */
+  /** The deletions in progress, in revision order. */
   readonly deletions: Deletion[];
-  /** Those of ranges that ended, until somebody asks. Not kept. */
+  /** Finished range deletions that the caller has not collected yet. Not persisted. */
   endedDeletions: EndedDeletion[];
-  /** The alarms that are raised. Replaced, not changed. */
+  /** The active alarms. The array is replaced, never mutated. */
   alarms: readonly Alarm[];
-  /** The version that all members of the cluster speak. */
+  /** The protocol version that all members of the cluster support. */
   clusterVersion: number;
-  /** It is on its way back to an older release (records/downgrade.ts). */
+  /** Whether the cluster is being downgraded (records/downgrade.ts). */
   isDowngrading: boolean;
-  /** What an older release would not take. */
+  /** Counters of the oversized data that an older release cannot accept. */
   outsized: Outsized;
   readonly limits: StoreLimits;
   /** The last entry applied. */
   applied: AppliedPosition;
-  /** Effects were applied that setApplied has not accounted for: no moment for a flush. */
+  /** Whether an entry has had effects but setApplied is still to come. No flush may start then. */
   hasOpenEffects: boolean;
-  /** The last compaction for whose removal somebody waited, or NEVER_COMPACTED. In memory alone. */
+  /** The last compaction whose sweep a request waited for, or NEVER_COMPACTED. Not persisted. */
   awaitedCompaction: number;
 };
 
-/** What is done in one turn of the event loop. */
+/** Limits on a store's memory and on its work per event-loop iteration. */
 export type StoreLimits = {
-  /** The same on all members: what sessions remember depends on it. */
+  /** Must be the same on all members, because the cached session responses depend on it. */
   readonly deleteAtOnceKeysMax: number;
   readonly deleteStepKeysMax: number;
   /** Bytes of values that one transaction may copy: the same on all members. */
   readonly txnCopiedBytesMax: number;
-  /** What all sessions remember: the same on all members. */
+  /** Limits on the cached responses of all sessions: the same on all members. */
   readonly answersBytesMax: number;
   readonly answersMax: number;
-  /** The last events of v2 that are kept: the same on all members. */
+  /** Limits on the v2 event history: the same on all members. */
   readonly v2HistoryEventsMax: number;
   readonly v2HistoryBytesMax: number;
   /**
@@ -106,13 +106,13 @@ export type StoreLimits = {
   readonly responseBytesMax: number;
   /** Most pairs that a range or deletion returns. Members may differ likewise, from 2,000 on. */
   readonly responsePairsMax: number;
-  /** Of all watches. */
+  /** Memory budget of all watches together. */
   readonly watchesBytesMax: number;
   /** Keys that one step of a read visits. */
   readonly readVisitsMax: number;
 };
 
-/** Those of a node. */
+/** The default limits. */
 export const STORE_LIMITS: StoreLimits = {
   deleteAtOnceKeysMax: DELETE_AT_ONCE_KEYS_MAX,
   deleteStepKeysMax: DELETE_STEP_KEYS_MAX,
@@ -127,7 +127,7 @@ export const STORE_LIMITS: StoreLimits = {
   readVisitsMax: 500,
 };
 
-/** The sub of a revision that is swept whole. */
+/** The value of `sweptSub` when the revision `sweptMain` is completely swept. */
 export const SUB_MAX = 0xffff_ffff;
 
 /** Version of the layout of all tables. */
@@ -137,7 +137,7 @@ const STATE_KEY = Buffer.from('state');
 const FIXED_BYTES = 4 + 8 + 8 + 8 + 4 + 8 + 8 + 8 + 8 + 4;
 const COUNTER_OFFSETS = [4, 12, 20, 32, 40, 48, 56];
 
-/** Where a store starts. */
+/** The applied position of an empty store. */
 const NOTHING_APPLIED: AppliedPosition = Object.freeze({
   index: 0,
   term: 0,
@@ -145,16 +145,16 @@ const NOTHING_APPLIED: AppliedPosition = Object.freeze({
 });
 
 /**
- * Reads the state of a map that was just opened; that of an empty store when there is none.
- * @param path where the map is, for messages
- * @throws StoreError when another version wrote it, or none; StoreDamage
+ * Reads the state of a map that was just opened. An empty map yields the initial state.
+ * @param path the map's location, for error messages
+ * @throws StoreError if the state is malformed or has another format version; StoreDamage
  */
 export function loadState(
   map: ByteMap,
   path: string,
   limits: StoreLimits = STORE_LIMITS,
 ): StoreState {
-  // One whose key has changed would not be found, and the store be taken for an empty one.
+  // Verify all of Meta: with a corrupt key, the lookup would miss and the store would seem empty.
   map.scan(Table.Meta, ALL_PAIRS, () => true);
   const record = map.get(Table.Meta, STATE_KEY);
   const saved = record === undefined ? undefined : decodeState(record, path);
@@ -196,7 +196,7 @@ export function loadState(
   };
 }
 
-/** What a view of a map stands for: the entry, and the revision. */
+/** Returns the applied position and the revision of a map snapshot. */
 export function standOf(view: ByteMapSnapshot): Pick<StoreState, 'applied' | 'revision'> {
   const record = view.get(Table.Meta, STATE_KEY);
   if (record === undefined) return { applied: NOTHING_APPLIED, revision: 1 };
@@ -204,7 +204,7 @@ export function standOf(view: ByteMapSnapshot): Pick<StoreState, 'applied' | 're
   return { applied, revision };
 }
 
-/** Whether a key of Meta is that of the state's record. */
+/** Returns whether a Meta key is the key of the state record. */
 export function isStateKey(key: Buffer): boolean {
   return key.equals(STATE_KEY);
 }
@@ -241,9 +241,9 @@ function encodeState(state: StoreState): Buffer {
 }
 
 /**
- * Reads the state's record.
- * @param path where it was found, for messages
- * @throws StoreError when another version wrote it
+ * Decodes the state record.
+ * @param path the record's location, for error messages
+ * @throws StoreError if the record is malformed or has another format version
  */
 export function decodeState(
   bytes: Buffer,

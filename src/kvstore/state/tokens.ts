@@ -1,27 +1,27 @@
 /**
- * Tokens by their digests, in the order in which they were granted. Digests are latin-1 strings.
+ * Auth tokens, indexed by digest and kept in grant order. Digests are latin-1 strings.
  *
- * Limits: USER_TOKENS_MAX and TOKENS_MAX, kept by whoever adds one (oldestBeyond).
+ * The caller that adds a token enforces USER_TOKENS_MAX and TOKENS_MAX, using oldestBeyond.
  */
 
 /** The tokens of a store. */
 export type Tokens = {
-  /** Adds one, which is the newest from then on. */
+  /** Adds a token as the newest. */
   readonly add: (digest: string, user: string) => void;
   readonly delete: (digest: string) => boolean;
-  /** Whose it is; undefined when it is none. */
+  /** Returns the token's user, or undefined for an unknown token. */
   readonly userOf: (digest: string) => string | undefined;
-  /** Those of a user, the oldest first. */
+  /** Returns a user's tokens, oldest first. */
   readonly of: (user: string) => readonly string[];
-  /** Who has any. */
+  /** Returns the users that have a token. */
   readonly users: () => readonly string[];
-  /** Which one ends when there are more than these: the user's oldest, or the oldest of all. */
+  /** Returns the token to evict if a limit is exceeded: the user's oldest, or the oldest of all. */
   readonly oldestBeyond: (user: string, userMax: number, allMax: number) => string | undefined;
-  /** All of them, the oldest first. */
+  /** Returns all tokens, oldest first. */
   readonly entries: () => Iterable<readonly [digest: string, user: string]>;
 };
 
-/** Makes a set without any. */
+/** Creates an empty token set. */
 export function createTokens(): Tokens {
   const all = new Map<string, string>();
   const byUser = new Map<string, Set<string>>();

@@ -1,14 +1,14 @@
 /**
- * The last changes of the tree of v2, for who comes late. They lie in blocks, so that a change
- * costs no pair of its own, neither when it comes nor when it goes:
+ * The recent events of the v2 tree, for clients that wait from a past index. Events are stored in
+ * blocks, so that adding or evicting one needs no map write of its own:
  *
- *   V2   'h', index u64   -> the event of that index and those behind it (src/v2-events.ts)
+ *   V2   'h', index u64   -> the event with that index and the following ones (src/v2-events.ts)
  *
- * The last block gathers in memory, and is written when it is full, and as far as it is when a
- * flush begins. A block goes with the last of its events.
+ * The last block is built in memory. It is written when it is full, and in its partial state when a
+ * flush begins. A block is deleted when its last event is evicted.
  *
- * Invariants: the events kept are the last ones, without a gap, as many as the limits allow and the
- * newest always. Where a block ends depends on its events alone: members have the same ones.
+ * Invariants: the history holds the latest events without gaps, as many as the limits allow, and
+ * always the newest. Block boundaries depend only on the events, so members have the same blocks.
  */
 
 import { crc32 } from 'node:zlib';
@@ -18,12 +18,12 @@ import { NumberTable } from '../../number-table.ts';
 import { decodeV2Event, encodeV2Event, visitV2Events } from '../../v2-events.ts';
 import { isCounter, readCounter } from '../records/key.ts';
 
-/** What the keys of blocks begin with. */
+/** The first byte of every block's key. */
 export const BLOCK_KIND = 0x68;
 
 const KEY_BYTES = 9;
 
-/** Bytes from which on a block is full. It is read whole for each of its events. */
+/** Size at which a block is full. Reading one event reads its whole block. */
 const BLOCK_BYTES = 15 * 1024;
 
 const BLOCKS: ScanBounds = {
@@ -32,49 +32,49 @@ const BLOCKS: ScanBounds = {
   reverse: false,
 };
 
-/** How much is kept. */
+/** Limits on the size of the history. */
 export type V2HistoryLimits = {
   readonly v2HistoryEventsMax: number;
   readonly v2HistoryBytesMax: number;
 };
 
-/** What is remembered of an event: whom it concerns, and where it lies. */
+/** In-memory summary of an event: which path it affects, and where it is stored. */
 export type RecentEvent = {
   readonly key: string;
-  /** A directory went, with all that was in it. */
+  /** Whether the event removed a directory and its contents. */
   readonly isDirectoryGone: boolean;
   readonly isRefresh: boolean;
-  /** The index that its block begins with. */
+  /** The index of the first event in its block. */
   readonly block: number;
   readonly offset: number;
   readonly sizeBytes: number;
 };
 
-/** What is held in memory of the history. */
+/** The in-memory state of the history. */
 export type V2History = {
-  /** That of the newest event. */
+  /** The index of the newest event. */
   index: number;
-  /** That of the oldest event kept; one above `index` when there is none. */
+  /** The index of the oldest retained event; `index` + 1 if there is none. */
   oldestIndex: number;
   /** Bytes of the events kept. */
   keptBytes: number;
   /** The events kept, by their indexes. */
   readonly recent: NumberTable<RecentEvent>;
-  /** That of the newest event that the map has. */
+  /** The index of the newest event written to the map. */
   savedIndex: number;
   /** The events of the last block while it is not full, and their bytes. */
   gathered: Buffer[];
   gatheredBytes: number;
 };
 
-/** What a store lends its history. */
+/** The parts of the store's state that the history uses. */
 export type HistoryState = {
   readonly map: ByteMap;
   readonly v2: V2History;
   readonly limits: V2HistoryLimits;
 };
 
-/** Makes the history of a tree that was never changed. */
+/** Creates an empty history. */
 export function createHistory(): V2History {
   const recent = new NumberTable<RecentEvent>();
   return {
@@ -88,7 +88,7 @@ export function createHistory(): V2History {
   };
 }
 
-/** Fills a new history from its map; returns whether that holds one. */
+/** Loads an empty history from its map. Returns false if the stored blocks are malformed. */
 export function loadHistory(state: HistoryState): boolean {
   const { map, v2 } = state;
   let isWhole = true;
@@ -109,33 +109,33 @@ export function loadHistory(state: HistoryState): boolean {
   return true;
 }
 
-/** Whether a pair can be a block. */
+/** Returns whether a key and a value are a well-formed history block. */
 export function isBlockPair(key: Buffer, bytes: Buffer): boolean {
   if (key.length !== KEY_BYTES || !isCounter(key, 1)) return false;
   return readCounter(key, 1) > 0 && visitV2Events(bytes, () => {});
 }
 
-/** Keeps an event, whose index is the next, and lets go the oldest that are too many. */
+/** Appends an event, which must have the next index, and evicts the oldest beyond the limits. */
 export function addEvent(state: HistoryState, event: V2Event): void {
   const { v2 } = state;
   const index = event.node.modifiedIndex;
   assert(index === v2.index + 1, 'each event has the next index', index, v2.index);
   const record = encodeV2Event(event);
-  // Who reads a small one is not to read a large one with it.
+  // A large event gets its own block, so that reading a small event does not load it too.
   if (record.length >= BLOCK_BYTES) endBlock(state);
   gather(v2, event, record);
   if (v2.gatheredBytes >= BLOCK_BYTES) endBlock(state);
   forgetOldest(state);
 }
 
-/** Writes the last block as far as it is. */
+/** Writes the last block, even if it is not full. */
 export function saveHistory({ map, v2 }: HistoryState): void {
   if (v2.savedIndex === v2.index) return;
   map.put(Table.V2, keyOf(gatheringBlock(v2)), Buffer.concat(v2.gathered));
   v2.savedIndex = v2.index;
 }
 
-/** An event that is kept. */
+/** Returns the retained event with this index. */
 export function eventAt({ map, v2 }: HistoryState, index: number): V2Event {
   const { block, offset, sizeBytes } = recentAt(v2, index);
   const record =
@@ -147,7 +147,7 @@ export function eventAt({ map, v2 }: HistoryState, index: number): V2Event {
   return event;
 }
 
-/** CRC-32 of the events kept, wherever they lie, on top of another one. */
+/** Returns the CRC-32 of the retained events, saved or not, continued from `before`. */
 export function hashHistory({ map, v2 }: HistoryState, before: number): number {
   let hash = before;
   let index = 0;
@@ -206,7 +206,7 @@ function recentAt({ recent }: V2History, index: number): RecentEvent {
   return event;
 }
 
-/** The index that the block in memory begins with. */
+/** Returns the index of the first event in the in-memory block. */
 function gatheringBlock({ index, gathered }: V2History): number {
   return index + 1 - gathered.length;
 }

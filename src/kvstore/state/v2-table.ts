@@ -1,18 +1,18 @@
 /**
- * The tree of etcd's v2 API (include/v2.ts) as it is kept:
+ * The storage layout of the tree of etcd's v2 API (include/v2.ts):
  *
- *   V2   'e', time u64, path      -> nothing: runs out then
+ *   V2   'e', time u64, path      -> nothing: the node expires at that time
  *        'h', index u64           -> events (v2-history.ts)
- *        'n', names u8, path      -> directory u8 | modified u64 | created u64 | runs out u64, or 0
+ *        'n', depth u8, path      -> directory u8 | modified u64 | created u64 | expires u64, or 0
  *                                    | value
- *        't'                      -> the last time that an entry said: clock u64 | wall clock u64
+ *        't'                      -> the time of the latest entry: clock u64 | wall clock u64
  *
- * When something runs out is said by that clock (V2Time); events have wall clock times. Behind the
- * number of their names, the names of one directory lie side by side, in order, and so
- * does each level of all that is below one.
+ * Expiration times use the tree's clock (V2Time); events use the wall clock. Node keys start with
+ * the path's depth, so a directory's children are contiguous and sorted, and so is each deeper
+ * level of its subtree.
  *
- * Invariants: what is above a node is a directory; a node that runs out has its pair under 'e', and
- * there is no other.
+ * Invariants: every ancestor of a node is a directory. There is exactly one 'e' pair per node with
+ * an expiration time.
  */
 
 import { crc32 } from 'node:zlib';
@@ -40,18 +40,18 @@ import {
   type V2HistoryLimits,
 } from './v2-history.ts';
 
-/** What is kept of a file or directory. */
+/** The stored form of a file or directory. */
 export type V2Record = {
   readonly isDirectory: boolean;
   readonly modifiedIndex: number;
   readonly createdIndex: number;
-  /** By the tree's clock; 0: never. */
+  /** Expiration time on the tree's clock; 0 for never. */
   readonly expirationMs: number;
   /** Empty for a directory. */
   readonly value: Buffer;
 };
 
-/** What a store lends its tree. */
+/** The parts of the store's state that the v2 tree uses. */
 export type V2State = {
   readonly map: ByteMap;
   readonly arena: Arena;
@@ -59,11 +59,11 @@ export type V2State = {
   readonly limits: V2HistoryLimits;
 };
 
-/** What is held in memory of the tree. */
+/** The in-memory state of the v2 tree. */
 export type V2Table = V2History & {
-  /** The last that an entry said: written when a flush begins. */
+  /** The time carried by the latest v2 entry. It is written when a flush begins. */
   time: V2Time;
-  /** When the next one runs out, infinite for never; undefined when nobody has looked. */
+  /** The earliest expiration time; infinity for none, undefined if not yet looked up. */
   nextExpirationMs: number | undefined;
   /** The delete or expiry that is in progress, if any. */
   removal: V2Removal | undefined;
@@ -89,7 +89,7 @@ const ROOT_RECORD: V2Record = {
   value: NO_VALUE,
 };
 
-/** Reads the table of a map that was just opened; undefined when it holds something else. */
+/** Reads the V2 table of a map that was just opened. Returns undefined if it is malformed. */
 export function loadV2(map: ByteMap, limits: V2HistoryLimits): V2Table | undefined {
   const removal = loadV2Removal(map);
   if (removal === false) return undefined;
@@ -97,7 +97,7 @@ export function loadV2(map: ByteMap, limits: V2HistoryLimits): V2Table | undefin
   return loadHistory({ map, v2, limits }) ? v2 : undefined;
 }
 
-/** Whether a pair can be one of the table. */
+/** Returns whether a key and a record are a well-formed pair of the V2 table. */
 export function isV2Pair(key: Buffer, record: Buffer): boolean {
   switch (key[0]) {
     case KIND.expiration:
@@ -116,13 +116,13 @@ export function isV2Pair(key: Buffer, record: Buffer): boolean {
   }
 }
 
-/** Writes what is in memory alone: the newest events, and the time if an entry has said it. */
+/** Writes the state held only in memory: the newest events, and the time if an entry set it. */
 export function saveV2(state: V2State): void {
   saveHistory(state);
   if (state.v2.time !== NO_V2_TIME) state.map.put(Table.V2, TIME_KEY, encodeTime(state.v2.time));
 }
 
-/** Whether there is any file or directory. */
+/** Returns whether the tree has any file or directory. */
 export function hasNodes(map: ByteMap): boolean {
   let isThere = false;
   map.scan(Table.V2, boundsOfKind(KIND.node), () => {
@@ -132,7 +132,7 @@ export function hasNodes(map: ByteMap): boolean {
   return isThere;
 }
 
-/** Removes all that there is of a tree without nodes: its events, its index and its time. */
+/** Clears the events, index and time of a tree that has no nodes. */
 export function dropV2({ map, v2 }: Pick<V2State, 'map' | 'v2'>): void {
   const keys: Buffer[] = [];
   map.scan(Table.V2, ALL_PAIRS, (key) => {
@@ -143,7 +143,7 @@ export function dropV2({ map, v2 }: Pick<V2State, 'map' | 'v2'>): void {
   Object.assign(v2, createTable(NO_V2_TIME));
 }
 
-/** CRC-32 of the table, on top of another one. */
+/** Returns the CRC-32 of the V2 table, continued from `before`. */
 export function hashV2(state: V2State, before: number): number {
   let hash = before;
   const add = (key: Buffer, record: Buffer): boolean => {
@@ -156,7 +156,7 @@ export function hashV2(state: V2State, before: number): number {
   return crc32(encodeTime(state.v2.time), hash);
 }
 
-/** What is at a path; undefined for nothing. */
+/** Returns the node at a path, or undefined. */
 export function findNode(state: V2State, path: string): V2Record | undefined {
   if (path === '/') return ROOT_RECORD;
   const record = state.map.get(Table.V2, nodeKey(state, path));
@@ -164,9 +164,9 @@ export function findNode(state: V2State, path: string): V2Record | undefined {
 }
 
 /**
- * Puts a node where there was another, or none, and keeps in step what says when it runs out.
- * @param before what is there; undefined for nothing
- * @param after what is to be there; undefined for nothing
+ * Creates, replaces or deletes the node at a path, and updates the expiration index.
+ * @param before the current node; undefined if there is none
+ * @param after the new node; undefined to delete
  */
 export function replaceNode(
   state: V2State,
@@ -191,10 +191,9 @@ export function replaceNode(
 }
 
 /**
- * Visits what lies some levels below a directory, in the order of their paths, until `visit`
- * returns false.
- * @param levels 1 for the names in the directory itself
- * @param behind only paths behind this one; empty for all
+ * Visits the nodes exactly `levels` below a directory, in path order, until `visit` returns false.
+ * @param levels 1 for the directory's children
+ * @param behind the path to resume after; empty to start at the first
  */
 export function scanLevel(
   { map }: V2State,
@@ -211,7 +210,7 @@ export function scanLevel(
   );
 }
 
-/** The next that runs out, and when; undefined when nothing does. */
+/** Returns the path and time of the node that expires next, or undefined if none expires. */
 export function nextExpiring(
   state: V2State,
 ): { readonly path: string; readonly expirationMs: number } | undefined {
@@ -273,7 +272,7 @@ function expirationKey({ arena }: V2State, expirationMs: number, path: string): 
   return arena.piece();
 }
 
-/** Makes a key in the arena; returns where that goes which is between the kind and the path. */
+/** Builds a key in the arena. Returns the offset of the field between the kind and the path. */
 function beginKey(arena: Arena, kind: number, headBytes: number, path: string): number {
   const offset = arena.reserve(headBytes + bytesOfText(path));
   arena.bytes[offset] = kind;
@@ -301,7 +300,7 @@ function decodeNode(record: Buffer): V2Record {
   };
 }
 
-/** How many names a path has. */
+/** Returns the depth of a path: its number of components. */
 function namesOf(path: string): number {
   if (path === '/') return 0;
   let names = 0;
