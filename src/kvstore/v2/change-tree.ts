@@ -1,10 +1,10 @@
 /**
- * Writes to the tree of etcd's v2 API, by the rules of etcd 3.4: which action a write is, whether
- * its conditions hold, in which order it is refused, and with which cause.
+ * Applies writes to the tree of etcd's v2 API. It follows etcd 3.4 in choosing the action,
+ * evaluating conditions, and the order and causes of errors.
  *
- * Where etcd's ways look odd: who replaces a file makes a new one (a new createdIndex), who updates
- * or swaps it does not; an updated directory is told with the index of the change and keeps its
- * own.
+ * Two etcd quirks are kept. Setting a file creates a new node with a new createdIndex, but update
+ * and compare-and-swap do not. An updated directory is reported with the index of the change, but
+ * keeps its stored modifiedIndex.
  */
 
 import {
@@ -25,7 +25,7 @@ import { findNode, replaceNode, scanLevel, type V2Record } from '../state/v2-tab
 import { deleteSubtree, expireNodes, type Ground } from './remove-nodes.ts';
 import { missingAbove, refuseMissing, tell } from './tree.ts';
 
-/** Digits of the names that a Post makes. */
+/** Number of digits in the names that POST generates. */
 const NAME_DIGITS = 20;
 
 /** Applies a write. */
@@ -44,7 +44,7 @@ export function writeTree(ground: Ground, request: V2WriteRequest): V2Result {
   return { revision: state.revision, v2 };
 }
 
-/** Ends what has run out, the earliest first; of one time by the bytes of their paths. */
+/** Applies an expiry: removes the expired nodes, ordered by time and then by path. */
 export function expireTree(ground: Ground, { time }: V2ExpireRequest): void {
   const { state } = ground;
   state.hasOpenEffects = true;
@@ -69,7 +69,7 @@ function carryOut(ground: Ground, request: V2WriteRequest): V2Event | V2Refusal 
   }
 }
 
-/** Creates a file or directory where there is none. */
+/** Creates a file or directory at a path that must not exist. */
 function create(ground: Ground, request: V2WriteRequest, path: string): V2Event | V2Refusal {
   const found = findNode(ground.state, path);
   if (path === '/') return refuse(V2ErrorCode.RootReadOnly, path);
@@ -77,7 +77,7 @@ function create(ground: Ground, request: V2WriteRequest, path: string): V2Event 
   return make(ground, request, path, undefined, 'create');
 }
 
-/** Creates a file or directory, or puts it in the place of a file. */
+/** Creates a file or directory, replacing any file at that path. */
 function set(ground: Ground, request: V2WriteRequest): V2Event | V2Refusal {
   const { path, isRefresh } = request;
   const found = findNode(ground.state, path);
@@ -87,7 +87,7 @@ function set(ground: Ground, request: V2WriteRequest): V2Event | V2Refusal {
   return make(ground, request, path, found, 'set');
 }
 
-/** Makes a new file or directory, and the directories above it that are missing. */
+/** Writes a new file or directory, and creates its missing parent directories. */
 function make(
   ground: Ground,
   request: V2WriteRequest,
@@ -123,7 +123,7 @@ function make(
   return conclude(ground, request, path, before, after, action);
 }
 
-/** Changes value and time of a file that is there, or the time of a directory. */
+/** Updates the value and TTL of an existing file, or the TTL of a directory. */
 function update(ground: Ground, request: V2WriteRequest): V2Event | V2Refusal {
   const { state } = ground;
   const { path } = request;
@@ -145,7 +145,7 @@ function compareAndSwap(ground: Ground, request: V2WriteRequest): V2Event | V2Re
   return 'cause' in found ? found : rewrite(ground, request, found, 'compareAndSwap');
 }
 
-/** Gives a file that stays the same one another value and time. */
+/** Changes a file's value and TTL, and keeps its createdIndex. */
 function rewrite(
   ground: Ground,
   request: V2WriteRequest,
@@ -182,7 +182,7 @@ function deleteNode(ground: Ground, request: V2WriteRequest): V2Event | V2Refusa
   return deleteSubtree(ground, path, found, 'delete');
 }
 
-/** The file of a path, if it is the one that is meant. */
+/** Returns the file at the request's path if it matches prevValue and prevIndex, else the error. */
 function findCompared(state: StoreState, request: V2WriteRequest): V2Record | V2Refusal {
   const { path, prevValue, prevIndex } = request;
   const found = findNode(state, path);
@@ -208,7 +208,7 @@ function isEmpty(state: StoreState, directory: string): boolean {
   return !isAny;
 }
 
-/** Keeps the event of a write and tells it. @param told what there is now, as it is told */
+/** Records and delivers the event of a write. @param told the new node, as the event reports it */
 function conclude(
   { state, tellChange }: Ground,
   request: V2WriteRequest,
@@ -219,7 +219,7 @@ function conclude(
 ): V2Event {
   const prevNode = before === undefined ? undefined : tell(state, path, before);
   const timeMs = state.v2.time.wallMs;
-  // What is new, nobody who waits has been told of.
+  // A creation is never a mere refresh: waiting clients have not seen the node yet.
   const isRefresh = request.isRefresh && action !== 'create';
   const event = { action, timeMs, node: tell(state, path, told), prevNode, isRefresh };
   addEvent(state, event);

@@ -38,7 +38,7 @@ const SLICE_COST_MAX = 1_000;
 /** Receives each event, with awaited paths that were removed along with its directory. */
 export type TellChange = (event: V2Event, removed: readonly string[]) => void;
 
-/** What a change of the tree works on. */
+/** The context of a change to the v2 tree. */
 export type Ground = {
   readonly state: StoreState;
   readonly tellChange: TellChange;

@@ -1,4 +1,4 @@
-/** What is in the tree of etcd's v2 API, as it is told. */
+/** Reads the tree of etcd's v2 API, and converts its records to response nodes. */
 
 import {
   V2_ANSWER_BYTES_MAX,
@@ -15,10 +15,10 @@ import { bytesOfV2Node } from '../../v2-events.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { findNode, scanLevel, type V2Record } from '../state/v2-table.ts';
 
-/** A node with what is in it, while that is gathered. */
+/** A response node whose children are still being collected. */
 type OpenNode = V2Node & { readonly nodes: V2Node[] | undefined };
 
-/** A node as it is told, without what is in it: when it runs out by the wall clock. */
+/** Converts a record to a response node, without children and with a wall-clock expiration. */
 export function tell({ v2 }: StoreState, key: string, record: V2Record): V2Node {
   const { isDirectory, value, expirationMs, modifiedIndex, createdIndex } = record;
   return {
@@ -32,7 +32,7 @@ export function tell({ v2 }: StoreState, key: string, record: V2Record): V2Node 
   };
 }
 
-/** Why there is nothing at a path: the first that is missing, or a file that is in the way. */
+/** Returns the error for a missing path. It names the first missing component, or a file in it. */
 export function refuseMissing(state: StoreState, path: string): V2Refusal {
   const missing = missingAbove(state, path);
   if (!Array.isArray(missing)) return missing;
@@ -40,8 +40,8 @@ export function refuseMissing(state: StoreState, path: string): V2Refusal {
 }
 
 /**
- * The directories that are missing above a path, from the top.
- * @returns a refusal when a file is in the way
+ * Returns the missing ancestor directories of a path, from the top down.
+ * @returns a NotDirectory error if an ancestor is a file
  */
 export function missingAbove(state: StoreState, path: string): string[] | V2Refusal {
   const missing: string[] = [];
@@ -53,12 +53,12 @@ export function missingAbove(state: StoreState, path: string): string[] | V2Refu
   }
 }
 
-/** The directory that a path is in; the root's is the root. */
+/** Returns the parent directory of a path. The root is its own parent. */
 export function parentOf(path: string): string {
   return path.slice(0, Math.max(1, path.lastIndexOf('/')));
 }
 
-/** Answers a read: the node of its path, and what is in it but for hidden names. */
+/** Serves a v2 read: returns the node at a path and its contents, except hidden nodes. */
 export function readTree(
   state: StoreState,
   { path, isRecursive }: V2ReadRequest,
@@ -76,12 +76,12 @@ export function readTree(
   return { ...head, refusal: undefined, events: [event] };
 }
 
-/** What the wall clock shows at a moment of the tree's. */
+/** Converts a time on the tree's clock to wall-clock time. */
 function wallOf(time: V2Time, clockMs: number): number {
   return clockMs + time.wallMs - time.clockMs;
 }
 
-/** A directory with what is in it, level by level; undefined when that is too much. */
+/** Collects a directory and its contents level by level. Returns undefined if it is too large. */
 function gather(
   state: StoreState,
   path: string,

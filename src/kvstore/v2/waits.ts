@@ -1,12 +1,12 @@
 /**
- * Who waits for what happens in the tree of etcd's v2 API.
+ * Tracks the clients that wait for events in the tree of etcd's v2 API (v2 watches).
  *
- * Waits are found by their paths: an event looks at its own and at those above, whose waits are
- * told if they are recursive; a directory that goes takes its names with it, and their waits are
- * told too. So a change costs what its path has names, however many wait.
+ * Waits are indexed by path. An event notifies the waits at its own path, and the recursive waits
+ * at its ancestors. Removing a directory also notifies the waits at its descendants. The cost of
+ * finding the waits thus depends on the path's depth, not on the number of waits.
  *
- * As in etcd a hidden name is not told to waits above it. Unlike etcd that holds for events that
- * are there already as well.
+ * As in etcd, events of hidden nodes are not delivered to waits on their ancestors. Unlike in etcd,
+ * this also applies to events from the history.
  */
 
 import {
@@ -23,7 +23,7 @@ import type { StoreState } from '../state/store-state.ts';
 import { eventAt, type RecentEvent } from '../state/v2-history.ts';
 import { parentOf } from './tree.ts';
 
-/** One that waits. */
+/** A waiting client and its request. */
 type Waiting = { readonly waiter: V2Waiter; readonly request: V2WaitRequest };
 
 /** The waits of one store. */
@@ -32,12 +32,12 @@ export class V2Waits {
   readonly #byWaiter: Map<V2Waiter, Waiting> = new Map();
   readonly #byPath: Map<string, Set<Waiting>> = new Map();
 
-  /** @param state that of the store as of now */
+  /** @param state returns the store's current state */
   constructor(state: () => StoreState) {
     this.#state = state;
   }
 
-  /** How many wait. */
+  /** The number of waiting clients. */
   get count(): number {
     return this.#byWaiter.size;
   }
@@ -54,7 +54,7 @@ export class V2Waits {
     return answer;
   }
 
-  /** Somebody waits no more. */
+  /** Removes a client's wait. */
   remove(waiter: V2Waiter): void {
     const waiting = this.#byWaiter.get(waiter);
     if (waiting === undefined) return;
@@ -65,12 +65,12 @@ export class V2Waits {
     if (siblings?.size === 0) this.#byPath.delete(path);
   }
 
-  /** Whether a client waits at exactly this path. */
+  /** Returns whether a client waits at exactly this path. */
   has(path: string): boolean {
     return this.#byPath.has(path);
   }
 
-  /** Tells those whom an event concerns. @param removed the paths that went with a directory */
+  /** Delivers an event to matching waits. @param removed the paths removed with a directory */
   tell(event: V2Event, removed: readonly string[]): void {
     if (event.isRefresh || this.count === 0) return;
     const { key, modifiedIndex } = event.node;
@@ -89,7 +89,7 @@ export class V2Waits {
     for (const { waiter } of told) this.#answer(waiter, [event]);
   }
 
-  /** The state was replaced: those who have missed something are told so, or what it was. */
+  /** Call this after a snapshot install. Sends each wait its missed events, or WatcherCleared. */
   replaced(): void {
     const state = this.#state();
     for (const { waiter, request } of [...this.#byWaiter.values()]) {
@@ -118,7 +118,7 @@ export class V2Waits {
   }
 }
 
-/** The events that are there already, from the first that counts on. */
+/** Returns the matching events in the history, starting at the request's `fromIndex`. */
 function findEvents(state: StoreState, request: V2WaitRequest): V2Answer {
   const { v2, applied } = state;
   const head = { index: v2.index, logIndex: applied.index };
@@ -140,7 +140,7 @@ function findEvents(state: StoreState, request: V2WaitRequest): V2Answer {
   return { ...head, refusal: undefined, events };
 }
 
-/** Whether a wait is about an event, or a directory above it went. */
+/** Returns whether a past event matches a wait, or removed an ancestor of the wait's path. */
 function concerns(
   request: V2WaitRequest,
   { key, isRefresh, isDirectoryGone }: RecentEvent,
@@ -149,7 +149,7 @@ function concerns(
   return isAbout(request, key) || (isDirectoryGone && request.path.startsWith(`${key}/`));
 }
 
-/** Whether a wait is about what happens to a node. */
+/** Returns whether a wait covers the node at `key`. */
 function isAbout({ path, isRecursive }: V2WaitRequest, key: string): boolean {
   if (path === key) return true;
   const prefix = path === '/' ? path : `${path}/`;
