@@ -1,4 +1,4 @@
-/** Who of a cohort watches a key: exact keys by a map, ranges by a tree. */
+/** Indexes a cohort's watches by key: single keys in a map, ranges in an interval tree. */
 
 import { assert } from '../../assert.ts';
 import { type Cohort, type Group, SINGLE_KEY, type Watch } from './watch-state.ts';
@@ -47,7 +47,7 @@ export function findGroups(cohort: Cohort, key: string, found: Group[]): void {
   }
 }
 
-/** Takes out at most `countMax` watches, whichever. */
+/** Removes and returns up to `countMax` arbitrary watches of a cohort. */
 export function takeWatches(cohort: Cohort, countMax: number): Watch[] {
   const taken: Watch[] = [];
   const takeFrom = ({ watches }: Group): boolean => {
@@ -58,7 +58,7 @@ export function takeWatches(cohort: Cohort, countMax: number): Watch[] {
     }
     return taken.length < countMax;
   };
-  // One pass over the map: looking for its first entry again and again would visit what is gone.
+  // Iterate once: restarting at the map's first entry would rescan the deleted slots each time.
   for (const first of cohort.singles.values()) {
     for (let group: Group | undefined = first; group !== undefined; group = group.sibling) {
       if (!takeFrom(group)) return taken;

@@ -1,19 +1,20 @@
 /**
- * A cohort goes on through history: each revision is read once, whoever watches it.
+ * Advances a cohort through history. Each revision is read once, however many watches match it.
  *
- * What a group gets is gathered until a batch is full or the step ends; one batch object then goes
- * to all watches of the group. A watch whose client does not read is parked with the place of the
- * first event it was not told, nothing else is remembered.
+ * A group's events are collected until a batch is full or the step ends, and all watches of the
+ * group then get the same batch object. A watch whose client is not reading is parked with the
+ * position of its first undelivered event; no events are buffered for it.
  *
- * A step ends between two revisions, unless one is so large that memory or time forbids to wait for
- * its end: then the events gathered go out as fragments. A watch with a fragment and no further
- * event in that revision is told an empty batch at its end, so that its client need not wait for
- * the next event to know that the revision is whole.
+ * A step ends between two revisions, unless a revision is too large for the memory or time budget.
+ * The collected events are then sent as fragments. If a watch got a fragment and has no further
+ * event in that revision, it gets an empty batch at the revision's end, so that its client knows
+ * that the revision is complete without waiting for the next event.
  *
- * A step ends before a revision whose deletion is under way; the hub sorts out whom that concerns.
+ * A step stops before a revision whose deletion is in progress; the hub decides which watches must
+ * wait for it.
  *
- * Limits: a step visits about CATCH_UP_STEP_REVISIONS_MAX changes or CATCH_UP_STEP_BYTES_MAX, at
- * most twice as many to reach the end of a revision.
+ * Limits: a step visits about CATCH_UP_STEP_REVISIONS_MAX changes or CATCH_UP_STEP_BYTES_MAX, and
+ * up to twice that to reach the end of a revision.
  */
 
 import {
@@ -34,12 +35,13 @@ import { isWanted, sizeOf, toEvent, withPrevKv } from './revision-events.ts';
 import { canTell, tell } from './tell.ts';
 import { type Cohort, type Group, type Pending, type Watch, WatchOption } from './watch-state.ts';
 
-/** So few revisions are looked up one by one: beginning a scan costs as much. */
+/** Up to this many revisions are read by point lookups, which cost as much as starting a scan. */
 const LOOK_UP_REVISIONS_MAX = 8;
 
 /**
- * Tells a cohort what follows its place, as far as one step goes.
- * @param park takes a watch that could not be told; it has left the cohort and knows its place
+ * Delivers one step's worth of events to a cohort, starting at its position.
+ * @param park receives each watch whose client is not reading; the watch has left the cohort and
+ *   has its resume position set
  */
 export function advance(state: StoreState, cohort: Cohort, park: (watch: Watch) => void): void {
   new Step(state, cohort, park).run();
@@ -51,7 +53,7 @@ class Step {
   readonly #park: (watch: Watch) => void;
   /** Groups with pending events. */
   #touched: Group[] = [];
-  /** How far it may go: the revision behind may not be whole. */
+  /** The last revision that this step may read. The next one may be incomplete. */
   readonly #lastMain: number;
   #visited = 0;
   #visitedBytes = 0;
@@ -76,8 +78,8 @@ class Step {
   }
 
   /**
-   * Visits what follows the cohort's place, one lookup a change: what a revision that is not below
-   * the compacted one changed is all there, numbered without gaps.
+   * Visits the changes from the cohort's position on, with one lookup per change. A revision at or
+   * above the compact revision has all its changes, numbered without gaps.
    * @returns whether the end was reached
    */
   #lookUp(): boolean {
@@ -94,7 +96,7 @@ class Step {
     return true;
   }
 
-  /** Does the same in one scan. */
+  /** Like #lookUp, but uses one scan. */
   #scan(): boolean {
     const { map } = this.#state;
     const { main, sub } = this.#cohort;
@@ -111,7 +113,7 @@ class Step {
     return isAtEnd;
   }
 
-  /** Returns whether the step goes on. */
+  /** Visits one change. Returns whether the step continues. */
   #visit(main: number, sub: number, record: Buffer): boolean {
     const cohort = this.#cohort;
     const isNew = main !== cohort.main;
@@ -184,7 +186,7 @@ class Step {
     pending.sizeBytes += sizeBytes;
   }
 
-  /** Tells the revisions that are complete; the rest of the events stays. */
+  /** Delivers the events of complete revisions, and keeps the rest pending. */
   #tellWhole(group: Group, pending: Pending): void {
     this.#tellGroup(group, pending, pending.events.slice(0, pending.wholeCount), false);
     pending.events = pending.events.slice(pending.wholeCount);
@@ -206,7 +208,7 @@ class Step {
     this.#touched = [];
   }
 
-  /** All of the revision was visited: what was gathered is whole. */
+  /** Delivers the pending events once a revision has been visited completely. */
   #endRevision(): void {
     const cohort = this.#cohort;
     cohort.sub = 0;
@@ -215,7 +217,7 @@ class Step {
     const batch: WatchBatch = { revision: this.#state.revision, events: [], isFragment: false };
     for (const watch of cohort.torn) {
       const isOwed = watch.isTorn && watch.group?.cohort === cohort && !watch.stream.isClosed;
-      // Even to a full sink: it is a few bytes, and once a watch.
+      // Send it even to a full sink: it is only a few bytes, once per watch.
       if (isOwed) tell(watch, batch);
     }
     cohort.torn = [];
@@ -229,7 +231,7 @@ class Step {
   ): void {
     const batch: WatchBatch = { revision: this.#state.revision, events, isFragment };
     const firstMain = events[0]!.kv.modRevision;
-    // Downwards: a watch that leaves is replaced by the last one.
+    // Iterate backwards, because a removed watch is replaced by the last one.
     for (let slot = group.watches.length - 1; slot >= 0; slot -= 1) {
       const watch = group.watches[slot]!;
       const isAhead = watch.nextMain > firstMain;
@@ -266,7 +268,7 @@ function isTooLarge(pending: Pending, sizeBytes: number): boolean {
   return pending.sizeBytes + sizeBytes > WATCH_BATCH_BYTES;
 }
 
-/** The batch without what comes before a revision. */
+/** Returns the batch without the events before `revision`. */
 function fromRevision(batch: WatchBatch, revision: number): WatchBatch {
   const events = batch.events.filter(({ kv }) => kv.modRevision >= revision);
   return { ...batch, events };

@@ -1,16 +1,16 @@
-/** A request becomes a watch, or is refused. */
+/** Validates watch requests, creates watches, and accounts for their memory. */
 
 import { STREAM_WATCHES_MAX, WATCH_BYTES, type WatchRequest } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { SINGLE_KEY, type StreamState, type Watch, WatchOption } from './watch-state.ts';
 
-/** The smallest key; as a range's end it means that there is none. */
+/** The smallest key. As a range end, it means that the range is unbounded. */
 const ZERO_BYTE = '\0';
 
 /**
- * Makes a watch that is in no cohort.
- * @param revision the store's newest
- * @returns the watch, or why it is refused
+ * Creates a watch that is not in any cohort yet.
+ * @param revision the store's current revision
+ * @returns the watch, or the error that rejects the request
  */
 export function createWatch(
   stream: StreamState,
@@ -53,11 +53,11 @@ function optionsOf({ prevKv, noPut, noDelete }: WatchRequest): number {
   );
 }
 
-/** What all watches take. */
+/** Accounts for the memory of all watches. */
 export class WatchRoom {
   #usedBytes = 0;
 
-  /** Counts a watch, unless there is no room for it. Returns whether there is. */
+  /** Reserves memory for a watch. Returns false if the total would exceed `bytesMax`. */
   take(watch: Watch, bytesMax: number): boolean {
     const sizeBytes = bytesOf(watch);
     if (this.#usedBytes + sizeBytes > bytesMax) return false;
@@ -65,7 +65,7 @@ export class WatchRoom {
     return true;
   }
 
-  /** A watch that was counted is gone. */
+  /** Releases the memory reserved for a watch. */
   give(watch: Watch): void {
     this.#usedBytes -= bytesOf(watch);
   }

@@ -1,15 +1,16 @@
 /**
- * Watches that wait for a deletion under way (include/deletion.ts).
+ * Holds back watches that must wait for a deletion in progress (include/deletion.ts).
  *
- *   cohort at revision 7, whose deletion is under way
- *     |--- watches of its keys ---> held at 7 --- it has ended ---> a lagging cohort
- *     '--- all others ------------> go on at 8
+ *   cohort at revision 7, whose deletion is in progress
+ *     |--- watches of its keys ---> held at 7 --- deletion ends ---> a lagging cohort
+ *     '--- all others ------------> continue at 8
  *
  * If a transaction made other changes in that revision, all watches wait for it.
  *
- * A cohort is sorted out in steps, since it may have a million watches.
+ * A cohort is partitioned in steps, because it may have a million watches.
  *
- * A held cohort is *owed* what it waits for: it was in sync, and is not ended by a compaction.
+ * A held cohort is *owed* the revision that it waits for: it was synced, so a compaction does not
+ * cancel its watches.
  */
 
 import { Table } from '../../../include/kvstore.ts';
@@ -26,10 +27,10 @@ import {
   type Watch,
 } from './watch-state.ts';
 
-/** Single keys that one step looks at. */
+/** Most single keys that one step examines. */
 const STEP_KEYS_MAX = 5_000;
 
-/** A cohort that is being sorted out. */
+/** The progress of partitioning one cohort. */
 type Sorting = {
   readonly main: number;
   readonly singles: Iterator<Group, undefined>;
@@ -43,17 +44,17 @@ export class HeldCohorts {
   readonly #sorting = new WeakMap<Cohort, Sorting>();
   readonly #onHeld: (watch: Watch, from: Cohort) => void;
 
-  /** @param onHeld told of each watch that has to wait, and where it was */
+  /** @param onHeld called for each watch that is moved to a held cohort, with its old cohort */
   constructor(onHeld: (watch: Watch, from: Cohort) => void) {
     this.#onHeld = onHeld;
   }
 
-  /** Has a watch that was told all before a deletion wait for it. */
+  /** Holds a watch until a deletion ends. The watch must have received all earlier events. */
   hold(watch: Watch, { main }: Deletion): void {
     addToCohort(this.#cohortOf(main), watch);
   }
 
-  /** Takes out the cohorts whose deletion has ended. */
+  /** Removes and returns the cohorts whose deletion has ended. */
   takeEnded({ deletions }: StoreState): readonly Cohort[] {
     const ended: Cohort[] = [];
     for (const [revision, cohort] of this.#held) {
@@ -64,7 +65,10 @@ export class HeldCohorts {
     return ended;
   }
 
-  /** Sorts out some of a cohort that stands before a deletion; moves it behind when all is done. */
+  /**
+   * Does one step of moving the affected watches out of a cohort that has reached a deletion. After
+   * the last step, advances the cohort past the deletion's revision.
+   */
   sortOut(state: StoreState, cohort: Cohort, deletion: Deletion): void {
     let sorting = this.#sorting.get(cohort);
     if (sorting?.main !== deletion.main) {
@@ -100,7 +104,7 @@ export class HeldCohorts {
     return left;
   }
 
-  /** Returns whether all were looked at. */
+  /** Moves the affected single-key watches. Returns whether all keys have been examined. */
   #moveSingles(
     state: StoreState,
     cohort: Cohort,
@@ -140,7 +144,7 @@ export class HeldCohorts {
   }
 }
 
-/** Whether the revision of a deletion may change a key. */
+/** Returns whether the revision of a deletion may change a key. */
 function concerns(state: StoreState, deletion: Deletion, text: string): boolean {
   if (deletion.sharesRevision) return true;
   const key = Buffer.from(text, 'latin1');

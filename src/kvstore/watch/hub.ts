@@ -1,7 +1,7 @@
 /**
- * All watches of one member (WatchHub in include/watch.ts).
+ * Manages all watches of one member (WatchHub in include/watch.ts).
  *
- *   create ----------------------------> live cohort     in sync: told of each batch applied
+ *   create ----------------------------> live cohort     synced: gets each applied batch
  *     |                                   |        ^
  *     | starts in the past                | full   | has caught up
  *     v                                   v        |
@@ -9,19 +9,20 @@
  *     |      |                                     |
  *     |      +--- single key: its own revisions ---+
  *     |                                            |
- *     +--- range: a lagging cohort ----------------+      reads what everybody wrote
+ *     +--- range: a lagging cohort ----------------+      reads the revisions of all keys
  *
- * The live cohort goes on by `notify`, everything else by `catchUp`: there the streams take turns,
- * and so do the lagging cohorts, the one furthest back and the one that is nearly there.
+ * `notify` advances the live cohort, and `catchUp` advances everything else. It serves the streams
+ * round-robin, and alternates between the lagging cohort that is furthest behind and the one that
+ * is closest to catching up.
  *
- * A watch that is ahead of its cohort is not told what comes before its own place. So a watch may
- * join any cohort behind it: one that starts in the future is in the live cohort.
+ * A watch that is ahead of its cohort skips the events before its own position. A watch may
+ * therefore join any cohort behind it: one that starts at a future revision joins the live cohort.
  *
- * A cohort that comes to a revision whose deletion is under way leaves its watches of those keys
- * behind, held, and goes on with the others (held-cohorts.ts).
+ * When a cohort reaches a revision whose deletion is in progress, the watches of those keys are
+ * held back and the others continue (held-cohorts.ts).
  *
- * A compaction ends watches that have not been told what it removes, but never one in sync: the
- * store tells the live cohort before it removes anything.
+ * A compaction cancels watches that have not received the events that it removes, but never a
+ * synced watch: the store notifies the live cohort before it removes anything.
  */
 
 import {
@@ -55,18 +56,18 @@ import {
   type Watch,
 } from './watch-state.ts';
 
-/** What the queue of one stream may visit before it is the next one's turn. */
+/** Most changes that one stream's queue may visit before the next stream is served. */
 const TURN_VISITS_MAX = 200;
 
-/** The hub as its store sees it. */
+/** The hub's interface to its store. */
 export type StoreWatches = Omit<WatchHub, 'notify'> & {
-  /** As in WatchHub; returns whether all that was applied is told. */
+  /** As in WatchHub. Returns whether all applied events have been delivered. */
   readonly notify: () => boolean;
 };
 
 /**
- * Makes the hub of a store.
- * @param state the store's state as of now: a snapshot swaps it for another
+ * Creates the watch hub of a store.
+ * @param state returns the store's current state, which installing a snapshot replaces
  */
 export function createWatchHub(state: () => StoreState): StoreWatches {
   const hub = new Hub(state);
@@ -88,7 +89,7 @@ class Hub {
   readonly #lagging = new LaggingCohorts();
   readonly #held = new HeldCohorts((watch, from) => this.#onHeld(watch, from));
   readonly #streams = new Set<StreamState>();
-  /** Streams whose queue is to be served, in turn. */
+  /** Streams with queued watches to serve, in round-robin order. */
   readonly #due = new Ring<StreamState>();
   /** Closed streams whose watches are not all removed. */
   readonly #closing = new Set<StreamState>();
@@ -140,7 +141,7 @@ class Hub {
     this.#releaseHeld(state);
     this.#skipUnwatched(state);
     const live = this.#live;
-    // Only a revision too large for one step is told, or sorted out, over several turns.
+    // Only a revision too large for one step is delivered or partitioned over several calls.
     while (live.main <= state.revision) {
       const { main } = live;
       this.#advance(state, live, this.#parkLive);
@@ -219,7 +220,7 @@ class Hub {
     return true;
   }
 
-  /** Ends a watch by no wish of its client. */
+  /** Cancels a watch on the server's initiative, and notifies its client. */
   #end(watch: Watch, code: ErrorCode, compactRevision: number): void {
     const { stream, id } = watch;
     this.#leave(watch);
@@ -227,7 +228,7 @@ class Hub {
     this.#settle(stream);
   }
 
-  /** Takes a watch out of a stream that goes on. */
+  /** Removes a watch from a stream that stays open. */
   #leave(watch: Watch): void {
     const isLagging = watch.group?.cohort !== this.#live;
     this.#forget(watch);
@@ -250,7 +251,7 @@ class Hub {
     this.#removeClosed();
   }
 
-  /** Removes watches of closed streams, not too many at once. */
+  /** Removes up to STEP_WATCHES_MAX watches of closed streams. */
   #removeClosed(): void {
     let left = STEP_WATCHES_MAX;
     for (const stream of this.#closing) {
@@ -264,18 +265,18 @@ class Hub {
     }
   }
 
-  /** Nobody watches: nothing need be read. */
+  /** Moves an empty live cohort to the current revision without reading any history. */
   #skipUnwatched(state: StoreState): void {
     if (this.#live.count > 0) return;
     this.#live.main = state.revision + 1;
     this.#live.sub = 0;
   }
 
-  /** Tells a cohort what follows its place, or sorts out whom a deletion under way concerns. */
+  /** Delivers a cohort's next events, or holds back the watches that a deletion affects. */
   #advance(state: StoreState, cohort: Cohort, park: (watch: Watch) => void): void {
     const deletion = state.deletions.find(({ main }) => main === cohort.main);
     if (deletion === undefined) advance(state, cohort, park);
-    // It may have been told of it before, by a store that a snapshot replaced: then it waits.
+    // A cohort may be partway through this revision from before a snapshot install. It then waits.
     else if (cohort.sub === 0) this.#held.sortOut(state, cohort, deletion);
   }
 
@@ -311,7 +312,7 @@ class Hub {
     for (const callback of callbacks) callback(this.#live.main - 1);
   }
 
-  /** The watch is told up to `nextMain`, which the live cohort has not passed. */
+  /** Moves a watch to the live cohort, which must not have passed the watch's `nextMain`. */
   #join(watch: Watch): void {
     const { stream } = watch;
     stream.queue.delete(watch);
@@ -332,7 +333,7 @@ class Hub {
     }
   }
 
-  /** Goes on with the watches in the queue of a stream; returns how much was visited. */
+  /** Advances the watches in a stream's queue. Returns the number of visits spent. */
   #serve(state: StoreState, stream: StreamState): number {
     let visits = 1;
     for (const watch of stream.queue) {
@@ -387,7 +388,7 @@ class Hub {
     } else if (isCompacted(state, cohort.main) && !cohort.isOwed) {
       for (const watch of takeWatches(cohort, STEP_WATCHES_MAX)) {
         watch.nextMain = Math.max(watch.nextMain, cohort.main);
-        // It may be ahead of its cohort: the queue decides.
+        // The watch may be ahead of its cohort, so the queue checks whether it is compacted.
         this.#enqueue(watch);
       }
     } else {

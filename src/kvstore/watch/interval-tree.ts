@@ -1,11 +1,11 @@
 /**
- * Ranges of keys, searched for those that hold a key: a treap ordered by start, each node with the
- * largest end below it.
+ * An interval tree that finds the key ranges containing a key. It is a treap ordered by range
+ * start, in which each node stores the largest end in its subtree.
  *
- * Keys are latin-1 strings, whose order is the bytes' order. An end of undefined lies behind every
- * key. Priorities come from a seeded generator, so that equal histories make equal trees; whatever
- * the ranges are, depth is logarithmic but with negligible probability (Seidel and Aragon,
- * "Randomized search trees", 1996).
+ * Keys are latin-1 strings, which sort like their bytes. An undefined end sorts after every key.
+ * Priorities come from a seeded generator, so equal histories produce equal trees. For any set of
+ * ranges, the depth is logarithmic with high probability (Seidel and Aragon, "Randomized search
+ * trees", 1996).
  */
 
 import { createRandom } from '../../random.ts';
@@ -15,18 +15,18 @@ type Node<T> = {
   readonly end: string | undefined;
   readonly priority: number;
   value: T;
-  /** The largest end of the node and all below it. */
+  /** The largest end in this node's subtree. */
   endMax: string | undefined;
   left: Node<T> | undefined;
   right: Node<T> | undefined;
 };
 
-/** One value a range start <= key < end. */
+/** Maps each range start <= key < end to one value. */
 export class IntervalTree<T> {
   readonly #random = createRandom(1);
   #root: Node<T> | undefined;
 
-  /** The value of exactly this range. */
+  /** Returns the value of exactly this range. */
   get(start: string, end: string | undefined): T | undefined {
     let node = this.#root;
     while (node !== undefined) {
@@ -37,29 +37,29 @@ export class IntervalTree<T> {
     return undefined;
   }
 
-  /** Sets the value of a range, known or not. */
+  /** Inserts a range, or replaces its value. */
   set(start: string, end: string | undefined, value: T): void {
     const priority = this.#random.below(0x1_0000_0000);
     const [left, right] = [undefined, undefined];
     this.#root = insert(this.#root, { start, end, priority, value, endMax: end, left, right });
   }
 
-  /** Removes a range, known or not. */
+  /** Removes a range if it is present. */
   delete(start: string, end: string | undefined): void {
     this.#root = remove(this.#root, start, end);
   }
 
-  /** Adds the values of all ranges that hold a key to `found`. */
+  /** Adds the values of all ranges that contain a key to `found`. */
   search(key: string, found: T[]): void {
     search(this.#root, key, found);
   }
 
-  /** One of the values whose range has a key in common with start <= key < end. */
+  /** Returns the value of any one range that overlaps start <= key < end. */
   overlapping(start: string, end: string | undefined): T | undefined {
     return overlapping(this.#root, start, end);
   }
 
-  /** One of the values; undefined when there is none. */
+  /** Returns an arbitrary value, or undefined if the tree is empty. */
   any(): T | undefined {
     return this.#root?.value;
   }
@@ -132,7 +132,7 @@ function remove<T>(
   return measure(node);
 }
 
-/** Makes one tree of two, all of `left` before all of `right`. */
+/** Joins two trees. All ranges of `left` must sort before those of `right`. */
 function join<T>(left: Node<T> | undefined, right: Node<T> | undefined): Node<T> | undefined {
   if (left === undefined) return right;
   if (right === undefined) return left;

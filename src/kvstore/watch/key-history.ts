@@ -1,9 +1,9 @@
 /**
- * The changes of one key from some place on, oldest first, in pieces: what a lagging watch of a
- * single key reads, whatever else happened in the store.
+ * Reads one key's changes from a position on, oldest first, in batches. A lagging single-key watch
+ * catches up this way, regardless of how many other keys have changed.
  *
- * A chain leads from new to old (records/key.ts). Its numbering makes it possible to come to any
- * number in a few jumps, so a piece costs its own length and some jumps.
+ * A key's chain links from new to old (records/key.ts). Its numbering lets a few jumps reach any
+ * revision, so a batch costs its own length plus a few jumps.
  */
 
 import { Table, WATCH_BATCH_BYTES, type WatchEvent } from '../../../include/kvstore.ts';
@@ -17,7 +17,7 @@ import { isWanted, toEvent, withPrevKv } from './revision-events.ts';
 import { tell } from './tell.ts';
 import { type Watch, WatchOption } from './watch-state.ts';
 
-/** Bytes of revisions that take as long as visiting one more. */
+/** Reading this many bytes of revisions costs as much as one visit. */
 const VISIT_BYTES = 1024;
 
 /** A change of the key. */
@@ -26,20 +26,20 @@ type KeyRevision = { readonly main: number; readonly sub: number; readonly recor
 /** Some changes of a key. */
 type KeyHistory = {
   readonly revisions: readonly KeyRevision[];
-  /** Whether there are newer ones. */
+  /** Whether there are newer changes. */
   readonly hasMore: boolean;
-  /** Whether the next one is of the same revision as the last. */
+  /** Whether the next change has the same main revision as the last one here. */
   readonly isTorn: boolean;
 };
 
-/** A change in its chain. */
+/** A change, with its number in the chain and its revision key. */
 type Link = KeyRevision & { readonly number: number; readonly key: Buffer };
 
 /**
- * Tells a watch of a single key some of what it has missed, and moves it behind that.
- * @param last the last revision that is known to be whole for its key
+ * Delivers a batch of missed events to a single-key watch, and advances the watch past them.
+ * @param last the last revision that is known to be complete for the watch's key
  * @param countMax most changes to read
- * @returns how many were visited, large ones counted as several
+ * @returns the visits spent; a large change counts as several
  */
 export function tellKeyHistory(
   state: StoreState,
@@ -70,7 +70,7 @@ export function tellKeyHistory(
   return visits;
 }
 
-/** The deletion under way that will remove the key of a watch, which has not been told of it. */
+/** Returns the deletion in progress that will remove a watch's key at or after its position. */
 export function deletionAhead(state: StoreState, watch: Watch): Deletion | undefined {
   if (state.deletions.length === 0) return undefined;
   const key = Buffer.from(watch.key, 'latin1');
@@ -82,10 +82,10 @@ export function deletionAhead(state: StoreState, watch: Watch): Deletion | undef
 }
 
 /**
- * Reads the oldest changes of a watch's key from its place on, which is not below the compacted
- * revision: what is older may be gone.
- * @param countMax most changes
- * @param bytesMax bytes of changes after which no more are read; one always is
+ * Reads the oldest changes of a watch's key from its position on. The position must not be below
+ * the compact revision, because older changes may be gone.
+ * @param countMax most changes to read
+ * @param bytesMax most bytes to read; at least one change is always read
  */
 function readKeyHistory(
   state: StoreState,
@@ -100,7 +100,7 @@ function readKeyHistory(
   }
   const head = linkAt(state, headKey(chain), chainIndexOf(chain));
   const first = findFirst(state, head, from);
-  // How large the changes are is not known before: guess, then take fewer.
+  // The sizes are not known in advance, so retry with fewer changes if they are too large.
   let count = Math.min(countMax, head.number - first.number + 1);
   for (;;) {
     const number = first.number + count - 1;
@@ -126,8 +126,8 @@ function linkAt(state: StoreState, key: Buffer, number: number): Link {
 }
 
 /**
- * The number that number `number` of a chain jumps to; 0 for none. A chain that started anew has
- * older links, which count down from its first: their jumps follow another numbering.
+ * Returns the chain number that `number` jumps to; 0 for none. A restarted chain still has older
+ * links, numbered downwards from its first. Their jumps follow the old numbering and are not used.
  */
 function jumpNumber(number: number): number {
   return number > 1 ? (number & (number - 1)) >>> 0 : 0;
@@ -160,7 +160,7 @@ function findNumber(state: StoreState, head: Link, number: number): Link {
   return link;
 }
 
-/** Reads from a link back to a number; undefined when that is too much. */
+/** Reads the changes from `firstNumber` to `last`. Returns undefined if they exceed `bytesMax`. */
 function readBack(
   state: StoreState,
   last: Link,

@@ -1,6 +1,6 @@
 /**
- * The cohorts of ranges that lag. Each step of one reads history once for all its watches, so there
- * are few: a watch that lags joins a cohort not far behind it.
+ * The cohorts of lagging range watches. Each step reads history once for all watches of a cohort,
+ * so their number is kept small: a lagging watch joins a cohort that is not far behind it.
  */
 
 import {
@@ -13,12 +13,12 @@ import type { StoreState } from '../state/store-state.ts';
 import { addToCohort } from './cohort-groups.ts';
 import { type Cohort, createCohort, type Watch } from './watch-state.ts';
 
-/** Whether some of what follows a revision, itself included, may be gone. */
+/** Returns whether compaction may have removed events at or after `revision`. */
 export function isCompacted({ compactRevision }: StoreState, revision: number): boolean {
   return compactRevision !== NEVER_COMPACTED && revision < compactRevision;
 }
 
-/** The cohorts that go on by steps. */
+/** The cohorts that are catching up in steps. */
 export class LaggingCohorts {
   readonly #cohorts = new Set<Cohort>();
   #isLastsTurn = false;
@@ -35,7 +35,7 @@ export class LaggingCohorts {
     this.#cohorts.delete(cohort);
   }
 
-  /** Whether watches are owed what was up to a revision. */
+  /** Returns whether a formerly held cohort still needs events at or below `revision`. */
   owes(revision: number): boolean {
     for (const cohort of this.#cohorts) {
       if (cohort.isOwed && cohort.main <= revision) return true;
@@ -43,10 +43,10 @@ export class LaggingCohorts {
     return false;
   }
 
-  /** Puts a watch into a cohort; returns false when it has to wait until another one is done. */
+  /** Adds a watch to a cohort. Returns false if it must wait until another cohort has finished. */
   take(watch: Watch): boolean {
     const { nextMain, nextSub } = watch;
-    // In the middle of a revision there is no company.
+    // A watch in the middle of a revision cannot join an existing cohort.
     const behind = nextSub > 0 ? undefined : this.#nearestBehind(nextMain);
     const isFull = this.#cohorts.size >= CATCH_UP_COHORTS_MAX;
     if (behind !== undefined && (isFull || isNear(behind, nextMain))) {
@@ -61,8 +61,8 @@ export class LaggingCohorts {
   }
 
   /**
-   * The cohort whose turn it is: the one furthest back, which others may meet, and the one that is
-   * nearly there, in turn.
+   * Returns the cohort to advance next. It alternates between the one furthest behind, which may
+   * reach the others, and the one closest to catching up.
    */
   pick(): Cohort {
     this.#isLastsTurn = !this.#isLastsTurn;

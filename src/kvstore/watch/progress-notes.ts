@@ -1,18 +1,18 @@
 /**
- * Notes of progress: watches that asked for them, and were told nothing since the last round, are
- * told how far they are. A round of many watches goes on step by step.
+ * Progress notifications. Each round sends the current revision to the synced watches that
+ * requested notifications and got no events since the last round. A large round runs in steps.
  */
 
 import { canTell } from './tell.ts';
 import { type Cohort, STEP_WATCHES_MAX, type Watch } from './watch-state.ts';
 
-/** The watches that want notes of progress. */
+/** The watches that requested progress notifications. */
 export class ProgressNotes {
   readonly #watches = new Set<Watch>();
-  /** The round that is under way. */
+  /** The round in progress. */
   #round: Iterator<Watch, undefined> | undefined;
 
-  /** Whether a round is under way. */
+  /** Whether a round is in progress. */
   get isUnderWay(): boolean {
     return this.#round !== undefined;
   }
@@ -25,12 +25,12 @@ export class ProgressNotes {
     this.#watches.delete(watch);
   }
 
-  /** Begins a round, unless one is under way. */
+  /** Starts a round, unless one is in progress. */
   begin(): void {
     this.#round ??= this.#watches.values();
   }
 
-  /** Tells some of the watches. @param live whose watches have been told all before its place */
+  /** Notifies the round's next watches. @param live the cohort of synced watches */
   step(live: Cohort): void {
     for (let count = 0; count < STEP_WATCHES_MAX && this.#round !== undefined; count += 1) {
       const watch = this.#round.next().value;

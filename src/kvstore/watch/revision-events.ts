@@ -1,4 +1,4 @@
-/** What a watch is told of a revision's record. */
+/** Converts revision records to watch events. */
 
 import { EventKind, type KeyValue, Table, type WatchEvent } from '../../../include/kvstore.ts';
 import {
@@ -13,12 +13,12 @@ import {
 import type { StoreState } from '../state/store-state.ts';
 import { WatchOption } from './watch-state.ts';
 
-/** Whether a watch with these options is told of the revision. */
+/** Returns whether a revision passes the NoPut and NoDelete filters in a watch's options. */
 export function isWanted(options: number, record: Buffer): boolean {
   return (options & (isDeletion(record) ? WatchOption.NoDelete : WatchOption.NoPut)) === 0;
 }
 
-/** The event of revision `main`, without the pair before it. Its buffers are views. */
+/** Returns the event for a record of revision `main`, without prevKv. Its buffers are views. */
 export function toEvent(record: Buffer, main: number): WatchEvent {
   if (!isDeletion(record)) {
     const kv = toKeyValue(record, main, storedValue(record));
@@ -36,9 +36,10 @@ export function toEvent(record: Buffer, main: number): WatchEvent {
 }
 
 /**
- * The event with the pair as of the revision before it, unless there was none, it is a creation, or
- * that revision is compacted. What an earlier operation of the same transaction made of the key is
- * no revision; a key that it deleted and put again is created (etcd's isCreateEvent).
+ * Returns the event with prevKv set to the pair at the previous main revision. prevKv is omitted if
+ * there was no such pair, the event creates the key, or that revision is compacted. Earlier changes
+ * in the same transaction are skipped. A key that the transaction deleted and put again counts as
+ * created (etcd's isCreateEvent).
  */
 export function withPrevKv(state: StoreState, record: Buffer, event: WatchEvent): WatchEvent {
   const { createRevision, modRevision: revision } = event.kv;
@@ -53,7 +54,7 @@ export function withPrevKv(state: StoreState, record: Buffer, event: WatchEvent)
   return { ...event, prevKv: toKeyValue(before, main, storedValue(before)) };
 }
 
-/** Bytes of an event's keys and values. */
+/** Returns the total size of an event's keys and values. */
 export function sizeOf({ kv, prevKv }: WatchEvent): number {
   const prevBytes = prevKv === undefined ? 0 : prevKv.key.length + prevKv.value.length;
   return kv.key.length + kv.value.length + prevBytes;

@@ -1,15 +1,15 @@
-/** Tells a client what its watches see, if it reads. */
+/** Delivers watch events to a client, with backpressure. */
 
 import type { WatchBatch } from '../../../include/kvstore.ts';
 import type { StreamState, Watch } from './watch-state.ts';
 
-/** Whether the stream's client takes more; if not, nothing is told until it has drained. */
+/** Returns whether a stream accepts more events. A full stream stays blocked until it drains. */
 export function canTell(stream: StreamState): boolean {
   if (!stream.isBlocked) stream.isBlocked = stream.sink.isFull();
   return !stream.isBlocked;
 }
 
-/** Tells a watch a batch. */
+/** Delivers a batch of events to a watch. */
 export function tell(watch: Watch, batch: WatchBatch): void {
   watch.isTorn = batch.isFragment;
   watch.hasNews = true;

@@ -1,14 +1,14 @@
 /**
- * What the hub knows of watches.
+ * The data structures of the watch hub.
  *
- * A *cohort* is a set of watches that have been told all before one place of history and go on from
- * there together. The live cohort has been told all: its watches are in sync. A lagging watch is in
- * a cohort further back, or waits in its stream's queue, or in a held cohort for a revision that is
- * not whole.
+ * A *cohort* is a set of watches that have received all events before one position in history, and
+ * advance from there together. The live cohort has received everything: its watches are synced. A
+ * lagging watch is in an earlier cohort, in its stream's queue, or in a held cohort that waits for
+ * an incomplete revision.
  *
- * Watches of a cohort with the same keys and options form a *group*: they get the same batches.
+ * Watches of a cohort with the same keys and options form a *group*, and get the same batches.
  *
- * Invariants: a watch with a group is in that group's cohort and not in its stream's queue; one
+ * Invariants: a watch with a group is in that group's cohort and not in its stream's queue. A watch
  * without a group is in the queue. No group is empty.
  */
 
@@ -21,58 +21,58 @@ import {
 } from '../../../include/kvstore.ts';
 import { IntervalTree } from './interval-tree.ts';
 
-/** Watches that one step moves, ends, forgets or tells of progress. */
+/** Most watches that one step moves, cancels, removes or sends a progress notification to. */
 export const STEP_WATCHES_MAX = 1_000;
 
-/** A place in history: the `sub`th change of revision `main`, and all that follow. */
+/** A position in history: the next change to deliver is number `sub` of revision `main`. */
 export type Place = { main: number; sub: number };
 
 /** The watches of one connection. */
 export type StreamState = {
   readonly sink: WatchSink;
   readonly watches: Map<number, Watch>;
-  /** Watches that lag and are in no cohort: those held back, and those to be looked at. */
+  /** Lagging watches that are in no cohort: blocked by backpressure, or waiting to be served. */
   readonly queue: Set<Watch>;
-  /** Its sink was full: nothing is told until it has drained. */
+  /** The sink was full. Nothing is delivered until it has drained. */
   isBlocked: boolean;
-  /** It waits for its turn to be served. */
+  /** The stream is scheduled to be served. */
   isDue: boolean;
-  /** It ended; its watches are being removed. */
+  /** The stream has ended, and its watches are being removed. */
   isClosed: boolean;
-  /** Watches that are not in sync. */
+  /** The number of watches that are not synced. */
   laggingCount: number;
-  /** Called back once none lags. */
+  /** Callbacks to run once no watch of the stream lags. */
   waiting: ((revision: number) => void)[];
 };
 
-/** An `end` for the single key. */
+/** The `end` of a watch on a single key. */
 export const SINGLE_KEY = '';
 
-/** What a watch asked for besides its keys: bits of `Watch.options`. */
+/** The bit flags of `Watch.options`. */
 export const WatchOption = { PrevKv: 1, NoPut: 2, NoDelete: 4 } as const;
 
-/** One watch. There may be a million: few fields. */
+/** One watch. There may be a million, so it has few fields. */
 export type Watch = {
   readonly id: number;
   readonly stream: StreamState;
   /** Its first key, as latin-1. */
   readonly key: string;
-  /** The first key behind its range, as latin-1; SINGLE_KEY; undefined: to the last key. */
+  /** The exclusive range end as latin-1; SINGLE_KEY for one key; undefined if unbounded. */
   readonly end: string | undefined;
   /** Bits of WatchOption. */
   readonly options: number;
   /**
-   * Where it goes on. In a cohort it may be ahead of that: then it is not told of what comes
-   * before. Where it is behind, the cohort's place counts.
+   * The position of the next event to deliver. If it is ahead of the cohort's position, the watch
+   * skips earlier events. If it is behind, the cohort's position applies.
    */
   nextMain: number;
   nextSub: number;
   group: Group | undefined;
-  /** Its place in the group's array. */
+  /** Its index in `group.watches`. */
   slot: number;
-  /** The last batch it was told was a fragment, and the rest of that revision is owed. */
+  /** The last batch was a fragment, and the rest of that revision is still to be delivered. */
   isTorn: boolean;
-  /** It was told something since the last note of progress. */
+  /** The watch has received a batch since the last round of progress notifications. */
   hasNews: boolean;
 };
 
@@ -83,9 +83,9 @@ export type Group = {
   readonly end: string | undefined;
   readonly options: number;
   readonly watches: Watch[];
-  /** Another group of the same keys. */
+  /** The next group with the same keys but other options. */
   sibling: Group | undefined;
-  /** What the step under way has gathered. */
+  /** The events that the current step has collected. */
   pending: Pending | undefined;
 };
 
@@ -93,37 +93,37 @@ export type Group = {
 export type Pending = {
   events: WatchEvent[];
   sizeBytes: number;
-  /** How many of the events are of revisions that are complete. */
+  /** How many of the events belong to complete revisions. */
   wholeCount: number;
   wholeBytes: number;
   /** Revision of the last event. */
   lastMain: number;
-  /** Where a watch that cannot take the events goes on later: not behind the first one. */
+  /** Where a watch resumes if it cannot accept these events: at or before the first one. */
   fromMain: number;
   fromSub: number;
 };
 
-/** Watches that have been told all before a place. */
+/** Watches that have received all events before a position. */
 export type Cohort = Place & {
-  /** The first group of each key; its siblings hang on it. */
+  /** The first group of each key. The others are linked through `sibling`. */
   readonly singles: Map<string, Group>;
   readonly ranges: IntervalTree<Group>;
-  /** How many watches it has. */
+  /** The number of watches. */
   count: number;
-  /** Watches that were told a fragment of the revision that the place is in. */
+  /** Watches that have received a fragment of the cohort's current revision. */
   torn: Watch[];
-  /** It is told what it waited for, compacted meanwhile or not (held-cohorts.ts). */
+  /** The cohort was held, and gets its events even if compacted meanwhile (held-cohorts.ts). */
   isOwed: boolean;
 };
 
-/** Makes a cohort without watches. */
+/** Creates an empty cohort at a position. */
 export function createCohort(main: number, sub: number): Cohort {
   const singles = new Map<string, Group>();
   const ranges = new IntervalTree<Group>();
   return { main, sub, singles, ranges, count: 0, torn: [], isOwed: false };
 }
 
-/** How many watches streams have. */
+/** Counts the streams, their watches, and their lagging watches. */
 export function countWatches(streams: ReadonlySet<StreamState>): WatchCounts {
   let watches = 0;
   let lagging = 0;
@@ -134,7 +134,7 @@ export function countWatches(streams: ReadonlySet<StreamState>): WatchCounts {
   return { streams: streams.size, watches, lagging };
 }
 
-/** What a watch is about. */
+/** Returns the key range of a watch. */
 export function keysOf(watch: Watch | undefined): KeySpan | undefined {
   if (watch === undefined) return undefined;
   const { key, end } = watch;
