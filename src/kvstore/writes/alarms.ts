@@ -1,4 +1,4 @@
-/** Alarms raised and disarmed (include/alarms.ts). */
+/** Raises and disarms alarms (include/alarms.ts). */
 
 import { AlarmAction, type AlarmRequest, type AlarmResult } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
@@ -7,8 +7,9 @@ import { saveAlarms } from '../records/alarms.ts';
 import type { StoreState } from '../state/store-state.ts';
 
 /**
- * Applies a request. Who is a member, the entry before it says; one that joined and has the log
- * from its start does not know it yet, and takes the leader's word, which looked (Proposer).
+ * Applies an alarm request. Membership is checked against the last applied configuration. A new
+ * member that replays the log from its start has no configuration yet, and relies on the leader's
+ * check (Proposer).
  */
 export function setAlarm(state: StoreState, request: AlarmRequest): AlarmResult | ErrorCode {
   state.hasOpenEffects = true;

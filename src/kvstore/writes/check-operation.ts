@@ -1,4 +1,4 @@
-/** What can be said of a put, a range or a deletion, alone or in a transaction. */
+/** Stateless validation of a put, range or deletion, standalone or within a transaction. */
 
 import {
   type DeleteRangeRequest,
@@ -11,21 +11,24 @@ import {
 import { ErrorCode } from '../../../include/rpc.ts';
 
 /**
- * Bytes counted for a transaction besides what is in it: what etcd's envelope takes, rounded up.
- * More than a put takes besides its key and value.
+ * Bytes charged per transaction in addition to its contents: etcd's envelope, rounded up. This
+ * exceeds the overhead of any put.
  */
 export const REQUEST_OVERHEAD_BYTES = 64;
 
 /**
- * What etcd's envelope takes of a put near the limit: a header with a number of 64 bits (14 bytes),
- * and tag and length of the put (4).
+ * Size of etcd's envelope for a put near the size limit: a header with a 64-bit number (14 bytes),
+ * and the put's tag and length (4 bytes).
  */
 const PUT_ENVELOPE_BYTES = 18;
 
 const SORT_ORDERS: ReadonlySet<number> = new Set(Object.values(SortOrder));
 const SORT_TARGETS: ReadonlySet<number> = new Set(Object.values(SortTarget));
 
-/** Why a put is refused, or 0. @param bytesMax the most that it may take, as etcd measures it */
+/**
+ * Returns the error for an invalid put, or 0.
+ * @param bytesMax the request size limit, measured as etcd does
+ */
 export function checkPut(request: PutRequest, bytesMax: number): ErrorCode | 0 {
   const { key, value } = request;
   if (key.length === 0) return ErrorCode.KeyEmpty;
@@ -36,7 +39,7 @@ export function checkPut(request: PutRequest, bytesMax: number): ErrorCode | 0 {
   return putBytes(request) > bytesMax ? ErrorCode.RequestTooLarge : 0;
 }
 
-/** Bytes of a put as etcd replicates it, and measures it. */
+/** Returns the size of a put in etcd's replicated encoding, to which etcd applies its limit. */
 function putBytes({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): number {
   const flags = [prevKv, ignoreValue, ignoreLease].filter((flag) => flag);
   const leaseBytes = lease === 0n ? 0 : 1 + varintBytes(BigInt.asUintN(64, lease));
@@ -44,7 +47,7 @@ function putBytes({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRe
   return PUT_ENVELOPE_BYTES + fieldBytes;
 }
 
-/** A field of bytes in protobuf; none for no bytes. */
+/** Returns the encoded size of a protobuf bytes field. An empty field is omitted. */
 function fieldOf({ length }: Buffer): number {
   return length === 0 ? 0 : 1 + varintBytes(BigInt(length)) + length;
 }
@@ -53,14 +56,14 @@ function varintBytes(value: bigint): number {
   return Math.max(1, Math.ceil(value.toString(2).length / 7));
 }
 
-/** Why a range is refused, or 0. */
+/** Returns the error for an invalid range request, or 0. */
 export function checkRange(request: RangeRequest): ErrorCode | 0 {
   if (request.key.length === 0) return ErrorCode.KeyEmpty;
   const isSortKnown = SORT_ORDERS.has(request.sortOrder) && SORT_TARGETS.has(request.sortTarget);
   return isSortKnown ? 0 : ErrorCode.InvalidSort;
 }
 
-/** Why a deletion is refused, or 0. @param bytesMax the most that it may take */
+/** Returns the error for an invalid deletion, or 0. @param bytesMax the request size limit */
 export function checkDeleteRange(
   { key, rangeEnd }: DeleteRangeRequest,
   bytesMax: number,

@@ -1,8 +1,8 @@
 /**
- * What can be said of a request without knowing the state: checked by the node before it proposes
- * or reads, so that the state machine never sees a request that could not be applied anywhere.
+ * Stateless request validation. The node runs it before it proposes or reads, so the state machine
+ * never sees a request that is invalid in every state.
  *
- * Order and errors are etcd's: key, then flag conflicts, then size.
+ * The errors and their order match etcd: key, then flag conflicts, then size.
  */
 
 import {
@@ -22,9 +22,9 @@ import {
 import { checkTxn, type TxnLimits } from './check-txn.ts';
 
 /**
- * Checks a request.
- * @param limits of the member that is asked
- * @returns why it is refused, or 0
+ * Validates a request.
+ * @param limits the limits of the member that received the request
+ * @returns the error code, or 0 if the request is valid
  */
 export function checkRequest(request: Request, limits: TxnLimits = LIMITS): ErrorCode | 0 {
   switch (request.type) {
@@ -47,16 +47,13 @@ export function checkRequest(request: Request, limits: TxnLimits = LIMITS): Erro
   }
 }
 
-/** A path is within its limits where it was decoded. */
+/** Checks the size of a v2 write. The decoder has already checked the path's limits. */
 function checkV2Write({ path, value, prevValue }: V2WriteRequest, bytesMax: number): ErrorCode | 0 {
   const sizeBytes = Buffer.byteLength(path) + value.length + prevValue.length;
   return sizeBytes + REQUEST_OVERHEAD_BYTES > bytesMax ? ErrorCode.RequestTooLarge : 0;
 }
 
-/**
- * Whether a transaction only reads, whichever branches are taken: it has nothing but ranges, and
- * transactions that only read.
- */
+/** Returns whether a transaction is read-only in both branches, including nested transactions. */
 export function isReadOnly(request: TxnRequest): boolean {
   for (const ops of [request.success, request.failure]) {
     for (const op of ops) {

@@ -1,7 +1,6 @@
 /**
- * What can be said of a transaction without knowing the state. Both branches are checked, before
- * anything runs, in etcd's order: how many operations, the compares, the operations, keys written
- * twice, the size.
+ * Stateless validation of a transaction. Both branches are checked before anything runs, in etcd's
+ * order: operation count, compares, operations, duplicate keys, size.
  */
 
 import {
@@ -30,13 +29,13 @@ const PART_OVERHEAD_BYTES = 16;
 const RESULTS: ReadonlySet<number> = new Set(Object.values(CompareResult));
 const TARGETS: ReadonlySet<number> = new Set(Object.values(CompareTarget));
 
-/** What the transactions within each other add up to. */
+/** Running totals over a transaction and all its nested transactions. */
 type Totals = { parts: number; sizeBytes: number; readonly bytesMax: number };
 
-/** What a transaction may have. */
+/** The limits that apply to a transaction. */
 export type TxnLimits = Pick<Limits, 'requestBytesMax' | 'txnOpsMax'>;
 
-/** Why a transaction is refused, or 0. */
+/** Returns the error for an invalid transaction, or 0. */
 export function checkTxn(request: TxnRequest, limits: TxnLimits): ErrorCode | 0 {
   const bytesMax = limits.requestBytesMax;
   const totals: Totals = { parts: 0, sizeBytes: REQUEST_OVERHEAD_BYTES, bytesMax };
@@ -47,7 +46,7 @@ export function checkTxn(request: TxnRequest, limits: TxnLimits): ErrorCode | 0 
 }
 
 /**
- * Checks a transaction and those in it.
+ * Checks a transaction and its nested transactions.
  * @param opsMax most entries of each of its three lists
  * @param depth 1 for the outermost
  */
@@ -78,7 +77,7 @@ function checkLevel(
   return 0;
 }
 
-/** @param opsMax what is left for the lists of a transaction in it */
+/** @param opsMax the remaining list length limit for a nested transaction */
 function checkOp(op: TxnOp, opsMax: number, depth: number, totals: Totals): ErrorCode | 0 {
   totals.sizeBytes += PART_OVERHEAD_BYTES;
   switch (op.kind) {
@@ -96,7 +95,9 @@ function checkOp(op: TxnOp, opsMax: number, depth: number, totals: Totals): Erro
   }
 }
 
-/** etcd takes an unknown target for equal, an unknown result for true. */
+/**
+ * Rejects unknown enum values. etcd treats an unknown target as equal, an unknown result as true.
+ */
 function checkCompare({ key, target, result }: Compare): ErrorCode | 0 {
   if (key.length === 0) return ErrorCode.KeyEmpty;
   return TARGETS.has(target) && RESULTS.has(result) ? 0 : ErrorCode.InvalidCompare;

@@ -1,15 +1,16 @@
 /**
- * Compaction: older revisions are refused at once, and removed later, in steps.
+ * Compaction. Reads of older revisions are rejected immediately, and the revisions are physically
+ * removed later, in steps (the *sweep*).
  *
- * A step sweeps Revisions upwards from where the last one ended. A revision not above the
- * compaction's target supersedes the one before it of the same key, which no read can reach any
- * more: that one is removed. A deletion goes too. The sweep's place is part of the state, so a
- * restart goes on with it.
+ * Each step scans Revisions upwards from where the last one ended. A revision at or below the
+ * compaction target supersedes the previous revision of its key, which no read can reach any more
+ * and is removed. Deletions are removed too. The sweep's position is persisted, so it resumes after
+ * a restart.
  *
- * Of the target itself nothing is removed. A read there has no use for a key it deleted, or for the
- * first of two changes of a key. But one may watch from there, and must be told of them however
- * late it comes (etcd since 3.5.18; before, the deletion was missed). They go with the next
- * compaction, which starts one revision back.
+ * Nothing of the target revision itself is removed. A read at the target does not need its
+ * deletions, or the first of two changes to one key. But a watch may start there at any later time,
+ * and must receive them (as in etcd since 3.5.18; earlier versions missed the deletion). The next
+ * compaction removes them, by starting its sweep one revision back.
  */
 
 import {
@@ -26,7 +27,7 @@ import { encodeRevisionKey, headKey, readCounter } from '../records/key.ts';
 import { isDeletion, prevKey, prevMain, storedKey } from '../records/revision.ts';
 import { type StoreState, SUB_MAX } from '../state/store-state.ts';
 
-/** Applies a compaction. One under way is extended. */
+/** Applies a compaction. If a sweep is in progress, it continues to the new target. */
 export function compact(state: StoreState, request: CompactRequest): CompactResult | ErrorCode {
   if (request.revision <= state.compactRevision) return ErrorCode.Compacted;
   if (request.revision > state.revision) return ErrorCode.FutureRevision;
@@ -40,28 +41,28 @@ export function compact(state: StoreState, request: CompactRequest): CompactResu
   return { revision: state.revision };
 }
 
-/** How far a compaction and the removal behind it have come. */
+/** The compaction target and the sweep's position. */
 type Sweep = Pick<StoreState, 'sweptMain' | 'sweptSub' | 'compactRevision'>;
 
-/** Whether nothing is left to remove. */
+/** Returns whether the sweep has nothing left to remove. */
 export function isSwept(state: Sweep): boolean {
   const { sweptMain, sweptSub, compactRevision } = state;
   return sweptMain > compactRevision || (sweptMain === compactRevision && sweptSub === SUB_MAX);
 }
 
-/** The compaction that is removed completely. */
+/** Returns the revision up to which compaction is physically complete. */
 export function sweptRevision(state: Sweep): number {
   if (isSwept(state)) return state.compactRevision;
   return state.sweptSub === SUB_MAX ? state.sweptMain : state.sweptMain - 1;
 }
 
-/** Whether something is left to remove that somebody waits for. */
+/** Returns whether a request or a downgrade is waiting for the sweep. */
 export function isSweepAwaited(state: StoreState): boolean {
   const awaited = state.isDowngrading ? state.compactRevision : state.awaitedCompaction;
   return sweptRevision(state) < awaited;
 }
 
-/** What the sweep has before it: keys of Revisions. */
+/** Returns the bounds of the Revisions keys that the sweep has yet to visit. */
 export function sweepBounds(state: StoreState): ScanBounds & { readonly to: Buffer } {
   const { sweptMain, sweptSub, compactRevision } = state;
   const from =
@@ -71,7 +72,7 @@ export function sweepBounds(state: StoreState): ScanBounds & { readonly to: Buff
   return { from, to: encodeRevisionKey(compactRevision + 1, 0), reverse: false };
 }
 
-/** What a step looked at, and how many revisions it removed. */
+/** How many revisions and bytes a step visited, and how many revisions it removed. */
 export type Swept = {
   readonly revisions: number;
   readonly sizeBytes: number;
@@ -79,8 +80,8 @@ export type Swept = {
 };
 
 /**
- * Removes what COMPACT_STEP_REVISIONS_MAX revisions supersede.
- * @param to where the step ends at the latest: a key within sweepBounds
+ * Visits up to COMPACT_STEP_REVISIONS_MAX revisions and removes those that they supersede.
+ * @param to the step's exclusive upper bound: a key within sweepBounds
  */
 export function compactStep(state: StoreState, to: Buffer): Swept {
   const { map } = state;
@@ -105,7 +106,7 @@ export function compactStep(state: StoreState, to: Buffer): Swept {
   return { revisions: visited.length, sizeBytes, removedCount };
 }
 
-/** Puts the sweep's place before a key that it did not look at. */
+/** Moves the sweep's position back by one, because the step did not visit its end key. */
 function goBack(state: StoreState): void {
   if (state.sweptSub > 0) {
     state.sweptSub -= 1;
@@ -115,18 +116,18 @@ function goBack(state: StoreState): void {
   }
 }
 
-/** Whether a revision not above the compaction's target is a deletion that goes. */
+/** Returns whether a revision at or below the compaction target is a deletion to remove. */
 export function isRemovableDeletion(state: StoreState, key: Buffer, record: Buffer): boolean {
   return isDeletion(record) && readCounter(key, 0) < state.compactRevision;
 }
 
-/** Whether the one that a revision not above the compaction's target supersedes goes. */
+/** Returns whether to remove the predecessor of a revision at or below the compaction target. */
 export function isPrevRemovable(state: StoreState, record: Buffer): boolean {
   const main = prevMain(record);
   return main > 0 && main < state.compactRevision;
 }
 
-/** Removes what one revision makes unreachable; returns how many revisions that were. */
+/** Removes the revisions that one revision makes unreachable, and returns their number. */
 function sweep(state: StoreState, key: Buffer, record: Buffer): number {
   const { map } = state;
   const hasPrev = isPrevRemovable(state, record);

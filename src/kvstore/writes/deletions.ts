@@ -1,15 +1,15 @@
 /**
- * Deletions of many keys, carried out step by step (include/deletion.ts).
+ * Deletes large numbers of keys in steps (include/deletion.ts).
  *
- *   applied --> under way: its revision is the store's, its keys are masked (reads/live-keys.ts)
- *                 | step: removes some, in key order, as any deletion does
+ *   applied --> in progress: the store has its revision; its keys are masked (reads/live-keys.ts)
+ *                 | step: removes some keys, in key order, like an ordinary deletion
  *                 v
- *               ended: whoever waits is answered, watches are told
+ *               ended: the client gets its response, and watches get the events
  *
- * A step writes what the entry would have written, whenever it comes: nothing else writes these
- * keys, and what is compacted counts as of the entry. So members write the same, and a crash, a
- * restart or a snapshot in between leaves a state to go on from: the place is in the state's
- * record.
+ * Whenever a step runs, it writes what the entry would have written immediately: nothing else
+ * writes these keys, and the step uses the compact revision as of the entry. All members therefore
+ * write the same records. The position is stored in the state record, so the deletion resumes after
+ * a crash, a restart or a snapshot.
  */
 
 import {
@@ -45,10 +45,10 @@ import {
 
 const ZERO_BYTE = Buffer.alloc(1);
 
-/** Bytes of pairs to be answered after which a step ends early: values may be large. */
+/** A step ends early after collecting this many bytes of previous pairs. Values may be large. */
 const STEP_BYTES_MAX = 1024 * 1024;
 
-/** Applies a deletion: at once, or, of many keys, by beginning it. */
+/** Applies a deletion immediately, or starts a stepwise deletion if it covers many keys. */
 export function deleteRange(
   state: StoreState,
   request: DeleteRangeRequest,
@@ -67,10 +67,9 @@ export function deleteRange(
 }
 
 /**
- * Deletes the keys of a lease, which is gone already: at once, or, if they are many, by beginning
- * it.
- * @param keysMax most keys to delete at once
- * @returns how many keys were deleted at once
+ * Deletes the keys of a lease that was just removed: immediately, or in steps if there are many.
+ * @param keysMax most keys to delete immediately
+ * @returns how many keys were deleted immediately
  */
 export function deleteLeaseKeys(state: StoreState, lease: bigint, keysMax: number): number {
   const found = findLeaseKeys(state, lease, ALL_PAIRS, keysMax + 1);
@@ -122,14 +121,14 @@ function begin(
   return state.revision;
 }
 
-/** Returns a deletion that makes the current revision. */
+/** Returns a new deletion at the store's current revision. */
 function newDeletion(
   state: StoreState,
   { from, to, lease }: Pick<Deletion, 'from' | 'to' | 'lease'>,
 ): Deletion {
   return {
     main: state.revision,
-    // What names the keys is borrowed.
+    // Copy the bounds, which are borrowed.
     from: Buffer.from(from),
     to: to === undefined ? undefined : Buffer.from(to),
     lease,
@@ -147,8 +146,8 @@ function newDeletion(
 }
 
 /**
- * Whether a write of keys must wait for a deletion under way. In a range that is deleted not even a
- * key that was not there may be written.
+ * Returns whether a write to these keys must wait for a deletion in progress. A range deletion
+ * blocks its whole range, including keys that did not exist.
  */
 export function touches(state: StoreState, keys: KeyRange): boolean {
   const { deletions, map } = state;
@@ -168,7 +167,7 @@ export function touches(state: StoreState, keys: KeyRange): boolean {
   );
 }
 
-/** Whether a grant or the end of a lease must wait for a deletion under way. */
+/** Returns whether a lease's grant, revocation or expiry must wait for a deletion in progress. */
 export function touchesLease(state: StoreState, id: bigint): boolean {
   return state.deletions.some(({ lease, from, to }) =>
     lease === 0n ? hasLeaseKeys(state, id, { from, to, reverse: false }) : lease === id,
@@ -176,8 +175,8 @@ export function touchesLease(state: StoreState, id: bigint): boolean {
 }
 
 /**
- * Goes on with the oldest deletion.
- * @returns whether more is left
+ * Does one step of the oldest deletion in progress.
+ * @returns whether any deletion is still in progress
  */
 export function deleteStep(state: StoreState): boolean {
   const [deletion] = state.deletions;
@@ -205,7 +204,7 @@ export function deleteStep(state: StoreState): boolean {
   return state.deletions.length > 0;
 }
 
-/** Keeps a pair for the answer, unless they are too many. Returns its bytes. */
+/** Adds a deleted pair to the response, or drops all pairs at the limit. Returns the bytes read. */
 function keepPair(state: StoreState, deletion: Deletion, record: Buffer): number {
   if (deletion.prevKvs === undefined) return 0;
   const kv = readHead(state, record);

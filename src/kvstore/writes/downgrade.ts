@@ -1,7 +1,7 @@
 /**
- * A cluster that goes back to the release before (include/downgrade.ts). What that release does not
- * know is refused, where users have made it, or dropped: empty tables, and what sessions remember
- * besides their answers.
+ * Downgrades a cluster to the previous release (include/downgrade.ts). The request is rejected if
+ * the store holds user data that the target release does not support. Other unsupported state is
+ * dropped: what remains of empty tables, and the newer fields of sessions.
  */
 
 import {
@@ -24,7 +24,7 @@ import type { StoreState } from '../state/store-state.ts';
 import { dropV2, hasNodes } from '../state/v2-table.ts';
 import { hasOutsized } from './outsized.ts';
 
-/** Applies a request. */
+/** Applies a downgrade request. */
 export function downgrade(
   state: StoreState,
   { action, version }: DowngradeRequest,
@@ -55,7 +55,7 @@ export function downgrade(
   return { revision, clusterVersion };
 }
 
-/** Notes whether the cluster is on its way back. */
+/** Sets or clears the downgrade marker, in memory and in the map. */
 export function markDowngrading(state: StoreState, isDowngrading: boolean): void {
   if (state.isDowngrading === isDowngrading) return;
   state.isDowngrading = isDowngrading;
@@ -76,7 +76,7 @@ export function inferDowngrade(state: StoreState, replaced: StoreState): void {
   markDowngrading(state, hasBegun || continues);
 }
 
-/** What users have made that a version does not know; 0 for nothing. */
+/** Returns the error for user data that `version` does not support, or 0 if there is none. */
 function whatIsNewer(state: StoreState, version: number): ErrorCode | 0 {
   const { auth, map } = state;
   const hasUsers = auth.status.isEnabled || auth.users.size > 0 || auth.roles.size > 0;
@@ -86,7 +86,7 @@ function whatIsNewer(state: StoreState, version: number): ErrorCode | 0 {
   return 0;
 }
 
-/** Sessions have no owners then, nor answers their places in the log. */
+/** Drops session owners, the log indexes of cached responses, and responses of newer kinds. */
 function dropNewerOfSessions({ sessions }: StoreState): void {
   const { open, order } = sessions;
   for (const session of open.values()) {

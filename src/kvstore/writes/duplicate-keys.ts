@@ -1,29 +1,30 @@
 /**
- * Finds keys that a transaction would write twice in one revision, as etcd does (checkIntervals in
- * its api/v3rpc/key.go), since what it accepts must be accepted here:
+ * Finds keys that a transaction would write twice in one revision. The rules match etcd's
+ * (checkIntervals in api/v3rpc/key.go), because kvorum must accept whatever etcd accepts:
  *
- * - A key is put once only, nested transactions included. Of the two branches of one transaction
- *   only one runs: both may put a key.
- * - No put lies in the range of a deletion beside it or, the one or the other, in a transaction
- *   beside it. Of two transactions beside each other the earlier one may put what the later one
- *   deletes, not the other way round.
- * - A deletion of everything from a key on forbids nothing. (etcd takes its end for the zero byte.)
+ * - A key may be put only once, including in nested transactions. Both branches of a transaction
+ *   may put the same key, because only one of them runs.
+ * - A put must not fall in the range of a sibling deletion, even if either is inside a nested
+ *   transaction. Of two sibling transactions, the earlier may put a key that the later deletes, but
+ *   not the other way round.
+ * - A deletion of all keys from a key on conflicts with nothing. (etcd takes its range end
+ *   literally, as the zero byte.)
  */
 
 import { FROM_KEY, OpKind, type TxnOp, type TxnRequest } from '../../../include/kvstore.ts';
 import { KeyIntervals } from './key-intervals.ts';
 
-/** What the operations of a branch write. Keys are latin-1, whose order is that of the bytes. */
+/** The writes of one branch. Keys are latin-1 strings, which sort like their bytes. */
 type Writes = { readonly puts: Set<string>; readonly deletions: KeyIntervals };
 
-/** Whether a branch of a transaction writes a key twice. */
+/** Returns whether either branch of a transaction writes a key twice. */
 export function writesTwice(request: TxnRequest): boolean {
   return (
     collectWrites(request.success) === undefined || collectWrites(request.failure) === undefined
   );
 }
 
-/** What a branch writes; undefined when a key is written twice. */
+/** Returns the writes of a branch, or undefined if it writes a key twice. */
 function collectWrites(ops: readonly TxnOp[]): Writes | undefined {
   const puts = new Set<string>();
   const deletions = new KeyIntervals();

@@ -1,22 +1,22 @@
 /**
- * A set of keys made of intervals, kept as few that neither overlap nor touch:
+ * A set of keys, stored as sorted intervals that neither overlap nor touch:
  *
  *   from  [ b     m     x ]
  *   to    [ d     q     z ]      b <= key < d, ...
  *
- * Keys are latin-1 strings, whose order is that of the bytes. Adding moves what lies behind, so it
- * is for thousands, not for millions.
+ * Keys are latin-1 strings, which sort like their bytes. Adding an interval shifts the later ones,
+ * so this suits thousands of intervals, not millions.
  */
 
-/** Keys between bounds. */
+/** A set of key intervals. */
 export class KeyIntervals {
   readonly #from: string[] = [];
   readonly #to: string[] = [];
 
-  /** Adds from <= key < to; nothing when `to` is not behind `from`. */
+  /** Adds the interval from <= key < to. Does nothing if it is empty. */
   add(from: string, to: string): void {
     if (to <= from) return;
-    // Those that overlap or touch it become one with it.
+    // Merge the intervals that overlap or touch the new one.
     const first = slotAtOrBehind(this.#to, from);
     const end = slotBehind(this.#from, to);
     const isAlone = first === end;
@@ -26,21 +26,21 @@ export class KeyIntervals {
     this.#to.splice(first, end - first, most);
   }
 
-  /** Adds all of another set. */
+  /** Adds all intervals of another set. */
   addAll(others: KeyIntervals): void {
     for (let slot = 0; slot < others.#from.length; slot += 1) {
       this.add(others.#from[slot]!, others.#to[slot]!);
     }
   }
 
-  /** Whether a key is in it. */
+  /** Returns whether the set contains a key. */
   has(key: string): boolean {
     const slot = slotBehind(this.#from, key) - 1;
     return slot >= 0 && key < this.#to[slot]!;
   }
 }
 
-/** The first slot whose bound is not below `key`. */
+/** Returns the first slot whose bound is not less than `key`. */
 function slotAtOrBehind(bounds: readonly string[], key: string): number {
   let low = 0;
   let high = bounds.length;
@@ -52,7 +52,7 @@ function slotAtOrBehind(bounds: readonly string[], key: string): number {
   return low;
 }
 
-/** The first slot whose bound is above `key`. */
+/** Returns the first slot whose bound is greater than `key`. */
 function slotBehind(bounds: readonly string[], key: string): number {
   let low = 0;
   let high = bounds.length;

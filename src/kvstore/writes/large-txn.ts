@@ -59,7 +59,7 @@ import {
 } from './txn.ts';
 import { beginWrite, findInBounds, finishWrite, put, removeKey } from './write-transaction.ts';
 
-/** ByteMap.countSome looks at one unflushed write per this many keys that it may count. */
+/** ByteMap.countSome examines one unflushed write per this many keys that it may count. */
 const COUNTS_PER_KEY = 32;
 
 const ZERO_BYTE = Buffer.alloc(1);
@@ -91,7 +91,7 @@ type Planning = Run & {
   readonly writes: PlannedWrite[];
 };
 
-/** Whether the ranges of a transaction, in either branch, cover too many keys for one step. */
+/** Returns whether a transaction's ranges, in either branch, cover too many keys for one step. */
 export function isLargeTxn(state: StoreState, request: TxnRequest): boolean {
   return keysLeftAfter(state, request, state.limits.deleteAtOnceKeysMax) < 0;
 }

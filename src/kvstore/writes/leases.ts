@@ -1,9 +1,9 @@
 /**
- * Grants, ends and checkpoints of leases, as entries of the log bring them.
+ * Applies lease grants, revocations, expiries and checkpoints from the log.
  *
- * The end of a lease deletes its keys in key order, in one revision, many of them step by step; a
- * lease without keys makes none. Nothing here knows the time: whoever counts it proposes what has
- * run out.
+ * Ending a lease deletes its keys in key order, in one revision, and in steps if there are many. A
+ * lease without keys creates no revision. This code has no clock: the leader tracks time and
+ * proposes expiries.
  */
 
 import type {
@@ -70,7 +70,7 @@ export function expire(state: StoreState, request: ExpireRequest): void {
   }
 }
 
-/** Deletes a lease and its keys, at most `keysMax` of them at once. Returns how many those were. */
+/** Deletes a lease and its keys. Returns how many were deleted immediately; at most `keysMax`. */
 function endLease(state: StoreState, id: bigint, keysMax: number): number {
   deleteLease(state, id);
   return deleteLeaseKeys(state, id, keysMax);

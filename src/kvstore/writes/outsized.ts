@@ -1,4 +1,4 @@
-/** Counts what older members do not take (records/outsized.ts), as it is written. */
+/** Counts the oversized data that older members cannot accept (records/outsized.ts). */
 
 import { OLD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { newestRevision } from '../reads/candidate.ts';
@@ -6,10 +6,11 @@ import { storedValue } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 
 /**
- * Notes a change of a key. Only while there are large pairs is the one before looked at.
+ * Updates the counters for a change to a key. It reads the previous value only if the new pair or
+ * some stored pair is oversized.
  *
- * @param known the record that the key had; undefined for none
- * @param value undefined of a deletion
+ * @param known the key's previous record; undefined for none
+ * @param value undefined for a deletion
  */
 export function countOutsized(
   state: StoreState,
@@ -28,7 +29,7 @@ export function countOutsized(
     if (!isLarge && !wasLarge) return;
     outsized.largeCount += Number(isLarge) - Number(wasLarge);
   }
-  // A step of a deletion may come behind newer writes.
+  // A deletion step may run after writes with newer revisions.
   outsized.newestMain = Math.max(outsized.newestMain, main);
 }
 
@@ -37,8 +38,8 @@ function isLargeNow(state: StoreState, key: Buffer, known: Buffer): boolean {
 }
 
 /**
- * Whether any is there, or was at a revision that can be read. What is compacted counts as gone,
- * removed from the tables or not: members are not equally far with that.
+ * Returns whether oversized data exists now or at any readable revision. Compacted data counts as
+ * gone even if it is not swept yet, because the sweep's progress differs between members.
  */
 export function hasOutsized({ outsized, compactRevision }: StoreState): boolean {
   const { longCount, largeCount, newestMain } = outsized;

@@ -1,33 +1,33 @@
 /**
- * Reads ahead of a compaction's sweep. It looks at revisions that nobody may have asked for in a
- * long time: in a store larger than memory each page of them comes from the disk, and the event
- * loop would wait for it.
+ * Prefetches revisions for the compaction sweep. The sweep visits revisions that may not have been
+ * read for a long time. In a store larger than memory, each of their pages comes from disk and
+ * would block the event loop.
  */
 
 import { Table } from '../../../include/kvstore.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { type Swept, sweepBounds } from './compaction.ts';
 
-/** Bytes read at a time, about: some of it must be left in memory until the steps come to it. */
+/** Approximate bytes per prefetch. The data must stay in memory until the sweep reaches it. */
 const READ_BYTES = 4 * 1024 * 1024;
 
-/** Revisions read at a time, however small or large: to look up 1,000 keys takes a millisecond. */
+/** Bounds on the revisions per prefetch, whatever their size. 1,000 key lookups take 1 ms. */
 const READ_REVISIONS_MIN = 16;
 const READ_REVISIONS_MAX = 1_000;
 
-/** By how much more the next reading may be: code that has not run yet is slow at first. */
+/** Most that a prefetch may grow over the last, as a factor. Code is slow until it warms up. */
 const GROWTH_MAX = 4;
 
-/** How far revisions are in memory. */
+/** Tracks how far the revisions have been prefetched. */
 export class ReadAhead {
-  /** Of which state; a snapshot brings another one. */
+  /** The state that `#to` refers to. Installing a snapshot replaces the state. */
   #state: StoreState | undefined;
-  /** The key up to which its revisions were read. */
+  /** The key up to which revisions have been prefetched. */
   #to: Buffer | undefined;
-  /** Revisions to be read next, as large as those before them were. */
+  /** Revisions in the next prefetch, estimated from the size of recent ones. */
   #revisions = READ_REVISIONS_MIN;
 
-  /** Reads what the next step looks at. Undefined when it was read. */
+  /** Prefetches the revisions for the next step. Returns undefined if that is already done. */
   run(state: StoreState): Promise<void> | undefined {
     if (this.#readTo(state) !== undefined) return undefined;
     const bounds = sweepBounds(state);
@@ -38,12 +38,12 @@ export class ReadAhead {
     });
   }
 
-  /** Where a step ends that waits for no disk; that of the sweep if nothing was read for it. */
+  /** Returns the end of the prefetched range, or the end of the sweep if nothing is prefetched. */
   endOf(state: StoreState): Buffer {
     return this.#readTo(state) ?? sweepBounds(state).to;
   }
 
-  /** Takes what a step looked at. */
+  /** Adjusts the prefetch size to the revisions that a step visited. */
   note({ revisions, sizeBytes }: Swept): void {
     if (sizeBytes === 0) return;
     const count = Math.floor((READ_BYTES * revisions) / sizeBytes);
@@ -51,7 +51,7 @@ export class ReadAhead {
     this.#revisions = Math.max(READ_REVISIONS_MIN, Math.min(count, most));
   }
 
-  /** How far what the sweep has before it was read; undefined when none of it was. */
+  /** Returns the end of the prefetched range, or undefined if none of it is ahead of the sweep. */
   #readTo(state: StoreState): Buffer | undefined {
     if (this.#state !== state || this.#to === undefined) return undefined;
     return sweepBounds(state).from.compare(this.#to) < 0 ? this.#to : undefined;

@@ -1,6 +1,6 @@
 /**
- * Transactions that only read, a turn after the other (reads/steps.ts): the branches are chosen in
- * the first, and all ranges are read as of then.
+ * Runs read-only transactions in steps (reads/steps.ts). The first step evaluates the compares, and
+ * all ranges are read at the revision of that step.
  */
 
 import {
@@ -17,18 +17,18 @@ import { readRange } from '../reads/range.ts';
 import type { Pace, Steps } from '../reads/steps.ts';
 import { type Course, checkRanges, chooseCourse } from './txn.ts';
 
-/** A transaction being read. */
+/** A read-only transaction in progress. */
 type Run = {
   readonly pace: Pace;
-  /** The newest revision when it was asked. */
+  /** The store's revision when the transaction started. */
   readonly revision: number;
-  /** What the answer may still grow by. */
+  /** Bytes by which the response may still grow. */
   bytesLeft: number;
 };
 
 /**
- * Answers a transaction that has only ranges.
- * @param bytesMax most bytes to gather for the answer; beyond, it is refused with ReplyTooLarge
+ * Serves a transaction whose operations are all ranges.
+ * @param bytesMax most bytes to collect; a larger response fails with ReplyTooLarge
  */
 export function* readTxn(
   pace: Pace,

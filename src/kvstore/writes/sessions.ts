@@ -1,11 +1,11 @@
 /**
- * Sessions: writes that take effect once (Raft thesis 6.3; include/session.ts).
+ * Client sessions, which deduplicate retried writes (Raft thesis 6.3; include/session.ts).
  *
- * Invariant: a session remembers the answer to each write above `acknowledged` that it applied, or
- * the fact that there was one, so that no write of an open session is ever applied twice.
+ * Invariant: for each applied write above `acknowledged`, a session caches the response or a
+ * placeholder, so no write of an open session is applied twice.
  *
- * Limits, from ANSWERS_BOUND_VERSION on: what all sessions remember. Which answers are forgotten is
- * decided by the log's order alone.
+ * From ANSWERS_BOUND_VERSION on, the total size of all caches is limited. Eviction depends only on
+ * log order.
  */
 
 import {
@@ -47,12 +47,12 @@ import {
 import type { StoreState } from '../state/store-state.ts';
 
 /**
- * Most seconds that are kept of a session's time: what older members keep. What counts is at most
+ * The highest TTL that is stored, to match older members. The effective TTL is at most
  * SESSION_TTL_SECONDS_MAX.
  */
 const KEPT_TTL_SECONDS_MAX = 86_400;
 
-/** Opens a session. A time out of bounds is brought within them. */
+/** Opens a session. An out-of-range TTL is clamped. */
 export function openSession(
   state: StoreState,
   request: SessionOpenRequest,
@@ -69,7 +69,7 @@ export function openSession(
   return { revision, session, ttlSeconds: describe(opened).ttlSeconds };
 }
 
-/** Ends a session, if it is there: what it remembers is forgotten. Returns whether it was. */
+/** Ends a session and drops its cached responses. Returns whether the session existed. */
 export function endSession({ open, order, changed }: Sessions, id: number): boolean {
   const session = open.get(id);
   if (session === undefined) return false;
@@ -79,7 +79,7 @@ export function endSession({ open, order, changed }: Sessions, id: number): bool
   return true;
 }
 
-/** Ends a session that somebody named. */
+/** Applies a request to end a session. */
 export function endNamedSession(
   state: StoreState,
   { session }: SessionEndRequest,
@@ -89,7 +89,7 @@ export function endNamedSession(
   return { revision: state.revision, session, ended };
 }
 
-/** What a store tells of a session; undefined when there is none. */
+/** Returns the public description of a session, or undefined if it does not exist. */
 export function findSession({ sessions }: StoreState, id: number): Session | undefined {
   const session = sessions.open.get(id);
   return session === undefined ? undefined : describe(session);
@@ -100,7 +100,7 @@ export function visitSessions(state: StoreState, visit: (session: Session) => vo
   for (const session of state.sessions.open.values()) visit(describe(session));
 }
 
-/** Names sessions from an id on. */
+/** Lists up to SESSION_LIST_MAX sessions, starting at the ID `from`. */
 export function listSessions({ sessions }: StoreState, from: number): SessionListResult {
   const { open, order } = sessions;
   const listed: SessionFacts[] = [];
@@ -118,13 +118,13 @@ function describe({ session, ttlSeconds, lastIndex }: OpenSession): Session {
   return { session, ttlSeconds: Math.min(ttlSeconds, SESSION_TTL_SECONDS_MAX), lastIndex };
 }
 
-/** The cluster has come to the version from which on all answers are bounded. */
+/** Starts limiting cached responses. Call it when the cluster reaches ANSWERS_BOUND_VERSION. */
 export function beginBound(state: StoreState): void {
   sortAnswers(state.sessions.order);
   boundAnswers(state);
 }
 
-/** Applies a write of a session, or answers what it came to when it was applied. */
+/** Applies a session's write, or returns the cached response if it was already applied. */
 export function once(state: StoreState, mark: SessionMark, apply: () => Answer): Answer {
   state.hasOpenEffects = true;
   const session = state.sessions.open.get(mark.session);
@@ -151,7 +151,10 @@ function isBounded({ clusterVersion }: StoreState): boolean {
   return clusterVersion >= ANSWERS_BOUND_VERSION;
 }
 
-/** Forgets the oldest answers of all while they are too much, and ends who has too many. */
+/**
+ * Evicts the oldest responses while they exceed the byte limit, and then ends the session with the
+ * oldest response while they exceed the count limit.
+ */
 function boundAnswers({ sessions, limits }: StoreState): void {
   const { open, order } = sessions;
   while (order.sizeBytes > limits.answersBytesMax) {
@@ -170,8 +173,8 @@ function boundAnswers({ sessions, limits }: StoreState): void {
 }
 
 /**
- * Notes who asked for the deletion that just began. Returns what is remembered of it until it ends:
- * of the pairs that it removes, which are many, only the fact.
+ * Links the deletion that just began to its session. Returns the response to cache until it ends.
+ * If the client requested the deleted pairs, which are many, only AnswerForgotten is cached.
  */
 function noteDeletion({ deletions }: StoreState, { session, sequence }: SessionMark): Answer {
   const deletion = deletions.at(-1);
@@ -182,7 +185,7 @@ function noteDeletion({ deletions }: StoreState, { session, sequence }: SessionM
   return { revision: deletion.main, isUnderWay: true };
 }
 
-/** Whether a write is answered without being applied. */
+/** Returns whether `once` would respond to a write without applying it. */
 export function isAnswered({ sessions }: StoreState, mark: SessionMark): boolean {
   const session = sessions.open.get(mark.session);
   if (session === undefined) return true;
@@ -190,8 +193,8 @@ export function isAnswered({ sessions }: StoreState, mark: SessionMark): boolean
 }
 
 /**
- * Remembers how a deletion ended, if it is remembered that it began. The answer is as long as the
- * one before: what else a session remembers must not depend on how far a member has come.
+ * Replaces the cached in-progress response of a deletion with its result. Both have the same size,
+ * because eviction must not depend on how far a member has progressed with the deletion.
  */
 export function rememberEnd({ sessions }: StoreState, deletion: Deletion): void {
   const { session: id, sequence, main: revision, sub: deleted } = deletion;
@@ -206,7 +209,7 @@ export function rememberEnd({ sessions }: StoreState, deletion: Deletion): void 
   noteChange(sessions, id).add(blockOf(sequence));
 }
 
-/** Forgets the answers that the client has. */
+/** Drops the cached responses that the client has acknowledged. */
 function acknowledge(
   sessions: Sessions,
   session: OpenSession,
@@ -222,7 +225,7 @@ function acknowledge(
     dropAnswer(sessions, session, answer);
     changedBlocks.add(blockOf(sequence));
   };
-  // A number may be far ahead of anything written.
+  // `upTo` may be far ahead of any write, so iterate over whichever set is smaller.
   if (upTo - acknowledged <= answers.size) {
     for (let sequence = acknowledged + 1; sequence <= upTo; sequence += 1) forget(sequence);
   } else {
@@ -230,7 +233,7 @@ function acknowledge(
   }
 }
 
-/** Of an answer that is too large, or too much with the others, only the fact is remembered. */
+/** Caches a response, or the placeholder if it is too large or the session's cache is full. */
 function remember(
   state: StoreState,
   { session, answerBytes }: OpenSession,

@@ -7,7 +7,7 @@ import type { StoreState } from '../state/store-state.ts';
 import { commitTxn, isLargeTxn, planTxn, scratchState, type TxnPlan } from './large-txn.ts';
 import { txn } from './txn.ts';
 
-/** The transaction of the next entry of one store. */
+/** Plans and applies the transaction of a store's next entry. */
 export class TxnPlanner {
   #request: TxnRequest | undefined;
   /** Set while a large transaction is being planned. */

@@ -1,9 +1,9 @@
 /**
  * Transactions, with etcd's semantics (TxnRequest in include/kvstore.ts).
  *
- * First all compares, nested ones too, are tried on the state as it is, which settles the branch
- * taken at each level: the course. Then what the course asks of the state is checked, and only then
- * does it run. So it is applied whole or not at all.
+ * All compares, including nested ones, are first evaluated against the current state. This selects
+ * the branch at each level; the selected operations are called the *course*. The course is then
+ * validated against the state, and only then executed, so a transaction is atomic.
  *
  * This file runs a transaction in one step. large-txn.ts handles those that cover many keys.
  */
@@ -53,7 +53,7 @@ export type Course = {
   readonly nested: readonly Course[];
 };
 
-/** A course under way. */
+/** A transaction that is being executed. */
 export type Run = {
   readonly write: WriteTransaction;
   /** What is left of TXN_ANSWER_BYTES_MAX, which is the same on every member. */
@@ -108,7 +108,7 @@ function checkCopies(state: StoreState, course: Course): ErrorCode | 0 {
   });
 }
 
-/** Tries the compares on the state as it is: the course of a transaction. */
+/** Evaluates the compares against the current state, and returns the selected operations. */
 export function chooseCourse(state: StoreState, request: TxnRequest): Course {
   const succeeded = request.compares.every((compare) => holds(state, compare));
   const ops = succeeded ? request.success : request.failure;
@@ -132,10 +132,10 @@ export function* chooseCourseInSteps(pace: Pace, request: TxnRequest): Steps<Cou
 }
 
 /**
- * Why the puts of a course are refused, or 0. Checked before the ranges, as etcd does.
+ * Returns the error for the puts of a course, or 0. As in etcd, puts are checked before ranges.
  *
- * A put may come after a deletion of its key only if that one goes from a key on
- * (duplicate-keys.ts); then there is nothing to keep of it. (etcd 3.4 dies of such a put.)
+ * A put may follow a deletion of its key only if that deletion is open-ended (duplicate-keys.ts).
+ * The key then has no value or lease to keep. (etcd 3.4 crashes on such a put.)
  */
 function checkPuts(state: StoreState, course: Course): ErrorCode | 0 {
   let deletedFrom: Buffer | undefined;
@@ -148,7 +148,7 @@ function checkPuts(state: StoreState, course: Course): ErrorCode | 0 {
   });
 }
 
-/** @param deletedFrom from where on all keys were deleted before it */
+/** @param deletedFrom earlier operations deleted all keys from this one on */
 function checkPut(
   state: StoreState,
   request: PutRequest,
@@ -162,19 +162,19 @@ function checkPut(
   return request.lease !== 0n && !hasLease(state, request.lease) ? ErrorCode.LeaseNotFound : 0;
 }
 
-/** Why the ranges of a course are refused, or 0. */
+/** Returns the error for the ranges of a course, or 0. */
 export function checkRanges(state: StoreState, course: Course): ErrorCode | 0 {
   return checkOps(course, (op) => (op.kind === OpKind.Range ? checkRange(state, op.request) : 0));
 }
 
-/** As in etcd a negative revision is not the newest here, though it is outside of transactions. */
+/** As in etcd, a negative revision means the newest one only outside transactions. */
 function checkRange(state: StoreState, { revision }: RangeRequest): ErrorCode | 0 {
   if (revision === 0) return 0;
   if (revision > state.revision) return ErrorCode.FutureRevision;
   return revision < state.compactRevision ? ErrorCode.Compacted : 0;
 }
 
-/** The first refusal that a check finds, operations in order, nested ones in their place. */
+/** Checks the operations in execution order, including nested ones. Returns the first error. */
 function checkOps(course: Course, check: (op: TxnOp) => ErrorCode | 0): ErrorCode | 0 {
   let nested = 0;
   for (const op of course.ops) {
@@ -208,12 +208,12 @@ function runCourse(run: Run, course: Course): TxnResult {
   return { revision: revisionAsOf(run), succeeded: course.succeeded, results };
 }
 
-/** The revision that an operation that just ran shows: that of the transaction once it wrote. */
+/** Returns the revision for an operation's response: the transaction's own once it has written. */
 export function revisionAsOf({ write }: Run): number {
   return write.sub > 0 ? write.main : write.state.revision;
 }
 
-/** Undefined when the answer is too large. */
+/** Returns undefined if the response is too large. */
 function runRange(run: Run, request: RangeRequest): RangeResult | undefined {
   if (answerBytesLeft(run) < 0) return undefined;
   // A sort counts keys that the response leaves out, so its limit must be the same on every member.

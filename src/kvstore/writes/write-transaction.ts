@@ -1,11 +1,11 @@
 /**
- * Writes that share one main revision: a put, a deletion, the end of a lease, or several of them in
- * a transaction.
+ * A group of writes that share one main revision: a put, a deletion, the end of a lease, or the
+ * writes of a transaction.
  *
- * Each key changed takes the next sub revision. The main revision is used up only if something
- * changed; from the first change on it is the store's. Writes and reads see what earlier writes of
- * the same transaction did, since that is in the map already; so whatever may be refused is checked
- * before the first write.
+ * Each changed key takes the next sub revision. The store advances to the main revision at the
+ * first change, and not at all if nothing changes. Writes go straight to the map, so later
+ * operations of the same transaction see them. Anything that can be rejected must therefore be
+ * checked before the first write.
  */
 
 import {
@@ -45,9 +45,9 @@ import { countOutsized } from './outsized.ts';
 /** Writes of one main revision. */
 export type WriteTransaction = {
   readonly state: StoreState;
-  /** The revision that the writes make. */
+  /** The revision that the writes create. */
   readonly main: number;
-  /** What is compacted, as far as what is written depends on it. */
+  /** The compact revision that decides whether a key's chain restarts. */
   readonly compactRevision: number;
   /** How many keys were changed: the next one's sub revision. */
   sub: number;
@@ -64,7 +64,7 @@ export function beginWrite(state: StoreState): WriteTransaction {
 
 /**
  * Ends a transaction.
- * @returns the revision made, or the current one when nothing was changed
+ * @returns the new revision, or the current one if nothing changed
  */
 export function finishWrite(transaction: WriteTransaction): number {
   const { state, main, sub } = transaction;
@@ -74,7 +74,7 @@ export function finishWrite(transaction: WriteTransaction): number {
   return state.revision;
 }
 
-/** Puts a key. Refuses before it writes. The request is borrowed. */
+/** Puts a key. Any error is returned before the first write. The request is borrowed. */
 export function put(
   transaction: WriteTransaction,
   request: PutRequest,
@@ -122,7 +122,7 @@ export function deleteFound(
   return prevKvs;
 }
 
-/** The first keys that a request names, as many as `visitsMax`. The request is borrowed. */
+/** Returns the first keys that a request selects, up to `visitsMax`. The request is borrowed. */
 export function findKeys(
   state: StoreState,
   request: DeleteRangeRequest,
@@ -133,7 +133,7 @@ export function findKeys(
   return record === undefined ? [] : [[request.key, record]];
 }
 
-/** The first keys in bounds, as many as `visitsMax`. */
+/** Returns the first keys within bounds, up to a cost of `visitsMax`. */
 export function findInBounds(state: StoreState, bounds: ScanBounds, visitsMax: number): FoundKey[] {
   const found: FoundKey[] = [];
   let visits = 0;
@@ -145,7 +145,7 @@ export function findInBounds(state: StoreState, bounds: ScanBounds, visitsMax: n
   return found;
 }
 
-/** The pair that a key's record points at. */
+/** Returns the newest pair of a key, given its record. */
 export function readHead(state: StoreState, record: Buffer): KeyValue {
   const revision = newestRevision(state, record);
   return toKeyValue(revision, headMain(record), storedValue(revision));
@@ -202,9 +202,7 @@ export function removeKey(transaction: WriteTransaction, key: Buffer, known: Buf
   countChange(transaction);
 }
 
-/**
- * A deletion that goes on step by step has its revision already, and later ones may have theirs.
- */
+/** Advances the sub revision. For a stepwise deletion, the store is already at or past `main`. */
 function countChange(transaction: WriteTransaction): void {
   const { state, main } = transaction;
   if (state.revision < main) state.revision = main;
@@ -212,8 +210,9 @@ function countChange(transaction: WriteTransaction): void {
 }
 
 /**
- * Takes a deleted key's record away, for its creation anew. What is compacted counts as gone,
- * removed from the tables or not: members are not equally far with that, and must write the same.
+ * Removes and returns the tombstone of a key that is being recreated. A compacted tombstone counts
+ * as absent even if it is not swept yet: the sweep's progress differs between members, and all must
+ * write the same records.
  */
 function takeTombstone(state: StoreState, key: Buffer): Buffer | undefined {
   if (state.tombstoneCount === 0) return undefined;
