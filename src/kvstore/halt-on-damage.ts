@@ -1,19 +1,19 @@
 /**
- * What becomes of requests that come across damage (StoreDamage).
+ * Handles requests that encounter store corruption (StoreDamage).
  *
- * A read is refused with DataLoss, and changes nothing. A change that was in the midst of something
- * leaves it half done: then the store is halted, and nothing is changed or flushed any more.
+ * A read fails with DataLoss and changes nothing. A write may be left half applied, so it halts the
+ * store: nothing more is changed or flushed.
  */
 
 import { type LongRead, StoreDamage } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import { assert } from '../assert.ts';
 
-/** Whether a store goes on. */
+/** Tracks whether corruption has halted a store. */
 export class Halt {
   isHalted = false;
 
-  /** Changes the state. @throws StoreDamage, and halts the store then */
+  /** Runs a state change. @throws StoreDamage, after halting the store */
   change<T>(run: () => T): T {
     assert(!this.isHalted, 'a halted store is not changed');
     try {
@@ -25,9 +25,10 @@ export class Halt {
   }
 
   /**
-   * Makes changes durable. Damage that is in their way halts the store: the log has them.
+   * Runs a flush. Corruption halts the store instead of failing the call, because the Raft log
+   * still has the changes.
    *
-   * @returns whether they are durable
+   * @returns whether the changes are durable
    */
   async flush(run: () => Promise<void>): Promise<boolean> {
     try {
@@ -41,7 +42,7 @@ export class Halt {
   }
 }
 
-/** Reads, at once. */
+/** Runs a read synchronously. Returns DataLoss if it encounters corruption. */
 export function readAll<T>(read: () => T): T | ErrorCode {
   try {
     return read();
@@ -51,7 +52,7 @@ export function readAll<T>(read: () => T): T | ErrorCode {
   }
 }
 
-/** Begins a read that may take several turns. */
+/** Starts a read that may span event-loop iterations. Corruption in any step yields DataLoss. */
 export function beginLongRead<T extends object>(
   begin: () => T | ErrorCode | LongRead<T>,
 ): T | ErrorCode | LongRead<T> {

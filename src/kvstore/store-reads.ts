@@ -1,4 +1,4 @@
-/** The reads of keys as the owner of a store sees them: what they find damaged, they refuse. */
+/** The store's public read methods. A read that encounters corruption fails with DataLoss. */
 
 import type { KeySpan, LongRead, RangeRequest, RangeResult, Store } from '../../include/kvstore.ts';
 import type { ErrorCode } from '../../include/rpc.ts';
@@ -10,10 +10,10 @@ import { hashRevisions } from './snapshots/hash-revisions.ts';
 import type { StoreState } from './state/store-state.ts';
 import { readTxn } from './writes/read-txn.ts';
 
-/** A read may answer whatever there is. */
+/** The default `bytesMax`: the response size is unlimited. */
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 
-/** Makes the reads of a store. @param state that of the store as of now */
+/** Creates the read methods of a store. @param state returns the store's current state */
 export function createReads(
   state: () => StoreState,
 ): Pick<Store, 'range' | 'readTxn' | 'beginRange' | 'beginReadTxn' | 'beginHash'> {

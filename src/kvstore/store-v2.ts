@@ -1,4 +1,4 @@
-/** The tree of etcd's v2 API as the owner of a store sees it (V2Tree in include/v2.ts). */
+/** The store's public interface to the tree of etcd's v2 API (V2Tree in include/v2.ts). */
 
 import type { V2Tree } from '../../include/kvstore.ts';
 import { assert } from '../assert.ts';
@@ -10,19 +10,19 @@ import { type Ground, removalStep, type TellChange } from './v2/remove-nodes.ts'
 import { readTree } from './v2/tree.ts';
 import { V2Waits } from './v2/waits.ts';
 
-/** The tree, and what its store tells it. */
+/** The v2 tree, plus the methods that only the store calls. */
 export type StoreV2 = V2Tree & {
-  /** The state was replaced. */
+  /** Call this after a snapshot has replaced the state. */
   readonly storeReplaced: () => void;
   /** Does one step of the removal in progress. Returns whether more is left. */
   readonly removalStep: () => boolean;
 };
 
 /**
- * Makes the tree of a store.
+ * Creates the v2 tree of a store.
  *
- * @param state that of the store as of now
- * @param change runs what changes the state
+ * @param state returns the store's current state
+ * @param change runs a state change, and halts the store on corruption
  */
 export function createV2(state: () => StoreState, change: <T>(run: () => T) => T): StoreV2 {
   const waits = new V2Waits(state);

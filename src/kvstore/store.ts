@@ -1,9 +1,9 @@
 /**
- * The store as its owner sees it (Store in include/kvstore.ts): requests, flushes, snapshots.
+ * Implements Store (include/kvstore.ts): requests, flushes and snapshots.
  *
- * Invariant: what a flush makes durable is the state after some applied entry, with that entry's
- * position. So a flush never starts between effects and setApplied, and the state's record is
- * written in the same turn of the event loop in which the map freezes what it flushes.
+ * Invariant: a flush persists the state after some applied entry, together with that entry's log
+ * position. So a flush never starts between an entry's effects and setApplied, and the state record
+ * is written in the same event-loop iteration in which the map freezes the writes to flush.
  */
 
 import {
@@ -74,8 +74,8 @@ import { beginWrite, finishWrite, put } from './writes/write-transaction.ts';
 export type { SnapshotReader, SnapshotWriter, Store } from '../../include/kvstore.ts';
 
 /**
- * Opens the store of a home (createLmdbHome; a disk in memory for tests), empty the first time.
- * @param limits others than those of a node in tests
+ * Opens the store in `home` (createLmdbHome, or an in-memory disk in tests). A new store is empty.
+ * @param limits overridden by tests
  */
 export async function openStore(home: StoreHome, limits = STORE_LIMITS): Promise<Store> {
   const store = new OpenStore(home, loadState(await home.open(), home.path, limits));
@@ -157,13 +157,13 @@ class OpenStore {
   compactedCount = 0;
   readonly v2: StoreV2;
   readonly #home: StoreHome;
-  /** The flush in flight; a failed one stays for good. */
+  /** The flush in flight. A failed flush is never cleared. */
   #flushing: Promise<void> | undefined;
-  /** The last snapshot installed, or being installed. */
+  /** The most recent snapshot installation, finished or in progress. */
   #installing: Promise<void> | undefined;
-  /** When flushIfDue first saw something to flush; undefined when there was nothing. */
+  /** When flushIfDue first saw unflushed changes; undefined if it has seen none. */
   #dirtySinceMs: number | undefined;
-  /** Whether a step of a deletion or compaction wrote something since the last entry. */
+  /** Whether a deletion or compaction step has run since the last flush began. */
   #hasStepped = false;
   readonly #readAhead = new ReadAhead();
   readonly #exports = new Set<SnapshotStream>();
@@ -236,7 +236,7 @@ class OpenStore {
 
   compactStep(): boolean {
     if (!this.#hasCompactable()) return false;
-    // Watches in sync are told of what was applied before any of it is removed.
+    // Synced watches must receive the applied events before compaction removes any of them.
     if (!this.watches.notify()) return true;
     this.#hasStepped = true;
     const end = this.#readAhead.endOf(this.state);
@@ -342,7 +342,7 @@ class OpenStore {
   }
 
   async close(): Promise<void> {
-    // In its midst there is no map that could be closed.
+    // There is no map to close while a snapshot is being installed.
     if (this.#installing !== undefined) await this.#installing;
     try {
       await this.flush();
@@ -354,21 +354,19 @@ class OpenStore {
     }
   }
 
-  /** What a deletion under way has not written yet, a sweep would miss. */
+  /** Compaction waits for deletions in progress: it would miss revisions not yet written. */
   #hasCompactable(): boolean {
     const { deletions } = this.state;
     return !this.halt.isHalted && !isSwept(this.state) && deletions.length === 0;
   }
 
-  /** The position must become durable too: the log is cut behind it. */
+  /** A new applied index alone needs a flush too, because the log is truncated up to it. */
   #isDirty(): boolean {
     const { map, applied } = this.state;
     return applied.index !== this.durableIndex || this.#hasStepped || map.unflushedBytes() > 0;
   }
 
-  /**
-   * Saves the state beside its effects and starts what flushes them, in one turn of the event loop.
-   */
+  /** Saves the state record and starts the flush, within one event-loop iteration. */
   #beginFlush(run: () => Promise<void>): Promise<void> {
     const { index } = this.state.applied;
     this.halt.change(() => saveState(this.state));
