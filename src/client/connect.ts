@@ -1,8 +1,8 @@
 /**
- * The client library: `connect` makes a client of a cluster. See include/client.ts.
+ * The client library. `connect` creates a client for a cluster; see include/client.ts.
  *
- * Here requests get their shape and their promise; which node is asked, and what happens when it
- * does not serve, is the router's.
+ * This file builds each request and wraps it in a promise. The router chooses the node and handles
+ * retries and failover.
  */
 
 import {
@@ -90,38 +90,35 @@ export {
 } from '../../include/kvstore.ts';
 export { ERRORS, ErrorCode, KvorumError, Retry } from '../../include/rpc.ts';
 
-/**
- * Time, chance and the way to a node: for tests to replace, and for a program that has its node
- * inside.
- */
+/** The clock, random source and transport. Tests and programs that embed a node replace them. */
 export type Machine = {
   readonly clock: Clock;
   readonly random: Random;
   readonly openStream: OpenStream;
-  /** What the files of `tls` are called in errors; as in the library when left out. */
+  /** Names of the `tls` file settings in error messages. Defaults to the library's names. */
   readonly fileSettings?: FileSettings;
 };
 
-/** The parts of a client that its requests are made with. */
+/** The client components that requests use. */
 type Parts = {
   readonly clock: Clock;
   readonly router: Router;
   readonly ask: Ask;
   readonly keeper: LeaseKeeper;
-  /** Draws a number that no other watch of the client has. */
+  /** Returns a watch ID that is unique within this client. */
   readonly drawWatchId: () => number;
 };
 
-/** The numbers of watches are 1 to this. */
+/** Watch IDs range from 1 to this value. */
 const WATCH_ID_MAX = 0xffff_ffff;
 
 const ignoreEvent = (_event: ClientEvent): void => {};
 
 /**
- * Makes a client of a cluster. It connects when first used; close it when done, it keeps the
- * process alive.
+ * Creates a client for a cluster. The client connects on first use. Close it when done, because it
+ * keeps the process alive.
  *
- * @param machine the real clock and chance when left out
+ * @param machine defaults to the real clock and random source
  * @throws KvorumError BadEndpoint, AuthFailed, PasswordTooLong, BadCredentials
  */
 export function connect(options: ClientOptions, machine: Partial<Machine> = {}): Client {
@@ -138,7 +135,7 @@ export function connect(options: ClientOptions, machine: Partial<Machine> = {}):
     dialTimeoutMs,
     requestBytesMax: options.requestBytesMax,
     hasSessions: options.sessions ?? true,
-    // A program with its node inside stays with it.
+    // A program that embeds a node talks only to that node.
     learnsMembers: within === undefined,
     clock,
     random: machine.random ?? createRandom(drawSeed()),
@@ -271,7 +268,7 @@ function leaseRequests({ clock, ask, keeper }: Parts): LeaseRequests {
     holdLease: async (ttlSeconds, how = {}) => {
       const askedMs = clock.nowMs();
       const granted = await grantLease(ttlSeconds, how);
-      // Granted late, it has more time left than it may count on: the first renewal says.
+      // After a slow grant the local estimate of the remaining TTL is too low, so renew at once.
       const isLate = clock.nowMs() - askedMs > (granted.ttlSeconds * 1_000) / RENEWALS_IN_TTL;
       if (isLate) return keepLease(granted.id, how);
       return keeper.keep(granted.id, granted.ttlSeconds, askedMs);
@@ -319,7 +316,7 @@ function clusterRequests({ ask }: Parts): ClusterRequests {
     alarms: (how = {}) => ask(how, () => ({ type: FrameType.AlarmList }), pickAlarms),
     disarmAlarm: (alarm, how = {}) => {
       if (alarm.kind === AlarmKind.Stalled) {
-        // It ends by itself, so there is nothing to disarm.
+        // This alarm clears itself, so there is nothing to disarm.
         const listed = ask(how, () => ({ type: FrameType.AlarmList }), pickAlarms);
         return listed.then((reply) => ({ ...reply, alarms: [] }));
       }

@@ -1,4 +1,4 @@
-/** Users and roles: asked for, and changed. */
+/** Client requests that query and change users and roles (RBAC). */
 
 import type {
   AuthRequests,
@@ -29,7 +29,7 @@ import type { Passwords } from '../../passwords/passwords.ts';
 import { spanOf } from '../requests/key-requests.ts';
 import type { Ask } from '../routing/ask.ts';
 
-/** Makes the requests about users and roles. */
+/** Creates the client's user and role methods. */
 export function authRequests(ask: Ask): AuthRequests {
   const changeAuth = (body: AuthRequest, how: CallOptions = {}): Promise<AuthReply> =>
     ask(how, () => ({ type: FrameType.Auth, body }), pickAuth);
@@ -125,13 +125,13 @@ function roleChanges(change: AuthRequests['changeAuth']): RoleChanges {
   };
 }
 
-/** The keys of a rule. An empty key stands for the first: no rule is about none (etcd). */
+/** Returns a permission's key range. As in etcd, an empty key means the smallest key. */
 function keysOf(key: Bytes, span: KeySpan): { key: Buffer; rangeEnd: Buffer } {
   const keys = spanOf(key, span);
   return keys.key.length > 0 ? keys : { ...keys, key: Buffer.from([0]) };
 }
 
-/** Hashes passwords; what it takes is loaded with the first one. */
+/** Returns a password hash function that loads the hashing module on first use. */
 function hasher(): AuthRequests['hashPassword'] {
   let loading: Promise<Passwords> | undefined;
   const load = async (): Promise<Passwords> => {

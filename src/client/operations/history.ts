@@ -1,9 +1,10 @@
 /**
- * The history of a key: what it was at the oldest revision there is, then every change up to now.
+ * Reads the history of a key: its value at the oldest retained revision, then every change up to
+ * now.
  *
- * The changes come from a watch that starts at the oldest revision. Which one that is, a node tells
- * by ending a watch that starts before it. A compaction that comes between is met by beginning
- * anew, as long as nothing was told.
+ * The changes come from a watch that starts at the oldest revision. The client learns that revision
+ * when the node cancels a watch that starts before it. If a compaction overtakes the read before
+ * any entry has been yielded, the read starts again.
  */
 
 import {
@@ -20,20 +21,20 @@ import type { Clock } from '../../clock.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
 import { type Ask, pickRange } from '../routing/ask.ts';
 
-/** What reading a history needs of a client. */
+/** The client components needed to read a history. */
 export type HistorySource = {
   readonly ask: Ask;
   readonly watch: (key: Bytes, options: WatchOptions) => Watcher;
   readonly clock: Clock;
 };
 
-/** Milliseconds until a node that is behind is asked again how far it is. */
+/** Delay before requesting progress again from a lagging node. */
 const BEHIND_PAUSE_MS = 20;
 
-/** Times that a compaction may come between before it is told. */
+/** Maximum number of restarts caused by compaction before the error is thrown. */
 const OVERTAKEN_MAX = 8;
 
-/** Every revision of a key that is not compacted, oldest first, up to now. */
+/** Yields every uncompacted revision of a key, oldest first, up to the current revision. */
 export async function* readHistory(
   source: HistorySource,
   key: Bytes,
@@ -58,9 +59,9 @@ export async function* readHistory(
 }
 
 /**
- * What the key was at revision `oldest`, if any, and what became of it.
+ * Yields the key's value at revision `oldest`, if it existed, and then its later changes.
  *
- * @param oldest 0 for the first revision there ever was
+ * @param oldest 0 to start at the store's first revision
  */
 async function* historyFrom(
   source: HistorySource,
@@ -72,14 +73,14 @@ async function* historyFrom(
   const base = oldest === 0 ? undefined : (await readAt(source, key, how, oldest)).pair;
   let isBaseTold = base === undefined;
   for await (const entry of changesUpTo(source, key, oldest + 1, end)) {
-    // Told once the watch is known to have begun: it follows without a gap.
+    // Yield the base only once the watch has started, so that changes follow without a gap.
     if (!isBaseTold && base !== undefined) yield entryOf(base);
     isBaseTold = true;
     if (entry !== undefined) yield entry;
   }
 }
 
-/** The changes of a key in revisions `start` to `end`; undefined where a batch has none. */
+/** Yields a key's changes in revisions `start` to `end`, and undefined for each empty batch. */
 async function* changesUpTo(
   { watch, clock }: HistorySource,
   key: Bytes,
@@ -88,7 +89,7 @@ async function* changesUpTo(
 ): AsyncGenerator<HistoryEntry | undefined> {
   const watcher = watch(key, { startRevision: start, progressNotify: true });
   const askProgress = (): void => {
-    // Its answer comes as a batch without events; its failure ends the iteration.
+    // The response arrives as an empty batch, and a failure ends the iteration.
     watcher.progress().catch(() => {});
   };
   askProgress();

@@ -1,12 +1,10 @@
 /**
- * Renews the leases that this client holds, each at a third of its time.
+ * Renews each lease that this client holds after a third of its TTL.
  *
- * One timer serves them all: moments are rounded down to RENEW_GRAIN_MS, so that leases that fall
- * due close together are renewed together.
- *
- * A lease counts as held for its time after the last renewal that came through was *asked for*: the
- * leader counted it from later on. A renewal may take until then, and is sent to whatever node can
- * serve it meanwhile.
+ * One timer serves all leases. Renewal times are rounded down to RENEW_GRAIN_MS, so leases that are
+ * due close together are renewed together. The client considers a lease held for one TTL after it
+ * *sent* the last successful renewal. This is safe because the leader starts counting later. Until
+ * that deadline, a renewal is retried on any node that can serve it.
  */
 
 import type { HeldLease } from '../../../include/client.ts';
@@ -23,23 +21,23 @@ import { DeadlineTimer } from '../routing/deadline-timer.ts';
 import type { LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
 
-/** Milliseconds that moments of renewal are rounded to. */
+/** Granularity of renewal times. */
 const RENEW_GRAIN_MS = 100;
 
-/** Renewals in the time of a lease (etcd: 3). */
+/** Renewals per TTL (etcd also uses 3). */
 export const RENEWALS_IN_TTL = 3;
 
-/** A lease that is renewed. */
+/** A lease that the keeper renews. */
 class KeptLease implements HeldLease {
   readonly id: bigint;
   readonly ttlSeconds: number;
-  /** The time it has from a renewal on. */
+  /** The TTL granted by the last renewal. */
   ttlMs: number;
-  /** When the last renewal that came through was asked for. */
+  /** When the last successful renewal was sent. */
   renewedMs: number;
-  /** When the next one is due. */
+  /** When the next renewal is due. */
   dueMs = 0;
-  /** The renewal under way. */
+  /** The renewal in flight. */
   call: LinkCall | undefined = undefined;
 
   readonly #keeper: LeaseKeeper;
@@ -55,7 +53,7 @@ class KeptLease implements HeldLease {
     this.renewedMs = renewedMs;
   }
 
-  /** Made when first asked for: most leases are held without anybody listening. */
+  /** Created on first access, because most leases have no listener. */
   get lost(): AbortSignal {
     if (this.#abort === undefined) {
       this.#abort = new AbortController();
@@ -95,7 +93,7 @@ export class LeaseKeeper {
   readonly #timer: DeadlineTimer;
   readonly #kept: Set<KeptLease> = new Set();
 
-  /** @param revoke ends a lease in the cluster */
+  /** @param revoke revokes a lease in the cluster */
   constructor(router: Router, clock: Clock, revoke: (id: bigint) => Promise<unknown>) {
     this.#router = router;
     this.#clock = clock;
@@ -104,9 +102,9 @@ export class LeaseKeeper {
   }
 
   /**
-   * Keeps a lease from now on.
+   * Starts renewing a lease.
    *
-   * @param renewedMs when the request that granted or renewed it was made
+   * @param renewedMs when the request that granted or last renewed the lease was sent
    */
   keep(id: bigint, ttlSeconds: number, renewedMs: number): HeldLease {
     const lease = new KeptLease(this, id, ttlSeconds, renewedMs);
@@ -115,7 +113,7 @@ export class LeaseKeeper {
     return lease;
   }
 
-  /** Renews a lease no more. */
+  /** Stops renewing a lease. */
   drop(lease: KeptLease): void {
     this.#kept.delete(lease);
     if (lease.call !== undefined) this.#router.cancel(lease.call);
@@ -123,7 +121,7 @@ export class LeaseKeeper {
     if (this.#kept.size === 0) this.#timer.stop();
   }
 
-  /** Ends a lease in the cluster; one that is gone has ended. */
+  /** Revokes a lease. Succeeds if the lease no longer exists. */
   async revoke(id: bigint): Promise<void> {
     try {
       await this.#revoke(id);
@@ -132,13 +130,13 @@ export class LeaseKeeper {
     }
   }
 
-  /** Renews nothing any more: all leases are lost. */
+  /** Stops all renewals and reports every lease as lost. */
   close(): void {
     const why = 'the client was closed: nobody renews the lease';
     for (const lease of [...this.#kept]) this.#lose(lease, new KvorumError(ErrorCode.Stopped, why));
   }
 
-  /** Sets the next renewal a third of the time behind a moment. */
+  /** Schedules the next renewal a third of the TTL after `fromMs`. */
   #schedule(lease: KeptLease, fromMs: number): void {
     const dueMs = fromMs + lease.ttlMs / RENEWALS_IN_TTL;
     lease.dueMs = Math.floor(dueMs / RENEW_GRAIN_MS) * RENEW_GRAIN_MS;
@@ -186,7 +184,7 @@ export class LeaseKeeper {
       this.#lose(lease, error);
       return;
     }
-    // Refused at once: asked again soon, for as long as it has time.
+    // The renewal failed early. Retry soon, until the lease expires.
     lease.dueMs = nowMs + RENEW_GRAIN_MS;
     this.#timer.ringAt(lease.dueMs);
   }

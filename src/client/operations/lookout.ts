@@ -1,4 +1,4 @@
-/** Looks at a cluster again and again: how each node is, and what it did since the last look. */
+/** Polls a cluster for each node's status and its activity since the previous poll. */
 
 import type { Client } from '../../../include/client.ts';
 import type { MemberWork, RequestWork } from '../../../include/dashboard.ts';
@@ -17,13 +17,13 @@ import { type SurveyedNode, surveyCluster } from './survey.ts';
 
 const REQUESTS = 'kvorum_request_duration_seconds';
 
-/** A node, and what it did; undefined where it did not answer. */
+/** A node and its recent activity. `work` is undefined if the node did not respond. */
 export type WorkingNode = SurveyedNode & {
   readonly work: MemberWork | undefined;
   readonly requests: Readonly<Record<string, RequestWork>>;
 };
 
-/** Looks at a cluster, and remembers what was there. */
+/** Polls a cluster and keeps the previous metrics samples to compute rates. */
 export class Lookout {
   readonly #client: Pick<Client, 'endpoints' | 'status' | 'metrics'>;
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -37,7 +37,7 @@ export class Lookout {
     this.#clock = clock;
   }
 
-  /** Asks all nodes. The first time nobody has done anything yet that could be told. */
+  /** Polls all nodes. The first poll has no rates or latencies, which need two samples. */
   async look(): Promise<WorkingNode[]> {
     const nodes = await surveyCluster(this.#client);
     const samples = await Promise.all(
@@ -69,7 +69,7 @@ export class Lookout {
   }
 }
 
-/** What a node did between two samples; without the first, what can be said of one. */
+/** Returns a node's activity between two samples, or only its gauges if `before` is undefined. */
 export function workOf(before: NodeSample | undefined, now: NodeSample): MemberWork {
   const waiting =
     (numberOf(now, 'etcd_server_proposals_pending') ?? 0) +
@@ -96,7 +96,7 @@ export function workOf(before: NodeSample | undefined, now: NodeSample): MemberW
   });
 }
 
-/** What a node was asked between two samples, by the names of requests; none that was not made. */
+/** Returns the rate and latency of each request type that occurred between two samples. */
 export function requestsOf(
   before: NodeSample | undefined,
   now: NodeSample,
@@ -114,7 +114,7 @@ export function requestsOf(
   return requests;
 }
 
-/** Without what is not known. */
+/** Drops undefined fields. */
 function known(work: Readonly<Record<keyof MemberWork, number | undefined>> | object): MemberWork {
   return Object.fromEntries(Object.entries(work).filter(([, value]) => value !== undefined));
 }

@@ -1,4 +1,4 @@
-/** The members of a cluster: asked for, and changed. */
+/** Client requests that list and change cluster members. */
 
 import type {
   ChangedMembersReply,
@@ -24,10 +24,10 @@ import type { Ask } from '../routing/ask.ts';
 
 const PORT_MAX = 0xffff;
 
-/** A step that says nothing yet. */
+/** Default field values of a membership change step. */
 const NOTHING = { id: NO_NODE, name: '', address: '', port: 0, clientPort: 0, isLearner: false };
 
-/** Makes the requests about members. */
+/** Creates the client's membership methods. */
 export function memberRequests(ask: Ask): MemberRequests {
   const change = (changes: readonly MemberChange[], how: ChangeMembersOptions = {}) =>
     ask(
@@ -48,7 +48,10 @@ export function memberRequests(ask: Ask): MemberRequests {
   };
 }
 
-/** Shapes a change. @throws KvorumError FrameMalformed, MemberNotFound, InvalidPeerUrl */
+/**
+ * Builds a membership change request.
+ * @throws KvorumError FrameMalformed, MemberNotFound, InvalidPeerUrl
+ */
 export function changeRequest(
   changes: readonly MemberChange[],
   { force = false }: ChangeMembersOptions,
@@ -100,7 +103,7 @@ function pickChange(reply: Reply): ChangedMembersReply {
   return { ...rest, members: membersOf(configuration) };
 }
 
-/** A node always knows its members; a configuration without a roster would have none. */
+/** Returns the members of a configuration, or none without a roster. Nodes always send one. */
 export function membersOf({ voters, outgoing, roster }: Configuration): readonly Member[] {
   const members = roster?.members ?? [];
   return members.map(({ id, name, address, port, clientPort, goal }) => {

@@ -1,7 +1,4 @@
-/**
- * What a node did between two looks at its metrics: rates and quantiles, as Prometheus would
- * reckon them.
- */
+/** Computes rates and quantiles from two samples of a node's metrics, as Prometheus does. */
 
 import {
   type HistogramSample,
@@ -10,24 +7,24 @@ import {
   type MetricLabel,
 } from '../../../include/metrics.ts';
 
-/** What a node measured at a time. */
+/** A node's metrics at one point in time. */
 export type NodeSample = {
   readonly families: readonly MetricFamily[];
-  /** On the clock of who asked. */
+  /** Sample time on the client's clock. */
   readonly atMs: number;
 };
 
 /** A label that a sample must have. */
 type Wanted = readonly [name: string, value: string];
 
-/** The number of a counter or gauge; undefined when the node has none of that name. */
+/** Returns the value of a counter or gauge, or undefined if the node has no such metric. */
 export function numberOf(sample: NodeSample, name: string): number | undefined {
   const family = familyOf(sample, name);
   if (family === undefined || family.kind === MetricKind.Histogram) return undefined;
   return family.samples[0]?.value;
 }
 
-/** The least number of a gauge that has several; undefined when there is none. */
+/** Returns the smallest value among a gauge's series, or undefined if there is none. */
 export function leastOf(sample: NodeSample, name: string): number | undefined {
   const family = familyOf(sample, name);
   if (family === undefined || family.kind === MetricKind.Histogram) return undefined;
@@ -35,7 +32,7 @@ export function leastOf(sample: NodeSample, name: string): number | undefined {
   return values.length === 0 ? undefined : Math.min(...values);
 }
 
-/** The values that a label has in a family. */
+/** Returns the values of a label in a metric family. */
 export function labelsOf(sample: NodeSample, name: string, label: string): readonly string[] {
   const samples: readonly { labels: readonly MetricLabel[] }[] =
     familyOf(sample, name)?.samples ?? [];
@@ -44,13 +41,13 @@ export function labelsOf(sample: NodeSample, name: string, label: string): reado
   );
 }
 
-/** How much a histogram observed between two looks. */
+/** Returns the number of observations that a histogram recorded between two samples. */
 export function countOf(before: NodeSample, now: NodeSample, name: string, wanted: Wanted): number {
   const counts = countsSince(histogramOf(before, name, wanted), histogramOf(now, name, wanted));
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** By how much a number grew, a second. */
+/** Returns a metric's increase per second between two samples. */
 export function rateOf(before: NodeSample, now: NodeSample, name: string): number | undefined {
   const [from, to] = [numberOf(before, name), numberOf(now, name)];
   if (from === undefined || to === undefined || to < from) return undefined;
@@ -58,10 +55,10 @@ export function rateOf(before: NodeSample, now: NodeSample, name: string): numbe
 }
 
 /**
- * Below which value a part of what was observed between two looks lies; undefined when nothing was.
- * Within a bucket values count as spread evenly.
+ * Returns a quantile of a histogram's observations between two samples, or undefined if there were
+ * none. Interpolates linearly within a bucket.
  *
- * @param part 0 to 1
+ * @param part the quantile, 0 to 1
  */
 export function quantileOf(
   before: NodeSample,
@@ -105,7 +102,7 @@ function histogramOf(
   );
 }
 
-/** A node that was restarted meanwhile counts from zero. */
+/** Returns the increase of each bucket. If the node restarted in between, counts from zero. */
 function countsSince(
   before: HistogramSample | undefined,
   now: HistogramSample | undefined,

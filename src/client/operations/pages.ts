@@ -1,6 +1,6 @@
 /**
- * Reads a range page by page: each page starts behind the last key of the one before, at the
- * revision of the first, and ends at so many bytes. So memory is bounded on both sides.
+ * Paginated range reads. Each page starts after the last key of the previous page, reads at the
+ * first page's revision and has a size limit, which bounds memory on both client and server.
  */
 
 import { type Bytes, PAGE_BYTES, type Page, type PageOptions } from '../../../include/client.ts';

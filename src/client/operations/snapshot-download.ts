@@ -1,8 +1,9 @@
 /**
- * A snapshot of one node's state, on a connection of its own, so that bulk delays nothing else.
+ * Downloads a snapshot of one node's state over a dedicated connection, so that the bulk transfer
+ * does not delay other requests.
  *
- * While `take` has not settled nothing more is read, which slows the node down. The node is pinged:
- * one that is silent for PEER_SILENCE_MAX_MS is given up.
+ * The download stops reading until the promise from `take` settles, which applies backpressure to
+ * the node. It also pings the node, and fails after PEER_SILENCE_MAX_MS of silence.
  */
 
 import { crc32 } from 'node:zlib';
@@ -40,26 +41,26 @@ const LIMITS = makingRequests();
 const STATUS_ID = 1;
 const SAVE_ID = 2;
 
-/** Where a snapshot comes from, and by what way. */
+/** The node to download a snapshot from, and how to reach it. */
 export type DownloadOptions = {
   readonly endpoint: Endpoint;
   readonly dialTimeoutMs: number;
   readonly clock: Clock;
   readonly openStream: OpenStream;
-  /** What is logged in with; nobody asks when left out. */
+  /** Login credentials. The download is anonymous if omitted. */
   readonly credentials?: Credentials | undefined;
-  /** For whom a gateway asks; for nobody when left out. */
+  /** The principal on whose behalf a gateway downloads, if any. */
   readonly asker?: SpokenFor | undefined;
 };
 
-/** Takes a piece of the file. */
+/** Consumes one piece of the snapshot file. */
 type Take = (piece: Buffer) => Promise<void> | void;
 
 /**
- * Downloads a snapshot: `take` is given the file.
+ * Downloads a snapshot and passes the file to `take`, piece by piece.
  *
- * @throws KvorumError (as rejection) Unreachable, ConnectionLost, DeadlineExceeded, the node's own
- * refusal; what `take` threw and the reason of the signal are passed on
+ * @throws KvorumError (as rejection) Unreachable, ConnectionLost, DeadlineExceeded or the node's
+ *   own error. Errors from `take` and the signal's abort reason are propagated.
  */
 export async function downloadSnapshot(
   options: DownloadOptions,
@@ -94,10 +95,10 @@ class Download {
   #clusterId = 0n;
   #isBegun = false;
   #resolve: (saved: SavedSnapshot) => void = () => {};
-  /** Ends it; the first reason stands. */
+  /** Fails the download. Only the first reason is reported. */
   fail: (reason: unknown) => void = () => {};
   #isReady = false;
-  /** Pieces given that were not taken yet, and the last of them. */
+  /** Number of writes that `take` has not finished, and the promise of the last one. */
   #pendingCount = 0;
   #taken: Promise<void> = Promise.resolve();
   #streamBytes = 0;
@@ -133,14 +134,14 @@ class Download {
     );
   }
 
-  /** Counts one tick. */
+  /** Pings the node and advances the connection's silence timer. */
   tick(): void {
     if (!this.#isReady) return;
     writePing(this.connection.writer, 0);
     this.connection.tick();
   }
 
-  /** Its time is over. */
+  /** Fails the download with DeadlineExceeded. */
   late(): void {
     const why = `${this.connection.remote} did not send its snapshot in time`;
     this.fail(new KvorumError(ErrorCode.DeadlineExceeded, why));
@@ -180,14 +181,14 @@ class Download {
     writeRequest(writer, id, isSaid ? { type: FrameType.As, asker, request } : request);
   }
 
-  /** The file begins with whose state it is. */
+  /** Records the cluster ID for the file header, then requests the snapshot. */
   #ask({ clusterId, clusterVersion }: StatusReply): void {
     this.#file ??= new SnapshotFileWriter(clusterVersion);
     this.#clusterId = clusterId;
     this.#request(SAVE_ID, { type: FrameType.SnapshotSave });
   }
 
-  /** A node of an older release says no sizes. */
+  /** Writes the file header once. Nodes of an older release send no table sizes. */
   #start(sizes: readonly TableSize[]): void {
     if (this.#isBegun) return;
     this.#isBegun = true;
@@ -212,7 +213,7 @@ class Download {
     }, this.fail);
   }
 
-  /** Hands on what is made next; nothing is read until it was taken. */
+  /** Passes the pieces from `make` to `take`, and pauses the connection until they are consumed. */
   #give(make: () => Iterable<Buffer>): Promise<void> {
     this.#pendingCount += 1;
     this.connection.pause();

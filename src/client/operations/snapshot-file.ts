@@ -1,13 +1,15 @@
 /**
- * The file of a snapshot: what `snapshot save` writes and `snapshot restore` reads. Pure: whoever
- * has the bytes reads and writes them.
+ * The snapshot file format, which `snapshot save` writes and `snapshot restore` reads. This module
+ * does no I/O; the caller reads and writes the bytes.
  *
- *   head    magic 'kvorumSN' | version u32 | cluster u64 | CRC-32 of what is before it u32
+ *   head    magic 'kvorumSN' | version u32 | cluster u64 | CRC-32 of the preceding bytes u32
  *   stream  a snapshot as nodes send it
- *   zeros   up to 40 bytes before a multiple of 512, and 32
- *   tail    bytes of the stream u64 | SHA-256 of all before it
+ *   zeros   padding, so that the SHA-256 starts at a multiple of 512
+ *   tail    stream length in bytes u64 | SHA-256 of all preceding bytes
  *
- * So a file has 32 bytes more than a multiple of 512: etcdctl takes no other for whole.
+ * The file size is therefore a multiple of 512 plus 32. etcdctl treats any other size as
+ * incomplete.
+ *
  * Source: docs/STORAGE.md.
  */
 
@@ -28,29 +30,29 @@ export const SNAPSHOT_FILE_VERSION = 2;
 /** The first cluster version whose backups have format 2. */
 const FORMAT_2_CLUSTER_VERSION = 6;
 
-/** Bytes of the head. */
+/** Size of the file header. */
 export const SNAPSHOT_HEAD_BYTES = 24;
 
-/** Bytes of the tail. */
+/** Size of the file trailer. */
 export const SNAPSHOT_TAIL_BYTES = 40;
 
 const MAGIC = Buffer.from('kvorumSN', 'latin1');
 const SECTOR_BYTES = 512;
 
-/** Bytes of the checksum, the last of the file. */
+/** Size of the checksum that ends the file. */
 export const SNAPSHOT_HASH_BYTES = 32;
 
-/** What a file says at its end. */
+/** The decoded trailer of a snapshot file. */
 export type SnapshotTail = {
   readonly streamBytes: number;
-  /** SHA-256 of all before it. */
+  /** SHA-256 of all preceding bytes. */
   readonly sha256: Buffer;
 };
 
-/** Makes the parts of a file around its stream. */
+/** Produces the header, padding and trailer around a snapshot stream. */
 export class SnapshotFileWriter implements SnapshotFormat {
   readonly #hash: Hash = createHash('sha256');
-  /** Bytes so far. */
+  /** Bytes produced so far. */
   sizeBytes = 0;
   readonly #version: number;
 
@@ -62,7 +64,7 @@ export class SnapshotFileWriter implements SnapshotFormat {
     this.#version = clusterVersion < FORMAT_2_CLUSTER_VERSION ? 1 : SNAPSHOT_FILE_VERSION;
   }
 
-  /** The head. */
+  /** Returns the file header. */
   begin(clusterId: bigint): Buffer[] {
     const head = Buffer.alloc(SNAPSHOT_HEAD_BYTES);
     MAGIC.copy(head);
@@ -72,12 +74,12 @@ export class SnapshotFileWriter implements SnapshotFormat {
     return [this.#add(head)];
   }
 
-  /** Accounts for a piece of the stream, which goes into the file as it is. */
+  /** Adds a piece of the stream to the size and checksum, and returns it unchanged. */
   chunk(bytes: Buffer): Buffer[] {
     return [this.#add(bytes)];
   }
 
-  /** What follows the stream. */
+  /** Returns the padding and the trailer. */
   end(): Buffer[] {
     const streamBytes = this.sizeBytes - SNAPSHOT_HEAD_BYTES;
     const lengthEnd = this.sizeBytes + SNAPSHOT_TAIL_BYTES - SNAPSHOT_HASH_BYTES;
@@ -97,11 +99,11 @@ export class SnapshotFileWriter implements SnapshotFormat {
 }
 
 /**
- * Reads a head.
+ * Decodes a snapshot file header.
  *
- * @param bytes the first of a file, at most SNAPSHOT_HEAD_BYTES
- * @returns the cluster that it came from
- * @throws KvorumError FrameMalformed: what the file is instead
+ * @param bytes the start of the file, at most SNAPSHOT_HEAD_BYTES
+ * @returns the ID of the source cluster
+ * @throws KvorumError FrameMalformed, with the reason why the file is invalid
  */
 export function decodeSnapshotHead(bytes: Buffer): bigint {
   if (bytes.length < SNAPSHOT_HEAD_BYTES) throw wrong(`it has only ${bytes.length} bytes`);
@@ -116,10 +118,10 @@ export function decodeSnapshotHead(bytes: Buffer): bigint {
 }
 
 /**
- * Reads a tail.
+ * Decodes a snapshot file trailer.
  *
- * @param bytes the last SNAPSHOT_TAIL_BYTES of a file
- * @param sizeBytes of the file
+ * @param bytes the last SNAPSHOT_TAIL_BYTES of the file
+ * @param sizeBytes size of the file
  * @throws KvorumError FrameMalformed
  */
 export function decodeSnapshotTail(bytes: Buffer, sizeBytes: number): SnapshotTail {
@@ -135,7 +137,7 @@ export function decodeSnapshotTail(bytes: Buffer, sizeBytes: number): SnapshotTa
   return { streamBytes, sha256: bytes.subarray(SNAPSHOT_TAIL_BYTES - SNAPSHOT_HASH_BYTES) };
 }
 
-/** What is wrong with a file. */
+/** Returns the error for an invalid snapshot file. */
 export function wrong(how: string): KvorumError {
   return new KvorumError(ErrorCode.FrameMalformed, `not a whole kvorum snapshot: ${how}`);
 }

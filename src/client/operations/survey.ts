@@ -1,29 +1,35 @@
-/** Who is in a cluster and how each is: asks every endpoint, then every peer that those report. */
+/**
+ * Discovers a cluster's nodes and their status: queries every endpoint, then every peer that those
+ * report.
+ */
 
 import type { Client } from '../../../include/client.ts';
 import type { NodeId } from '../../../include/node.ts';
 import { KvorumError, type StatusReply } from '../../../include/rpc.ts';
 import { formatEndpoint } from '../routing/endpoint.ts';
 
-/** One node, as far as it is known. */
+/** What the survey found out about one node. */
 export type SurveyedNode = {
-  /** Where it was asked. */
+  /** The endpoint that was queried. */
   readonly endpoint: string;
-  /** Undefined when neither it nor a peer said. */
+  /** Undefined if neither the node nor a peer reported it. */
   readonly nodeId: NodeId | undefined;
-  /** What it answered; undefined when it did not. */
+  /** Undefined if the node did not respond. */
   readonly status: StatusReply | undefined;
-  /** Why it did not answer; empty when it did. */
+  /** Why the node did not respond; empty if it did. */
   readonly error: string;
 };
 
-/** Most nodes asked: more than any cluster has, so that a node that lies cannot keep us busy. */
+/**
+ * Maximum number of nodes queried. It exceeds any real cluster, and stops a node that reports false
+ * peers from prolonging the survey.
+ */
 const SURVEYED_MAX = 512;
 
 /**
- * Asks all nodes that can be found, at most once each.
+ * Queries the status of every discoverable node, at most once each.
  *
- * @returns ascending by node id, those without one last
+ * @returns the nodes in ascending ID order, with unknown IDs last
  */
 export async function surveyCluster(
   client: Pick<Client, 'endpoints' | 'status'>,
@@ -64,12 +70,12 @@ async function ask(client: Pick<Client, 'status'>, endpoint: string): Promise<Su
   }
 }
 
-/** Whether a node with this id has answered. */
+/** Returns true if a node with this ID has responded. */
 function isKnown(nodes: readonly SurveyedNode[], nodeId: NodeId | undefined): boolean {
   return nodeId !== undefined && nodes.some((node) => node.nodeId === nodeId);
 }
 
-/** One entry a node: two endpoints may be two names of one node. */
+/** Keeps one entry per node, because two endpoints may refer to the same node. */
 function withoutDoubles(nodes: readonly SurveyedNode[]): SurveyedNode[] {
   const answered = new Set<NodeId>();
   for (const node of nodes) if (node.status !== undefined) answered.add(node.status.nodeId);

@@ -1,12 +1,13 @@
 /**
- * A wait for one event of the tree of v2, that outlives connections and nodes.
+ * Waits for one event in the v2 tree, across reconnects and node failover.
  *
- *   asking --there is nothing yet--> waiting --told--> over
- *     ^  '--there is something, or a refusal---------^
- *     '--connection lost, node in trouble--'
+ *   requesting --no event yet--> waiting --event--> over
+ *     ^  |                          |                ^
+ *     |  '--event or error----------+----------------'
+ *     '--disconnect or node failure-'
  *
- * Invariant: once a node has said what the index is, it is asked for from a certain one on, so
- * nothing that happens between two nodes is missed.
+ * Invariant: once a node has reported the current index, every later request starts from a fixed
+ * index, so no event is missed during failover.
  */
 
 import type { V2Answer, V2WaitRequest } from '../../../include/kvstore.ts';
@@ -26,36 +27,39 @@ import type { Link, LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
 import type { WatchListener } from '../routing/watch-listeners.ts';
 
-/** Who waits. One of `onAnswer` and `onFailed` is called, once. Nothing here may throw. */
+/**
+ * Callbacks of a v2 wait. Exactly one of `onAnswer` and `onFailed` is called, once. They must not
+ * throw.
+ */
 export type V2WaitSink = {
-  /** There is nothing yet: called once. @param reply how the node was when the wait began */
+  /** Called once if there is no event yet. @param reply the node's state when the wait began */
   readonly onWaiting: (reply: V2Reply) => void;
-  /** There is something, or a refusal. @param reply has the head of when the wait began */
+  /** Called with an event or a v2 error. @param reply has the header from when the wait began */
   readonly onAnswer: (reply: V2Reply) => void;
   readonly onFailed: (error: KvorumError) => void;
 };
 
-/** What a wait is made from. */
+/** Options of a v2 wait. */
 export type V2WaitOptions = {
   readonly router: Router;
   readonly request: V2WaitRequest;
-  /** For whom a gateway waits; nobody, or whose client it is, when left out. */
+  /** The principal on whose behalf a gateway waits. Defaults to the client's own user, if any. */
   readonly asker?: SpokenFor | undefined;
-  /** Draws a number that no other watch or wait of the client has. */
+  /** Returns an ID that is unique among this client's watches and waits. */
   readonly drawWatchId: () => number;
   readonly sink: V2WaitSink;
 };
 
-/** A wait of a client. */
+/** A client's wait for one v2 event. */
 export class V2Wait implements WatchListener<Link> {
   readonly #options: V2WaitOptions;
   #fromIndex: number;
   #watchId = 0;
-  /** The asking under way. */
+  /** The request in flight. */
   #call: LinkCall | undefined = undefined;
-  /** Where it waits. */
+  /** The link on which the wait is registered. */
   #link: Link | undefined = undefined;
-  /** What it was answered first. */
+  /** The first response. */
   #begun: V2Reply | undefined = undefined;
   #failedCount = 0;
   #isOver = false;
@@ -65,7 +69,7 @@ export class V2Wait implements WatchListener<Link> {
     this.#fromIndex = options.request.fromIndex;
   }
 
-  /** Asks: once. Its sink may be told at once. */
+  /** Starts the wait. Call it once; it may invoke the sink synchronously. */
   start(): void {
     const { router, request, asker, drawWatchId } = this.#options;
     this.#watchId = drawWatchId();
@@ -83,11 +87,11 @@ export class V2Wait implements WatchListener<Link> {
     );
   }
 
-  /** Nobody waits any more: its sink is told nothing. */
+  /** Cancels the wait without notifying the sink. */
   end(): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    // One that is sent stays: when it is answered, the node is told to stop.
+    // Keep a request that was already sent: its response triggers the cancellation at the node.
     const call = this.#call;
     if (call !== undefined && call.state !== CallState.Sent) this.#options.router.cancel(call);
     this.#leave();
@@ -120,7 +124,7 @@ export class V2Wait implements WatchListener<Link> {
     this.start();
   }
 
-  /** What is told of watches is not told of waits. */
+  /** v2 waits receive no watch events or progress notifications. */
   onEvents(): void {}
   onNote(): void {}
 
@@ -148,7 +152,7 @@ export class V2Wait implements WatchListener<Link> {
     this.#options.sink.onFailed(error);
   }
 
-  /** Tells the node that nobody waits any more. */
+  /** Cancels the wait at the node. */
   #leave(): void {
     const link = this.#link;
     this.#link = undefined;
@@ -162,7 +166,11 @@ export class V2Wait implements WatchListener<Link> {
   }
 }
 
-/** Waits, as a promise. @param timeoutMs infinite: as long as it takes */
+/**
+ * Waits for a v2 event and resolves with the reply.
+ *
+ * @param timeoutMs Infinity for no timeout
+ */
 export function waitForV2(
   options: Omit<V2WaitOptions, 'sink'>,
   timeoutMs: number,

@@ -1,4 +1,4 @@
-/** The tree of etcd's v2 API: asked for, changed, waited for. */
+/** Client requests that read, write and watch the tree of etcd's v2 API. */
 
 import type { V2Requests, V2WaitOptions } from '../../../include/client.ts';
 import {
@@ -21,7 +21,7 @@ import type { Ask } from '../routing/ask.ts';
 import type { Router } from '../routing/router.ts';
 import { waitForV2 } from './v2-wait.ts';
 
-/** Makes the requests about the tree. */
+/** Creates the client's v2 methods. */
 export function v2Requests(ask: Ask, router: Router, drawWatchId: () => number): V2Requests {
   const write = (body: V2WriteRequest) => ({ type: FrameType.V2Write, body }) as const;
   const wait = async (path: string, how: V2WaitOptions, eventsMax: number): Promise<V2Reply> => {

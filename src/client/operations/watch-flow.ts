@@ -1,15 +1,15 @@
 /**
- * A watch that outlives connections and nodes: whole revisions, in order, none missing, none twice.
+ * A watch that survives reconnects and node failover. It delivers every revision exactly once,
+ * atomically and in order.
  *
- *   asking --accepted--> live --connection lost, node in trouble--> asking
- *     ^                    |--hold()--> held --resume()--> asking     |
- *     |                    '--pause()--> pausing --told--^            |
- *     '---------------------------------------------------------------'
+ *   creating --accepted--> live --connection lost, node unhealthy--> creating
+ *                           |--hold()--> held --resume()--> creating
+ *                           '--pause()--> pausing --node has stopped--> held
  *
- * Invariant: `#next` is the first revision of which not everything was received. A watch is asked
- * for from there, so nothing is missed; parts of a revision that is not whole are dropped when the
- * connection ends, so nothing comes twice. Each asking has a number of its own: what a node still
- * says about an earlier one finds no listener.
+ * Invariant: `#next` is the first revision that has not been received in full. The watch is always
+ * re-created from there, so nothing is missed. Fragments of an incomplete revision are dropped when
+ * the connection ends, so nothing is duplicated. Each create request uses a new watch ID, so late
+ * frames for an earlier one find no listener.
  */
 
 import { WatchError, type WatchEvents } from '../../../include/client.ts';
@@ -31,71 +31,73 @@ import type { Link, LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
 import type { WatchListener } from '../routing/watch-listeners.ts';
 
-/** Told by a node that has stopped, when nobody waits for that. */
+/** No-op callback for a cancellation whose acknowledgement is not needed. */
 const NOBODY = (): void => {};
 
-/** Who is told what a watch sees. Nothing here may throw. */
+/** Callbacks that receive a watch's events. They must not throw. */
 export type WatchSink = {
   /**
-   * A node has accepted the watch; again after each time that it was lost or held.
-   * @param next the first revision that will be told of
-   * @param head how its node is: the current revision, the term
+   * Called when a node accepts the watch, and again after each reconnect or resume.
+   *
+   * @param next the first revision that will be delivered
+   * @param head the node's response header, with its current revision and term
    */
   readonly onAccepted: (next: number, head: ReplyHeader) => void;
-  /** Whether it takes no more for now: events are left with the node, and the watch is held. */
+  /** Returns true if the sink cannot take more events. The watch is then held (suspended). */
   readonly isFull: () => boolean;
   /**
-   * Events of whole revisions; none in a note of progress.
-   * @param revision the node's, when it told them
+   * Receives the events of complete revisions, or no events for a progress notification.
+   *
+   * @param revision the node's revision when it sent them
    */
   readonly onBatch: (batch: WatchEvents, revision: number) => void;
-  /** The watch has ended, by no wish of its user: WatchError, KvorumError. */
+  /** Called when the watch ends with a WatchError or KvorumError, not when the user ends it. */
   readonly onFailed: (error: KvorumError) => void;
 };
 
-/** Someone who wants to know how far the watch is. */
+/** A pending progress request. */
 type ProgressAsker = {
   readonly resolve: (revision: number) => void;
   readonly reject: (error: KvorumError) => void;
-  /** Under way at the node that the watch lives at. */
+  /** The request in flight to the node that serves the watch. */
   call: LinkCall | undefined;
 };
 
-/** What a watch is made from. */
+/** Options of a watch. */
 export type WatchFlowOptions = {
   readonly router: Router;
-  /** What is watched; its start is where the first asking starts. */
+  /** The watch request. Its start revision applies to the first create request. */
   readonly request: WatchRequest;
-  /** For whom a gateway watches; nobody, or whose client it is, when left out. */
+  /** The principal on whose behalf a gateway watches. Defaults to the client's own user, if any. */
   readonly asker?: SpokenFor | undefined;
-  /** The one node to ask; undefined for any. */
+  /** The only node to use; undefined for any node. */
   readonly only: Endpoint | undefined;
-  /** Draws a number that no other watch of the client has. */
+  /** Returns a watch ID that is unique within this client. */
   readonly drawWatchId: () => number;
   readonly sink: WatchSink;
 };
 
-/** A watch of a client. */
+/** A client's watch, which re-creates itself after a disconnect. */
 export class WatchFlow implements WatchListener<Link> {
   readonly #options: WatchFlowOptions;
 
-  /** The first revision of which not everything was received; 0 until a node has said what is. */
+  /** The first revision not received in full; 0 until a node reports its current revision. */
   #next: number;
-  /** Events of a revision that is not whole. */
+  /** Events of an incomplete revision. */
   #parts: WatchEvent[] = [];
 
   #watchId = 0;
-  /** The asking under way. */
+  /** The create request in flight. */
   #call: LinkCall | undefined = undefined;
-  /** Where the watch lives. */
+  /** The link that serves the watch. */
   #link: Link | undefined = undefined;
-  /** Times in a row that a node has given the watch up. */
+  /** Number of consecutive cancellations by a node. */
   #failedCount = 0;
-  /** Its node was asked to stop, and what it tells until it has is still given. */
+  /** A cancel request is in flight. Events that arrive before its response are still delivered. */
   #isPausing = false;
-  /** It goes on as soon as its node has stopped. */
+  /** The watch resumes as soon as the node acknowledges the pause. */
   #isResumed = false;
-  /** A list, since it is nearly always empty: a set without members takes 120 bytes. */
+  /** An array because it is almost always empty, and an empty Set takes 120 bytes. */
   #askers: readonly ProgressAsker[] = [];
   #hasEnded = false;
 
@@ -104,27 +106,27 @@ export class WatchFlow implements WatchListener<Link> {
     this.#next = options.request.startRevision;
   }
 
-  /** Asks for the watch: once. Its sink may be told at once that it has failed. */
+  /** Starts the watch. Call it once; it may call the sink's `onFailed` synchronously. */
   start(): void {
     this.#ask();
   }
 
-  /** Whether a node tells it what happens. */
+  /** True while a node is streaming events to this watch. */
   get isLive(): boolean {
     return this.#link !== undefined && !this.#isPausing;
   }
 
-  /** The first revision that its sink was not told all of; 0 before a node has accepted it. */
+  /** The first revision not fully delivered to the sink; 0 before a node accepts the watch. */
   get next(): number {
     return this.#next;
   }
 
-  /** Tells the node to stop for now, and takes nothing more: there is too much to take. */
+  /** Suspends the watch for backpressure: cancels it at the node and drops events in flight. */
   hold(): void {
     if (this.#link !== undefined) this.#cancel();
   }
 
-  /** Tells the node to stop for now; what it has sent until then is taken. */
+  /** Suspends the watch: cancels it at the node but still delivers events in flight. */
   pause(): void {
     const link = this.#link;
     if (link === undefined || this.#isPausing) return;
@@ -137,7 +139,7 @@ export class WatchFlow implements WatchListener<Link> {
     });
   }
 
-  /** Goes on after `hold` or `pause`. */
+  /** Resumes after `hold` or `pause`. */
   resume(): void {
     this.#isResumed = this.#isPausing;
     const isHeld = this.#link === undefined && this.#call === undefined && !this.#hasEnded;
@@ -145,8 +147,8 @@ export class WatchFlow implements WatchListener<Link> {
   }
 
   /**
-   * Tells, by `resolve`, a revision up to which all events have been given to the sink; later,
-   * while the watch is held.
+   * Calls `resolve` with a revision up to which the sink has received all events. While the watch
+   * is held, the request waits.
    */
   progress(resolve: (revision: number) => void, reject: (error: KvorumError) => void): void {
     const asker: ProgressAsker = { resolve, reject, call: undefined };
@@ -156,9 +158,10 @@ export class WatchFlow implements WatchListener<Link> {
 
   /**
    * Ends the watch.
-   * @param error what askers for progress are told
-   * @param told called when its node has stopped, with the revision it was at then, or when it
-   *   cannot be told, with 0; maybe at once
+   *
+   * @param error rejects pending progress requests
+   * @param told called with the node's revision once the node has cancelled the watch, or with 0 if
+   *   the node cannot be reached; may be called synchronously
    */
   end(error: KvorumError, told: (revision: number) => void = NOBODY): void {
     if (this.#hasEnded) {
@@ -167,7 +170,7 @@ export class WatchFlow implements WatchListener<Link> {
     }
     this.#hasEnded = true;
     const askers = this.#askers;
-    // One that is sent stays: when it is accepted, the node is told to stop.
+    // Keep a create request that was already sent: its response triggers the cancellation.
     const call = this.#call;
     if (call !== undefined && call.state !== CallState.Sent) this.#options.router.cancel(call);
     this.#askers = [];
@@ -180,7 +183,7 @@ export class WatchFlow implements WatchListener<Link> {
       this.hold();
       return;
     }
-    // Mostly it is whole: the list is then that of all watches that see the same.
+    // Most batches are complete. Their event array is shared by watches with the same events.
     const isWhole = this.#parts.length === 0 && !batch.isFragment;
     if (!isWhole) for (const event of batch.events) this.#parts.push(event);
     if (batch.isFragment) return;
@@ -224,7 +227,7 @@ export class WatchFlow implements WatchListener<Link> {
     this.#ask();
   }
 
-  /** Asks for the watch, from the first revision that was not received. */
+  /** Creates the watch at a node, starting at the first revision not yet received. */
   #ask(): void {
     const { router, request, asker, only, drawWatchId } = this.#options;
     this.#watchId = drawWatchId();
@@ -256,7 +259,7 @@ export class WatchFlow implements WatchListener<Link> {
   }
 
   #askProgress(asker: ProgressAsker): void {
-    if (this.#link === undefined || this.#hasEnded) return; // asked when the watch lives again
+    if (this.#link === undefined || this.#hasEnded) return; // sent after the watch resumes
     asker.call = this.#options.router.start(
       ownRequest(this.#options.router.credentials, { type: FrameType.WatchProgress }),
       this.#link.endpoint,
@@ -290,7 +293,7 @@ export class WatchFlow implements WatchListener<Link> {
     this.#options.sink.onFailed(error);
   }
 
-  /** Takes nothing more and tells the node to stop, as `#tellStop` does. */
+  /** Stops listening and cancels the watch at the node. See `#tellStop` for `told`. */
   #cancel(told: (revision: number) => void = NOBODY): void {
     const link = this.#link;
     const watchId = this.#watchId;
@@ -299,7 +302,7 @@ export class WatchFlow implements WatchListener<Link> {
     else this.#tellStop(link, watchId, told);
   }
 
-  /** Tells the node to stop. `told` is given its revision when it has, 0 if it cannot be told. */
+  /** Cancels the watch at the node. `told` receives the node's revision, or 0 on failure. */
   #tellStop(link: Link, watchId: number, told: (revision: number) => void): void {
     if (!link.isConnected) {
       told(0);
@@ -315,7 +318,7 @@ export class WatchFlow implements WatchListener<Link> {
     );
   }
 
-  /** The watch lives nowhere now: what was not received whole will be asked for again. */
+  /** Detaches from the link. An incomplete revision is dropped and requested again later. */
   #detach(): void {
     this.#link?.unlisten(this.#watchId);
     this.#link = undefined;

@@ -1,6 +1,6 @@
 /**
- * A watch as its user iterates it. What it is told waits here until it is taken; beyond
- * WATCH_BUFFER_BYTES the node is told to stop, and asked again when half of that has been taken.
+ * The async iterator over a watch. It buffers events until the user consumes them. Above
+ * WATCH_BUFFER_BYTES it suspends the watch, and it resumes once the buffer is half empty.
  */
 
 import { WATCH_BUFFER_BYTES, type WatchEvents, type Watcher } from '../../../include/client.ts';
@@ -8,10 +8,10 @@ import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { Ring } from '../../ring.ts';
 import { WatchFlow, type WatchFlowOptions, type WatchSink } from './watch-flow.ts';
 
-/** What an event costs in memory besides its bytes. */
+/** Memory overhead of an event, in addition to its keys and values. */
 const EVENT_BYTES = 256;
 
-/** Waiting bytes below which a watch that was held goes on. */
+/** Buffered bytes at or below which a suspended watch resumes. */
 const RESUME_BYTES = WATCH_BUFFER_BYTES / 2;
 
 type Waiting = { readonly batch: WatchEvents; readonly sizeBytes: number };
@@ -21,10 +21,10 @@ type Taker = {
   readonly reject: (error: KvorumError) => void;
 };
 
-/** What a watch is made from. */
+/** Options of an iterable watch. */
 export type WatchTaskOptions = Omit<WatchFlowOptions, 'sink'>;
 
-/** A watch of a client. */
+/** A client's watch as an async iterable. */
 export class WatchTask implements Watcher, WatchSink {
   readonly created: Promise<number>;
 
@@ -38,7 +38,7 @@ export class WatchTask implements Watcher, WatchSink {
   readonly #takers: Ring<Taker> = new Ring();
 
   #hasEnded = false;
-  /** Why it has ended, until its user was told; undefined for its user's wish. */
+  /** The error that ended the watch, until it is thrown. Undefined if the user closed it. */
   #error: KvorumError | undefined = undefined;
 
   constructor(options: WatchTaskOptions) {
@@ -47,7 +47,7 @@ export class WatchTask implements Watcher, WatchSink {
       this.#tellCreated = resolve;
       this.#tellRefused = reject;
     });
-    this.created.catch(() => {}); // whoever iterates is told as well
+    this.created.catch(() => {}); // the iterator reports the error too
     this.#flow = new WatchFlow({ ...options, sink: this });
     this.#flow.start();
   }
@@ -86,12 +86,12 @@ export class WatchTask implements Watcher, WatchSink {
     this.#tellCreated(next);
   }
 
-  /** It holds the watch by itself, when it was given too much. */
+  /** Always false: `onBatch` suspends the watch itself when the buffer is full. */
   isFull(): boolean {
     return false;
   }
 
-  /** Hands a batch to who waits for one, or keeps it; beyond the limit the node is told to stop. */
+  /** Passes a batch to a waiting reader or buffers it. Suspends the watch above the limit. */
   onBatch(batch: WatchEvents): void {
     const taker = this.#takers.shift();
     if (taker !== undefined) {
@@ -124,7 +124,7 @@ export class WatchTask implements Watcher, WatchSink {
     }
   }
 
-  /** Ends the watch; what waits is still yielded. */
+  /** Ends the watch. Buffered batches are still yielded. */
   async #end(error: KvorumError | undefined): Promise<void> {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
@@ -143,7 +143,7 @@ function closedError(): KvorumError {
   return new KvorumError(ErrorCode.Stopped, 'the watch is closed');
 }
 
-/** Bytes that a batch takes while it waits, about. */
+/** Estimates the memory that a buffered batch uses, in bytes. */
 function sizeOf(batch: WatchEvents): number {
   let sizeBytes = EVENT_BYTES;
   for (const { kv, prevKv } of batch.events) {

@@ -1,11 +1,11 @@
-/** The barrier: one key. See include/recipes.ts. */
+/** The barrier recipe, implemented with a single key. See include/recipes.ts. */
 
 import type { Bytes, Client } from '../../../include/client.ts';
 import type { Barrier } from '../../../include/recipes.ts';
 import { copyBytes } from './recipe-key.ts';
 import { awaitGone } from './watch-events.ts';
 
-/** Names a barrier. */
+/** Creates a handle for the barrier with this name. */
 export function createBarrier(client: Client, name: Bytes): Barrier {
   const key = copyBytes(name);
   return {

@@ -1,9 +1,12 @@
 /**
- * The queue in which locks and elections are given, one after the other. A contender's key is
- * `name/lease in hex`; the oldest key below `name/`, by create revision, holds. Each waits for the
- * one right before it, so that an end wakes one contender and not all. etcd's layout and rules.
+ * The FIFO wait queue behind locks and elections. It follows etcd's key layout and rules.
  *
- * Invariant: a contender that failed or gave up has left the queue, or will with its lease.
+ * A contender's key is `name/lease in hex`. The key under `name/` with the lowest create revision
+ * is the holder. Each contender watches only its predecessor, so a release wakes one contender
+ * instead of all.
+ *
+ * Invariant: a contender that failed or gave up has left the queue, or leaves it when its lease
+ * ends.
  */
 
 import type { Bytes, Client, Operation } from '../../../include/client.ts';
@@ -14,33 +17,33 @@ import { copyBytes, keyBelow } from './recipe-key.ts';
 import { explainLoss, notHeld, type Tenure, takeLease, waitingSignal } from './tenure.ts';
 import { awaitGone } from './watch-events.ts';
 
-/** A contender whose turn has come. */
+/** A contender that has reached the front of the queue. */
 export type Contender = {
   readonly key: Buffer;
   /** The create revision of its key. */
   readonly token: number;
-  /** A revision at which it was its turn. */
+  /** A revision at which it was the holder. */
   readonly revision: number;
   readonly lost: AbortSignal;
-  /** Puts another value. @throws KvorumError NotHeld */
+  /** Replaces the key's value. @throws KvorumError NotHeld */
   readonly replace: (value: Buffer) => Promise<void>;
   readonly leave: () => Promise<void>;
 };
 
-/** A place in the queue. */
+/** A contender's entry in the queue. */
 type Place = {
   readonly tenure: Tenure;
   readonly prefix: Buffer;
   readonly key: Buffer;
   readonly token: number;
-  /** The revision of the answer. */
+  /** The revision of the response to the enqueue transaction. */
   readonly revision: number;
   readonly isFirst: boolean;
-  /** Another one of the same lease has made it. */
+  /** Another contender with the same lease created the key. */
   readonly isShared: boolean;
 };
 
-/** Enters the queue and waits for its turn. */
+/** Joins the queue and waits until this contender is first. */
 export async function contend(
   client: Client,
   name: Bytes,
@@ -62,7 +65,7 @@ export async function contend(
   }
 }
 
-/** Enters the queue; undefined when it is not its turn at once. */
+/** Joins the queue without waiting. Leaves again and returns undefined if it is not first. */
 export async function contendNow(
   client: Client,
   name: Bytes,
@@ -81,7 +84,7 @@ export async function contendNow(
   return undefined;
 }
 
-/** The pair of whoever's turn it is. */
+/** Returns the current holder's key-value pair, if any, and the revision of the read. */
 export async function firstOf(
   client: Client,
   name: Bytes,
@@ -127,7 +130,7 @@ async function enter(client: Client, tenure: Tenure, name: Bytes, value: Buffer)
   return place;
 }
 
-/** Waits until nobody is before a place. Returns a revision at which that was so. */
+/** Waits until `place` has no predecessor. Returns a revision at which that was true. */
 async function awaitTurn(
   client: Client,
   place: Place,
@@ -158,7 +161,7 @@ async function awaitTurn(
   }
 }
 
-/** A place whose turn has come: watches over its key and its lease until it is left. */
+/** Returns the holder's handle, and monitors its key and lease until it leaves. */
 function hold(client: Client, place: Place, revision: number): Contender {
   const { key, token } = place;
   const { lease } = place.tenure;
@@ -197,21 +200,21 @@ async function replace(client: Client, place: Place, value: Buffer): Promise<voi
   if (!succeeded) throw notHeld('its key was deleted');
 }
 
-/** Leaves the queue. The key may be another's by now, made on the same lease: that one stays. */
+/** Leaves the queue. Keeps the key if another contender re-created it with the same lease. */
 async function leave(client: Client, { tenure, key, token }: Place): Promise<void> {
   if (tenure.isOwn) return tenure.lease.release();
   await client.txn({ when: [{ key, createRevision: token }], then: [{ delete: key }] });
 }
 
 /**
- * Leaves the queue after a failure, if it can: it is the failure that is told. A place that another
- * one of the same lease has made is still that one's.
+ * Tries to leave the queue after a failure. Ignores errors so that the caller reports the original
+ * failure. Keeps a key that another contender with the same lease created.
  */
 async function abandon(client: Client, tenure: Tenure, place: Place | undefined): Promise<void> {
   try {
     if (tenure.isOwn) await tenure.lease.release();
     else if (place !== undefined && !place.isShared) await leave(client, place);
   } catch {
-    // The lease is no longer renewed, or its owner ends it: the key goes with it.
+    // The key is deleted when the lease expires or its owner revokes it.
   }
 }

@@ -1,14 +1,15 @@
 /**
- * The double barrier: see include/recipes.ts.
+ * The double barrier recipe. See include/recipes.ts.
  *
- * Keys below its name: `waiters/lease in hex`, one for each party inside, on its lease; `ready`,
- * there while a round is under way.
+ * Keys under the barrier's name: `waiters/lease in hex`, one per party inside and attached to its
+ * lease, and `ready`, which exists while a round is in progress.
  *
- *   enter: make the own waiter, unless a round is under way; who makes the last one makes `ready`
- *   leave: delete the own waiter; when none is left, delete `ready`
+ *   enter: create own waiter key unless a round is in progress; the last party creates `ready`
+ *   leave: delete own waiter key; when none is left, delete `ready`
  *
- * Invariant: `ready` of a round goes only when no waiter is left. Since every step says in its
- * transaction what it rests on, any party may do it, so that none that crashes holds up the others.
+ * Invariant: a round's `ready` key is deleted only when no waiter is left. Each step checks its
+ * preconditions in its transaction, so any party can perform it and a crashed party does not block
+ * the others.
  */
 
 import type { Bytes, Client } from '../../../include/client.ts';
@@ -27,24 +28,24 @@ import { awaitEvent, watchEvents } from './watch-events.ts';
 type Barrier = {
   readonly client: Client;
   readonly partyCount: number;
-  /** Every waiter's key starts with it. */
+  /** Prefix of all waiter keys. */
   readonly waiters: Buffer;
   readonly ready: Buffer;
 };
 
-/** What an attempt to enter found. */
+/** The result of an attempt to enter. */
 type Entry = {
-  /** There was no round under way, and the own waiter is there. */
+  /** No round was in progress, and this party's waiter key exists. */
   readonly isIn: boolean;
   readonly waiterCount: number;
   readonly revision: number;
 };
 
 /**
- * Names a double barrier.
+ * Creates a handle for the double barrier with this name.
  *
- * @param partyCount how many make a round, from 1
- * @throws KvorumError FrameMalformed for another number
+ * @param partyCount parties per round, at least 1
+ * @throws KvorumError FrameMalformed if `partyCount` is invalid
  */
 export function createDoubleBarrier(
   client: Client,
@@ -84,7 +85,7 @@ async function enter(
   return { lost: lease.lost, leave: (how = {}) => leave(barrier, tenure, waiter, how) };
 }
 
-/** Enters and waits for the others; false when it must wait for the round under way to end. */
+/** Enters and waits for the other parties. Returns false if the current round must end first. */
 async function tryEnter(
   barrier: Barrier,
   waiter: Buffer,
@@ -96,7 +97,7 @@ async function tryEnter(
   if (!isIn) return false;
   if (waiterCount < partyCount) return awaitReady(barrier, revision, waiting);
 
-  // The last one, or one too many: then the last one has not said yet that the round is full.
+  // This party is the last, or is surplus because the last has not yet created `ready`.
   const isTooMany = waiterCount > partyCount;
   await client.txn({
     when: [{ key: ready, createRevision: 0 }],
@@ -106,7 +107,7 @@ async function tryEnter(
   return !isTooMany;
 }
 
-/** Makes the own waiter unless a round is under way, and counts all. */
+/** Creates this party's waiter key unless a round is in progress, and counts the waiters. */
 async function makeWaiter(barrier: Barrier, waiter: Buffer, { lease }: Tenure): Promise<Entry> {
   const { client, waiters, ready } = barrier;
   const reply = await client.txn({
@@ -146,7 +147,7 @@ async function leave(
   await clearRound(barrier, signal);
 }
 
-/** Waits until nobody is inside, and ends the round. */
+/** Waits until all parties have left, then ends the round. */
 async function clearRound(barrier: Barrier, signal: AbortSignal | undefined): Promise<void> {
   const { client, waiters, ready } = barrier;
   for (;;) {
@@ -171,9 +172,9 @@ async function clearRound(barrier: Barrier, signal: AbortSignal | undefined): Pr
 }
 
 /**
- * Waits until all who were inside at a revision have left: nobody enters meanwhile.
+ * Waits until every party that was inside at `revision` has left. No party can enter meanwhile.
  *
- * @returns false when that may have been missed: read anew
+ * @returns false if compaction may have hidden a deletion; the caller must read again
  */
 async function awaitEmpty(
   { client, waiters }: Barrier,
@@ -191,12 +192,12 @@ async function awaitEmpty(
   return false;
 }
 
-/** Leaves after a failure, if it can: it is the failure that is told. */
+/** Tries to leave after a failure. Ignores errors so that the original failure is reported. */
 async function abandon({ client }: Barrier, tenure: Tenure, waiter: Buffer): Promise<void> {
   try {
     if (tenure.isOwn) await tenure.lease.release();
     else await client.delete(waiter);
   } catch {
-    // The lease is no longer renewed, or its owner ends it: the key goes with it.
+    // The key is deleted when the lease expires or its owner revokes it.
   }
 }

@@ -1,4 +1,4 @@
-/** The election: see include/recipes.ts. */
+/** The leader election recipe. See include/recipes.ts. */
 
 import type { Bytes, Client } from '../../../include/client.ts';
 import { EventKind, type KeyValue } from '../../../include/kvstore.ts';
@@ -7,7 +7,7 @@ import { contend, firstOf } from './contender.ts';
 import { copyBytes, keyBelow } from './recipe-key.ts';
 import { watchEvents } from './watch-events.ts';
 
-/** Names an election. Nothing is asked of the cluster before somebody campaigns or asks. */
+/** Creates a handle for the election with this name. Sends no request until it is used. */
 export function createElection(client: Client, name: Bytes, options: HoldOptions = {}): Election {
   return {
     campaign: async (value, { signal } = {}) => {
@@ -47,7 +47,7 @@ async function* observe(
   }
 }
 
-/** Each value that a leader proclaims, until it leads no more. */
+/** Yields each value that a leader proclaims, until its key is deleted. */
 async function* valuesOf(
   client: Client,
   key: Buffer,
@@ -62,7 +62,7 @@ async function* valuesOf(
   }
 }
 
-/** Waits until somebody may lead; returns early when `signal` aborts. */
+/** Waits until a candidate may exist. Returns early if `signal` aborts. */
 async function awaitCandidate(
   client: Client,
   prefix: Buffer,

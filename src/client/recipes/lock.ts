@@ -1,10 +1,10 @@
-/** The lock: see include/recipes.ts. */
+/** The distributed lock recipe. See include/recipes.ts. */
 
 import type { Bytes, Client } from '../../../include/client.ts';
 import type { HeldLock, HoldOptions, Lock } from '../../../include/recipes.ts';
 import { type Contender, contend, contendNow } from './contender.ts';
 
-/** Names a lock. Nothing is asked of the cluster before it is acquired. */
+/** Creates a handle for the lock with this name. Sends no request until it is acquired. */
 export function createLock(client: Client, name: Bytes, options: HoldOptions = {}): Lock {
   return {
     acquire: async ({ signal } = {}) => held(await contend(client, name, '', options, signal)),

@@ -1,11 +1,11 @@
 /**
- * The queue: see include/recipes.ts.
+ * The priority queue recipe. See include/recipes.ts.
  *
- * An item's key is `name/priority/revision-random`, all in hex of fixed width: the order of keys is
- * the order of the queue, so that taking the first costs the same however long the queue is. The
- * revision is one that was current when the adding began: an item that was added before that has a
- * smaller one. The random part tells apart items added at once; when it does not, the transaction
- * says so, and another one is drawn.
+ * An item's key is `name/priority/revision-random`, each part in fixed-width hex. Key order is
+ * queue order, so the cost of taking the first item does not depend on the queue's length. The
+ * revision was current when the add began, so items added before then have a smaller one. The
+ * random part distinguishes concurrent adds. On a collision the transaction fails and the add
+ * retries with a new random part.
  */
 
 import type { Bytes, Client, Transaction } from '../../../include/client.ts';
@@ -17,18 +17,24 @@ import { createRandom, drawSeed, type Random } from '../../random.ts';
 import { copyBytes, keyBelow } from './recipe-key.ts';
 import { awaitEvent } from './watch-events.ts';
 
-/** Digits of a priority, up to PRIORITY_MAX; of a revision, up to 2^53; of the random part. */
+/**
+ * Hex digits of the priority (up to PRIORITY_MAX), the revision (up to 2^53) and the random part.
+ */
 const PRIORITY_DIGITS = 4;
 const REVISION_DIGITS = 14;
 const RANDOM_DIGITS = 8;
 
 /**
- * First items that one transaction tries to take, one within the other: as many consumers at once
- * each get theirs without asking again. At most TXN_DEPTH_MAX.
+ * Number of items at the front that one nested transaction tries to take. Up to this many
+ * concurrent consumers each get an item without retrying. At most TXN_DEPTH_MAX.
  */
 const TRIED_MAX = 8;
 
-/** Names a queue. @param random chance, for tests to replace */
+/**
+ * Creates a handle for the queue with this name.
+ *
+ * @param random the random source, which tests replace
+ */
 export function createQueue(
   client: Client,
   name: Bytes,
@@ -71,7 +77,7 @@ async function add(
   }
 }
 
-/** Takes the first item that nobody else takes first. */
+/** Takes the first item that no other consumer has taken. */
 async function takeFirst(
   client: Client,
   prefix: Buffer,
@@ -90,7 +96,7 @@ async function takeFirst(
   }
 }
 
-/** Deletes the first of the keys that is still there. */
+/** Builds a transaction that deletes the first of the keys that still exists. */
 function takingOneOf(kvs: readonly KeyValue[]): Transaction | undefined {
   let rest: Transaction | undefined;
   for (const { key, createRevision } of kvs.toReversed()) {

@@ -1,13 +1,13 @@
-/** Where recipes keep things: keys below a name. */
+/** Helpers that build the keys under a recipe's name. */
 
 import type { Bytes } from '../../../include/client.ts';
 
-/** A copy of a key or value, which its giver may change again. */
+/** Copies a key or value, so that the caller can modify the original. */
 export function copyBytes(bytes: Bytes): Buffer {
   return typeof bytes === 'string' ? Buffer.from(bytes) : Buffer.from(bytes);
 }
 
-/** The key `name/rest`. */
+/** Returns the key `name/rest`. */
 export function keyBelow(name: Bytes, rest: string): Buffer {
   return Buffer.concat([copyBytes(name), Buffer.from(`/${rest}`)]);
 }

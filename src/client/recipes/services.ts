@@ -1,6 +1,6 @@
 /**
- * Service registration and discovery: an instance is a key `name/address` on a lease, as etcd's
- * gRPC naming lays it out. See include/recipes.ts.
+ * Service registration and discovery. An instance is a key `name/address` attached to a lease, in
+ * the layout of etcd's gRPC naming. See include/recipes.ts.
  */
 
 import type { Client } from '../../../include/client.ts';
@@ -16,12 +16,12 @@ import { keyBelow } from './recipe-key.ts';
 import { explainLoss, notHeld, takeLease } from './tenure.ts';
 import { watchEvents } from './watch-events.ts';
 
-/** What etcd's naming calls an update that adds an endpoint. */
+/** The `Op` value that adds an endpoint in etcd's gRPC naming. */
 const OP_ADD = 0;
 
 /**
- * Registers an instance: it is found until it is deregistered or its lease ends. One of the same
- * address that is there already is replaced: a service that was restarted.
+ * Registers an instance, which is discoverable until it is deregistered or its lease ends. Replaces
+ * an existing instance with the same address, as left behind by a restarted service.
  */
 export async function registerService(
   client: Client,
@@ -57,14 +57,14 @@ export async function registerService(
   };
 }
 
-/** The instances of a service now. */
+/** Returns the current instances of a service. */
 export async function resolveService(client: Client, name: string): Promise<ServiceEndpoints> {
   return (await readEndpoints(client, keyBelow(name, ''))).endpoints;
 }
 
 /**
- * The instances of a service now, then again whenever they change, for as long as it is iterated;
- * each time a map of its own. With `signal`, ends quietly when that aborts.
+ * Yields the current instances of a service, then a new map after each change. Ends without an
+ * error when `signal` aborts.
  */
 export async function* watchService(
   client: Client,
@@ -85,8 +85,8 @@ export async function* watchService(
 }
 
 /**
- * The services whose names begin with a prefix, in the order of their keys, and how many instances
- * each has; without the prefix.
+ * Returns the instance count of each service whose name starts with `prefix`, in key order. The
+ * returned names omit the prefix.
  */
 export async function countServices(client: Client, prefix: string): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
@@ -94,7 +94,7 @@ export async function countServices(client: Client, prefix: string): Promise<Map
     for (const { key, value } of kvs) {
       const rest = key.toString().slice(prefix.length);
       const told = fieldOf(value, 'Addr');
-      // An address may have slashes itself.
+      // The address itself may contain slashes.
       const isTold = typeof told === 'string' && rest.endsWith(`/${told}`);
       const name = rest.slice(0, isTold ? -told.length - 1 : rest.lastIndexOf('/'));
       if (name !== '') counts.set(name, (counts.get(name) ?? 0) + 1);
@@ -146,7 +146,10 @@ function textOf({ address, metadata }: ServiceEndpoint): string {
   return JSON.stringify({ Op: OP_ADD, Addr: address, Metadata: metadata });
 }
 
-/** A value that somebody else put there otherwise has no fields: its key says where it is. */
+/**
+ * Returns a field of an instance's JSON value, or undefined if another program wrote a different
+ * format. The key still gives the address.
+ */
 function fieldOf(value: Buffer, name: 'Addr' | 'Metadata'): unknown {
   try {
     const told: unknown = JSON.parse(value.toString());

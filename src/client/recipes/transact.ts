@@ -1,11 +1,11 @@
 /**
- * Software transactional memory: a function reads and writes keys as if it were alone; at the end
- * one transaction of the cluster demands that what it rests on still holds, and writes. Else the
- * function runs again (etcd concurrency.NewSTM).
+ * Software transactional memory (STM), like etcd's concurrency.NewSTM. A function reads and writes
+ * keys as if in isolation. One transaction then checks that its reads are still valid and applies
+ * its writes. If the check fails, the function runs again.
  *
- * A conflict means that somebody else has committed, so that of any number one always gets on; no
- * pause is needed. The transaction that fails answers with what was read as it is now: the next
- * attempt begins with that.
+ * A conflict means that another client committed, so some client always makes progress and no
+ * backoff is needed. A failed transaction returns the current values of the keys read, and the next
+ * attempt starts with those.
  */
 
 import type { Bytes, Client, Condition, Operation } from '../../../include/client.ts';
@@ -20,36 +20,36 @@ import { ErrorCode, KvorumError, type RangeReply, type TxnReply } from '../../..
 import { rangeAnswer } from './answers.ts';
 import { copyBytes } from './recipe-key.ts';
 
-/** The pair that a read found; undefined for an absent key. */
+/** The key-value pair that a read found; undefined if the key is absent. */
 type Found = KeyValue | undefined;
 
 type Read = { readonly key: Buffer; readonly found: Promise<Found> };
 
-/** What is known before an attempt begins: keys as they were at one revision. */
+/** Values prefetched for an attempt, all from one revision. */
 type Known = { readonly revision: number; readonly found: ReadonlyMap<string, Found> };
 
 const NOTHING_KNOWN: Known = { revision: 0, found: new Map() };
 
-/** One run of the function. Maps are by key, as latin1 text. */
+/** One run of the function. The maps are indexed by key as a latin1 string. */
 type Attempt = {
   readonly client: Client;
   readonly isolation: Isolation;
   readonly known: Known;
   readonly reads: Map<string, Read>;
   readonly writes: Map<string, Operation & { readonly key: Buffer; readonly value?: Buffer }>;
-  /** The first read from the cluster; it decides which revision a snapshot is of. */
+  /** The first read from the cluster, which fixes the snapshot's revision. */
   first: Promise<RangeReply> | undefined;
-  /** The newest revision that a read was answered at. */
+  /** The highest revision of any read response. */
   revision: number;
-  /** The revision of its snapshot is compacted: it can only begin anew. */
+  /** The snapshot's revision has been compacted, so the attempt must restart. */
   isStale: boolean;
 };
 
 /**
- * Runs a transaction: `run` reads and writes through `memory`, maybe several times, so it should do
- * nothing else. What it throws aborts the transaction: nothing is written.
+ * Runs an STM transaction. `run` reads and writes through `memory` and may run several times, so it
+ * should have no other side effects. If it throws, nothing is written.
  *
- * @throws the reason of `options.signal` when that aborts between two attempts
+ * @throws the reason of `options.signal` if that aborts between two attempts
  */
 export async function transact<T>(
   client: Client,
@@ -105,7 +105,7 @@ function memoryOf(attempt: Attempt): Memory {
   };
 }
 
-/** Reads a key once: the second time it is what it was. */
+/** Reads a key. Except under ReadCommitted, repeated reads return the first result. */
 function read(attempt: Attempt, key: Bytes): Promise<Found> {
   const name = nameOf(key);
   const before = attempt.reads.get(name);
@@ -118,7 +118,7 @@ function read(attempt: Attempt, key: Bytes): Promise<Found> {
   return found;
 }
 
-/** Reads a key from the cluster: of a snapshot, at its revision. */
+/** Reads a key from the cluster, at the snapshot's revision if the isolation level uses one. */
 async function ask(attempt: Attempt, key: Buffer): Promise<Found> {
   const { client, known } = attempt;
   try {
@@ -164,7 +164,7 @@ async function commit(attempt: Attempt): Promise<Outcome> {
   return { isCommitted: false, known: knownFrom(reply, keys) };
 }
 
-/** What must hold for the writes to happen. */
+/** Returns the conditions that must hold for the commit to succeed. */
 function conditionsOf(attempt: Attempt, found: ReadonlyMap<string, Found>): Condition[] {
   const { isolation, reads, writes, revision } = attempt;
   if (!isChecked(attempt)) return [];
@@ -172,7 +172,7 @@ function conditionsOf(attempt: Attempt, found: ReadonlyMap<string, Found>): Cond
     key,
     modRevision: found.get(name)?.modRevision ?? 0,
   }));
-  // Without a read there is no snapshot that what is written could have changed since.
+  // Without a read there is no snapshot to check write conflicts against.
   if (isolation !== Isolation.SerializableSnapshot || reads.size === 0) return unchanged;
   const unwritten = [...writes]
     .filter(([name]) => !reads.has(name))
@@ -188,12 +188,12 @@ function knownFrom(reply: TxnReply, keys: readonly Buffer[]): Known {
   return { revision: reply.revision, found };
 }
 
-/** Whether all reads are of one revision. */
+/** Returns true if all reads use the same revision. */
 function isSnapshot({ isolation }: Attempt): boolean {
   return isolation === Isolation.SerializableSnapshot || isolation === Isolation.Serializable;
 }
 
-/** Whether the commit demands that what was read has not changed. */
+/** Returns true if the commit checks that the keys read are unchanged. */
 function isChecked({ isolation }: Attempt): boolean {
   return isolation !== Isolation.ReadCommitted;
 }

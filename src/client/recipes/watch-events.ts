@@ -1,21 +1,21 @@
 /**
- * Watching as recipes do: from a revision that was just read on, until something happened or the
- * caller gives up. When what is waited for may lie in compacted history, the caller looks again.
+ * Watch helpers for recipes. Each watches from just after a read until an event arrives or the
+ * caller aborts. If the event may be in compacted history, the caller reads again.
  */
 
 import type { Bytes, Client, WatchOptions } from '../../../include/client.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 
-/** What to watch. `startRevision` is one more than that of the reading before. */
+/** Watch options. `startRevision` is the revision of the preceding read plus one. */
 export type WatchFrom = WatchOptions & { readonly startRevision: number };
 
-/** A key since it was created: deleted and made anew it is another one. */
+/** One generation of a key. Deleting and re-creating the key starts a new generation. */
 export type CreatedKey = { readonly key: Buffer; readonly createRevision: number };
 
 /**
- * Yields events, those of whole revisions together. Ends when `signal` aborts, and when what comes
- * next is compacted: read anew.
+ * Yields batches of events from complete revisions. Ends when `signal` aborts, or when the next
+ * revision is compacted, in which case the caller must read again.
  */
 export async function* watchEvents(
   client: Client,
@@ -40,10 +40,10 @@ export async function* watchEvents(
 }
 
 /**
- * Waits for an event.
+ * Waits for one event.
  *
- * @returns false when it may have been missed: read anew
- * @throws the reason of `signal` when that aborts
+ * @returns false if compaction may have hidden the event; the caller must read again
+ * @throws the reason of `signal` if it aborts
  */
 export async function awaitEvent(
   client: Client,
@@ -57,10 +57,10 @@ export async function awaitEvent(
 }
 
 /**
- * Waits until a key is gone.
+ * Waits until a key is deleted.
  *
- * @param knownRevision it was there at this revision
- * @throws the reason of `signal` when that aborts
+ * @param knownRevision a revision at which the key existed
+ * @throws the reason of `signal` if it aborts
  */
 export async function awaitGone(
   client: Client,
@@ -76,7 +76,7 @@ export async function awaitGone(
   }
 }
 
-/** Watches what is deleted after a revision. */
+/** Returns watch options for deletions after a revision. */
 function deletionsAfter(revision: number): WatchFrom {
   return { startRevision: revision + 1, noPut: true };
 }

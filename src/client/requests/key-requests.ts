@@ -1,7 +1,7 @@
 /**
- * From what a user of the library says to what travels: keys as bytes, every field set, every
- * number one that its field can hold. All shapers throw KvorumError FrameMalformed for one that is
- * not.
+ * Converts library arguments into wire requests: keys become bytes, every field is set, and every
+ * number is checked to fit its field. The builders throw KvorumError FrameMalformed for a number
+ * that does not fit.
  */
 
 import type {
@@ -32,7 +32,7 @@ import { ErrorCode, KvorumError, type MoveLeaderRequest } from '../../../include
 /** The smallest key: with FROM_KEY it means every key. */
 const FIRST_KEY: Buffer = Buffer.from([0]);
 
-/** Shapes a put. */
+/** Builds a put request. */
 export function putRequest(key: Bytes, value: Bytes, options: PutOptions): PutRequest {
   return {
     key: toBuffer(key),
@@ -44,7 +44,7 @@ export function putRequest(key: Bytes, value: Bytes, options: PutOptions): PutRe
   };
 }
 
-/** Shapes a range, or the read of one key. */
+/** Builds a range request, which may read a single key. */
 export function rangeRequest(key: Bytes, options: RangeOptions): RangeRequest {
   return {
     ...spanOf(key, options),
@@ -64,17 +64,17 @@ export function rangeRequest(key: Bytes, options: RangeOptions): RangeRequest {
   };
 }
 
-/** Shapes a deletion. */
+/** Builds a delete request. */
 export function deleteRequest(key: Bytes, options: DeleteOptions): DeleteRangeRequest {
   return { ...spanOf(key, options), prevKv: options.prevKv ?? false };
 }
 
-/** Shapes a compaction. */
+/** Builds a compaction request. */
 export function compactRequest(revision: number, options: CompactOptions): CompactRequest {
   return { revision: integer('revision', revision), physical: options.physical ?? false };
 }
 
-/** Shapes a watch. */
+/** Builds a watch request. */
 export function watchRequest(key: Bytes, options: WatchOptions): WatchRequest {
   return {
     ...spanOf(key, options),
@@ -86,20 +86,18 @@ export function watchRequest(key: Bytes, options: WatchOptions): WatchRequest {
   };
 }
 
-/** Shapes the asking for a lease. */
+/** Builds a lease grant request. */
 export function grantRequest(ttlSeconds: number, options: LeaseGrantOptions): LeaseGrantRequest {
   return { id: leaseOf(options.id), ttlSeconds: integer('ttlSeconds', ttlSeconds) };
 }
 
-/** Shapes a leader transfer. @throws KvorumError BadTransferee for what no node is called */
+/** Builds a leader transfer request. @throws KvorumError BadTransferee for an invalid node ID */
 export function moveRequest(target: NodeId): MoveLeaderRequest {
   if (Number.isInteger(target) && target >= 0 && target <= NODE_ID_MAX) return { target };
   throw new KvorumError(ErrorCode.BadTransferee);
 }
 
-/**
- * The end of the range of keys that start with `prefix`: its last byte that is not 255, plus one.
- */
+/** Returns the range end for `prefix`: increments its last byte below 255 and drops the rest. */
 export function prefixEnd(prefix: Buffer): Buffer {
   for (let at = prefix.length - 1; at >= 0; at -= 1) {
     if (prefix[at]! === 0xff) continue;
@@ -107,10 +105,10 @@ export function prefixEnd(prefix: Buffer): Buffer {
     end[at]! += 1;
     return end;
   }
-  return FROM_KEY; // no key is beyond
+  return FROM_KEY; // no key sorts after this prefix
 }
 
-/** The keys that a span means, as a request says it. */
+/** Converts a key and its span options into a request's `key` and `rangeEnd`. */
 export function spanOf(key: Bytes, span: KeySpan): { key: Buffer; rangeEnd: Buffer } {
   const start = toBuffer(key);
   if (span.rangeEnd !== undefined) return { key: start, rangeEnd: toBuffer(span.rangeEnd) };
@@ -119,20 +117,20 @@ export function spanOf(key: Bytes, span: KeySpan): { key: Buffer; rangeEnd: Buff
   return { key: start, rangeEnd: span.prefix === true ? prefixEnd(start) : FROM_KEY };
 }
 
-/** Bytes as they travel: text becomes UTF-8, bytes are not copied. */
+/** Converts to a Buffer. Strings are encoded as UTF-8; bytes are not copied. */
 export function toBuffer(bytes: Bytes): Buffer {
   if (typeof bytes === 'string') return Buffer.from(bytes);
   if (Buffer.isBuffer(bytes)) return bytes;
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** A number as it was given, 0 when it was not. */
+/** Validates and returns a safe integer, which defaults to 0. */
 export function integer(name: string, value = 0): number {
   if (Number.isSafeInteger(value)) return value;
   throw new KvorumError(ErrorCode.FrameMalformed, `${name}: ${value} is no integer below 2^53`);
 }
 
-/** A lease id as it was given, 0n when it was not. */
+/** Validates and returns a 64-bit lease ID, which defaults to 0n. */
 export function leaseOf(lease = 0n): bigint {
   if (BigInt.asIntN(64, lease) === lease) return lease;
   throw new KvorumError(ErrorCode.FrameMalformed, `lease: ${lease} does not fit 64 bits`);

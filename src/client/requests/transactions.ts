@@ -1,9 +1,9 @@
 /**
- * Transactions as people write them, into what travels. What is wrong in one is named with its
- * place, `then[2].txn.when[0]`.
+ * Converts the library's transactions into wire requests.
  *
- * All shapers throw KvorumError FrameMalformed; what only a node can judge, like the number of
- * operations, is left to it.
+ * The builders throw KvorumError FrameMalformed and name the invalid element by its path, such as
+ * `then[2].txn.when[0]`. Checks that only a node can make, such as the limit on the number of
+ * operations, are left to the node.
  */
 
 import type {
@@ -45,7 +45,7 @@ const RESULTS: ReadonlyMap<CompareOperator, CompareResult> = new Map<
   ['>', CompareResult.Greater],
 ]);
 
-/** What a condition may compare, and what that is on the wire. */
+/** The fields that a condition can compare, with their wire values. */
 const TARGETS = [
   ['version', CompareTarget.Version],
   ['createRevision', CompareTarget.Create],
@@ -54,17 +54,17 @@ const TARGETS = [
   ['lease', CompareTarget.Lease],
 ] as const;
 
-/** What an operation may be. */
+/** The kinds of operation. */
 const KINDS = ['put', 'get', 'delete', 'txn'] as const;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** Shapes a transaction. */
+/** Builds a transaction request. */
 export function txnRequest(transaction: Transaction): TxnRequest {
   return shapeTxn(transaction, '', 1);
 }
 
-/** Shapes a transaction that puts a key if it is as expected, and reads it if not. */
+/** Builds a transaction that runs `put` if the key is as expected, and otherwise reads the key. */
 export function swapRequest(key: Bytes, expected: Expected, put: TxnOp): TxnRequest {
   return {
     compares: [shapeCondition(conditionOf(key, expected), 'expected')],
@@ -73,14 +73,14 @@ export function swapRequest(key: Bytes, expected: Expected, put: TxnOp): TxnRequ
   };
 }
 
-/** What a swap came to. */
+/** Converts a transaction response into a compare-and-swap result. */
 export function swapReply(reply: TxnReply): SwapReply {
   const [read] = reply.results;
   const current = read?.kind === OpKind.Range ? read.result.kvs[0] : undefined;
   return { succeeded: reply.succeeded, revision: reply.revision, current };
 }
 
-/** Whether a transaction changes nothing: reads only. etcd counts a nested one as a write. */
+/** Returns true if a transaction is read-only. As in etcd, a nested one counts as a write. */
 export function isReadTxn(txn: TxnRequest): boolean {
   const isRange = (op: TxnOp): boolean => op.kind === OpKind.Range;
   return txn.success.every(isRange) && txn.failure.every(isRange);

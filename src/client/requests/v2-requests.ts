@@ -1,4 +1,4 @@
-/** From what a user of the library says of the tree of v2 to what travels. */
+/** Converts the library's v2 arguments into wire requests. */
 
 import type { Bytes, V2DeleteOptions, V2PutOptions } from '../../../include/client.ts';
 import {
@@ -15,9 +15,9 @@ import { integer, toBuffer } from './key-requests.ts';
 const NOTHING: Buffer = Buffer.alloc(0);
 
 /**
- * A path without what etcd takes out of it: `a//b/../c/` is `/a/c`.
+ * Normalizes a path as etcd does: `a//b/../c/` becomes `/a/c`.
  *
- * @throws KvorumError KeyTooLong: the text names the limit
+ * @throws KvorumError KeyTooLong, with the limit in the message
  */
 export function cleanPath(path: string): string {
   const names: string[] = [];
@@ -38,7 +38,7 @@ export function cleanPath(path: string): string {
   return clean;
 }
 
-/** Shapes a write, or the creation of a file or directory. */
+/** Builds a v2 request that writes or creates a file or directory. */
 export function v2PutRequest(
   method: V2Method,
   path: string,
@@ -65,7 +65,7 @@ export function v2PutRequest(
   };
 }
 
-/** Shapes a deletion. */
+/** Builds a v2 delete request. */
 export function v2DeleteRequest(path: string, options: V2DeleteOptions): V2WriteRequest {
   return {
     method: V2Method.Delete,

@@ -1,6 +1,6 @@
 /**
- * A request as a promise, and what its answer is: the reply of the request's own type. A link reads
- * an answer as that of the request it belongs to, so another type is a bug.
+ * Wraps a request in a promise. Each `pick` function extracts the body of one reply type. A link
+ * decodes a reply as the type of its request, so any other type is a bug.
  */
 
 import type { CallOptions } from '../../../include/client.ts';
@@ -35,9 +35,9 @@ import { parseEndpoint } from './endpoint.ts';
 import type { Router } from './router.ts';
 
 /**
- * Asks, as a promise; what `shape` throws rejects it.
+ * Sends the request that `shape` builds. The promise rejects if `shape` throws.
  *
- * @param endpoint the one node to ask; any when left out
+ * @param endpoint the only node to use; any node if omitted
  */
 export type Ask = <T>(
   how: CallOptions,
@@ -46,7 +46,7 @@ export type Ask = <T>(
   endpoint?: string,
 ) => Promise<T>;
 
-/** Makes the way to ask a router's nodes. */
+/** Creates the function that sends requests through a router. */
 export function createAsk(router: Router, requestTimeoutMs: number): Ask {
   return (how, shape, pick, endpoint) =>
     new Promise((resolve, reject) => {

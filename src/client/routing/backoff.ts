@@ -1,22 +1,22 @@
-/** How long to rest after a failure: twice as long each time, a random half of it taken off. */
+/** Exponential backoff with jitter: the delay doubles per failure, less up to half at random. */
 
 import { BACKOFF_MAX_MS, BACKOFF_MIN_MS } from '../../../include/client.ts';
 import { RECONNECT_MAX_MS, RECONNECT_MIN_MS } from '../../../include/rpc.ts';
 import type { Random } from '../../random.ts';
 
-/** The bounds of a rest. */
+/** The minimum and maximum of a backoff delay, before jitter. */
 export type Backoff = { readonly leastMs: number; readonly mostMs: number };
 
-/** Between two attempts to connect. */
+/** Backoff between connection attempts. */
 export const RECONNECT: Backoff = { leastMs: RECONNECT_MIN_MS, mostMs: RECONNECT_MAX_MS };
 
-/** Between two attempts of a request. */
+/** Backoff between retries of a request. */
 export const RETRY: Backoff = { leastMs: BACKOFF_MIN_MS, mostMs: BACKOFF_MAX_MS };
 
-/** Doublings after which every rest has reached its bound. */
+/** Number of doublings after which every backoff has reached its maximum. */
 const DOUBLINGS_MAX = 16;
 
-/** How long to rest after so many failures in a row. */
+/** Returns the delay after `failedCount` consecutive failures. */
 export function backoffMs(backoff: Backoff, failedCount: number, random: Random): number {
   const doubledMs = backoff.leastMs * 2 ** Math.min(failedCount, DOUBLINGS_MAX);
   const fullMs = Math.min(backoff.mostMs, doubledMs);

@@ -1,21 +1,21 @@
 /**
- * What a request that failed in the client says: where it was tried, why each place did not serve,
- * what is known.
+ * Builds the errors of requests that fail in the client. They name the nodes tried, why each one
+ * failed, and whether a write may have taken effect.
  */
 
 import { ErrorCode, FrameType, KvorumError, Retry } from '../../../include/rpc.ts';
 import { CallKind, CallState, isUncertain } from './call.ts';
 import type { Link, LinkCall } from './link.ts';
 
-/** Most nodes named in one error. */
+/** Maximum number of nodes named in one error. */
 const NAMED_MAX = 16;
 
 /**
- * The deadline has passed.
+ * Returns the error for a call whose deadline has passed.
  *
- * @param asked what was under way for it: itself, or the opening of the session it waited for
+ * @param asked the request in flight: the call itself, or the session open that it waited for
  * @param links the nodes that may have been tried
- * @returns DeadlineExceeded, or Unreachable when no node was even connected to: nothing took effect
+ * @returns DeadlineExceeded, or Unreachable if no node was connected, so nothing took effect
  */
 export function deadlineError(
   call: LinkCall,
@@ -27,7 +27,7 @@ export function deadlineError(
   const reasons = tried.map((link) => reasonOf(link, asked, sinceMs)).filter((each) => each !== '');
   const named = reasons.slice(0, NAMED_MAX).join('; ');
   const more = reasons.length > NAMED_MAX ? ` and ${reasons.length - NAMED_MAX} more` : '';
-  // A node that is gone now may have been there when the request was sent.
+  // A node that is disconnected now may have been connected when the request was sent.
   const isHeard = tried.some((link) => link.isConnected || link.heardMs >= call.startedMs);
   const isReached = isHeard || isUncertain(call);
 
@@ -39,27 +39,27 @@ export function deadlineError(
   return new KvorumError(code, `${head}${why}${outcomeOf(call)}`);
 }
 
-/** The connection broke while the answer was awaited. */
+/** Returns the error for a call whose connection broke before the response arrived. */
 export function lostError(call: LinkCall, reason: string): KvorumError {
   const where = call.link?.endpoint.name ?? '';
   const why = reason.startsWith(where) ? reason : `${where}: ${reason}`;
   return new KvorumError(ErrorCode.ConnectionLost, `connection lost: ${why}${outcomeOf(call)}`);
 }
 
-/** The node's own error; where nobody knows whether a write took effect, it says so. */
+/** Returns the node's error, extended with the outcome if a write may have taken effect. */
 export function refusedError(call: LinkCall, error: KvorumError): KvorumError {
   if (call.kind !== CallKind.Write) return error;
   if (error.retry !== Retry.Unknown && error.code !== ErrorCode.SessionExpired) return error;
   return new KvorumError(error.code, `${error.message}${outcomeOf(call)}`, { cause: error });
 }
 
-/** What is known of a write. */
+/** Returns the message suffix that states whether a write took effect. */
 function outcomeOf(call: LinkCall): string {
   if (call.kind !== CallKind.Write) return '';
   return isUncertain(call) ? '; nobody knows whether it took effect' : '; it did not take effect';
 }
 
-/** Why a link did not serve; empty when nothing is known. */
+/** Describes why a link did not serve the call; empty if unknown. */
 function reasonOf(link: Link, asked: LinkCall, sinceMs: number): string {
   const { name } = link.endpoint;
   if (asked.link === link && asked.state === CallState.Sent) {
@@ -73,7 +73,7 @@ function reasonOf(link: Link, asked: LinkCall, sinceMs: number): string {
   return failure.startsWith(name) ? failure : `${name}: ${failure}`;
 }
 
-/** What the node last failed with since then; empty if it did not. */
+/** Returns the node's last failure since `sinceMs`; empty if there was none. */
 function failureOf(link: Link, sinceMs: number): string {
   return link.failureMs < sinceMs ? '' : link.failure;
 }

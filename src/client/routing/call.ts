@@ -1,12 +1,15 @@
 /**
- * A request under way, from the moment it is asked until its promise settles.
+ * A call: one request, from its start until its promise settles.
  *
  *   Waiting --> Parked --> Queued --> Sent --> Done
  *      ^----------^----------+----------'
  *
- * Waiting: a write without a number, while a session is opened. Parked: waits for its next attempt.
- * Queued: at a link that connects or is full; not sent. Sent: in the table of a link; it may take
- * effect. Only what may be repeated, or is known to have had no effect, goes back from Sent.
+ * - Waiting: a write that has no sequence number yet, while a session is being opened.
+ * - Parked: waiting for its next attempt.
+ * - Queued: not yet sent, because its link is connecting or full.
+ * - Sent: in a link's in-flight table; it may take effect.
+ *
+ * A call goes back from Sent only if it is safe to repeat or is known to have had no effect.
  */
 
 import type { SessionMark } from '../../../include/kvstore.ts';
@@ -23,76 +26,78 @@ import { type Bagged, NOWHERE } from '../../bag.ts';
 import { isReadTxn } from '../requests/transactions.ts';
 import type { Session } from './session.ts';
 
-/** A node that gives no answer is asked why before the deadline: so long before it at most. */
+/** Maximum time before a call's deadline at which an unresponsive node's status is probed. */
 export const PROBE_MS_MAX = 500;
 
-/** The part of a request's time that is left for that question. */
+/** Fraction of a call's timeout that is reserved for the status probe. */
 const PROBE_PART = 0.2;
 
-/** How often a call is sent again since its client had to log in: rights may go on changing. */
+/** Maximum number of retries after a new login. Permissions may keep changing between them. */
 const LOGINS_MAX = 8;
 
-/** Where a call stands. */
+/** The state of a call. */
 export const CallState = { Parked: 0, Queued: 1, Sent: 2, Done: 3, Waiting: 4 } as const;
 /** One of the values of CallState. */
 export type CallState = (typeof CallState)[keyof typeof CallState];
 
 /**
- * What repeating a request does, and so which node is asked and whether a session numbers it.
+ * The effect of repeating a request, which determines its target node and whether it gets a session
+ * sequence number.
  *
- * Read: nothing; any node answers. Renewal: nothing more than once; the leader answers. Write: its
- * effect again, unless it is numbered; the leader takes it.
+ * - Read: no effect; any node serves it.
+ * - Renewal: idempotent; the leader serves it.
+ * - Write: applied again unless it has a sequence number; the leader serves it.
  */
 export const CallKind = { Read: 0, Renewal: 1, Write: 2 } as const;
 /** One of the values of CallKind. */
 export type CallKind = (typeof CallKind)[keyof typeof CallKind];
 
 /**
- * A request under way.
+ * A request in progress.
  *
- * @typeParam Place where it can be queued or sent: a link, which knows calls and not the reverse
+ * @typeParam Place the link type. It is a parameter so that links depend on calls, not the reverse.
  */
 export type Call<Place> = Bagged & {
-  /** As it travels: of a write in a session its number is part of it. */
+  /** The wire request. For a write in a session, it includes the sequence number. */
   request: Request;
-  /** The write that a session numbers; undefined for what travels without a number. */
+  /** The write to number in a session; undefined if the request needs no sequence number. */
   readonly write: Command | undefined;
   readonly kind: CallKind;
-  /** The one node to ask; undefined for any. */
+  /** The only node to use; undefined for any node. */
   readonly only: Place | undefined;
   readonly startedMs: number;
-  /** Milliseconds until it fails; infinite for what the client asks on its own account. */
+  /** The timeout; Infinity for the client's internal calls. */
   readonly timeoutMs: number;
-  /** Told the answer, and who gave it. */
+  /** Receives the reply and the link that delivered it. */
   readonly resolve: (reply: Reply, place: Place) => void;
   readonly reject: (error: KvorumError) => void;
   state: CallState;
-  /** Where it is queued or sent; undefined while it is nowhere. */
+  /** The link on which the call is queued or sent, if any. */
   link: Place | undefined;
-  /** The session that it is numbered in; undefined while it has no number. */
+  /** The session that assigned the call's sequence number, if it has one. */
   session: Session | undefined;
-  /** An attempt ended without an answer: it may have taken effect. */
+  /** An attempt ended without a response, so the call may have taken effect. */
   isDoubtful: boolean;
-  /** Redirects followed in a row. */
+  /** Number of consecutive redirects followed. */
   hopCount: number;
-  /** How often it was refused until its client logs in. */
+  /** Number of rejections that required a new login. */
   loginCount: number;
-  /** Attempts that failed, which the back-off grows with. */
+  /** Number of failed attempts, which determines the backoff. */
   failedCount: number;
-  /** The next moment at which something is due: a new attempt, a question why, or the deadline. */
+  /** When the next retry, status probe or deadline is due. */
   dueMs: number;
-  /** It was asked why no answer comes. */
+  /** The time for the status probe has passed. */
   isProbed: boolean;
 };
 
-/** What repeating a request does. */
+/** Classifies a request by the effect of repeating it. */
 export function kindOf(request: Request): CallKind {
   switch (request.type) {
     case FrameType.As:
       return kindOf(request.request);
     case FrameType.LeaseKeepAlive:
     case FrameType.LeaseTimeToLive:
-    case FrameType.SessionOpen: // one opened in vain ends by itself
+    case FrameType.SessionOpen: // an unused session expires
     case FrameType.SessionEnd:
     case FrameType.AlarmSet:
     case FrameType.Downgrade:
@@ -107,25 +112,25 @@ export function kindOf(request: Request): CallKind {
   }
 }
 
-/** A request with its write numbered; made for whom it was made before. */
+/** Wraps a write with its session sequence number, keeping any on-behalf-of principal. */
 export function numbered(request: Request, mark: SessionMark, command: Command): Request {
   const once = { type: FrameType.Once, mark, command } as const;
   return request.type === FrameType.As ? { ...request, request: once } : once;
 }
 
-/** The number of a write in its session; undefined while it has none. */
+/** Returns a write's session and sequence number, or undefined if it has none. */
 export function markOf(request: Request): SessionMark | undefined {
   const asked = request.type === FrameType.As ? request.request : request;
   return asked.type === FrameType.Once ? asked.mark : undefined;
 }
 
-/** The type of request that a request is answered as. */
+/** Returns the type of the reply to a request. */
 export function answeredAs(request: Request): Reply['type'] {
   const asked = request.type === FrameType.As ? request.request : request;
   return asked.type === FrameType.Once ? asked.command.type : asked.type;
 }
 
-/** The write that a session can number; undefined if it is none. */
+/** Returns the write in a request if a session can number it, and otherwise undefined. */
 export function writeOf(request: Request): Command | undefined {
   switch (request.type) {
     case FrameType.As:
@@ -145,7 +150,7 @@ export function writeOf(request: Request): Command | undefined {
   }
 }
 
-/** Makes a call that was not sent yet. */
+/** Creates an unsent call. */
 export function createCall<Place>(
   asked: Pick<
     Call<Place>,
@@ -174,36 +179,36 @@ export function createCall<Place>(
   };
 }
 
-/** When an answer is overdue: the deadline, or before it the moment to ask why none comes. */
+/** Returns when a response is overdue: the time of the status probe, or after it the deadline. */
 export function overdueMs<Place>(call: Call<Place>): number {
   const deadlineMs = call.startedMs + call.timeoutMs;
   if (call.isProbed) return deadlineMs;
   return deadlineMs - Math.min(PROBE_MS_MAX, call.timeoutMs * PROBE_PART);
 }
 
-/** Whether no other node may be asked, and this one only once. */
+/** Returns true if the call is restricted to this node and gets only one attempt. */
 export function isOnlyFor<Place>(call: Call<Place>, place: Place): boolean {
   return call.only === place && call.timeoutMs < Number.POSITIVE_INFINITY;
 }
 
-/** Whether a call may be sent again although nobody knows what became of it. */
+/** Returns true if a call is safe to resend when its outcome is unknown. */
 export function isRepeatable<Place>(call: Call<Place>): boolean {
   return call.kind !== CallKind.Write || call.session !== undefined;
 }
 
-/** Whether a call that was refused may be sent again. */
+/** Returns true if a rejected call may be retried. */
 export function mayAskAgain<Place>(call: Call<Place>, { retry, code }: KvorumError): boolean {
-  // A full disk refuses before it looks at numbers: an earlier copy may have taken effect.
+  // NoSpace is checked before deduplication, so an earlier attempt may have taken effect.
   if (call.isDoubtful && code === ErrorCode.NoSpace) return true;
   return retry === Retry.Safe || (retry === Retry.Unknown && isRepeatable(call));
 }
 
-/** Whether a call that was refused may be taken once its client has logged in, maybe anew. */
+/** Returns true if a rejected call may be retried after the client logs in (again). */
 export function mayLogInAgain<Place>({ loginCount }: Call<Place>, code: ErrorCode): boolean {
   return asksForLogin(code) && loginCount < LOGINS_MAX;
 }
 
-/** Whether whoever is told that has to log in, once more maybe. */
+/** Returns true if this error means that the client must log in (again). */
 export function asksForLogin(code: ErrorCode): boolean {
   return (
     code === ErrorCode.UserEmpty ||
@@ -212,14 +217,14 @@ export function asksForLogin(code: ErrorCode): boolean {
   );
 }
 
-/** Whether a call may have taken effect. */
+/** Returns true if the call is a write that may have taken effect. */
 export function isUncertain<Place>(call: Call<Place>): boolean {
   return call.kind === CallKind.Write && (call.isDoubtful || call.state === CallState.Sent);
 }
 
 /**
- * Whether a request cancels a watch. These do not count towards CLIENT_CALLS_MAX: there is at most
- * one per watch, and rejecting it would leave the watch running at the node.
+ * Returns true if a request cancels a watch. These do not count towards CLIENT_CALLS_MAX: there is
+ * at most one per watch, and rejecting it would leave the watch running at the node.
  */
 export function isWatchCancel(request: Request): boolean {
   const { type } = request.type === FrameType.As ? request.request : request;

@@ -1,8 +1,8 @@
 /**
- * How a client proves who it is to each node that it connects to, before it asks anything there.
+ * Authenticates the client on each new connection, before it sends any other request.
  *
- * Nodes of a cluster without users say so (AuthNotEnabled), and those of a release that knows none
- * are not asked: the client is served as it is.
+ * With authentication disabled, a node responds AuthNotEnabled. For a node whose release has no
+ * authentication, the login is skipped. In both cases the client continues anonymously.
  */
 
 import { CLUSTER } from '../../../include/kvstore.ts';
@@ -24,33 +24,33 @@ import type { Connection } from '../../rpc/connections/connection.ts';
 import type { Endpoint } from './endpoint.ts';
 import { knows } from './older-nodes.ts';
 
-/** The id of a login: no other request of a connection has it. */
+/** The request ID reserved for the login on each connection. */
 export const LOGIN_ID = 0xffff_ffff;
 
-/** What a client proves who it is with. */
+/** The credentials that a client logs in with. */
 export type Credentials = {
-  /** What to log in with at a node; undefined when there is nothing, or not yet. */
+  /** Returns the login request for a node, or undefined if there is none (yet). */
   readonly loginAt: (endpoint: Endpoint) => LoginRequest | undefined;
-  /** A node has taken it. */
+  /** Called when a node accepts the login. */
   readonly onLogin: (endpoint: Endpoint, result: LoginResult) => void;
-  /** Whether who was refused at a node may be served once logged in there, maybe anew. */
+  /** Returns true if logging in (again) at this node may resolve an authentication error. */
   readonly mayHelp: (endpoint: Endpoint) => boolean;
-  /** Whether it asks for others, and says for whom. */
+  /** True for a gateway, which sends requests on behalf of other principals. */
   readonly isGateway: boolean;
 };
 
-/** Those of a user, who has a password or a token. */
+/** Returns the credentials of a user with a password or a token. */
 export function credentialsOf(login: LoginRequest): Credentials {
   return { loginAt: () => login, onLogin: () => {}, mayHelp: () => true, isGateway: false };
 }
 
 /**
- * Those of a gateway: its node knows the secret that it was started with, and tells it the one that
- * others know, once there is one.
+ * Returns a gateway's credentials. The gateway logs in to its own node with its startup secret.
+ * That node returns the secret for the other nodes, once one exists.
  */
 export function gatewayCredentials(own: Endpoint, ownSecret: Buffer): Credentials {
   let secret: Buffer | undefined;
-  /** Names of the nodes that have taken it for a gateway: there others are refused, not it. */
+  /** Nodes that accepted the gateway's login. Their auth errors concern the gateway's users. */
   const proven = new Set<string>();
   const method = LoginMethod.Gateway;
   return {
@@ -67,7 +67,7 @@ export function gatewayCredentials(own: Endpoint, ownSecret: Buffer): Credential
   };
 }
 
-/** Logs in on a connection that is there; returns whether an answer is to be awaited. */
+/** Sends a login on an open connection, if possible. Returns true if a response is expected. */
 export function beginLogin(
   connection: Connection,
   credentials: Credentials | undefined,
@@ -80,9 +80,9 @@ export function beginLogin(
 }
 
 /**
- * Reads the answer to a login.
+ * Handles the response to a login.
  *
- * @returns why it was refused; undefined when the client is served from here on
+ * @returns the node's error, or undefined if the client can now send requests
  * @throws KvorumError FrameMalformed
  */
 export function endLogin(
@@ -101,7 +101,7 @@ export function endLogin(
   return error.code === ErrorCode.AuthNotEnabled ? undefined : error;
 }
 
-/** What a client asks on its own account: of a gateway, which is nobody's, the cluster does. */
+/** Prepares an internal request. A gateway has no user, so it sends it as the cluster. */
 export function ownRequest(
   credentials: Credentials | undefined,
   request: AsRequest['request'],
@@ -109,7 +109,7 @@ export function ownRequest(
   return madeFor(credentials?.isGateway === true ? CLUSTER : undefined, request);
 }
 
-/** A request as it is sent for somebody; as it is when nobody is named. */
+/** Wraps a request to be sent on behalf of a principal. Returns it unchanged if there is none. */
 export function madeFor(asker: SpokenFor | undefined, request: AsRequest['request']): Request {
   return asker === undefined ? request : { type: FrameType.As, asker, request };
 }

@@ -1,35 +1,33 @@
 /**
- * One timer for all requests of a client: it is set to the earliest moment at which any is due, and
- * only moved when an earlier one comes. Keeps the process alive while set: someone waits for an
- * answer.
+ * A single timer for all of a client's requests. It is set to the earliest due time and is only
+ * rescheduled for an earlier one. While set, it keeps the process alive, because a caller is
+ * waiting for a response.
  */
 
 import type { Clock, Timer } from '../../clock.ts';
 
-/** Milliseconds between two rings at least: what is due close together is handled together. */
+/** Minimum timer delay, so that calls due close together are handled together. */
 const GRAIN_MS = 2;
 
-/** The longest a timer of the machine can wait. */
+/** The longest delay that a Node.js timer supports. */
 const FOREVER_MS = 2 ** 31 - 1;
 
-/** A timer that rings at the earliest moment asked for. */
+/** A timer that fires at the earliest requested time. */
 export class DeadlineTimer {
   readonly #clock: Clock;
   readonly #ring: (nowMs: number) => void;
   #timer: Timer | undefined = undefined;
-  /** Does nothing but keep the process alive, which timers of a clock do not. */
+  /** Only keeps the process alive, which the timers of a Clock do not. */
   #hold: NodeJS.Timeout | undefined = undefined;
   #atMs = Number.POSITIVE_INFINITY;
 
-  /** @param ring called when the moment has come; asks for the next one */
+  /** @param ring called when the timer fires; it must schedule the next time */
   constructor(clock: Clock, ring: (nowMs: number) => void) {
     this.#clock = clock;
     this.#ring = ring;
   }
 
-  /**
-   * Asks to be rung at a moment of the clock. Later than the moment set already: nothing changes.
-   */
+  /** Schedules the timer for clock time `atMs`, unless it is already set to fire by then. */
   ringAt(atMs: number): void {
     if (atMs >= this.#atMs) return;
     this.#atMs = atMs;
@@ -39,7 +37,7 @@ export class DeadlineTimer {
     this.#hold ??= setInterval(() => {}, FOREVER_MS);
   }
 
-  /** Rings no more, until asked again. */
+  /** Cancels the timer until the next `ringAt`. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

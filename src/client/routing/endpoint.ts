@@ -1,24 +1,24 @@
 /**
- * Endpoints as people write them: `host:port`, `[::1]:7001`, `http://host:port`, `unix://PATH`,
- * with an s behind the scheme for TLS. The scheme is not the place's: way.ts has it.
+ * Parses endpoints: `host:port`, `[::1]:7001`, `http://host:port` and `unix://PATH`, or `https://`
+ * and `unixs://` for TLS. An Endpoint does not keep the scheme; way.ts interprets it.
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { remoteName } from '../../rpc/connections/remote-name.ts';
 import { unixAddress } from '../../rpc/connections/unix-path.ts';
 
-/** A place that a node listens at. */
+/** An address on which a node listens. */
 export type Endpoint = {
-  /** Name or IP address, without brackets; `unix:PATH` for a socket in the file system. */
+  /** Host name or IP address, without brackets; `unix:PATH` for a Unix domain socket. */
   readonly host: string;
-  /** 0 for a socket in the file system. */
+  /** 0 for a Unix domain socket. */
   readonly port: number;
-  /** `host:port`, an IPv6 address in brackets: equal for equal endpoints. */
+  /** Canonical `host:port`, with an IPv6 address in brackets. Equal endpoints have equal names. */
   readonly name: string;
 };
 
 /**
- * Reads an endpoint.
+ * Parses an endpoint.
  *
  * @throws KvorumError BadEndpoint
  */
@@ -41,7 +41,7 @@ export function parseEndpoint(text: string): Endpoint {
   return { host, port, name: formatEndpoint(host, port) };
 }
 
-/** `host:port`, an IPv6 address in brackets; `unix://PATH` for a socket in the file system. */
+/** Formats `host:port`, with an IPv6 address in brackets, or `unix://PATH` for a Unix socket. */
 export function formatEndpoint(host: string, port: number): string {
   return remoteName(host, port);
 }

@@ -1,10 +1,10 @@
 /**
- * The nodes a client knows: the endpoints it was given and those that redirects named; which of
- * them reads stick to, and which one leads. A client that was given one endpoint has the members
- * for endpoints, too, once it was told of them: that one may be gone tomorrow.
+ * Tracks the nodes that a client knows (its configured endpoints and redirect targets), the
+ * endpoint that reads are pinned to, and the leader. A client configured with a single endpoint
+ * also uses the discovered members as endpoints, in case that one goes away.
  *
- * Invariant: at most LEARNED_NODES_MAX nodes besides the endpoints; the one unused for longest
- * goes.
+ * Invariant: there are at most LEARNED_NODES_MAX nodes besides the endpoints. The least recently
+ * used one is evicted.
  */
 
 import { LEARNED_NODES_MAX } from '../../../include/client.ts';
@@ -13,25 +13,25 @@ import { type Endpoint, formatEndpoint } from './endpoint.ts';
 import type { Link } from './link.ts';
 import type { RouterOptions } from './router-options.ts';
 
-/** What a client knows of nodes at first. */
+/** The client's initial knowledge of the nodes. */
 export type KnownNodesOptions = Pick<RouterOptions, 'endpoints' | 'random' | 'learnsMembers'>;
 
 /** The nodes a client knows. */
 export class KnownNodes {
-  /** Whether nodes are asked who the members are. */
+  /** True if the client discovers the cluster's members from the nodes. */
   readonly learnsMembers: boolean;
-  /** Whom the last redirect named, until it fails. */
+  /** The target of the last redirect, until it fails. */
   leader: Link | undefined = undefined;
 
-  /** The given ones first. */
+  /** Configured endpoints come first. */
   #endpoints: readonly Link[];
-  /** By name, the endpoint used last at the end. */
+  /** Indexed by name, with the most recently used last. */
   readonly #learned: Map<string, Link> = new Map();
   readonly #createLink: (endpoint: Endpoint) => Link;
-  /** The endpoint that reads stick to. */
+  /** The endpoint that reads are pinned to. */
   #pin: Link;
 
-  /** @param options endpoints without doubles */
+  /** @param options its endpoints must have no duplicates */
   constructor(options: KnownNodesOptions, createLink: (endpoint: Endpoint) => Link) {
     const { endpoints, random, learnsMembers = false } = options;
     this.learnsMembers = learnsMembers && endpoints.length === 1;
@@ -40,14 +40,14 @@ export class KnownNodes {
     this.#createLink = createLink;
   }
 
-  /** Every node, the endpoints first. */
+  /** All known nodes, with the endpoints first. */
   get all(): readonly Link[] {
     return [...this.#endpoints, ...this.#learned.values()];
   }
 
   /**
-   * Whether an error that another node might not have is told: by who was given one node only, and
-   * has not lost it.
+   * Returns true if a node-specific error should be reported instead of retried elsewhere. That
+   * applies when the client was configured with a single node and has not failed over from it.
    */
   isFinal(code: ErrorCode): boolean {
     const isOfOne = code === ErrorCode.CorruptCluster || code === ErrorCode.DataLoss;
@@ -55,7 +55,7 @@ export class KnownNodes {
     return isOfOne && (this.#endpoints.length === 1 || (this.learnsMembers && !isLost));
   }
 
-  /** The link to a place: an endpoint's, or one of a learned node, made if need be. */
+  /** Returns the link to an endpoint or learned node, creating it if necessary. */
   linkTo(endpoint: Endpoint): Link {
     const given = this.#endpoints.find((link) => link.endpoint.name === endpoint.name);
     if (given !== undefined) return given;
@@ -65,27 +65,27 @@ export class KnownNodes {
     return link;
   }
 
-  /** The link to the leader that a redirect names. */
+  /** Returns the link to the target of a redirect. */
   named({ address, port }: Pick<Redirect, 'address' | 'port'>): Link {
     return this.linkTo({ host: address, port, name: formatEndpoint(address, port) });
   }
 
-  /** Takes the members for endpoints, behind the only one that was given. */
+  /** Adds the members as endpoints after the single configured one. */
   learn(members: readonly Pick<Redirect, 'address' | 'port'>[]): void {
     const [given, ...before] = this.#endpoints;
     const named = new Set(members.map((member) => this.named(member)));
     for (const link of named) this.#learned.delete(link.endpoint.name);
-    // Who is no member any more may still be at work.
+    // A removed member may still have calls in progress.
     for (const link of before) if (!named.has(link)) this.#remember(link);
     this.#endpoints = [...new Set([given!, ...named])];
     if (!this.#endpoints.includes(this.#pin)) this.#pin = given!;
   }
 
   /**
-   * The node to ask: the leader for what reads do not, if it is known, else the pinned endpoint,
-   * else the next one that is not cooling after a failure; learned nodes come last.
+   * Chooses a node: the known leader for anything but reads, otherwise the pinned endpoint,
+   * otherwise the next endpoint that is not backing off after a failure. Learned nodes come last.
    *
-   * @returns undefined while all are cooling
+   * @returns undefined if all nodes are backing off
    */
   choose(isRead: boolean, nowMs: number): Link | undefined {
     if (!isRead && this.leader !== undefined && nowMs >= this.leader.notBeforeMs) {
@@ -102,14 +102,15 @@ export class KnownNodes {
     return undefined;
   }
 
-  /** When the first of the nodes, all cooling, may be tried again. */
+  /** Returns the earliest time at which a node's backoff ends. */
   soonestMs(): number {
     return Math.min(...this.all.map((link) => link.notBeforeMs));
   }
 
   /**
-   * Turns away from a node that does not serve: it neither leads nor is pinned any more. Who gave
-   * one endpoint wants to hear what that node says, as long as it is there and knows a leader.
+   * Fails over from a node: it is no longer the leader or the pinned endpoint. A single configured
+   * endpoint stays pinned while it is connected and knows a leader, because the user wants that
+   * node's responses.
    */
   leave(link: Link): void {
     if (this.leader === link) this.leader = undefined;
@@ -120,7 +121,7 @@ export class KnownNodes {
     this.#pin = this.#endpoints[(place + 1) % this.#endpoints.length]!;
   }
 
-  /** Puts a link behind all that were learned. */
+  /** Marks a learned link as the most recently used. */
   #remember(link: Link): void {
     this.#learned.delete(link.endpoint.name);
     this.#learned.set(link.endpoint.name, link);

@@ -1,21 +1,21 @@
 /**
- * The way to one node: one connection, made when first needed, and the requests on it.
+ * A link to one node: a lazily opened connection and the requests on it.
  *
- *   idle --send()--> connecting --HELLO, login--> ready --lost--> idle, cooling for a while
- *                         '----- failed -----------------------------^
+ *   idle --send()--> connecting --HELLO, login--> ready --lost--> idle, backing off
+ *                         '----- failed ---------------------------^
  *
- * A request in flight is a slot in a table: the frame's id is the slot's number plus one (an error
- * of id 0 is about the connection), so that a reply finds its call by an index.
+ * Each request in flight occupies a table slot, so a reply finds its call by index. The frame ID is
+ * the slot number plus one; an error with ID 0 applies to the connection.
  *
- * Invariants: at most INFLIGHT_MAX calls are in the table, below the number at which a node stops
- * to read a connection; a slot is free, a call, or ABANDONED (timed out, its reply still to come).
- * A call in the queue was not sent.
+ * Invariants: the table holds at most INFLIGHT_MAX calls, which is below the count at which a node
+ * stops reading the connection. A slot is free, a call, or ABANDONED (timed out, with its reply
+ * still to come). A queued call has not been sent.
  *
- * Watches: what a node tells unasked finds its watch by the watch's number. One that nobody
- * listens to any more is dropped.
+ * Watches: frames that the node pushes are dispatched by watch ID, and dropped if the watch has no
+ * listener.
  *
- * Silence: while requests are in flight or watches are listened to, the node is pinged every tick;
- * without a byte for PEER_SILENCE_MAX_MS the connection is lost.
+ * Keepalive: while requests are in flight or watches are open, the link pings the node on every
+ * tick. The connection is considered lost after PEER_SILENCE_MAX_MS without a byte.
  */
 
 import { NO_NODE, type NodeId, type NodeStatus } from '../../../include/node.ts';
@@ -52,68 +52,64 @@ import { adaptRequest, knows } from './older-nodes.ts';
 import { unreachedPeers } from './unreached-peers.ts';
 import { type WatchListener, WatchListeners } from './watch-listeners.ts';
 
-/**
- * Most requests in flight on one connection: a node that has CLIENT_INFLIGHT_MAX reads no further.
- */
+/** Maximum requests in flight per connection. A node stops reading at CLIENT_INFLIGHT_MAX. */
 const INFLIGHT_MAX = CLIENT_INFLIGHT_MAX - 64;
 
-/** Times in a row that a node says it knows no leader before its watches leave it. */
+/** Number of consecutive status responses without a leader after which watches leave a node. */
 const LEADERLESS_COUNT_MIN = 2;
 
-/** Stands in the table for a call that timed out: the slot is taken until its reply comes. */
+/** Marks the slot of a call that timed out. The slot stays occupied until the reply arrives. */
 const ABANDONED = Symbol('abandoned');
 
-/** A request under way, on links. */
+/** A call that is routed over links. */
 export type LinkCall = Call<Link>;
 
-/** What a link does not decide by itself. */
+/** The settings and callbacks that a link gets from its router. */
 export type LinkOwner = {
   readonly clock: Clock;
   readonly flushQueue: FlushQueue;
   readonly openStream: OpenStream;
   readonly dialTimeoutMs: number;
-  /** What it logs in with; undefined: it asks as nobody. */
+  /** Login credentials; undefined for an anonymous client. */
   readonly credentials: Credentials | undefined;
-  /** The cluster that is talked to; 0n before its first answer. */
+  /** The cluster's ID; 0n before its first response. */
   readonly clusterId: bigint;
   readonly onReady: (link: Link) => void;
-  /**
-   * The connection could not be made or has ended. Its calls follow, each by one of the next two.
-   */
+  /** The connection failed or ended. Each of its calls then goes to `onUnsent` or `onLost`. */
   readonly onDown: (link: Link, reason: string) => void;
   /** The call was not sent. */
   readonly onUnsent: (link: Link, call: LinkCall) => void;
-  /** The call was sent, and its answer will not come. */
+  /** The call was sent, but no response will arrive. */
   readonly onLost: (link: Link, call: LinkCall) => void;
   readonly onReply: (link: Link, call: LinkCall, reply: Reply) => void;
   readonly onRefused: (link: Link, call: LinkCall, error: KvorumError) => void;
-  /** The node does not take the client's login: the call was not sent. */
+  /** The node rejected the client's login, so the call was not sent. */
   readonly onDenied: (call: LinkCall, error: KvorumError) => void;
-  /** @param call undefined: the node stops, and says whom to ask then */
+  /** @param call undefined if the node is shutting down and names the node to use next */
   readonly onRedirect: (link: Link, call: LinkCall | undefined, redirect: Redirect) => void;
 };
 
-/** The way to one node. */
+/** The connection to one node, with its queued and in-flight calls. */
 export class Link {
   readonly endpoint: Endpoint;
-  /** The node's id, once it has said HELLO. */
+  /** The node's ID, once its HELLO has arrived. */
   nodeId: NodeId = NO_NODE;
-  /** Not dialled before this moment, unless it is the only node asked for. */
+  /** Backoff: the link is not dialled before this time, except by calls restricted to it. */
   notBeforeMs = 0;
-  /** Attempts to connect that failed in a row. */
+  /** Number of consecutive failed connection attempts. */
   failedCount = 0;
-  /** Why the node did not serve, last time; empty when it never refused. */
+  /** The node's most recent failure; empty if it has never failed. */
   failure = '';
   failureMs = Number.NEGATIVE_INFINITY;
-  /** Which members the node said it cannot reach, when it was last asked; empty for none. */
+  /** The members that the node's last status reported as unreachable; empty if none. */
   unreached = '';
   unreachedMs = Number.NEGATIVE_INFINITY;
-  /** It is being asked how it is. */
+  /** A status probe is in flight. */
   isProbing = false;
-  /** When it last said HELLO or refused a request. */
+  /** When the node last sent HELLO or rejected a request. */
   heardMs = Number.NEGATIVE_INFINITY;
 
-  /** Times in a row that it said it knows no leader. */
+  /** Number of consecutive status responses without a leader. */
   #leaderlessCount = 0;
   readonly #owner: LinkOwner;
   readonly #limits: ConnectionLimits;
@@ -124,55 +120,55 @@ export class Link {
   readonly #freeSlots: number[] = [];
   readonly #listeners: WatchListeners<Link> = new WatchListeners();
   #isLoggingIn = false;
-  /** Why the last login was refused: the next call that comes tries again. */
+  /** The error of the last rejected login. The next call retries the login. */
   #denial: KvorumError | undefined = undefined;
 
-  /** @param requestBytesMax of a write that the node takes; REQUEST_BYTES_MAX when left out */
+  /** @param requestBytesMax largest write that the node accepts; defaults to REQUEST_BYTES_MAX */
   constructor(endpoint: Endpoint, owner: LinkOwner, requestBytesMax?: number) {
     this.#limits = makingRequests(requestBytesMax);
     this.endpoint = endpoint;
     this.#owner = owner;
   }
 
-  /** Whether the node has said HELLO. It may want a login first, also after it has served. */
+  /** True once the node has sent HELLO. It may still require a login, even after serving calls. */
   get isConnected(): boolean {
     return this.#connection?.hello !== undefined;
   }
 
-  /** Whether nothing is under way here. */
+  /** True if the link has no calls and no watches. */
   get isIdle(): boolean {
     return this.inflightCount === 0 && this.#queue.count === 0 && !this.isWatched;
   }
 
-  /** Whether watches are listened to here. */
+  /** True if the link has watch listeners. */
   get isWatched(): boolean {
     return this.#listeners.size > 0;
   }
 
-  /** Requests sent and not answered, those that timed out included. */
+  /** Requests sent but not yet answered, including those that timed out. */
   get inflightCount(): number {
     return this.#table.length - this.#freeSlots.length;
   }
 
-  /** Remembers why the node does not serve, for errors to name it. */
+  /** Records why the node failed, for use in error messages. */
   noteFailure(reason: string, nowMs: number): void {
     this.failure = reason;
     this.failureMs = nowMs;
   }
 
-  /** Remembers what the node says of itself. */
+  /** Records the node's unreachable peers and whether it knows a leader. */
   noteStatus(status: NodeStatus, nowMs: number): void {
     this.unreached = unreachedPeers(status);
     this.unreachedMs = nowMs;
     this.#leaderlessCount = status.leader === NO_NODE ? this.#leaderlessCount + 1 : 0;
   }
 
-  /** Whether it knows no leader, and not for a moment only. */
+  /** True if the node has reported no leader several times in a row. */
   get isLeaderless(): boolean {
     return this.#leaderlessCount >= LEADERLESS_COUNT_MIN;
   }
 
-  /** Sends a call, now or once the connection is there. */
+  /** Sends a call, or queues it until the connection is ready. */
   send(call: LinkCall): void {
     call.link = this;
     if (this.#isReady && this.#queue.count === 0 && this.inflightCount < INFLIGHT_MAX) {
@@ -185,7 +181,7 @@ export class Link {
     else if (this.#denial !== undefined) this.logIn();
   }
 
-  /** Proves who asks, if there is anything to prove it with; what is asked meanwhile waits. */
+  /** Logs in if the client has credentials. Calls are queued until the login completes. */
   logIn(): void {
     const { credentials } = this.#owner;
     if (this.#connection === undefined || this.#isLoggingIn) return;
@@ -194,7 +190,7 @@ export class Link {
     this.#isReady = !this.#isLoggingIn;
   }
 
-  /** Takes back a call that was sent: its reply goes nowhere. */
+  /** Cancels a call that was sent. Its reply is discarded. */
   abandon(call: LinkCall): void {
     const slot = this.#table.indexOf(call);
     assert(slot >= 0, 'a call that was sent is in the table', this.endpoint.name);
@@ -209,18 +205,18 @@ export class Link {
     this.#listeners.set(watchId, listener);
   }
 
-  /** Listens no more. */
+  /** Removes a watch's listener. */
   unlisten(watchId: number): void {
     this.#listeners.delete(watchId);
   }
 
-  /** Tells all that listen to go elsewhere. */
+  /** Notifies all watch listeners that they should move to another node. */
   disperse(): void {
     this.#leaderlessCount = 0;
     for (const listener of [...this.#listeners.values()]) listener.onStale();
   }
 
-  /** Counts one tick: a node that owes us something is pinged, and given up when it is silent. */
+  /** Pings the node while responses or events are expected, and disconnects if it stays silent. */
   tick(): void {
     const connection = this.#connection;
     if (connection === undefined || !(this.#isReady || this.#isLoggingIn)) return;
@@ -234,7 +230,7 @@ export class Link {
     this.#connection?.end();
   }
 
-  /** @param redirect what the port of etcd's clients says of the node's own: followed once */
+  /** @param redirect the node's native address, as reported by its etcd port; followed once */
   #connect(redirect?: Redirect): void {
     const { address, port } = redirect ?? { ...this.endpoint, address: this.endpoint.host };
     const hello = {
@@ -297,7 +293,7 @@ export class Link {
     const slot = id - 1;
     const call = this.#table[slot];
     if (call === undefined) {
-      if (id !== 0 || type !== FrameType.Redirect) return; // a PONG, or nobody asked
+      if (id !== 0 || type !== FrameType.Redirect) return; // a PONG, or unsolicited
       this.#owner.onRedirect(this, undefined, decodeRedirect(buffer, start, end));
     } else if (call === ABANDONED) {
       this.#release(slot);
@@ -307,7 +303,7 @@ export class Link {
     if (this.#queue.count > 0) this.#sendQueued();
   };
 
-  /** Reads an answer; what is malformed throws, which ends the connection and loses the call. */
+  /** Decodes a response. A malformed one throws, which closes the connection and loses the call. */
   #answer(
     slot: number,
     call: LinkCall,
@@ -369,7 +365,7 @@ export class Link {
     this.#freeSlots.push(slot);
   }
 
-  /** The connection could not be made, or has ended: all calls go back to the owner. */
+  /** Handles a failed or closed connection by returning all calls to the owner. */
   #onEnd(reason: CloseReason, error: KvorumError | undefined): void {
     const wasReady = this.#isReady;
     this.#isReady = false;

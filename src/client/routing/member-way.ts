@@ -1,6 +1,6 @@
 /**
- * How a gateway, and whatever else belongs to a member, reaches nodes. Its own is in the same
- * process, and reached within it, past its port and TLS. Others it reaches as its node does.
+ * The transport that a gateway or other component of a member uses to reach nodes. It reaches its
+ * own node in-process, bypassing the port and TLS, and other nodes the same way as its node does.
  */
 
 import type { Duplex } from 'node:stream';
@@ -12,18 +12,18 @@ import { openGatewayWay } from '../../tls/member-tls.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { Way } from './way.ts';
 
-/** What it depends on. */
+/** Options of a member's transport. */
 export type MemberWayOptions = {
   readonly tls?: TlsNodeSettings | undefined;
-  /** The way to the own node within the process; it has none but its port when left out. */
+  /** Opens an in-process stream to the local node. If omitted, the node's port is used. */
   readonly openOwn?: (() => Duplex) | undefined;
-  /** The way to nodes, in clear; TCP when left out. */
+  /** Opens a plaintext stream to a node. Defaults to TCP. */
   readonly openStream?: OpenStream;
   readonly clock: Clock;
   readonly log: Log;
 };
 
-/** Opens the way. @throws KvorumError BadCredentials */
+/** Opens a member's transport. @throws KvorumError BadCredentials */
 export function openMemberWay(own: Endpoint, options: MemberWayOptions): Way {
   const { tls, openOwn, openStream = openTcp } = options;
   const way = tls && openGatewayWay(tls, openStream, options);

@@ -10,11 +10,11 @@ import {
 import type { Connection } from '../../rpc/connections/connection.ts';
 
 /**
- * Returns the request in the form that the node at the other end understands. A node from before
- * authentication is not told on whose behalf a request is made.
+ * Returns the request in the form that the node at the other end understands. For a node whose
+ * release predates authentication, the on-behalf-of principal is removed.
  *
- * @throws KvorumError ClusterTooOld if the node does not have this request. Sent anyway, it would
- *   fail with an error about frame types.
+ * @throws KvorumError ClusterTooOld if the node does not support this request. Sent anyway, it
+ *   would fail with an error about frame types.
  */
 export function adaptRequest(connection: Connection, request: Request): Request {
   const own = request.type === FrameType.As ? request.request : request;
@@ -23,7 +23,7 @@ export function adaptRequest(connection: Connection, request: Request): Request 
   return knows(connection, FrameType.As) ? request : own;
 }
 
-/** Returns whether the node at the other end has a frame type. */
+/** Returns true if the node at the other end supports a frame type. */
 export function knows({ hello }: Connection, type: FrameType): boolean {
   return (hello?.version ?? 0) >= sinceVersion(type);
 }

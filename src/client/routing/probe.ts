@@ -1,6 +1,6 @@
 /**
- * What a client asks a node by itself: how it is, for errors to say why it does not answer and for
- * watches to leave it; and who the members are, for when it is gone.
+ * The client's background requests. Status probes explain an unresponsive node in error messages
+ * and move watches off a leaderless node. Member discovery finds nodes to fail over to.
  */
 
 import { type AsRequest, FrameType, type KvorumError, type Reply } from '../../../include/rpc.ts';
@@ -10,7 +10,7 @@ import type { Endpoint } from './endpoint.ts';
 import type { KnownNodes } from './known-nodes.ts';
 import type { Link } from './link.ts';
 
-/** What asking needs of the router. */
+/** The router components that probes need. */
 export type ProbeOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly nodes: KnownNodes;
@@ -23,7 +23,7 @@ export type ProbeOptions = {
   ) => void;
 };
 
-/** Asks a node how it is. Watches leave one that knows no leader: it may hear of nothing. */
+/** Requests a node's status. Moves watches off a leaderless node, which may get no updates. */
 export function probe({ clock, nodes, ask }: ProbeOptions, link: Link): void {
   if (link.isProbing) return;
   link.isProbing = true;
@@ -45,7 +45,7 @@ export function probe({ clock, nodes, ask }: ProbeOptions, link: Link): void {
   );
 }
 
-/** Asks a node who the members are. Without an answer a client goes on with whom it knows. */
+/** Requests the member list from a node. On failure the client keeps the nodes it knows. */
 export function learnMembers({ nodes, ask }: ProbeOptions, link: Link): void {
   if (!nodes.learnsMembers) return;
   ask(

@@ -1,4 +1,4 @@
-/** What the way to a cluster is made from. */
+/** The router's options. */
 
 import type { ClientEvent } from '../../../include/client.ts';
 import type { Random } from '../../random.ts';
@@ -6,17 +6,17 @@ import type { Credentials } from './credentials.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { LinkOwner } from './link.ts';
 
-/** What a router is made from. */
+/** Options for creating a router. */
 export type RouterOptions = Pick<LinkOwner, 'clock' | 'dialTimeoutMs' | 'openStream'> & {
   /** At least one. */
   readonly endpoints: readonly Endpoint[];
-  /** Whether each node that it connects to is asked who the members are; of one endpoint only. */
+  /** Request the member list on each new connection. Applies only with a single endpoint. */
   readonly learnsMembers?: boolean;
-  /** Whether writes are numbered. */
+  /** Give writes session sequence numbers, so that retries are deduplicated. */
   readonly hasSessions: boolean;
-  /** What it logs in with; it asks as nobody when left out. */
+  /** Login credentials. The client is anonymous if omitted. */
   readonly credentials?: Credentials | undefined;
-  /** Most bytes of a write that its nodes take; REQUEST_BYTES_MAX when left out. */
+  /** Largest write that the nodes accept. Defaults to REQUEST_BYTES_MAX. */
   readonly requestBytesMax?: number | undefined;
   readonly random: Random;
   readonly onEvent: (event: ClientEvent) => void;

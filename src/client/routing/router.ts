@@ -1,14 +1,14 @@
 /**
- * Which node is asked, and what happens when it does not serve.
+ * Chooses the node for each request, and handles retries and failover.
  *
- * Writes go to the leader once a redirect has named it, reads stick to one endpoint; both move on
- * to the next endpoint when theirs is down. After a failure that had no effect, a request waits a
- * little and is sent again, until its deadline. One table decides: Retry in include/rpc.ts; what
- * may be repeated counts as safe whatever happened to it: a read, and a write with a number.
+ * Writes go to the leader once a redirect has identified it, and reads are pinned to one endpoint.
+ * Both move to the next endpoint when theirs is down. After a failure that had no effect, a request
+ * is retried with backoff until its deadline. `Retry` in include/rpc.ts defines which errors are
+ * retried. Reads and writes with a sequence number are safe to repeat whatever their outcome.
  *
- * Limits: CLIENT_CALLS_MAX calls of the user, REDIRECT_HOPS_MAX redirects in a row. Calls without a
- * deadline are the client's own (a session, a watch): they are not counted, and ask until they are
- * answered, also when they are for one node only.
+ * Limits: CLIENT_CALLS_MAX user calls and REDIRECT_HOPS_MAX consecutive redirects. Calls without a
+ * deadline are internal (sessions, watches). They do not count towards the limit, and are retried
+ * until they get a response, even when restricted to one node.
  */
 
 import { CLIENT_CALLS_MAX, type ClientEvent, REDIRECT_HOPS_MAX } from '../../../include/client.ts';
@@ -51,7 +51,7 @@ import { learnMembers, type ProbeOptions, probe } from './probe.ts';
 import type { RouterOptions } from './router-options.ts';
 import { Sessions } from './sessions.ts';
 
-/** Ticks between two questions to a node with watches whether it knows a leader: 3 s. */
+/** Ticks between checks that a node with watches knows a leader (3 s). */
 const LEADER_QUESTION_TICKS = 6;
 
 /** Sends requests to the nodes of a cluster. */
@@ -65,9 +65,9 @@ export class Router implements LinkOwner {
   readonly #random: Random;
   readonly #onEvent: (event: ClientEvent) => void;
   readonly #nodes: KnownNodes;
-  /** The user's. */
+  /** The user's calls. */
   readonly #calls: Bag<LinkCall> = new Bag();
-  /** The client's own, without a deadline. */
+  /** Internal calls, which have no deadline. */
   readonly #ownCalls: Bag<LinkCall> = new Bag();
   readonly #hasSessions: boolean;
   readonly #sessions: Sessions;
@@ -106,7 +106,7 @@ export class Router implements LinkOwner {
     this.#probing = { clock: this.clock, nodes: this.#nodes, ask };
   }
 
-  /** The cluster that is talked to; 0n before its first answer. */
+  /** The cluster's ID; 0n before its first response. */
   get clusterId(): bigint {
     return this.#clusterId;
   }
@@ -114,10 +114,10 @@ export class Router implements LinkOwner {
   /**
    * Starts a request.
    *
-   * @param only the one node to ask; undefined for any
-   * @param timeoutMs milliseconds until it fails; infinite for the client's own
-   * @param failedCount attempts that failed before, which it rests for
-   * @returns undefined when it has failed already
+   * @param only the only node to use; undefined for any node
+   * @param timeoutMs Infinity for internal calls
+   * @param failedCount earlier failed attempts, which determine the initial backoff
+   * @returns undefined if the request was rejected immediately
    */
   start(
     request: Request,
@@ -152,14 +152,14 @@ export class Router implements LinkOwner {
     return call;
   }
 
-  /** Forgets a request: nobody waits for it any more. Its promise never settles. */
+  /** Cancels a request. Its promise never settles. */
   cancel(call: LinkCall): void {
     if (call.state === CallState.Done) return;
     if (call.state === CallState.Sent) call.link?.abandon(call);
     this.#end(call);
   }
 
-  /** Turns away from a node that does not serve. */
+  /** Records a node's failure and fails over from it. */
   leave(link: Link, why: string): void {
     link.noteFailure(why, this.clock.nowMs());
     this.#nodes.leave(link);
@@ -231,7 +231,7 @@ export class Router implements LinkOwner {
     }
     if (error.retry === Retry.Unknown) call.isDoubtful = true;
     link.noteFailure(error.message, nowMs);
-    // A node that is merely busy stays the one to ask; one that cannot serve does not.
+    // Stay with a node that is only busy; fail over from one that cannot serve.
     if (error.code !== ErrorCode.TooManyRequests) this.#nodes.leave(link);
     this.#onEvent({ kind: 'retry', endpoint: link.endpoint.name, reason: error.message });
     this.#pause(call, nowMs);
@@ -266,20 +266,21 @@ export class Router implements LinkOwner {
   }
 
   /**
-   * Whether a call that was refused may be taken once its client has logged in, which it does.
-   * Refused as such in the log, a write needs another number: its own brings the same answer again.
+   * Logs in again if that may resolve the error, and returns true if the call should be retried. A
+   * write that was rejected during apply needs a new sequence number, because the old one would
+   * return the cached response.
    */
   #logsInAgain(link: Link, call: LinkCall, { code }: KvorumError): boolean {
     const mayHelp = this.credentials?.mayHelp(link.endpoint) === true;
     if (!mayHelp || !mayLogInAgain(call, code)) return false;
     call.loginCount += 1;
     if (call.loginCount > 1 && !call.isDoubtful) this.#sessions.renumber(call);
-    // A gateway learns from its own node what it logs in with at others.
+    // A gateway gets its secret for the other nodes from its own node.
     for (const each of this.#nodes.all) if (each.isConnected) each.logIn();
     return true;
   }
 
-  /** Why no request is taken; undefined when one is. */
+  /** Returns the error to reject a new request with, or undefined to accept it. */
   #refusal(isOwn: boolean): KvorumError | undefined {
     if (this.#isClosed) return new KvorumError(ErrorCode.Stopped, 'the client is closed');
     if (isOwn || this.#calls.size < CLIENT_CALLS_MAX) return undefined;
@@ -287,7 +288,7 @@ export class Router implements LinkOwner {
     return new KvorumError(ErrorCode.TooManyRequests, why);
   }
 
-  /** Sends a write anew in another session: at once the first time, then after a rest. */
+  /** Resends a write in a new session: immediately the first time, then with backoff. */
   #renumber(call: LinkCall, nowMs: number): void {
     this.#sessions.renumber(call);
     if (call.failedCount > 0) {
@@ -298,9 +299,7 @@ export class Router implements LinkOwner {
     this.#dispatch(call, nowMs);
   }
 
-  /**
-   * Sends a call to whom it is for; parks it while all nodes are cooling, or there is no session.
-   */
+  /** Sends a call to its node. Defers it while all nodes are backing off or no session is open. */
   #dispatch(call: LinkCall, nowMs: number): void {
     if (!this.#sessions.number(call)) {
       this.#expect(call);
@@ -319,13 +318,13 @@ export class Router implements LinkOwner {
     link.send(call);
   }
 
-  /** Sets the moment at which an answer is overdue. */
+  /** Schedules the time at which the response is overdue. */
   #expect(call: LinkCall): void {
     call.dueMs = overdueMs(call);
     this.#timer.ringAt(call.dueMs);
   }
 
-  /** Parks a call for a back-off that grows with its failures. */
+  /** Parks a call for a backoff that grows with its failures. */
   #pause(call: LinkCall, nowMs: number): void {
     call.failedCount += 1;
     const pauseMs = backoffMs(RETRY, call.failedCount, this.#random);
@@ -348,7 +347,7 @@ export class Router implements LinkOwner {
     if (nextMs < Number.POSITIVE_INFINITY) this.#timer.ringAt(nextMs);
   }
 
-  /** Does what is due: fails at the deadline, tries again, or asks why no answer comes. */
+  /** Handles a due call: fails it at its deadline, retries it, or probes the node's status. */
   #attend(call: LinkCall, nowMs: number): void {
     const deadlineMs = call.startedMs + call.timeoutMs;
     const isWaiting = call.state === CallState.Waiting;

@@ -1,40 +1,40 @@
 /**
- * A session of this client: numbers its writes, and knows up to which number all are settled, so
- * that the nodes may forget their answers (include/session.ts).
+ * A client session. It assigns sequence numbers to writes and tracks the number up to which all are
+ * settled, so that the nodes can discard their cached responses (include/session.ts).
  *
- *   1 ... acknowledged | settled, open, settled ... | next
- *         '---------- at most SESSION_ANSWERS_MAX --'
+ *     1 ... acknowledged | settled, open, settled ... | next
+ *                        '- at most SESSION_ANSWERS_MAX -'
  *
- * A write is settled when its user has been told how it ended; also "nobody knows": a copy of it
- * that is still on its way is then refused with AnswerGiven, or takes effect as one that was given
- * up may.
+ * A write is settled once its caller has received a result, including "outcome unknown". A copy
+ * that is still in flight is then rejected with AnswerGiven, or takes effect, as any abandoned
+ * write may.
  */
 
 import { SESSION_ANSWERS_MAX, type SessionMark } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
 
-/** A session of this client. */
+/** The client's state for one session. */
 export class Session {
-  /** Its id in the cluster. */
+  /** The session's ID in the cluster. */
   readonly id: number;
-  /** It has expired, or takes no more numbers: the cluster said so. */
+  /** The cluster reported that the session has expired or is full. */
   isOver = false;
 
   #next = 1;
   #acknowledged = 0;
-  /** Of each number behind the acknowledged one, at its place in the ring: 1 when it is settled. */
+  /** Ring indexed by sequence number, for those after `#acknowledged`: 1 if settled. */
   readonly #settled: Uint8Array = new Uint8Array(SESSION_ANSWERS_MAX);
 
   constructor(id: number) {
     this.id = id;
   }
 
-  /** Whether further numbers would be too far ahead of the oldest write that is open. */
+  /** True if the next sequence number would be too far ahead of the oldest unsettled write. */
   get isFull(): boolean {
     return this.#next - this.#acknowledged > SESSION_ANSWERS_MAX;
   }
 
-  /** Numbers a write. */
+  /** Assigns the next sequence number. */
   number(): SessionMark {
     assert(!this.isFull, 'a session that is full numbers no write', this.id);
     const sequence = this.#next;
@@ -42,7 +42,7 @@ export class Session {
     return { session: this.id, sequence, acknowledged: this.#acknowledged };
   }
 
-  /** The write with this number has ended. */
+  /** Marks the write with this sequence number as settled. */
   settle(sequence: number): void {
     const settled = this.#settled;
     settled[sequence % SESSION_ANSWERS_MAX] = 1;

@@ -1,9 +1,9 @@
 /**
- * Gives writes their numbers: keeps the session they are numbered in, and opens one when there is
- * none, when it has expired, or when it is full.
+ * Assigns session sequence numbers to writes. Opens a new session when there is none, or when the
+ * current one has expired or is full.
  *
- * Writes that come while a session is opened wait for it. It is opened for as long as any of them
- * waits, then given up.
+ * Writes that arrive while a session is being opened wait for it. The open request is cancelled
+ * when no write is waiting any more.
  */
 
 import { SESSION_TTL_SECONDS } from '../../../include/kvstore.ts';
@@ -19,23 +19,23 @@ import { CallState, markOf, numbered } from './call.ts';
 import type { LinkCall } from './link.ts';
 import { Session } from './session.ts';
 
-/** What asking for a session needs of the router. */
+/** The router functions that session management needs. */
 export type SessionsOwner = {
-  /** Asks the cluster, for as long as it takes. */
+  /** Sends a request without a deadline. */
   readonly ask: (
     command: Command,
     resolve: (reply: Reply) => void,
     reject: (error: KvorumError) => void,
   ) => LinkCall | undefined;
-  /** Takes back what was asked: nobody needs it any more. */
+  /** Cancels a request that is no longer needed. */
   readonly cancel: (call: LinkCall) => void;
-  /** There is a session: a call that waited for it goes on. */
+  /** Resumes a waiting call once the session is open. */
   readonly proceed: (call: LinkCall) => void;
-  /** There will be no session. */
+  /** Fails a waiting call because the session could not be opened. */
   readonly fail: (call: LinkCall, error: KvorumError) => void;
 };
 
-/** Gives writes their numbers. */
+/** Manages a client's session and assigns sequence numbers to writes. */
 export class Sessions {
   readonly #owner: SessionsOwner;
   #current: Session | undefined = undefined;
@@ -46,15 +46,15 @@ export class Sessions {
     this.#owner = owner;
   }
 
-  /** The request for a session that is under way, if there is one. */
+  /** The session open request in flight, if any. */
   get opening(): LinkCall | undefined {
     return this.#opening;
   }
 
   /**
-   * Numbers a write, unless it has a number or takes none.
+   * Assigns a sequence number to a write, unless it has one or needs none.
    *
-   * @returns whether it can go; if not, it waits for a session
+   * @returns true if the call can be sent; otherwise it waits for a session
    */
   number(call: LinkCall): boolean {
     const command = call.write;
@@ -71,7 +71,7 @@ export class Sessions {
     return true;
   }
 
-  /** Opens a session for those that wait, unless that is under way. */
+  /** Opens a session for the waiting calls, unless one is already being opened. */
   open(): void {
     if (this.#opening !== undefined) return;
     this.#current = undefined;
@@ -82,7 +82,7 @@ export class Sessions {
     );
   }
 
-  /** A call has ended: its number is free to be forgotten. */
+  /** Settles a finished call, so that the nodes can discard its cached response. */
   settle(call: LinkCall): void {
     if (call.session === undefined) {
       if (call.state === CallState.Waiting) this.#leave(call);
@@ -93,24 +93,24 @@ export class Sessions {
     call.session.settle(mark.sequence);
   }
 
-  /** Takes its number from a write that has had no effect and never will under that number. */
+  /** Releases the sequence number of a write that has had no effect and never will under it. */
   renumber(call: LinkCall): void {
     this.settle(call);
     call.session = undefined;
   }
 
-  /** Whether a write was refused since its session takes no more, and so had no effect. */
+  /** Returns true if a write had no effect because its session has expired or is full. */
   isOver({ session, isDoubtful }: LinkCall, { code }: KvorumError): boolean {
     if (session === undefined) return false;
     if (code !== ErrorCode.SessionExpired && code !== ErrorCode.SessionFull) return false;
     session.isOver = true;
-    // An earlier copy may have taken effect while the session still was.
+    // An earlier attempt may have taken effect while the session was alive.
     return !isDoubtful;
   }
 
   /**
-   * Says that the session has ended: the client closes, and waits for no answer. Where that does
-   * not arrive, its time ends it.
+   * Ends the session when the client closes, without waiting for a response. If the request is
+   * lost, the session expires by its TTL.
    */
   end(): void {
     const session = this.#current;

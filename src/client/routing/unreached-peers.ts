@@ -1,11 +1,9 @@
-/** Which members a node cannot reach, by its own status: why it cannot serve. */
+/** Describes the peers that a node's status reports as unreachable, to explain its failure. */
 
 import type { NodeStatus } from '../../../include/node.ts';
 import { formatEndpoint } from './endpoint.ts';
 
-/**
- * Names the peers that are offline, `node 1 at 127.0.0.1:7002 and node 2 at …`; empty when none is.
- */
+/** Lists the offline peers, as in `node 1 at 127.0.0.1:7002 and node 2 at …`; empty if none. */
 export function unreachedPeers(status: NodeStatus): string {
   return status.peers
     .filter((peer) => !peer.isOnline)

@@ -1,4 +1,4 @@
-/** Who listens to the watches of one connection. */
+/** Dispatches the watch frames of one connection to their listeners. */
 
 import type { V2Answer, WatchBatch } from '../../../include/kvstore.ts';
 import { FrameType, type WatchCancellation } from '../../../include/rpc.ts';
@@ -11,30 +11,30 @@ import {
 } from '../../rpc/codecs/watch.ts';
 
 /**
- * Who is told what a node tells of a watch.
+ * Callbacks for the frames that a node sends for one watch.
  *
- * @typeParam Place where the watch lives: a link
+ * @typeParam Place the type of the link that serves the watch
  */
 export type WatchListener<Place> = {
   readonly onEvents: (batch: WatchBatch) => void;
-  /** All events up to `revision` have been told. */
+  /** Progress notification: all events up to `revision` have been delivered. */
   readonly onNote: (revision: number) => void;
-  /** The node has ended the watch: nothing more comes. */
+  /** The node cancelled the watch. No more callbacks follow. */
   readonly onCancelled: (place: Place, cancellation: WatchCancellation) => void;
-  /** Of a wait for v2: there was something, and nothing more comes. */
+  /** The event for a v2 wait arrived. No more callbacks follow. */
   readonly onTold?: (answer: V2Answer) => void;
-  /** The connection has ended: nothing more comes. */
+  /** The connection ended. No more callbacks follow. */
   readonly onLost: () => void;
-  /** The node hears nothing new, as far as is known: another one may tell more. */
+  /** The node appears to get no updates, so another node may be more current. */
   readonly onStale: () => void;
 };
 
-/** The listeners of one connection, by the numbers of their watches. */
+/** The listeners of one connection, by watch ID. */
 export class WatchListeners<Place> extends Map<number, WatchListener<Place>> {
-  /** What the node told last of any watch: it may be told again, to others that see the same. */
+  /** The last batch received for any watch. WatchAgain frames repeat it for other watches. */
   #lastBatch: WatchBatch | undefined;
 
-  /** Hands on what the node tells of a watch; what is malformed throws: the connection ends. */
+  /** Dispatches a watch frame. A malformed frame throws, which closes the connection. */
   tell(
     place: Place,
     type: number,
@@ -67,8 +67,9 @@ export class WatchListeners<Place> extends Map<number, WatchListener<Place>> {
 }
 
 /**
- * A body of its own: events wait for their user, and a view would keep the whole chunk that it
- * came with, which may be far more than what is counted. One that is most of it is none the worse.
+ * Copies a frame body. Events are buffered until the user reads them, and a view would retain the
+ * whole socket chunk, which may be far larger than the bytes accounted for. A body that is at least
+ * half of its chunk is not copied.
  */
 function ownBytes(buffer: Buffer, start: number, end: number): Buffer {
   const view = buffer.subarray(start, end);

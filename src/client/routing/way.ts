@@ -1,7 +1,7 @@
 /**
- * How a client reaches its nodes: in clear or by TLS, all of them alike, since redirects name
- * places and no schemes. `https://` says it, `http://` denies it; without either it is TLS if the
- * client has settings for that.
+ * The client's transport: plaintext or TLS. All nodes use the same one, because redirects carry no
+ * scheme. `https://` selects TLS and `http://` selects plaintext. Without a scheme, the client uses
+ * TLS if it has TLS settings.
  */
 
 import type { ClientOptions } from '../../../include/client.ts';
@@ -12,14 +12,14 @@ import { type OpenStream, openTcp } from '../../rpc/connections/dial.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
 import { LIBRARY_SETTINGS, WayOut } from '../../tls/way-out.ts';
 
-/** A way to nodes; to be closed. */
+/** A transport that opens streams to nodes. The owner must close it. */
 export type Way = { readonly open: OpenStream; readonly close: () => void };
 
 /**
- * Opens the way that a client's endpoints ask for.
+ * Opens the transport that a client's endpoints require.
  *
- * @param names what the settings are called in errors
- * @throws KvorumError BadEndpoint: some ask for TLS, others not; BadCredentials
+ * @param names names of the TLS settings in error messages
+ * @throws KvorumError BadEndpoint if TLS and plaintext endpoints are mixed; BadCredentials
  */
 export function openWay(
   { endpoints, tls }: Pick<ClientOptions, 'endpoints' | 'tls'>,
@@ -30,7 +30,7 @@ export function openWay(
   return new WayOut(tls ?? {}, names, openTcp, { clock, log: NO_LOG });
 }
 
-/** Whether endpoints are asked by TLS. @throws KvorumError BadEndpoint: some are, others not */
+/** Returns true if the endpoints use TLS. @throws KvorumError BadEndpoint if schemes are mixed */
 export function isWaySecure({ endpoints, tls }: Pick<ClientOptions, 'endpoints' | 'tls'>): boolean {
   const schemes = endpoints.map((endpoint) => /^\s*(https?|unixs?):/i.exec(endpoint)?.[1]);
   const isSecure = schemes.some((scheme) => /s$/i.test(scheme ?? ''));

@@ -1,4 +1,4 @@
-/** What is answered about alarms. Source: etcdctl 3.4 alarm, whose ids are decimal here. */
+/** Prints alarm responses. Source: etcdctl 3.4 alarm, which prints member IDs in decimal. */
 
 import { type Alarm, AlarmKind } from '../../../include/kvstore.ts';
 import { printField, printHeaderFields } from './field-lines.ts';
@@ -12,7 +12,7 @@ const KIND_NAMES: ReadonlyMap<AlarmKind, string> = new Map([
   [AlarmKind.Stalled, 'STALLED'],
 ]);
 
-/** Makes the one of the simple format. */
+/** Creates the alarm printer for the simple format. */
 export function createSimpleAlarmPrinter(output: Output): AlarmPrinter {
   return {
     alarms: ({ alarms }) => {
@@ -21,7 +21,7 @@ export function createSimpleAlarmPrinter(output: Output): AlarmPrinter {
   };
 }
 
-/** Makes the one of the JSON format. */
+/** Creates the alarm printer for the JSON format. */
 export function createJsonAlarmPrinter(print: (value: Json) => void): AlarmPrinter {
   return {
     alarms: (reply) => {
@@ -34,7 +34,7 @@ export function createJsonAlarmPrinter(print: (value: Json) => void): AlarmPrint
   };
 }
 
-/** Makes the one of the fields format. */
+/** Creates the alarm printer for the fields format. */
 export function createFieldsAlarmPrinter(output: Output): AlarmPrinter {
   return {
     alarms: (reply) => {
@@ -48,7 +48,7 @@ export function createFieldsAlarmPrinter(output: Output): AlarmPrinter {
   };
 }
 
-/** An alarm as etcd says it, the blank at its end included. */
+/** Formats an alarm as etcd does, including the trailing space. */
 export function alarmText({ nodeId, kind }: Alarm): string {
   return `memberID:${nodeId} alarm:${KIND_NAMES.get(kind) ?? kind} `;
 }

@@ -1,8 +1,8 @@
 /**
- * What is answered about users and roles, in every format that has a form for it.
+ * Prints user and role responses in every format that supports them.
  *
- * Source: etcdctl 3.5 auth, user and role. Rules that deny and filtered ranges are kvorum's: where
- * a role has none, its answer is etcdctl's.
+ * Source: etcdctl 3.5 auth, user and role. Deny rules and filtered ranges are kvorum extensions; a
+ * role without them is printed exactly as by etcdctl.
  */
 
 import type { AuthStatusReply, NamesReply, RoleReply } from '../../../include/client.ts';
@@ -23,10 +23,10 @@ import type { AuthPrinter, Output } from './printer.ts';
 const LINE_FEED = Buffer.from('\n');
 const BRACKET = Buffer.from(')');
 
-/** The types of rules by their numbers, as Go names them. */
+/** etcd's names of the permission types, indexed by value. */
 const TYPE_NAMES = ['READ', 'WRITE', 'READWRITE'] as const;
 
-/** Makes the one of the simple format. */
+/** Creates the auth printer for the simple format. */
 export function createSimpleAuthPrinter(output: Output): AuthPrinter {
   const names = ({ names }: NamesReply): void => {
     for (const name of names) output(`${name}\n`);
@@ -67,21 +67,23 @@ function isFor({ type }: Permission, wanted: PermissionType): boolean {
   return type === wanted || type === PermissionType.ReadWrite;
 }
 
-/** Keys as etcdctl shows those of a rule: `a`, `[a, b)` or `[a, <open ended>`, in their bytes. */
+/**
+ * Formats a permission's keys as etcdctl does, in raw bytes: `a`, `[a, b)` or `[a, <open ended>`.
+ */
 export function describeKeys({ key, rangeEnd }: KeySpan): Buffer {
   if (rangeEnd.length === 0) return key;
   const end = rangeEnd.equals(FROM_KEY) ? '<open ended>' : Buffer.concat([rangeEnd, BRACKET]);
   return Buffer.concat([Buffer.from('['), key, Buffer.from(', '), Buffer.from(end)]);
 }
 
-/** What stands behind a range that is a prefix. */
+/** Returns the ` (prefix …)` suffix for a range that is a prefix; otherwise empty. */
 function prefixHint({ key, rangeEnd }: KeySpan): Buffer {
   const isPrefix = !rangeEnd.equals(FROM_KEY) && rangeEnd.equals(prefixEnd(key));
   if (!isPrefix) return Buffer.alloc(0);
   return Buffer.concat([Buffer.from(' (prefix '), key, BRACKET]);
 }
 
-/** Makes the one of the JSON format. */
+/** Creates the auth printer for the JSON format. */
 export function createJsonAuthPrinter(print: (value: Json) => void): AuthPrinter {
   return {
     authChange: (reply) => print({ header: headerJson(reply) }),
@@ -109,7 +111,7 @@ function ruleJson({ type, key, rangeEnd }: Permission): Json {
   return { permType: unlessEmpty(type), key: unlessEmpty(key), range_end: unlessEmpty(rangeEnd) };
 }
 
-/** Makes the one of the fields format. */
+/** Creates the auth printer for the fields format. */
 export function createFieldsAuthPrinter(output: Output): AuthPrinter {
   const refuse = (): void => assert(false, 'the answer has no form as fields');
   return {
@@ -125,7 +127,7 @@ export function createFieldsAuthPrinter(output: Output): AuthPrinter {
       printHeaderFields(output, reply);
       for (const { type, key, rangeEnd, isDenial } of reply.permissions) {
         const prefix = isDenial ? 'Denied' : '';
-        // Two blanks, as etcdctl has them.
+        // etcdctl prints two spaces here.
         printField(output, `${prefix}PermType`, ` ${TYPE_NAMES[type]}`);
         printField(output, `${prefix}Key`, goQuote(key));
         printField(output, `${prefix}RangeEnd`, goQuote(rangeEnd));

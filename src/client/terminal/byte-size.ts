@@ -1,12 +1,12 @@
 /**
- * Sizes for people, as etcdctl shows them: decimal, SI units, two figures below ten (`20 kB`, `2.5
- * MB`).
+ * Human-readable sizes as etcdctl prints them: decimal SI units, with one decimal place below ten
+ * (`20 kB`, `2.5 MB`).
  */
 
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'];
 
 /**
- * Writes a size for people.
+ * Formats a size in human-readable units.
  *
  * @param sizeBytes 0 or more
  */
@@ -24,7 +24,7 @@ export function formatByteSize(sizeBytes: number): string {
   return `${figures} ${UNITS[exponent]}`;
 }
 
-/** Tenths to wholes as Go's %.0f rounds: 20.5 to 20, 21.5 to 22. */
+/** Rounds tenths to an integer as Go's %.0f does: 20.5 to 20, 21.5 to 22. */
 function roundHalfToEven(tenths: number): number {
   const whole = Math.floor(tenths / 10);
   const rest = tenths - whole * 10;

@@ -1,4 +1,4 @@
-/** Certificates at a glance: a row each, with the days that are left. */
+/** Prints certificates, one per row, with the days left until each expires. */
 
 import type { CertificateFacts } from '../../../include/certificates.ts';
 import { goQuote } from './go-quote.ts';
@@ -6,16 +6,16 @@ import { printJson } from './json.ts';
 import type { Output } from './printer.ts';
 import { drawTable } from './table.ts';
 
-/** What is shown of one certificate. */
+/** The displayed fields of one certificate. */
 export type CertificateRow = CertificateFacts & {
-  /** Where it was read. */
+  /** The file that it was read from. */
   readonly file: string;
   readonly daysLeft: number;
 };
 
 const HEADERS = ['file', 'name', 'hosts', 'usages', 'issuer', 'expires', 'days left'];
 
-/** Prints certificates: a table for `simple` and `table`, else an object or block of lines each. */
+/** Prints certificates: a table for `simple` and `table`, otherwise one object or block each. */
 export function printCertificates(
   output: Output,
   format: 'simple' | 'table' | 'json' | 'fields',

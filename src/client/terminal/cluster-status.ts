@@ -1,4 +1,4 @@
-/** The whole cluster at a glance: one row a node, those that did not answer included. */
+/** Prints the cluster's status, one row per node, including nodes that did not respond. */
 
 import { NO_NODE, Role } from '../../../include/node.ts';
 import type { StatusReply } from '../../../include/rpc.ts';
@@ -15,7 +15,7 @@ const ROLE_NAMES: ReadonlyMap<Role, string> = new Map([
   [Role.Leader, 'leader'],
 ]);
 
-/** What is shown of one node. Text is empty and numbers undefined where nothing is known. */
+/** The displayed fields of one node. Unknown values are empty strings or undefined. */
 export type StatusRow = {
   readonly id: number | undefined;
   readonly address: string;
@@ -23,12 +23,12 @@ export type StatusRow = {
   readonly leader: number | undefined;
   readonly term: number | undefined;
   readonly applied: number | undefined;
-  /** Entries committed somewhere that this node has not applied. */
+  /** Entries committed on any node that this node has not applied. */
   readonly lag: number | undefined;
   readonly peersOnline: number | undefined;
   readonly peers: number | undefined;
   readonly version: string;
-  /** The newest protocol version that it speaks, and that of the cluster as it knows it. */
+  /** The node's newest supported protocol version, and the cluster version that it reports. */
   readonly protocolVersion: number | undefined;
   readonly clusterVersion: number | undefined;
   readonly error: string;
@@ -36,7 +36,7 @@ export type StatusRow = {
 
 const HEADERS = ['id', 'address', 'role', 'term', 'applied', 'lag', 'peers', 'version'];
 
-/** Says what is known of each node. */
+/** Returns one status row per node. */
 export function statusRows(nodes: readonly SurveyedNode[]): StatusRow[] {
   const commitIndex = Math.max(0, ...nodes.map((node) => node.status?.commitIndex ?? 0));
   return nodes.map(({ nodeId, endpoint, status, error }) => ({
@@ -56,9 +56,7 @@ export function statusRows(nodes: readonly SurveyedNode[]): StatusRow[] {
   }));
 }
 
-/**
- * Prints the cluster: a table for `simple` and `table`, one object or block of lines a node else.
- */
+/** Prints the status: a table for `simple` and `table`, otherwise one object or block per node. */
 export function printClusterStatus(
   output: Output,
   format: 'simple' | 'table' | 'json' | 'fields',
@@ -94,7 +92,7 @@ function cells(row: StatusRow): string[] {
   ];
 }
 
-/** While some members are older than others, what the cluster speaks. */
+/** Formats the node's version, adding the cluster's protocol version if that is older. */
 function versionCell({ version, protocolVersion = 0, clusterVersion = 0 }: StatusRow): string {
   return clusterVersion < protocolVersion ? `${version} (protocol ${clusterVersion})` : version;
 }

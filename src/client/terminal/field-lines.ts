@@ -1,4 +1,4 @@
-/** Lines `"Name" : value` and the groups of them that answers share: `-w fields`. */
+/** Shared helpers for `-w fields`, which prints `"Name" : value` lines. */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
@@ -22,7 +22,7 @@ export function printHeaderFields(output: Output, reply: ReplyHeader): void {
   printField(output, 'RaftTerm', reply.term);
 }
 
-/** Prints a pair, each name with the prefix. */
+/** Prints a key-value pair, with `prefix` before each field name. */
 export function printPairFields(
   output: Output,
   prefix: '' | 'Prev',

@@ -1,4 +1,4 @@
-/** `-w fields`: one `"Name" : value` a line, byte strings quoted as Go does. */
+/** `-w fields`: one `"Name" : value` per line, with byte strings quoted as in Go. */
 
 import { NO_NODE } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
@@ -16,7 +16,7 @@ import { createFieldsSnapshotPrinter } from './snapshot-printer.ts';
 import { createFieldsTxnPrinter } from './txn-printer.ts';
 import { createFieldsWatchPrinter } from './watch-printer.ts';
 
-/** Makes the printer of the fields format. */
+/** Creates the printer for the fields format. */
 export function createFieldsPrinter(output: Output): Printer {
   const keys = createKeyPrinter(output);
   return {

@@ -1,5 +1,6 @@
 /**
- * Durations in Go's notation, as etcdctl's flags take and its output shows them: `300ms`, `1m30s`.
+ * Parses and formats durations in Go's notation, as in etcdctl's flags and output: `300ms`,
+ * `1m30s`.
  *
  * Source: time.ParseDuration and time.Duration.String of the Go library.
  */
@@ -15,14 +16,14 @@ const UNIT_MS: ReadonlyMap<string, number> = new Map([
   ['h', 3_600_000],
 ]);
 
-/** The longest duration taken, in milliseconds: what a timer of Node can wait. */
+/** The longest accepted duration, which is the longest delay of a Node.js timer. */
 const DURATION_MS_MAX = 2 ** 31 - 1;
 
 /**
- * Reads a duration such as `5s`, `1.5h` or `1m30s`.
+ * Parses a duration such as `5s`, `1.5h` or `1m30s`.
  *
- * @returns milliseconds, 0 to about 24 days, with a fraction
- * @throws Error with Go's text
+ * @returns fractional milliseconds, from 0 to about 24 days
+ * @throws Error with Go's message
  */
 export function parseGoDuration(text: string): number {
   const sign = text.startsWith('-') ? -1 : 1;
@@ -52,9 +53,9 @@ export function parseGoDuration(text: string): number {
 }
 
 /**
- * Writes a duration as Go does: `813.123µs`, `1.13223ms`, `1.000290509s`, `1m0s`.
+ * Formats a duration as Go does: `813.123µs`, `1.13223ms`, `1.000290509s`, `1m0s`.
  *
- * @param durationMs milliseconds, 0 or more, with a fraction
+ * @param durationMs fractional milliseconds, 0 or more
  */
 export function formatGoDuration(durationMs: number): string {
   const nanos = Math.round(durationMs * 1e6);
@@ -70,7 +71,7 @@ export function formatGoDuration(durationMs: number): string {
   return `${Math.floor(minutes / 60)}h${minutes % 60}m${seconds}s`;
 }
 
-/** `value / unit` with up to `digits` digits after the point, without trailing zeros. */
+/** Formats `value / unit` with up to `digits` decimal places and no trailing zeros. */
 function decimal(value: number, unit: number, digits: number): string {
   const whole = Math.floor(value / unit);
   const fraction = String(value - whole * unit)

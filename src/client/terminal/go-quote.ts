@@ -1,6 +1,6 @@
 /**
- * Byte strings as Go's %q and etcdctl's --hex show them: printable characters as they are, the rest
- * as escapes, so that any key can be read off a screen.
+ * Formats byte strings like Go's %q and etcdctl's --hex. Unprintable characters are escaped, so
+ * that any key is readable on screen.
  *
  * Source: strconv.Quote of the Go library.
  */
@@ -17,12 +17,12 @@ const SHORT_ESCAPES: ReadonlyMap<number, string> = new Map([
   [0x5c, '\\\\'],
 ]);
 
-/** What Go calls printable: letters, marks, numbers, punctuation, symbols and the ASCII space. */
+/** Go's printable characters: letters, marks, numbers, punctuation, symbols and ASCII space. */
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
 /**
- * Quotes bytes as Go's %q does: double quotes, escapes for what cannot be printed, `\xNN` for each
- * byte that is not UTF-8.
+ * Quotes bytes as Go's %q does: double quotes, escapes for unprintable characters, and `\xNN` for
+ * each byte that is not valid UTF-8.
  *
  * @param bytes borrowed
  */
@@ -42,7 +42,7 @@ export function goQuote(bytes: Buffer): string {
   return `${quoted}"`;
 }
 
-/** Every byte as `\xNN`: etcdctl --hex. */
+/** Formats every byte as `\xNN`, like etcdctl --hex. */
 export function hexString(bytes: Buffer): string {
   let text = '';
   for (const byte of bytes) text += hexEscape(byte);
@@ -63,7 +63,7 @@ function quoteCharacter(character: string): string {
   return `\\U${code.toString(16).padStart(8, '0')}`;
 }
 
-/** Bytes of the UTF-8 character at `offset`; 0 when there is none (RFC 3629, section 4). */
+/** Returns the size of the UTF-8 character at `offset`, or 0 if invalid (RFC 3629, section 4). */
 function characterSize(bytes: Buffer, offset: number): number {
   const first = bytes[offset]!;
   if (first < 0x80) return 1;
@@ -77,9 +77,9 @@ function characterSize(bytes: Buffer, offset: number): number {
   }
 
   const second = bytes[offset + 1]!;
-  if (first === 0xe0 && second < 0xa0) return 0; // longer than needed
+  if (first === 0xe0 && second < 0xa0) return 0; // overlong encoding
   if (first === 0xed && second > 0x9f) return 0; // a surrogate
-  if (first === 0xf0 && second < 0x90) return 0; // longer than needed
+  if (first === 0xf0 && second < 0x90) return 0; // overlong encoding
   if (first === 0xf4 && second > 0x8f) return 0; // beyond U+10FFFF
   return size;
 }

@@ -1,5 +1,5 @@
 /**
- * Reads what Go's %q writes: text in double quotes with escapes, into bytes.
+ * Parses the output of Go's %q, a double-quoted string with escapes, into bytes.
  *
  * Source: strconv.Unquote of the Go library.
  */
@@ -23,7 +23,7 @@ const SHORT_ESCAPES: ReadonlyMap<string, number> = new Map([
   ['\\', 0x5c],
 ]);
 
-/** Escapes by number: how the digits look, their base, whether it is a character or a byte. */
+/** Numeric escapes: digit pattern, base, maximum, and whether the value is a character or byte. */
 const NUMBERED = [
   { digits: /^x([0-9a-fA-F]{2})/, base: 16, most: 0xff, isCharacter: false },
   { digits: /^([0-7]{3})/, base: 8, most: 0xff, isCharacter: false },
@@ -32,10 +32,10 @@ const NUMBERED = [
 ] as const;
 
 /**
- * Reads the quoted string that starts at `start`.
+ * Parses the quoted string that starts at `start`.
  *
- * @param start where its opening double quote is
- * @returns its bytes; or, in words, what is wrong with it
+ * @param start offset of the opening double quote
+ * @returns the bytes, or on a syntax error a description of what was expected
  */
 export function goUnquote(text: string, start: number): Unquoted | string {
   const parts: Buffer[] = [];
@@ -57,7 +57,7 @@ export function goUnquote(text: string, start: number): Unquoted | string {
   }
 }
 
-/** What stands behind a backslash. */
+/** Parses the escape sequence that follows a backslash. */
 function readEscape(rest: string): { bytes: Buffer; length: number } | undefined {
   const short = SHORT_ESCAPES.get(rest.charAt(0));
   if (short !== undefined) return { bytes: Buffer.from([short]), length: 1 };

@@ -1,8 +1,8 @@
 /**
- * The history of a key, an entry a line, in every format that has a form for it.
+ * Prints a key's history, one entry per line, in every format that supports it.
  *
- * Simple: `revision PUT version "value"` or `revision DELETE`, the value quoted as Go does, or as
- * hex. JSON: an object a line.
+ * Simple: `revision PUT version "value"` or `revision DELETE`, with the value Go-quoted or in hex.
+ * JSON: one object per line.
  */
 
 import type { HistoryEntry } from '../../../include/client.ts';
@@ -11,7 +11,7 @@ import { goQuote, hexString } from './go-quote.ts';
 import { printJson, unlessEmpty } from './json.ts';
 import type { HistoryPrinter, Output } from './printer.ts';
 
-/** Makes the one of the simple format. */
+/** Creates the history printer for the simple format. */
 export function createSimpleHistoryPrinter(output: Output): HistoryPrinter {
   return {
     history: ({ revision, kind, kv }, { hex }) => {
@@ -24,7 +24,7 @@ export function createSimpleHistoryPrinter(output: Output): HistoryPrinter {
   };
 }
 
-/** Makes the one of the JSON format. */
+/** Creates the history printer for the JSON format. */
 export function createJsonHistoryPrinter(output: Output): HistoryPrinter {
   return {
     history: ({ revision, kind, kv }) => {
@@ -39,7 +39,7 @@ export function createJsonHistoryPrinter(output: Output): HistoryPrinter {
   };
 }
 
-/** Makes the one of the fields format. */
+/** Creates the history printer for the fields format. */
 export function createFieldsHistoryPrinter(output: Output): HistoryPrinter {
   return {
     history: ({ revision, kind, kv }) => {

@@ -1,13 +1,13 @@
 /**
- * Headers and pairs as etcdctl's Go encoder prints them, shared by what prints JSON. One exception:
- * a node id is always there, since 0 is a node here.
+ * Response headers and key-value pairs as etcdctl's Go JSON encoder prints them. One exception: the
+ * node ID is always present, because 0 is a valid node ID in kvorum.
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { type Json, unlessEmpty } from './json.ts';
 
-/** The members of a reply's header. */
+/** Returns the JSON fields of a response header. */
 export function headerJson(reply: ReplyHeader) {
   return {
     cluster_id: unlessEmpty(reply.clusterId),
@@ -17,7 +17,7 @@ export function headerJson(reply: ReplyHeader) {
   };
 }
 
-/** A pair, without members of value zero. */
+/** Returns the JSON for a key-value pair, omitting zero-valued fields. */
 export function pairJson(each: KeyValue): Json {
   return {
     key: unlessEmpty(each.key),

@@ -1,6 +1,6 @@
 /**
- * `-w json`: the answer as etcdctl's Go encoder prints it: fields of value zero left out, numbers
- * as JSON numbers, bytes as base64.
+ * `-w json`: prints responses as etcdctl's Go encoder does, with zero-valued fields omitted,
+ * numbers as JSON numbers and bytes as base64.
  */
 
 import { NO_NODE } from '../../../include/node.ts';
@@ -18,7 +18,7 @@ import { createJsonSnapshotPrinter } from './snapshot-printer.ts';
 import { createJsonTxnPrinter } from './txn-printer.ts';
 import { createJsonWatchPrinter } from './watch-printer.ts';
 
-/** Makes the printer of the JSON format. */
+/** Creates the printer for the JSON format. */
 export function createJsonPrinter(output: Output): Printer {
   const print = (value: Json): void => output(`${printJson(value)}\n`);
   return {

@@ -1,9 +1,9 @@
 /**
- * JSON as etcdctl prints it: one line, 64-bit integers as exact numbers (JSON.stringify refuses
- * bigint and would lose digits of a number), bytes as base64, `<`, `>` and `&` escaped as Go does.
+ * JSON as etcdctl prints it: one line, 64-bit integers as exact numbers (JSON.stringify rejects a
+ * bigint, and a number would lose digits), bytes as base64, and `<`, `>` and `&` escaped as in Go.
  */
 
-/** What can be printed. A property that is undefined is left out. */
+/** A printable JSON value. Undefined properties are omitted. */
 export type Json =
   | string
   | number
@@ -14,7 +14,7 @@ export type Json =
   | readonly Json[]
   | { readonly [name: string]: Json | undefined };
 
-/** Prints a value as one line of JSON, without a line feed. */
+/** Serializes a value as one line of JSON, without a line feed. */
 export function printJson(value: Json): string {
   if (value === null) return 'null';
   if (typeof value === 'string') return quote(value);
@@ -29,7 +29,7 @@ export function printJson(value: Json): string {
   return `{${members.join(',')}}`;
 }
 
-/** The value, or undefined where Go's omitempty leaves a member out: 0, false, nothing. */
+/** Returns the value, or undefined where Go's omitempty would omit it: 0, false, null or empty. */
 export function unlessEmpty<T extends Json>(value: T): T | undefined {
   if (value === 0 || value === 0n || value === false || value === '' || value === null) {
     return undefined;
@@ -42,14 +42,14 @@ function isList(value: object): value is readonly Json[] {
   return Array.isArray(value);
 }
 
-/** What Go writes otherwise than JavaScript. */
+/** Characters that Go escapes differently from JavaScript. */
 const OTHERWISE = /[<>&\b\f\u2028\u2029]/;
 const EACH_OTHERWISE = /[<>&\u2028\u2029]|\\b|\\f|\\\\/g;
 
-/** What stands for itself in both: printable ASCII but for `"`, `&`, `<`, `>` and `\`. */
+/** Strings that need no escapes in either: printable ASCII except `"`, `&`, `<`, `>` and `\`. */
 const PLAIN = /^[ !#-%'-;=?-[\]-~]*$/;
 
-/** Prints a text. */
+/** Quotes a string as Go's JSON encoder does. */
 export function quote(text: string): string {
   if (PLAIN.test(text)) return `"${text}"`;
   const json = JSON.stringify(text);
@@ -62,7 +62,7 @@ function escapeOne(piece: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
 
-/** A time as Go writes it, in UTC, without zeros at its end. */
+/** Formats a time as Go does: in UTC, without trailing zeros in the fraction. */
 export function showTime(wallMs: number): string {
   return new Date(wallMs).toISOString().replace(/\.?0*Z$/, 'Z');
 }

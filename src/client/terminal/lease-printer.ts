@@ -1,8 +1,8 @@
 /**
- * What is answered about leases, in every format that has a form for it: grants, revocations,
- * renewals, what is left, lists.
+ * Prints lease responses (grant, revoke, keep-alive, time to live, list) in every format that
+ * supports them.
  *
- * Source: etcdctl 3.4 lease, whose JSON has its own spelling for each.
+ * Source: etcdctl 3.4 lease, whose JSON field names differ between these responses.
  */
 
 import type { ReplyHeader } from '../../../include/rpc.ts';
@@ -12,7 +12,7 @@ import { type Json, printJson, unlessEmpty } from './json.ts';
 import { headerJson } from './json-parts.ts';
 import { type LeasePrinter, leaseName, type Output } from './printer.ts';
 
-/** Makes the one of the simple format. */
+/** Creates the lease printer for the simple format. */
 export function createSimpleLeasePrinter(output: Output): LeasePrinter {
   return {
     leaseGrant: ({ id, ttlSeconds }) => {
@@ -47,7 +47,7 @@ export function createSimpleLeasePrinter(output: Output): LeasePrinter {
   };
 }
 
-/** Makes the one of the JSON format. */
+/** Creates the lease printer for the JSON format. */
 export function createJsonLeasePrinter(output: Output): LeasePrinter {
   const print = (reply: ReplyHeader, members: { readonly [name: string]: Json }): void =>
     output(`${printJson({ ...headerJson(reply), ...members })}\n`);
@@ -67,7 +67,7 @@ export function createJsonLeasePrinter(output: Output): LeasePrinter {
   };
 }
 
-/** Makes the one of the fields format. */
+/** Creates the lease printer for the fields format. */
 export function createFieldsLeasePrinter(output: Output): LeasePrinter {
   return {
     leaseGrant: (reply) => {

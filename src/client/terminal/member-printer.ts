@@ -1,7 +1,8 @@
 /**
- * What is answered about members, in every format that has a form for it.
+ * Prints member responses in every format that supports them.
  *
- * Source: etcdctl 3.4 member. What `member add` prints for the new node's environment is kvorum's.
+ * Source: etcdctl 3.4 member. The environment variables that `member add` prints for the new node
+ * are specific to kvorum.
  */
 
 import type { ChangedMembersReply, Member, MembersReply } from '../../../include/client.ts';
@@ -16,10 +17,10 @@ import { drawTable } from './table.ts';
 
 const HEADERS = ['ID', 'status', 'name', 'peer addrs', 'client addrs', 'is learner'];
 
-/** Columns that etcdctl gives the id of a cluster. */
+/** Width to which etcdctl pads a cluster ID. */
 const ID_COLUMNS = 16;
 
-/** Makes the one of the simple format. */
+/** Creates the member printer for the simple format. */
 export function createSimpleMemberPrinter(output: Output): MemberPrinter {
   return {
     memberList: ({ members }, scheme) => {
@@ -37,7 +38,7 @@ export function createSimpleMemberPrinter(output: Output): MemberPrinter {
   };
 }
 
-/** Makes the one of the JSON format. */
+/** Creates the member printer for the JSON format. */
 export function createJsonMemberPrinter(print: (value: Json) => void): MemberPrinter {
   return {
     memberList: (reply, scheme) => {
@@ -55,7 +56,7 @@ export function createJsonMemberPrinter(print: (value: Json) => void): MemberPri
   };
 }
 
-/** Makes the one of the fields format. */
+/** Creates the member printer for the fields format. */
 export function createFieldsMemberPrinter(output: Output): MemberPrinter {
   return {
     memberList: (reply, scheme) => {
@@ -115,7 +116,7 @@ function addedOf({ added, members }: ChangedMembersReply): readonly Member[] {
   return members.filter(({ id }) => added.includes(id));
 }
 
-/** The environment of `kvorum serve` on the new member's machine. */
+/** Returns the environment variables for running `kvorum serve` as the new member. */
 function startLines(member: Member, name: string, members: readonly Member[]): string[] {
   const started = members.filter((other) => other.name !== '');
   const join = started.map(({ address, port }) => formatEndpoint(address, port)).join();

@@ -1,4 +1,4 @@
-/** Byte strings and pairs as lines of the simple format. */
+/** Prints byte strings and key-value pairs as lines of the simple format. */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
 import { hexString } from './go-quote.ts';
@@ -6,7 +6,7 @@ import type { Output, PairStyle } from './printer.ts';
 
 const NOTHING: Buffer = Buffer.alloc(0);
 
-/** Prints a pair: its key on a line, its value on the next, or one of them. */
+/** Prints a pair's key on one line and its value on the next, or only one of them. */
 export function printPair(output: Output, pair: KeyValue, style: PairStyle): void {
   if (!style.valuesOnly) printLine(output, pair.key, style.hex);
   printLine(output, style.keysOnly ? NOTHING : pair.value, style.hex);

@@ -1,5 +1,5 @@
 /**
- * What every output format (-w) can print. One printer a format; each writes to an Output.
+ * The interface of the output formats (-w). Each format has one printer, which writes to an Output.
  *
  * Source: etcdctl's simple, fields, json and table formats.
  */
@@ -34,7 +34,7 @@ import type {
   TxnReply,
 } from '../../../include/rpc.ts';
 
-/** Where a printer writes to: bytes as they are, text as UTF-8. */
+/** A printer's destination. Buffers are written unchanged, and strings as UTF-8. */
 export type Output = (chunk: string | Buffer) => void;
 
 /** How the simple format prints pairs. */
@@ -45,40 +45,40 @@ export type PairStyle = {
   readonly valuesOnly: boolean;
 };
 
-/** The status of one endpoint that answered. */
+/** The status of one endpoint that responded. */
 export type EndpointStatus = { readonly endpoint: string; readonly status: StatusReply };
 
-/** The hash of one endpoint that answered. */
+/** The hash of one endpoint that responded. */
 export type EndpointHash = { readonly endpoint: string; readonly reply: HashKvReply };
 
 /** The health of one endpoint. */
 export type EndpointHealth = {
   readonly endpoint: string;
   readonly isHealthy: boolean;
-  /** Milliseconds until the answer or failure, with a fraction. */
+  /** Fractional milliseconds until the response or failure. */
   readonly tookMs: number;
   /** Why it is not healthy; empty when it is. */
   readonly error: string;
 };
 
-/** Prints answers about keys. */
+/** Prints put, range and delete responses. */
 export type KeyPrinter = {
   readonly put: (reply: PutReply, style: PairStyle) => void;
   readonly range: (reply: RangeReply, style: PairStyle) => void;
   readonly delete: (reply: DeleteRangeReply, style: PairStyle) => void;
 };
 
-/** Prints answers to transactions. */
+/** Prints transaction responses. */
 export type TxnPrinter = {
   readonly txn: (reply: TxnReply, style: PairStyle) => void;
 };
 
-/** Prints what a watch tells. */
+/** Prints watch responses. */
 export type WatchPrinter = {
   readonly watch: (told: WatchEvents, style: PairStyle) => void;
-  /** The watch was ended: what comes next in it is compacted. */
+  /** Reports that the watch was cancelled because its next revision is compacted. */
   readonly watchCancelled: (compactRevision: number) => void;
-  /** A pair that is followed, as it is now: the leader of an election. */
+  /** Prints the current value of an observed key, such as an election's leader. */
   readonly observed: (pair: KeyValue, style: PairStyle) => void;
 };
 
@@ -87,21 +87,21 @@ export type HistoryPrinter = {
   readonly history: (entry: HistoryEntry, style: PairStyle) => void;
 };
 
-/** Whether keys were asked for: an answer without keys looks the same. */
+/** Whether attached keys were requested, which a response without keys does not show. */
 export type KeysWanted = { readonly keys: boolean };
 
-/** Prints answers about leases. */
+/** Prints lease responses. */
 export type LeasePrinter = {
   readonly leaseGrant: (reply: LeaseGrantReply) => void;
   readonly leaseRevoke: (reply: LeaseRevokeReply, id: bigint) => void;
   readonly leaseKeepAlive: (reply: LeaseKeepAliveReply) => void;
-  /** A lease that was kept alive is gone. */
+  /** Reports that a lease being kept alive has expired or was revoked. */
   readonly leaseGone: (id: bigint) => void;
   readonly leaseTimeToLive: (reply: LeaseTimeToLiveReply, wanted: KeysWanted) => void;
   readonly leaseList: (reply: LeaseListReply) => void;
 };
 
-/** Prints answers about the cluster. */
+/** Prints leader transfer and endpoint responses. */
 export type ClusterPrinter = {
   readonly moveLeader: (reply: MoveLeaderReply, target: number) => void;
   readonly endpointStatus: (statuses: readonly EndpointStatus[]) => void;
@@ -114,24 +114,24 @@ export type AlarmPrinter = {
   readonly alarms: (reply: AlarmsReply) => void;
 };
 
-/** Prints answers about sessions. */
+/** Prints session responses. */
 export type SessionPrinter = {
   readonly sessionList: (reply: SessionListReply) => void;
   readonly sessionEnd: (reply: SessionEndReply) => void;
 };
 
-/** What became of a member: etcdctl's words between its id and the cluster's. */
+/** A change to a member. `became` is etcdctl's wording between the member ID and "cluster". */
 export type MemberChanged = {
   readonly id: number;
   readonly became: 'added to' | 'removed from' | 'updated in' | 'promoted in';
-  /** Of one that is added: what it is to be called. */
+  /** The intended name of an added member. */
   readonly name?: string;
 };
 
-/** How members are reached: a cluster does not say whether it speaks TLS, but who asked knows. */
+/** The scheme of member URLs. The cluster does not report it, so the client supplies its own. */
 export type MemberScheme = 'http' | 'https';
 
-/** Prints answers about members. */
+/** Prints member responses. */
 export type MemberPrinter = {
   readonly memberList: (reply: MembersReply, scheme: MemberScheme) => void;
   readonly memberChange: (
@@ -141,19 +141,19 @@ export type MemberPrinter = {
   ) => void;
 };
 
-/** Prints answers about users and roles. */
+/** Prints user and role responses. */
 export type AuthPrinter = {
-  /** @param done what has been done, for people */
+  /** @param done human-readable confirmation message */
   readonly authChange: (reply: AuthReply, done: string | Buffer) => void;
   readonly authStatus: (reply: AuthStatusReply) => void;
   readonly userList: (reply: NamesReply) => void;
   readonly roleList: (reply: NamesReply) => void;
-  /** The roles of a user. */
+  /** Prints a user's roles. */
   readonly rolesOf: (reply: NamesReply, user: string) => void;
   readonly role: (reply: RoleReply, name: string) => void;
 };
 
-/** What a snapshot file holds. */
+/** A summary of a snapshot file. */
 export type SnapshotStatus = {
   readonly hash: number;
   readonly revision: number;
@@ -161,13 +161,13 @@ export type SnapshotStatus = {
   readonly sizeBytes: number;
 };
 
-/** Prints what a snapshot file holds. */
+/** Prints the status or hash of a snapshot file. */
 export type SnapshotPrinter = {
   readonly snapshotStatus: (status: SnapshotStatus) => void;
   readonly snapshotHash: (hash: EtcdHash) => void;
 };
 
-/** Everything that can be printed. */
+/** The print methods for all kinds of response. */
 export type Answers = KeyPrinter &
   SnapshotPrinter &
   TxnPrinter &
@@ -180,21 +180,21 @@ export type Answers = KeyPrinter &
   AuthPrinter &
   ClusterPrinter;
 
-/** A kind of answer that can be printed. */
+/** A kind of response that can be printed. */
 export type Answer = keyof Answers;
 
 /** One output format. */
 export type Printer = Answers & {
-  /** Answers that it has no form for: to be known before a node is asked. */
+  /** Responses that this format does not support. Check this before sending the request. */
   readonly refused: readonly Answer[];
 };
 
-/** A node id as etcdctl prints member ids: hex, unpadded. */
+/** Formats a node ID as etcdctl formats member IDs: unpadded hex. */
 export function hexId(id: number | bigint): string {
   return id.toString(16);
 }
 
-/** A lease id as etcdctl prints it: 16 digits of hex. */
+/** Formats a lease ID as etcdctl does: 16 hex digits. */
 export function leaseName(id: bigint): string {
   return id.toString(16).padStart(16, '0');
 }

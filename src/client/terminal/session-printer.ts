@@ -1,4 +1,4 @@
-/** What is answered about sessions. */
+/** Prints session responses. */
 
 import type { SessionFacts } from '../../../include/kvstore.ts';
 import type { SessionListReply } from '../../../include/rpc.ts';
@@ -11,7 +11,7 @@ import { drawTable } from './table.ts';
 
 const HEADERS = ['session', 'ttl', 'answers', 'size', 'last index'];
 
-/** Makes the one of the simple format. */
+/** Creates the session printer for the simple format. */
 export function createSimpleSessionPrinter(output: Output): SessionPrinter {
   return {
     sessionList: ({ count, answers, answerBytes, sessions }) => {
@@ -23,7 +23,7 @@ export function createSimpleSessionPrinter(output: Output): SessionPrinter {
   };
 }
 
-/** Makes the one of the JSON format. */
+/** Creates the session printer for the JSON format. */
 export function createJsonSessionPrinter(print: (value: Json) => void): SessionPrinter {
   return {
     sessionList: (reply) => {
@@ -41,7 +41,7 @@ export function createJsonSessionPrinter(print: (value: Json) => void): SessionP
   };
 }
 
-/** Makes the one of the fields format. */
+/** Creates the session printer for the fields format. */
 export function createFieldsSessionPrinter(output: Output): SessionPrinter {
   return {
     sessionList: (reply) => {
@@ -65,7 +65,7 @@ export function createFieldsSessionPrinter(output: Output): SessionPrinter {
   };
 }
 
-/** Draws sessions. */
+/** Draws the sessions as a table. */
 export function drawSessions({ sessions }: SessionListReply): string {
   return drawTable(HEADERS, sessions.map(cells));
 }

@@ -1,4 +1,4 @@
-/** `-w simple`: what people and shell scripts read. */
+/** `-w simple`: plain output for people and shell scripts. */
 
 import { alarmText, createSimpleAlarmPrinter } from './alarm-printer.ts';
 import { createSimpleAuthPrinter } from './auth-printer.ts';
@@ -22,7 +22,7 @@ import { createSimpleSnapshotPrinter } from './snapshot-printer.ts';
 import { createSimpleTxnPrinter } from './txn-printer.ts';
 import { createSimpleWatchPrinter } from './watch-printer.ts';
 
-/** Makes the printer of the simple format. */
+/** Creates the printer for the simple format. */
 export function createSimplePrinter(output: Output, errorOutput: Output): Printer {
   const keys = createKeyPrinter(output);
   return {
@@ -81,12 +81,12 @@ function createClusterPrinter(output: Output, errorOutput: Output): ClusterPrint
   };
 }
 
-/** The columns of an endpoint's hash, shared with the table format. */
+/** Returns the columns of an endpoint's hash. The table format uses them too. */
 export function hashCells({ endpoint, reply }: EndpointHash): string[] {
   return [endpoint, String(reply.hash)];
 }
 
-/** The columns of an endpoint's status, shared with the table format. */
+/** Returns the columns of an endpoint's status. The table format uses them too. */
 export function statusCells({ endpoint, status }: EndpointStatus): string[] {
   return [
     endpoint,

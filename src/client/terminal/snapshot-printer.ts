@@ -1,5 +1,5 @@
 /**
- * What `snapshot status` and `snapshot hashkv` say of a file, in every format.
+ * Prints the results of `snapshot status` and `snapshot hashkv` in every format.
  *
  * Source: etcdctl 3.4 snapshot, etcdutl 3.6 hashkv.
  */
@@ -15,7 +15,7 @@ const HEADERS = ['hash', 'revision', 'total keys', 'total size'];
 
 const HASH_HEADERS = ['hash', 'hash revision', 'compact revision'];
 
-/** Makes the one of the simple format. */
+/** Creates the snapshot printer for the simple format. */
 export function createSimpleSnapshotPrinter(output: Output): SnapshotPrinter {
   return {
     snapshotStatus: (status) => output(`${cellsOf(status).join(', ')}\n`),
@@ -23,7 +23,7 @@ export function createSimpleSnapshotPrinter(output: Output): SnapshotPrinter {
   };
 }
 
-/** Makes the one of the table format. */
+/** Creates the snapshot printer for the table format. */
 export function createTableSnapshotPrinter(output: Output): SnapshotPrinter {
   return {
     snapshotStatus: (status) => output(drawTable(HEADERS, [cellsOf(status)])),
@@ -31,7 +31,7 @@ export function createTableSnapshotPrinter(output: Output): SnapshotPrinter {
   };
 }
 
-/** Makes the one of the JSON format. */
+/** Creates the snapshot printer for the JSON format. */
 export function createJsonSnapshotPrinter(print: (value: Json) => void): SnapshotPrinter {
   return {
     snapshotStatus: ({ hash, revision, keyCount, sizeBytes }) =>
@@ -41,7 +41,7 @@ export function createJsonSnapshotPrinter(print: (value: Json) => void): Snapsho
   };
 }
 
-/** Makes the one of the fields format. */
+/** Creates the snapshot printer for the fields format. */
 export function createFieldsSnapshotPrinter(output: Output): SnapshotPrinter {
   return {
     snapshotStatus: ({ hash, revision, keyCount, sizeBytes }) => {

@@ -1,4 +1,4 @@
-/** `-w table`: lists of endpoints or members, and snapshots; etcdctl refuses the rest as well. */
+/** `-w table`: endpoints, members, sessions and snapshots. Like etcdctl, it rejects the rest. */
 
 import { assert } from '../../assert.ts';
 import { formatByteSize } from './byte-size.ts';
@@ -29,10 +29,10 @@ const HASH_HEADERS = ['endpoint', 'hash'];
 
 const HEALTH_HEADERS = ['endpoint', 'health', 'took', 'error'];
 
-/** What has no form as a table. */
+/** Placeholder for responses that have no table format. */
 const refuse = (): void => assert(false, 'the answer has no form as a table');
 
-/** Every answer but those. */
+/** The responses that the table format does not support. */
 const REFUSED: Omit<
   Answers,
   | 'endpointStatus'
@@ -69,7 +69,7 @@ const REFUSED: Omit<
   role: refuse,
 };
 
-/** Makes the printer of the table format. */
+/** Creates the printer for the table format. */
 export function createTablePrinter(output: Output): Printer {
   return {
     ...REFUSED,
@@ -94,7 +94,7 @@ export function createTablePrinter(output: Output): Printer {
   };
 }
 
-/** The columns of etcdctl 3.4, and of 3.6 those about the quota. */
+/** Returns the columns of etcdctl 3.4, plus the quota columns of 3.6. */
 function statusRow(each: EndpointStatus): string[] {
   const [endpoint = '', id = '', version = '', dbSize = '', ...rest] = statusCells(each);
   const { dbSizeInUseBytes, quotaBytes } = each.status;

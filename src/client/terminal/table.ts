@@ -1,17 +1,17 @@
 /**
- * Tables of text as etcdctl draws them: `+---+` rules, headers in capitals and centred, cells to
- * the right.
+ * Text tables as etcdctl draws them: `+---+` rules, centred uppercase headers and right-aligned
+ * cells.
  */
 
-/** Columns that a cell has besides its text. */
+/** Width of a cell's border and padding. */
 const BORDER_COLUMNS = 3;
 
 /**
  * Draws a table.
  *
- * @param headers one a column
- * @param rows as many cells each as there are headers
- * @returns lines, each ended by a line feed
+ * @param headers one per column
+ * @param rows each with one cell per header
+ * @returns the lines, each ending in a line feed
  */
 export function drawTable(
   headers: readonly string[],
@@ -28,10 +28,10 @@ export function drawTable(
 }
 
 /**
- * Draws a table that is no wider than the screen: what has no room goes into further tables below,
- * each with the first column again.
+ * Draws a table that fits the screen. Columns that do not fit continue in further tables below,
+ * each of which repeats the first column.
  *
- * @param columnsMax width of the screen; a column that is wider by itself is drawn all the same
+ * @param columnsMax screen width; a single column that is wider is still drawn
  */
 export function drawFoldedTable(
   headers: readonly string[],
@@ -83,7 +83,7 @@ function right(text: string, columns: number): string {
   return `${' '.repeat(columns - width(text))}${text}`;
 }
 
-/** Characters, not UTF-16 units. */
+/** Counts code points, not UTF-16 code units. */
 function width(text: string): number {
   return [...text].length;
 }

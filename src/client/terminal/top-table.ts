@@ -1,4 +1,4 @@
-/** `kvorum top`: one row a node, with what it did since the last look. */
+/** `kvorum top`: one row per node, with its activity since the previous poll. */
 
 import type { MemberWork } from '../../../include/dashboard.ts';
 import type { StatusReply } from '../../../include/rpc.ts';
@@ -13,7 +13,11 @@ const HEADERS: readonly string[] = [
   ...['put p50', 'put p99', 'read p99', 'sync p99', 'loop p99', 'refused/s', 'db in use', 'keys'],
 ];
 
-/** Draws the table. @param columnsMax how wide it may be; what is wider is folded */
+/**
+ * Draws the `kvorum top` table.
+ *
+ * @param columnsMax maximum width; a wider table is split into several
+ */
 export function drawTop(nodes: readonly WorkingNode[], columnsMax: number): string {
   const rows = statusRows(nodes);
   return drawFoldedTable(
@@ -50,7 +54,7 @@ function wholeText(value: number | undefined): string {
   return value === undefined ? '' : String(Math.round(value));
 }
 
-/** `0.42ms`, `12ms`, `1.5s`; nothing where nothing was measured. */
+/** Formats a latency as `0.42ms`, `12ms` or `1.5s`; empty if there is no measurement. */
 function secondsText(seconds: number | undefined): string {
   if (seconds === undefined) return '';
   const ms = seconds * 1_000;

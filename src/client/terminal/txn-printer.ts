@@ -1,6 +1,6 @@
 /**
- * The answer to a transaction, in every format that has a form for it: which branch was taken, then
- * the answer to each of its operations.
+ * Prints a transaction response in every format that supports it: the branch taken, then the result
+ * of each operation.
  *
  * Source: etcdctl 3.4 txn.
  */
@@ -13,9 +13,9 @@ import { headerJson, pairJson } from './json-parts.ts';
 import type { KeyPrinter, Output, PairStyle, TxnPrinter } from './printer.ts';
 
 /**
- * Makes the one of the simple format.
+ * Creates the transaction printer for the simple format.
  *
- * @param keys prints the answers to operations
+ * @param keys prints the operations' results
  */
 export function createSimpleTxnPrinter(output: Output, keys: KeyPrinter): TxnPrinter {
   const printTxn = (result: TxnResult, style: PairStyle): void => {
@@ -28,7 +28,7 @@ export function createSimpleTxnPrinter(output: Output, keys: KeyPrinter): TxnPri
   return { txn: printTxn };
 }
 
-/** Makes the one of the JSON format. */
+/** Creates the transaction printer for the JSON format. */
 export function createJsonTxnPrinter(output: Output): TxnPrinter {
   return {
     txn: (reply) => output(`${printJson({ header: headerJson(reply), ...branchJson(reply) })}\n`),
@@ -36,9 +36,9 @@ export function createJsonTxnPrinter(output: Output): TxnPrinter {
 }
 
 /**
- * Makes the one of the fields format.
+ * Creates the transaction printer for the fields format.
  *
- * @param keys prints the answers to operations
+ * @param keys prints the operations' results
  */
 export function createFieldsTxnPrinter(output: Output, keys: KeyPrinter): TxnPrinter {
   const printBranch = (result: TxnResult, style: PairStyle): void => {
@@ -76,7 +76,7 @@ function printOpResult(
   }
 }
 
-/** What etcd tells in the header of an operation's answer: the revision only. */
+/** Returns the header of an operation's result. As in etcd, only the revision is set. */
 function innerHeader(revision: number): ReplyHeader {
   return { clusterId: 0n, nodeId: 0, revision, term: 0 };
 }

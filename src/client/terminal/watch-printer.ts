@@ -1,6 +1,6 @@
 /**
- * The events of a watch, in every format that has a form for them. A watch lives through changes of
- * node, so its header in JSON and fields has a revision only.
+ * Prints watch events in every format that supports them. A watch can move between nodes, so its
+ * header in the JSON and fields formats contains only the revision.
  *
  * Source: etcdctl 3.4 watch.
  */
@@ -12,12 +12,12 @@ import { pairJson } from './json-parts.ts';
 import { printPair } from './pair-lines.ts';
 import type { Output, WatchPrinter } from './printer.ts';
 
-/** The word for what happened to a key. */
+/** Returns the name of an event type. */
 export function eventName(kind: EventKind): 'PUT' | 'DELETE' {
   return kind === EventKind.Put ? 'PUT' : 'DELETE';
 }
 
-/** Makes the one of the simple format. */
+/** Creates the watch printer for the simple format. */
 export function createSimpleWatchPrinter(output: Output): WatchPrinter {
   return {
     watch: ({ events }, style) => {
@@ -32,7 +32,7 @@ export function createSimpleWatchPrinter(output: Output): WatchPrinter {
   };
 }
 
-/** Makes the one of the JSON format. */
+/** Creates the watch printer for the JSON format. */
 export function createJsonWatchPrinter(output: Output): WatchPrinter {
   const print = (revision: number, events: readonly Json[], compactRevision: number): void => {
     const told = {
@@ -54,7 +54,7 @@ export function createJsonWatchPrinter(output: Output): WatchPrinter {
   };
 }
 
-/** Makes the one of the fields format. */
+/** Creates the watch printer for the fields format. */
 export function createFieldsWatchPrinter(output: Output): WatchPrinter {
   return {
     watch: ({ revision, events }) => {
