@@ -1,15 +1,14 @@
 /**
- * Cipher suites by the names that Go, and so etcd's flag, has for them. All encrypt and
- * authenticate in one step or are there for old clients only, as in Go; none without a key that is
- * forgotten afterwards.
+ * Maps Go's cipher suite names, which etcd's flag uses, to OpenSSL's. The default suites are AEAD
+ * with forward secrecy. As in Go, the others exist only for old clients.
  */
 
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 
-/** Those of TLS 1.3, the cheapest first. Go, too, has them whatever is chosen. */
+/** The TLS 1.3 suites, cheapest first. As in Go, they are always enabled. */
 const ALWAYS = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
 
-/** OpenSSL's names of those of TLS 1.2, the best first. */
+/** OpenSSL's names of the TLS 1.2 suites, best first. */
 const NAMES: ReadonlyMap<string, string> = new Map([
   ['TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256', 'ECDHE-ECDSA-AES128-GCM-SHA256'],
   ['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256', 'ECDHE-RSA-AES128-GCM-SHA256'],
@@ -32,14 +31,14 @@ const NAMES: ReadonlyMap<string, string> = new Map([
   ['TLS_RSA_WITH_AES_128_CBC_SHA256', 'AES128-SHA256'],
 ]);
 
-/** How many of NAMES are offered unless suites are chosen: those that authenticate as they go. */
+/** Number of leading NAMES entries offered by default: the ECDHE suites with AEAD. */
 const SAFE_COUNT = 6;
 
 /**
- * The list that OpenSSL is given.
+ * Returns the cipher list for OpenSSL.
  *
- * @param names none for a safe choice
- * @throws KvorumError BadCredentials: nobody knows one of them
+ * @param names empty for the safe defaults
+ * @throws KvorumError BadCredentials if a name is unknown
  */
 export function cipherList(names: readonly string[] = []): string {
   const chosen = names.filter((name) => !ALWAYS.includes(name));

@@ -1,7 +1,7 @@
 /**
- * Credentials that follow their files: what changes is read a moment later, when it has stopped to
- * change, and serves the next handshake. What is broken is refused with a log line, and the old one
- * goes on.
+ * TLS credentials with hot reload. Changed files are read once they have stopped changing, and
+ * apply from the next handshake. Invalid files are rejected and logged, and the previous
+ * credentials stay in use.
  */
 
 import { CERTIFICATE_WARNING_DAYS } from '../../include/certificates.ts';
@@ -13,11 +13,11 @@ import { type CredentialFiles, type LoadedCredentials, loadCredentials } from '.
 
 const DAY_MS = 24 * 3_600_000;
 
-/** Those that are open, by what they were made from: a file is watched, and told of, once. */
+/** Open credentials by their settings, so that shared files are polled and logged only once. */
 const shared: WeakMap<Clock, Map<string, Credentials>> = new WeakMap();
 
 /**
- * Reads files, or takes part in credentials that another side has from the same ones.
+ * Loads credentials, or shares those already open for the same files and settings.
  *
  * @throws KvorumError BadCredentials
  */
@@ -32,9 +32,9 @@ export function openCredentials(files: CredentialFiles, clock: Clock, log: Log):
   return credentials;
 }
 
-/** Credentials of one side or several. Each closes them when it needs them no more. */
+/** Reference-counted TLS credentials. Each user must close them when done. */
 export class Credentials {
-  /** As of the last reading that succeeded. */
+  /** The result of the last successful load. */
   current: LoadedCredentials;
   userCount = 0;
   /** Called when `current` has been replaced. */
@@ -61,7 +61,7 @@ export class Credentials {
     this.#ticker = clock.every(TLS_RELOAD_MS, () => this.#tick());
   }
 
-  /** Looks at the files no more, when the last one has closed them. */
+  /** Releases one reference. Stops polling the files when none is left. */
   close(): void {
     this.userCount -= 1;
     if (this.userCount > 0) return;
@@ -85,7 +85,7 @@ export class Credentials {
     for (const tell of this.onChange) tell();
   }
 
-  /** Once a day, as long as the end is near. */
+  /** Warns at most once a day if the certificate expires soon or the CRL is out of date. */
   #warn(): void {
     const { certificate, revocations } = this.current;
     const nowMs = this.#clock.wallMs();

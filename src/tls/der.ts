@@ -1,19 +1,19 @@
 /**
- * Walks DER (X.690), the bytes behind PEM: where each part begins and ends, no more. Only what
- * OpenSSL has read before is walked; still, no length is believed that leaves its parent.
+ * A minimal DER (X.690) reader that finds only the tag and bounds of each element. It reads only
+ * data that OpenSSL has already parsed, but still rejects a length that exceeds the parent's.
  */
 
-/** Tags that are looked for. */
+/** The DER tags that callers use. */
 export const DerTag = {
   Integer: 0x02,
   Sequence: 0x30,
   UtcTime: 0x17,
   GeneralizedTime: 0x18,
-  /** `[0]`, as a certificate's version stands in. */
+  /** `[0]`, the tag of a certificate's version field. */
   Context0: 0xa0,
 } as const;
 
-/** A part: its tag, where it begins, where its content does, and where it ends. */
+/** A DER element: its tag and the offsets of its start, its content and its end. */
 export type DerPart = {
   readonly tag: number;
   readonly start: number;
@@ -21,7 +21,7 @@ export type DerPart = {
   readonly end: number;
 };
 
-/** The part that begins at `start`. @throws RangeError when it leaves `end` */
+/** Reads the element at `start`. @throws RangeError if it extends past `end` */
 export function derPart(bytes: Buffer, start: number, end: number): DerPart {
   const tag = bytes.readUInt8(start);
   const first = bytes.readUInt8(start + 1);
@@ -32,7 +32,7 @@ export function derPart(bytes: Buffer, start: number, end: number): DerPart {
   return { tag, start, contentStart, end: contentStart + length };
 }
 
-/** The parts of a part, in order. @throws RangeError when one leaves it */
+/** Yields an element's children in order. @throws RangeError if one extends past the parent */
 export function* derParts(bytes: Buffer, parent: DerPart): Generator<DerPart, void> {
   for (let start = parent.contentStart; start < parent.end; ) {
     const part = derPart(bytes, start, parent.end);

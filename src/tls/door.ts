@@ -1,14 +1,14 @@
 /**
- * The door of a port: finds out who is there before anything is said. The first byte tells: a
- * handshake of TLS begins with 22, nothing else that comes to our ports does.
+ * The TLS acceptor of a port ("door"). It identifies each connection before the server sends any
+ * application data. A TLS handshake starts with byte 22, which no other protocol on kvorum's ports
+ * does.
  *
- *   accepted --first byte--> plain ------------------------------> guest
- *                        '-> TLS: handshake, certificate, names -> guest, maybe one to refuse
+ *   accepted --first byte--> plaintext --------------------------> Guest
+ *                        '-> TLS: handshake, certificate, names -> Guest, maybe with a rejection
  *
- * Who comes in by TLS gets one of two sides, by the server name that it asks for: peers theirs,
- * everybody else that of clients. The port tells a guest why it is refused, in its own words.
- *
- * A guest whose certificate is revoked later is cut when the new list is read.
+ * The SNI server name selects the settings: PEER_SERVER_NAME gets the peer side, and any other name
+ * the client side. The port reports a rejection in its own protocol. If a certificate is revoked
+ * later, its connections are closed when the new CRL is loaded.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -30,51 +30,53 @@ import { isValidFor, namesOf } from './names.ts';
 import { nodeTls } from './node-tls.ts';
 import { isRevokedAt, refuseGuest, type ServerSide } from './server-side.ts';
 
-/** What every handshake of TLS begins with: the type of its record. */
+/** The TLS record type of a handshake, which is the first byte of a TLS connection. */
 const HANDSHAKE_RECORD = 0x16;
 
-/** Somebody who has shown what it is. */
+/** An accepted connection whose protocol and identity are known. */
 export type Guest = {
-  /** What it says, in clear. It flows when onGuest returns: listen to `data` by then. */
+  /**
+   * The plaintext stream. Add a `data` listener before `onGuest` returns, when it starts to flow.
+   */
   readonly stream: Socket;
   readonly isSecure: boolean;
-  /** It came as a peer and was verified as one. */
+  /** True if it connected as a peer and was verified as one. */
   readonly isPeer: boolean;
-  /** The one shown, if any was wanted. */
+  /** The certificate presented, if one was requested. */
   readonly certificate: CertificateNames | undefined;
-  /** Whether that is valid for a host. */
+  /** Returns true if that certificate is valid for a host. */
   readonly isValidFor: (host: string) => boolean;
-  /** Why it may not come in: tell it, and close. */
+  /** If set, the port must send this error and close the connection. */
   readonly refusal: KvorumError | undefined;
 };
 
-/** What a door is made from. */
+/** Options of a TLS acceptor. */
 export type DoorOptions = {
-  /** Without a side, who comes for it gets the other one. At least one is there. */
+  /** If one side is missing, its connections use the other. At least one is required. */
   readonly client: ServerSide | undefined;
   readonly peer: ServerSide | undefined;
-  /** Protocols to choose from, the best first; none for any. */
+  /** ALPN protocols in order of preference. Omit it to accept any. */
   readonly applicationProtocols?: readonly string[];
-  /** Most handshakes under way; TLS_HANDSHAKES_MAX when left out. */
+  /** Maximum concurrent handshakes. Defaults to TLS_HANDSHAKES_MAX. */
   readonly handshakesMax?: number;
   readonly clock: Clock;
   readonly log: Log;
   readonly onGuest: (guest: Guest) => void;
-  /** A handshake failed, and nobody can be told. */
+  /** Called when a handshake fails, in which case no error can be sent to the other side. */
   readonly onFailed: (reason: string, stream: Socket) => void;
 };
 
-/** The door of one port. */
+/** The TLS acceptor of one port. */
 export class Door {
   readonly handshakes: Handshakes;
   readonly #options: DoorOptions;
   readonly #sides: readonly ServerSide[];
-  /** Guests that may be cut by a new revocation list. */
+  /** Connections to check against each new CRL. */
   readonly #watched: Map<Socket, X509Certificate> = new Map();
   readonly #closings: (() => void)[] = [];
-  /** Without a port of its own: it is given connections that came to another one. */
+  /** Does not listen itself. It receives the connections that the port accepted. */
   readonly #tls: Server;
-  /** Handshakes of TLS by both ends of their connection: Node does not say whose one was. */
+  /** Raw sockets by address pair, because Node does not report a TLS socket's raw socket. */
   readonly #sockets: Map<string, Socket> = new Map();
 
   constructor(options: DoorOptions) {
@@ -86,14 +88,14 @@ export class Door {
     this.#tls = nodeTls().createServer({
       ...credentials.current.options,
       requestCert: wantsCertificate(client) || wantsCertificate(peer),
-      rejectUnauthorized: false, // who is refused is told why
+      rejectUnauthorized: false, // so that the port can send the reason
       handshakeTimeout: TLS_HANDSHAKE_TIMEOUT_MS,
       SNICallback: (name, answer) => answer(null, this.#contextFor(name)),
       ...(applicationProtocols && { ALPNProtocols: [...applicationProtocols] }),
     });
     this.#tls.on('secureConnection', (stream) => this.#welcome(stream));
     this.#tls.on('tlsClientError', (cause, stream) => {
-      // Who goes away is nobody's fault.
+      // A client that disconnects is not an error.
       if (tlsCode(cause) !== 'ECONNRESET') options.onFailed(tlsFault(cause), stream);
     });
     for (const side of this.#sides) {
@@ -106,7 +108,7 @@ export class Door {
     }
   }
 
-  /** The side of whoever asks for none. */
+  /** The default side, for connections that do not select one by SNI. */
   get #first(): ServerSide {
     const { client, peer } = this.#options;
     const first = client ?? peer;
@@ -114,7 +116,7 @@ export class Door {
     return first;
   }
 
-  /** Takes a connection, and waits for its first bytes. */
+  /** Accepts a connection and waits for its first bytes. */
   accept(socket: Socket): void {
     this.handshakes.begin(socket);
     socket.on('error', () => undefined); // 'close' follows
@@ -128,7 +130,7 @@ export class Door {
     });
   }
 
-  /** Cuts those who have not shown what they are, and looks at the files no more. */
+  /** Closes connections that are still in their handshake, and releases the credentials. */
   close(): void {
     this.handshakes.close();
     for (const close of this.#closings.splice(0)) close();
@@ -137,7 +139,7 @@ export class Door {
   #secure(socket: Socket): void {
     const ends = endsOf(socket);
     if (ends === undefined) {
-      this.handshakes.end(socket); // in the file system: Node's own deadline has to do
+      this.handshakes.end(socket); // Unix socket: rely on Node's handshake timeout
     } else {
       this.#sockets.set(ends, socket);
       socket.once('close', () => this.#sockets.delete(ends));
@@ -207,7 +209,7 @@ function wantsCertificate(side: ServerSide | undefined): boolean {
   return side !== undefined && side.clientCertificates !== ClientCertificates.Ignored;
 }
 
-/** Both ends of a connection; undefined for one in the file system. */
+/** Returns a key made of a connection's two addresses, or undefined for a Unix socket. */
 function endsOf({ localAddress, remoteAddress, remotePort }: Socket): string | undefined {
   return remotePort === undefined ? undefined : `${localAddress} ${remoteAddress} ${remotePort}`;
 }

@@ -1,11 +1,11 @@
-/** OpenSSL's and Node's codes of what goes wrong with TLS, in words that say what to do. */
+/** Translates OpenSSL's and Node's TLS error codes into messages that suggest a remedy. */
 
 const NO_TLS = 'this port speaks no TLS: ask it by http://, or start the node with a certificate';
 const DISBELIEVED = 'the other side does not believe the certificate shown: give it the CA file';
 const UNKNOWN_CA =
   'its certificate is signed by none of the trusted CAs: give the right CA file (--cacert)';
 
-/** What each code means to whoever connects. */
+/** The message for each error code, from the point of view of the connecting side. */
 export const TLS_WORDS: ReadonlyMap<string, string> = new Map([
   ['ERR_SSL_WRONG_VERSION_NUMBER', NO_TLS],
   ['ERR_SSL_PACKET_LENGTH_TOO_LONG', NO_TLS],
@@ -30,10 +30,10 @@ export const TLS_WORDS: ReadonlyMap<string, string> = new Map([
   ['ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED', 'it demands a certificate: --cert and --key'],
 ]);
 
-/** Where OpenSSL says what was wrong, in an error that Node calls EPROTO. */
+/** Extracts OpenSSL's reason from the message of a Node EPROTO error. */
 const REASON = /SSL routines:[^:]*:([^:]+):/;
 
-/** The code of what went wrong in TLS; empty when it has none. */
+/** Returns the code of a TLS error, or an empty string if it has none. */
 export function tlsCode(cause: unknown): string {
   if (!(cause instanceof Error) || !('code' in cause)) return '';
   const reason = cause.code === 'EPROTO' ? REASON.exec(cause.message)?.[1] : undefined;
@@ -41,7 +41,7 @@ export function tlsCode(cause: unknown): string {
   return `ERR_SSL_${reason.toUpperCase().replaceAll(' ', '_')}`;
 }
 
-/** What went wrong in a handshake, in words where there are some. */
+/** Returns a readable message for a handshake error, falling back to OpenSSL's. */
 export function tlsFault(cause: Error): string {
   return TLS_WORDS.get(tlsCode(cause)) ?? REASON.exec(cause.message)?.[1] ?? cause.message;
 }

@@ -1,25 +1,22 @@
-/**
- * Files that are followed by looking at them now and then: that also sees links that are turned, as
- * Kubernetes does.
- */
+/** Detects file changes by polling, which also catches the symlink swaps that Kubernetes uses. */
 
 import { statSync } from 'node:fs';
 
-/** Some files, as they were when they were read last. */
+/** Tracks whether a set of files has changed since it was last read. */
 export class FollowedFiles {
   readonly paths: readonly string[];
-  /** What they looked like when they were read, and when they were looked at last. */
+  /** Fingerprints of the files at the last read and at the last poll. */
   #read: string;
   #seen: string;
 
-  /** To be called before they are read for the first time. */
+  /** Construct this before reading the files for the first time. */
   constructor(paths: readonly string[]) {
     this.paths = paths;
     this.#read = this.#look();
     this.#seen = this.#read;
   }
 
-  /** Whether they are to be read again: they have changed, and not since the last look. */
+  /** Returns true if the files have changed since the last read but not since the last poll. */
   hasChanged(): boolean {
     const seen = this.#look();
     const isStill = seen === this.#seen;
@@ -29,7 +26,7 @@ export class FollowedFiles {
     return true;
   }
 
-  /** What would differ if a file were another one or had been written to. */
+  /** Returns a fingerprint that changes when a file is replaced or written. */
   #look(): string {
     return this.paths.map(markOf).join();
   }
@@ -40,6 +37,6 @@ function markOf(path: string): string {
     const { ino, size, mtimeMs } = statSync(path);
     return `${ino} ${size} ${mtimeMs}`;
   } catch {
-    return '-'; // reading it says what is wrong
+    return '-'; // reading the file reports the error
   }
 }

@@ -1,19 +1,20 @@
 /**
- * Connections that have not shown yet what they are. Each has TLS_HANDSHAKE_TIMEOUT_MS; beyond
- * TLS_HANDSHAKES_MAX the oldest is cut, so that those who say nothing keep nobody out.
+ * Limits connections that have not completed their handshake. Each has TLS_HANDSHAKE_TIMEOUT_MS to
+ * do so. Beyond TLS_HANDSHAKES_MAX the oldest is closed, so that silent connections cannot lock out
+ * other clients.
  */
 
 import type { Socket } from 'node:net';
 import { TLS_HANDSHAKE_TIMEOUT_MS, TLS_HANDSHAKES_MAX } from '../../include/tls.ts';
 import type { Clock, Timer } from '../clock.ts';
 
-/** Handshakes under way at one port. */
+/** The handshakes in progress on one port. */
 export class Handshakes {
   readonly #clock: Clock;
   readonly #max: number;
   /** The oldest first. */
   readonly #timers: Map<Socket, Timer> = new Map();
-  /** Cut: too slow, or one too many. */
+  /** Number of connections closed for timing out or exceeding the limit. */
   cutCount = 0;
 
   constructor(clock: Clock, max: number = TLS_HANDSHAKES_MAX) {
@@ -21,12 +22,12 @@ export class Handshakes {
     this.#max = max;
   }
 
-  /** Handshakes under way. */
+  /** Number of handshakes in progress. */
   get count(): number {
     return this.#timers.size;
   }
 
-  /** One begins: it is cut unless `end` comes in time. */
+  /** Starts tracking a handshake. The socket is closed unless `end` is called in time. */
   begin(socket: Socket): void {
     if (this.#timers.size >= this.#max) {
       const [oldest] = this.#timers.keys();
@@ -37,13 +38,13 @@ export class Handshakes {
     socket.once('close', () => this.end(socket));
   }
 
-  /** It is done, one way or the other. */
+  /** Stops tracking a handshake that has succeeded or failed. */
   end(socket: Socket): void {
     this.#timers.get(socket)?.cancel();
     this.#timers.delete(socket);
   }
 
-  /** Cuts all of them. */
+  /** Closes all connections that are still in their handshake. */
   close(): void {
     for (const socket of [...this.#timers.keys()]) {
       this.end(socket);

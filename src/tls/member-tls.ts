@@ -1,4 +1,4 @@
-/** TLS of a member: what its ports show and demand, and its way to other members. */
+/** A member's TLS setup: what its ports present and require, and how it dials other members. */
 
 import type { Log } from '../../include/log.ts';
 import {
@@ -13,20 +13,20 @@ import { allowedNamesOf } from './names.ts';
 import { CLIENT_FLAGS, openServerSide, PEER_FLAGS, type ServerSide } from './server-side.ts';
 import { type OpenPlain, WayOut } from './way-out.ts';
 
-/** What credentials are followed with. */
+/** The clock and log used to reload credentials. */
 export type TlsMachine = { readonly clock: Clock; readonly log: Log };
 
-/** The native port, which clients and peers come to. */
+/** TLS settings of the native port, which serves both clients and peers. */
 export type PortTls = {
   readonly client: ServerSide | undefined;
   readonly peer: ServerSide | undefined;
-  /** Who speaks in clear comes in too. */
+  /** True if plaintext connections are also accepted. */
   readonly isPlainAllowed: boolean;
-  /** Whether a peer's certificate must be valid for the address that it is known at. */
+  /** True if a peer's certificate must be valid for the peer's known address. */
   readonly arePeersNamed: boolean;
 };
 
-/** Reads what a native port needs. @throws KvorumError BadCredentials */
+/** Loads the native port's TLS credentials. @throws KvorumError BadCredentials */
 export function openPortTls(settings: TlsNodeSettings, { clock, log }: TlsMachine): PortTls {
   const { client, peer, isPlainAllowed = false } = settings;
   return {
@@ -37,7 +37,7 @@ export function openPortTls(settings: TlsNodeSettings, { clock, log }: TlsMachin
   };
 }
 
-/** Opens the way to other members; undefined without TLS. @throws KvorumError BadCredentials */
+/** Opens the dialer for peers; returns undefined without TLS. @throws KvorumError BadCredentials */
 export function openPeerWay(
   { peer, isPlainAllowed = false }: TlsNodeSettings,
   openPlain: OpenPlain,
@@ -50,8 +50,8 @@ export function openPeerWay(
 }
 
 /**
- * Opens the way of a member's gateway to other members: as a peer if that proves who it is, else as
- * a client.
+ * Opens the dialer that a member's gateway uses for other members. It connects as a peer if peer
+ * certificates are verified, and otherwise as a client.
  *
  * @throws KvorumError BadCredentials
  */
@@ -68,13 +68,13 @@ export function openGatewayWay(
   return new WayOut(asClient, CLIENT_FLAGS, openPlain, machine, { isPlainAllowed });
 }
 
-/** Peers are verified, always: unless each has made its certificate for itself. */
+/** Requires peer certificates (mTLS), unless `skipVerify` is set for self-signed ones. */
 function peerRules(peer: TlsPeerSettings): TlsPeerSettings {
   const { Demanded, Ignored } = ClientCertificates;
   return { ...peer, clientCertificates: peer.skipVerify === true ? Ignored : Demanded };
 }
 
-/** A certificate made for servers only needs another one for the way out. */
+/** Uses the separate client certificate, if any. A server-only certificate cannot dial out. */
 function asDialler(side: TlsServerSettings & TlsClientSettings): TlsClientSettings {
   const { clientCertFile, clientKeyFile } = side;
   if (clientCertFile === undefined) return side;

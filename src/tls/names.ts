@@ -1,17 +1,17 @@
-/** Whom a certificate names, and whether that is one of those who may come in. */
+/** Reads the names in a certificate and checks them against an allowlist. */
 
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { CertificateNames, TlsServerSettings } from '../../include/tls.ts';
 import { alternativeNames } from './certificates/describe.ts';
 
-/** Who may come in; nobody is kept out by an empty list. */
+/** The allowed certificate names. An empty list allows any name. */
 export type AllowedNames = {
   readonly commonNames: readonly string[];
   readonly hostnames: readonly string[];
 };
 
-/** What is written in quotes, for its odd characters, is no host name. */
+/** Rejects names that Node quotes for their special characters, which are not host names. */
 const HOST = /^[^",\s]+$/;
 
 /** Returns the name restrictions in a port's settings. */
@@ -37,14 +37,15 @@ export function namesOf(certificate: X509Certificate): CertificateNames {
   };
 }
 
-/** Empty when there is none, or more than one: nobody could tell which one counts. */
+/** Returns the common name, or an empty string if it is missing or ambiguous (more than one). */
 function commonNameOf(certificate: X509Certificate): string {
   const name: unknown = certificate.toLegacyObject().subject?.CN;
   return typeof name === 'string' ? name : '';
 }
 
 /**
- * Whether a certificate is valid for a host, by its alternative names alone: a common name is none.
+ * Returns true if a certificate's subject alternative names cover a host. The common name is
+ * ignored.
  *
  * @param host a name or an IP address
  */
@@ -53,7 +54,7 @@ export function isValidFor(certificate: X509Certificate, host: string): boolean 
   return certificate.checkHost(host, { subject: 'never' }) !== undefined;
 }
 
-/** Says why a certificate's names are not among those allowed; undefined when they are. */
+/** Returns why a certificate's names are not allowed, or undefined if they are. */
 export function refuseNames(
   certificate: X509Certificate,
   { commonNames, hostnames }: AllowedNames,

@@ -5,12 +5,12 @@ import { createRequire } from 'node:module';
 /** Any path will do for a built-in module, and a bundle may have no import.meta.url. */
 const load = (name: string) => createRequire(process.execPath)(name);
 
-/** The module `node:tls`. */
+/** Returns `node:tls`, loading it on first use. */
 export function nodeTls(): typeof import('node:tls') {
   return load('node:tls');
 }
 
-/** The module `node:crypto`. */
+/** Returns `node:crypto`, loading it on first use. */
 export function nodeCrypto(): typeof import('node:crypto') {
   return load('node:crypto');
 }

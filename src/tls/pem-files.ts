@@ -1,6 +1,6 @@
 /**
- * Files with certificates and keys, read and judged before they are believed. What is wrong with
- * one is said in a line that names the file, the setting it stands in, and what to do.
+ * Reads and validates certificate and key files. Each error is one line that names the file, its
+ * setting and the remedy.
  */
 
 import type { KeyObject, X509Certificate } from 'node:crypto';
@@ -9,18 +9,18 @@ import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { TLS_FILE_BYTES_MAX } from '../../include/tls.ts';
 import { nodeCrypto } from './node-tls.ts';
 
-/** A file, and what the setting is called that names it: `--cert-file`. */
+/** A file and the name of the setting that specifies it, such as `--cert-file`. */
 export type PemFile = { readonly path: string; readonly setting: string };
 
 const CERTIFICATE =
   /-----BEGIN (?:TRUSTED )?CERTIFICATE-----[^-]+-----END (?:TRUSTED )?CERTIFICATE-----/g;
 
-/** @throws KvorumError BadCredentials, always */
+/** Rejects a file. @throws KvorumError BadCredentials, always */
 export function refuseFile({ path, setting }: PemFile, why: string, cause?: unknown): never {
   throw new KvorumError(ErrorCode.BadCredentials, `${setting} ${path}: ${why}`, { cause });
 }
 
-/** The content of a file. @throws KvorumError BadCredentials */
+/** Reads a file's contents. @throws KvorumError BadCredentials */
 export function readPemFile(file: PemFile): Buffer {
   let why: string;
   try {
@@ -36,7 +36,7 @@ export function readPemFile(file: PemFile): Buffer {
   refuseFile(file, why);
 }
 
-/** The certificates in a file, at least one. @throws KvorumError BadCredentials */
+/** Reads the certificates in a file, at least one. @throws KvorumError BadCredentials */
 export function readCertificates(file: PemFile): X509Certificate[] {
   const blocks = readPemFile(file).toString('latin1').match(CERTIFICATE);
   if (blocks === null) refuseFile(file, 'holds no certificate: give a PEM file');
@@ -49,11 +49,7 @@ export function readCertificates(file: PemFile): X509Certificate[] {
   });
 }
 
-/**
- * The CAs in a file.
- *
- * @throws KvorumError BadCredentials: also when none of them may sign
- */
+/** Reads a CA bundle. @throws KvorumError BadCredentials, also if it contains no CA */
 export function readAuthorities(file: PemFile): X509Certificate[] {
   const certificates = readCertificates(file);
   if (certificates.some((certificate) => certificate.ca)) return certificates;
@@ -65,7 +61,7 @@ export function readAuthorities(file: PemFile): X509Certificate[] {
 /** A certificate with its chain, and its key. */
 export type KeyPair = { readonly certificates: readonly X509Certificate[]; readonly key: Buffer };
 
-/** Reads a certificate and its key. @throws KvorumError BadCredentials: also when they don't fit */
+/** Reads a certificate and its key. @throws KvorumError BadCredentials, also on a mismatch */
 export function readKeyPair(certFile: PemFile, keyFile: PemFile): KeyPair {
   const certificates = readCertificates(certFile);
   const key = readPemFile(keyFile);
@@ -88,7 +84,7 @@ function parseKey(file: PemFile, key: Buffer): KeyObject {
   }
 }
 
-/** Refuses a certificate whose time is over or has not come. */
+/** Rejects a certificate that has expired or is not yet valid. */
 export function checkTime(file: PemFile, certificate: X509Certificate, wallMs: number): void {
   const validFromDate = new Date(certificate.validFrom);
   const validToDate = new Date(certificate.validTo);
@@ -100,7 +96,7 @@ export function checkTime(file: PemFile, certificate: X509Certificate, wallMs: n
   }
 }
 
-/** Whom a certificate is for, in a line. */
+/** Returns a certificate's subject on one line. */
 export function subjectOf({ subject }: X509Certificate): string {
   return (subject ?? 'a certificate without a subject').replaceAll('\n', ', ');
 }

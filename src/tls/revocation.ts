@@ -1,13 +1,13 @@
 /**
- * Revocation lists: which certificates their CAs have taken back (RFC 5280, 5).
+ * Certificate revocation lists (CRLs; RFC 5280, section 5). Both ends of every connection check the
+ * other's certificate and its intermediates against them.
  *
- * They are held against what both sides of every connection show, and against all that lies between
- * it and its CA. OpenSSL can do that too, but then wants a list of every CA there is, and refuses
- * everybody once one is out of date; here, as in etcd, a list says who is out, and nothing else.
- * Libraries for X.509 give up on lists of some ten thousand certificates.
+ * OpenSSL's own check requires a CRL for every CA, and rejects all certificates once a CRL is out
+ * of date. Here, as in etcd, a CRL only rejects the certificates that it lists. The DER is parsed
+ * here because X.509 libraries fail on lists of some ten thousand certificates.
  *
- * Invariant: a list of a CA that is not among the trusted ones holds for that number of any CA:
- * rather one too many is refused.
+ * Invariant: if a CRL's issuer is not a trusted CA, its serial numbers are revoked for every CA.
+ * This errs on the side of rejecting.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -17,18 +17,18 @@ import { type PemFile, readPemFile, refuseFile } from './pem-files.ts';
 
 const LIST = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
 
-/** Stands for a CA that is not known. */
+/** The key for CRLs whose issuer is not a trusted CA. */
 const ANY_ISSUER = '';
 
-/** What was revoked, as of all lists of a file. */
+/** The revocations from all CRLs in a file. */
 export type Revocations = {
-  /** By the issuer's name as Node writes it, or ANY_ISSUER: serial numbers, upper case. */
+  /** Uppercase serial numbers by issuer name (as Node formats it) or ANY_ISSUER. */
   readonly serialNumbers: ReadonlyMap<string, ReadonlySet<string>>;
-  /** When the first of the lists should have been replaced; undefined when none says it. */
+  /** The earliest nextUpdate time of the CRLs; undefined if none has one. */
   readonly nextUpdateMs: number | undefined;
 };
 
-/** Reads a file of lists, PEM or one in DER. @throws KvorumError BadCredentials */
+/** Reads a file with CRLs in PEM, or one CRL in DER. @throws KvorumError BadCredentials */
 export function readRevocations(
   file: PemFile,
   authorities: readonly X509Certificate[],
@@ -58,7 +58,7 @@ export function readRevocations(
   return { serialNumbers, nextUpdateMs: updates.sort((a, b) => a - b)[0] };
 }
 
-/** Whether a certificate, or one between it and its CA, was revoked. */
+/** Returns true if a certificate or one in its chain is revoked. */
 export function isRevoked(
   { serialNumbers }: Revocations,
   certificate: X509Certificate | undefined,
@@ -108,14 +108,14 @@ function readList(list: Buffer): {
   };
 }
 
-/** As Node writes it: hexadecimal, upper case, whole bytes, without the sign's zero. */
+/** Formats a serial number as Node does: uppercase hex, whole bytes, no leading sign byte. */
 function serialNumberOf(bytes: Buffer, { contentStart, end }: DerPart): string {
   let start = contentStart;
   while (start < end - 1 && bytes[start] === 0) start += 1;
   return bytes.toString('hex', start, end).toUpperCase();
 }
 
-/** `YYMMDDHHMMSSZ`, years from 50 on of the last century, or `YYYYMMDDHHMMSSZ`. */
+/** Parses `YYMMDDHHMMSSZ`, where years from 50 mean 19YY, or `YYYYMMDDHHMMSSZ`. */
 function timeOf(bytes: Buffer, { tag, contentStart, end }: DerPart): number {
   const text = bytes.toString('latin1', contentStart, end);
   const century = tag === DerTag.GeneralizedTime ? '' : text < '50' ? '20' : '19';

@@ -1,6 +1,6 @@
 /**
- * What one side shows and believes, as of one reading of its files: made whole or not at all, so
- * that a broken file never takes the place of one that works.
+ * Builds a TLS context, with its certificate and trusted CAs, from one read of the files. Loading
+ * is all or nothing, so an invalid file never replaces working credentials.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -20,19 +20,19 @@ import {
 import { type Revocations, readRevocations } from './revocation.ts';
 import { systemAuthorities } from './system-authorities.ts';
 
-/** Whom one side believes. */
+/** How the other side's certificate is verified. */
 export const Trust = {
-  /** The CAs of trustedCaFile, or without one those of the system. */
+  /** Against the CAs in `trustedCaFile`, or the system's CAs if there is none. */
   Authorities: 'authorities',
-  /** Nobody is verified. */
+  /** No verification. */
   Anybody: 'anybody',
 } as const;
 /** One of the values of Trust. */
 export type Trust = (typeof Trust)[keyof typeof Trust];
 
-/** The files of one side, and how it speaks. */
+/** The credential files and protocol settings of one side. */
 export type CredentialFiles = TlsProtocol & {
-  /** With its key; undefined shows none. */
+  /** Given together with `keyFile`. If undefined, no certificate is presented. */
   readonly certFile: PemFile | undefined;
   readonly keyFile: PemFile | undefined;
   readonly trustedCaFile: PemFile | undefined;
@@ -40,30 +40,26 @@ export type CredentialFiles = TlsProtocol & {
   readonly trust: Trust;
 };
 
-/** What came of the files. */
+/** The credentials loaded from the files. */
 export type LoadedCredentials = {
-  /** What a server of Node's is given; the context is made of the same. */
+  /** Options for a Node TLS server. `context` is built from the same options. */
   readonly options: SecureContextOptions;
   readonly context: SecureContext;
-  /** The one that is shown. */
+  /** The certificate presented to the other side. */
   readonly certificate: X509Certificate | undefined;
   readonly revocations: Revocations | undefined;
 };
 
 /**
- * A session that is taken up again would not be verified again, and so outlive a revocation: there
- * are no tickets. Who asks for a new handshake in the middle of a connection asks for work.
+ * Disables session tickets, because a resumed session is not verified again and would outlive a
+ * revocation. Disables renegotiation, which lets the other side cause extra work.
  */
 function secureOptions(): number {
   const { constants } = nodeCrypto();
   return constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 }
 
-/**
- * Reads the files.
- *
- * @throws KvorumError BadCredentials: names file, setting and remedy
- */
+/** Loads the files. @throws KvorumError BadCredentials, naming the file, setting and remedy */
 export function loadCredentials(files: CredentialFiles, wallMs: number): LoadedCredentials {
   const { certFile, keyFile, trustedCaFile, crlFile } = files;
   if ((certFile === undefined) !== (keyFile === undefined)) {

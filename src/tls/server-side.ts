@@ -1,4 +1,4 @@
-/** A port's credentials, and what it wants to see of those who come. */
+/** A port's TLS credentials and its requirements for client certificates. */
 
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
@@ -17,7 +17,7 @@ import type { PemFile } from './pem-files.ts';
 import { isRevoked } from './revocation.ts';
 import { type CredentialFiles, Trust } from './secure-context.ts';
 
-/** What the settings of files are called, for errors: etcd's flags. */
+/** The names of the file settings in error messages, such as etcd's flags. */
 export type FileSettings = {
   readonly certFile: string;
   readonly keyFile: string;
@@ -25,7 +25,7 @@ export type FileSettings = {
   readonly crlFile: string;
 };
 
-/** For clients. */
+/** The flag names for client connections. */
 export const CLIENT_FLAGS: FileSettings = {
   certFile: '--cert-file',
   keyFile: '--key-file',
@@ -33,7 +33,7 @@ export const CLIENT_FLAGS: FileSettings = {
   crlFile: '--client-crl-file',
 };
 
-/** For peers. */
+/** The flag names for peer connections. */
 export const PEER_FLAGS: FileSettings = {
   certFile: '--peer-cert-file',
   keyFile: '--peer-key-file',
@@ -41,7 +41,7 @@ export const PEER_FLAGS: FileSettings = {
   crlFile: '--peer-crl-file',
 };
 
-/** One kind of party at a port: clients or peers. */
+/** A port's TLS configuration for one kind of connection: clients or peers. */
 export type ServerSide = {
   readonly credentials: Credentials;
   readonly clientCertificates: ClientCertificates;
@@ -49,7 +49,7 @@ export type ServerSide = {
   readonly hasRevocations: boolean;
 };
 
-/** Reads what a port needs. @throws KvorumError BadCredentials */
+/** Loads the TLS configuration for one side of a port. @throws KvorumError BadCredentials */
 export function openServerSide(
   settings: TlsServerSettings,
   flags: FileSettings,
@@ -67,7 +67,7 @@ export function openServerSide(
   };
 }
 
-/** What of the settings makes credentials, with what errors call the files. */
+/** Extracts the credential settings, and pairs each file with its name for error messages. */
 export function credentialFiles(
   settings: TlsClientSettings,
   names: FileSettings,
@@ -88,8 +88,8 @@ function fileOf(path: string | undefined, setting: string): PemFile | undefined 
 }
 
 /**
- * Whether a certificate stands on a list of any side: who is revoked as a client could else come as
- * a peer does, where one CA signs for both.
+ * Returns true if any side's CRL lists the certificate. If one CA signs for both sides, a revoked
+ * client could otherwise connect as a peer.
  */
 export function isRevokedAt(sides: readonly ServerSide[], certificate: X509Certificate): boolean {
   return sides.some(({ credentials: { current } }) => {
@@ -98,9 +98,9 @@ export function isRevokedAt(sides: readonly ServerSide[], certificate: X509Certi
 }
 
 /**
- * Why somebody may not come in whose handshake is done; undefined when it may.
+ * Returns the error that rejects a connection after its handshake, or undefined to accept it.
  *
- * @param sides all of the port
+ * @param sides all sides of the port
  */
 export function refuseGuest(
   side: ServerSide,
@@ -120,7 +120,7 @@ export function refuseGuest(
   return why === undefined ? undefined : refused(`the certificate shown: ${why}`);
 }
 
-/** Node gives a code where its types have an error. */
+/** Explains a failed verification. Node supplies a code, although its types declare an Error. */
 function whyUnverified({ authorizationError }: TLSSocket): string {
   const code = String(authorizationError);
   return TLS_WORDS.get(code) ?? code;

@@ -11,7 +11,7 @@ const BUNDLE_PATHS = [
   '/etc/ssl/cert.pem',
 ];
 
-/** What `node:tls` has from Node 22.15 on. */
+/** The API that `node:tls` has had since Node 22.15. */
 type NewerTls = { readonly getCACertificates?: (type: 'system') => string[] };
 
 /** Returns the system's CAs as PEM, or those bundled with Node if the system has none. */

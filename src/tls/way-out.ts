@@ -1,6 +1,6 @@
 /**
- * The way out: opens a stream, and TLS on it. What is written at once leaves when the other side's
- * certificate was verified, and never when it was not.
+ * The TLS dialer ("way out"). It opens a stream and starts TLS on it. Data written early is sent
+ * only after the server's certificate is verified, and never if verification fails.
  */
 
 import type { Socket } from 'node:net';
@@ -17,10 +17,10 @@ import { isRevoked } from './revocation.ts';
 import { Trust } from './secure-context.ts';
 import { credentialFiles, type FileSettings } from './server-side.ts';
 
-/** Opens a stream in clear, to a host or a `unix:PATH`. */
+/** Opens a plaintext stream to a host or a `unix:PATH`. */
 export type OpenPlain = (address: string, port: number) => Duplex;
 
-/** The options of the client library, as errors name them. */
+/** The names of the client library's options in error messages. */
 export const LIBRARY_SETTINGS: FileSettings = {
   certFile: 'tls.certFile',
   keyFile: 'tls.keyFile',
@@ -28,26 +28,26 @@ export const LIBRARY_SETTINGS: FileSettings = {
   crlFile: 'tls.crlFile',
 };
 
-/** Codes of a handshake that met somebody who speaks no TLS. */
+/** Handshake error codes which mean that the server does not use TLS. */
 const NO_TLS_CODES = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
 
-/** How a way out differs from that of a client. */
+/** Dialer options beyond those of an ordinary client. */
 export type WayOutOptions = {
-  /** As a peer: asks for the settings of peers. */
+  /** Connect as a peer, selecting the server's peer settings by SNI. */
   readonly isPeer?: boolean;
-  /** Goes on in clear, at the next attempt, where no TLS is spoken. */
+  /** If the server does not use TLS, use plaintext on the next attempt. */
   readonly isPlainAllowed?: boolean;
-  /** Names that the server's certificate must have; any when left out. */
+  /** Names that the server's certificate must have. Any name is allowed if omitted. */
   readonly allowed?: AllowedNames;
 };
 
-/** The way out of one client or node. Close it when nobody needs it any more. */
+/** The TLS dialer of one client or node. Close it when done. */
 export class WayOut {
   readonly #settings: TlsClientSettings;
   readonly #credentials: Credentials;
   readonly #options: WayOutOptions;
   readonly #openPlain: OpenPlain;
-  /** Where the last attempt found no TLS. */
+  /** Addresses where the last attempt found no TLS. */
   readonly #plainPlaces: Set<string> = new Set();
 
   /** @throws KvorumError BadCredentials */
@@ -66,7 +66,7 @@ export class WayOut {
     this.#credentials = openCredentials(files, machine.clock, machine.log);
   }
 
-  /** Opens a stream: an OpenStream of src/rpc/dial.ts. */
+  /** Opens a stream. Implements OpenStream of src/rpc/connections/dial.ts. */
   readonly open = (address: string, port: number): Duplex => {
     const place = `${address} ${port}`;
     const plain = this.#openPlain(address, port);
@@ -86,19 +86,19 @@ export class WayOut {
     return stream;
   };
 
-  /** Looks at the files no more. */
+  /** Releases the credentials. */
   close(): void {
     this.#credentials.close();
   }
 
-  /** What is asked for; an IP address is no name. */
+  /** Returns the SNI server name, which must not be an IP address. */
   #serverName(address: string): { readonly servername?: string } {
     if (this.#options.isPeer === true) return { servername: PEER_SERVER_NAME };
     const name = this.#settings.serverName ?? address;
     return /^[a-z0-9_.-]*[a-z][a-z0-9_.-]*$/i.test(name) ? { servername: name } : {};
   }
 
-  /** The chain is verified; what is left are names and revocations. */
+  /** Checks names and revocation, after OpenSSL has verified the chain. */
   #check(stream: TLSSocket, address: string): Error | undefined {
     const certificate = stream.getPeerX509Certificate();
     if (certificate === undefined) return new Error('it showed no certificate');

@@ -1,4 +1,4 @@
-/** What a certificate says, and how long it will do. Node's own parser does; nothing is loaded. */
+/** Reads a certificate's fields and validity with Node's own parser, without loading a library. */
 
 import type { X509Certificate } from 'node:crypto';
 import { SocketAddress } from 'node:net';
@@ -19,17 +19,17 @@ const USAGES: ReadonlyMap<string, CertificateUsage> = new Map([
 ]);
 
 /**
- * Reads a certificate.
+ * Parses a certificate.
  *
- * @param certificate PEM or DER; of several, the first
- * @throws Error when it is none
+ * @param certificate PEM or DER; only the first is read if there are several
+ * @throws Error if it is not a certificate
  */
 export function describeCertificate(certificate: string | Buffer): CertificateFacts {
   const parsed = parse(certificate);
-  // Loaded by toLegacyObject, node:tls would lack functions for as long as the process lives.
+  // If toLegacyObject loads node:tls first, that module lacks functions until the process exits.
   nodeTls();
   const { subject, issuer } = parsed.toLegacyObject();
-  // `undefined` where there are none, whatever the type says.
+  // `undefined` if there are none, despite the declared type.
   const extended: readonly string[] | undefined = parsed.keyUsage;
   const usages = (extended ?? []).map((identifier) => USAGES.get(identifier));
   return {
@@ -43,12 +43,12 @@ export function describeCertificate(certificate: string | Buffer): CertificateFa
   };
 }
 
-/** Whole days until a certificate ends; below 0 when it has ended. */
+/** Returns the whole days until a certificate expires; negative if it has expired. */
 export function daysLeft({ endsAtMs }: Pick<CertificateFacts, 'endsAtMs'>, nowMs: number): number {
   return Math.floor((endsAtMs - nowMs) / DAY_MS);
 }
 
-/** Why a pair cannot sign certificates, or undefined when it can. */
+/** Returns why a certificate and key cannot act as a CA, or undefined if they can. */
 export function findAuthorityFault(pair: CertificatePair, nowMs: number): string | undefined {
   const certificate = parse(pair.certificate);
   if (!certificate.ca) return 'is not the certificate of an authority';
@@ -62,23 +62,23 @@ export function findAuthorityFault(pair: CertificatePair, nowMs: number): string
   return undefined;
 }
 
-/** Whether the key of an authority signed a certificate. */
+/** Returns true if the CA's key signed the certificate. */
 export function isSignedBy(certificate: string, authority: string): boolean {
   return parse(certificate).verify(parse(authority).publicKey);
 }
 
-/** Certificates may have several common names: the first one counts. */
+/** Returns the first common name. A certificate may have several. */
 function firstOf(names: string | readonly string[] | undefined): string {
   return typeof names === 'string' ? names : (names?.[0] ?? '');
 }
 
 /**
- * `DNS:localhost, IP Address:127.0.0.1`: what has odd characters, a comma too, is in quotes. Each
- * begins where the one before ends: none is looked for inside of quotes.
+ * Matches one entry of `DNS:localhost, IP Address:127.0.0.1`. Names with special characters,
+ * including commas, are quoted. The pattern is sticky, so it never matches inside quotes.
  */
 const ALTERNATIVE_NAME = /([^:]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/gy;
 
-/** A certificate's alternative names, with the kind of each: `DNS`, `IP Address`, `URI`. */
+/** Parses subject alternative names (SANs) with their types: `DNS`, `IP Address`, `URI`. */
 export function alternativeNames(
   names: string,
 ): { readonly kind: string; readonly name: string }[] {
@@ -86,12 +86,12 @@ export function alternativeNames(
   return found.map(([, kind = '', name = '']) => ({ kind, name }));
 }
 
-/** The host names and addresses among a certificate's alternative names. */
+/** Returns the host names and IP addresses among the subject alternative names. */
 function readHosts(names: string): string[] {
   return alternativeNames(names).flatMap(({ kind, name }) => {
     if (kind === 'DNS') return name;
     if (kind !== 'IP Address') return [];
-    // Addresses of IPv6 come with all their zeros.
+    // Node prints IPv6 addresses uncompressed, so normalize them.
     const family = name.includes(':') ? 'ipv6' : 'ipv4';
     return new SocketAddress({ address: name, family }).address;
   });

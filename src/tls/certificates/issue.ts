@@ -1,11 +1,9 @@
 /**
- * Makes certificates: authorities, what they sign, and those that sign themselves.
+ * Issues CA, CA-signed and self-signed certificates. The X.509 library is loaded on first use, so
+ * importing this file is cheap.
  *
- * The library that writes them is loaded by the first one made: whoever imports this file for a
- * case that may not come pays nothing.
- *
- * Profile: RFC 5280. An authority signs certificates and lists of revoked ones, no other authority.
- * What it signs names it by its key, so that a renewed authority with the same key goes on.
+ * Profile: RFC 5280. A CA can sign certificates and CRLs, but no intermediate CAs. Certificates
+ * identify their CA by key, so they stay valid when the CA is renewed with the same key.
  */
 
 import { createPrivateKey, generateKeyPairSync, type KeyObject, webcrypto } from 'node:crypto';
@@ -21,13 +19,13 @@ import { signingAlgorithm } from './signing-algorithm.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
-/** A certificate is valid a little before it was made: clocks differ. */
+/** Certificates are backdated by this much to allow for clock skew. */
 const EARLY_MS = 5 * 60 * 1_000;
 
-/** The extension that names the signer's key. */
+/** OID of the authority key identifier extension. */
 const AUTHORITY_KEY = '2.5.29.35';
 
-/** What is signed. */
+/** The certificate fields to sign. */
 type Content = {
   readonly subject: Name;
   readonly publicKey: PublicKeyType;
@@ -35,7 +33,7 @@ type Content = {
   readonly validity: Validity;
 };
 
-/** Makes an authority: trusted by who has its certificate, able to sign by who has its key. */
+/** Creates a CA's certificate, which establishes trust, and its key, which signs. */
 export async function createAuthority(name: string, validity: Validity): Promise<CertificatePair> {
   const x509 = await loadLibrary();
   const { privateKey, publicKey } = createKey();
@@ -54,10 +52,10 @@ export async function createAuthority(name: string, validity: Validity): Promise
 }
 
 /**
- * Makes a certificate and its key.
+ * Issues a certificate with a new key.
  *
- * @param authority signs it, and it ends no later: one that findAuthorityFault finds nothing with.
- *   Without one it signs itself, and is trusted by nobody who was not given it
+ * @param authority the signing CA, which must pass `findAuthorityFault`. The certificate expires no
+ *   later than the CA. Without a CA it is self-signed and must be trusted explicitly.
  */
 export async function issueCertificate(
   request: CertificateRequest,
@@ -91,8 +89,8 @@ export async function issueCertificate(
 }
 
 /**
- * Makes a certificate that says what an old one did, for the same key, with another end. An
- * authority signs itself anew so, and what it signed before stays valid.
+ * Renews a certificate with the same contents and key but a new expiry. A CA can renew its own
+ * certificate this way, and the certificates that it signed stay valid.
  *
  * @returns PEM
  */
@@ -115,7 +113,7 @@ export async function renewCertificate(
     : signBy(content, authority, signer);
 }
 
-/** Signs as an authority, which is named, and until whose end the certificate is valid at most. */
+/** Signs with a CA. Adds the authority key identifier and caps the expiry at the CA's. */
 async function signBy(
   content: Content,
   { key }: CertificatePair,
@@ -150,7 +148,7 @@ async function sign(
   return `${certificate.toString('pem')}\n`;
 }
 
-/** The library needs what its injector finds in Reflect. */
+/** Loads the X.509 library, whose dependency injection requires reflect-metadata. */
 async function loadLibrary(): Promise<typeof import('@peculiar/x509')> {
   await import('reflect-metadata');
   return import('@peculiar/x509');
@@ -165,7 +163,7 @@ function toPem(key: KeyObject): string {
   return String(key.export({ type: 'pkcs8', format: 'pem' }));
 }
 
-/** A key as the library signs with it. */
+/** Converts a key to the Web Crypto key that the library signs with. */
 function signingKey(key: KeyObject): Promise<webcrypto.CryptoKey> {
   const algorithm = signingAlgorithm(key);
   assert(algorithm !== undefined, 'the key of an authority was looked at before');

@@ -1,15 +1,15 @@
-/** How a key signs certificates: ours are ECDSA, an authority from elsewhere may have others. */
+/** Selects a key's signing algorithm. kvorum's keys are ECDSA, but an external CA may use RSA. */
 
 import type { KeyObject, webcrypto } from 'node:crypto';
 
-/** The curves of ECDSA, by OpenSSL's names and by those of Web Cryptography. */
+/** Maps OpenSSL's names of ECDSA curves to Web Crypto's. */
 const CURVES: ReadonlyMap<string, string> = new Map([
   ['prime256v1', 'P-256'],
   ['secp384r1', 'P-384'],
   ['secp521r1', 'P-521'],
 ]);
 
-/** How Web Cryptography calls it; undefined for a key that cannot sign certificates here. */
+/** Returns a key's Web Crypto algorithm, or undefined if kvorum cannot sign with the key. */
 export function signingAlgorithm(
   key: KeyObject,
 ): webcrypto.EcKeyImportParams | webcrypto.RsaHashedImportParams | undefined {
