@@ -1,4 +1,4 @@
-/** CRC-32C, which etcd takes for its log and for the hash of a snapshot; zlib's is another one. */
+/** CRC-32C, which etcd uses for its WAL and snapshot hash. zlib's CRC-32 is a different one. */
 
 const POLYNOMIAL = 0x82f6_3b78;
 
@@ -10,7 +10,7 @@ for (let byte = 0; byte < 256; byte += 1) {
   TABLE[byte] = bits;
 }
 
-/** The checksum of bytes; `before` is that of what came before them. */
+/** Returns the CRC-32C of `bytes`, continuing from the checksum `before`. */
 export function crc32c(bytes: Buffer, before = 0): number {
   let sum = ~before;
   for (let offset = 0; offset < bytes.length; offset += 1) {

@@ -1,8 +1,8 @@
-/** What is wrong with a file of etcd: one error, whatever reads it. */
+/** The error that all readers use for a corrupt etcd file. */
 
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 
-/** @param how it is damaged, in a few words */
+/** Returns the error for a corrupt etcd file. @param how a short description of the corruption */
 export function damaged(how: string): KvorumError {
   return new KvorumError(ErrorCode.FrameMalformed, `not a whole file of etcd: ${how}`);
 }

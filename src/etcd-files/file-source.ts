@@ -1,14 +1,14 @@
-/** A file as bytes to be read, for who may wait for the disk. */
+/** Exposes a file as a ByteSource. Reads are synchronous, so the caller must be able to block. */
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { ByteSource } from '../../include/etcd-files.ts';
 import { damaged } from './damaged.ts';
 
-/** What is read at once, at least and at most: more and more while what is asked for lies in it. */
+/** Bounds of the read-ahead size, which doubles while reads are sequential. */
 const AHEAD_BYTES_MIN = 4_096;
 const AHEAD_BYTES_MAX = 512 * 1024;
 
-/** Opens a file and closes it behind its use. @throws what the file system throws */
+/** Opens a file, passes it to `use`, and closes it afterwards. @throws file system errors */
 export async function withFile<T>(
   path: string,
   use: (file: ByteSource) => T | Promise<T>,
@@ -21,7 +21,9 @@ export async function withFile<T>(
   }
 }
 
-/** Pages lie side by side mostly, and a call for each costs more than to read it. */
+/**
+ * Adds read-ahead: most pages are adjacent, and a system call per page costs more than the read.
+ */
 function createSource(descriptor: number, sizeBytes: number): ByteSource {
   let ahead = Buffer.alloc(0);
   let aheadOffset = 0;

@@ -1,34 +1,36 @@
 /**
- * What pages of bbolt are made of. Little-endian throughout.
+ * The bbolt page format. All integers are little-endian.
  *
- *   page            id u64 | kind u16 | count u16 | further pages u32 | elements | data
+ *   page            id u64 | kind u16 | count u16 | overflow pages u32 | elements | data
  *   leaf element    flags u32 | data u32 | key bytes u32 | value bytes u32
  *   branch element  data u32 | key bytes u32 | page u64
- *   meta            magic u32 | version u32 | page bytes u32 | flags u32 | root u64 | sequence u64
- *                   | freelist u64 | pages u64 | transaction u64 | FNV-1a of what is before it u64
+ *   meta            magic u32 | version u32 | page bytes u32 | flags u32 | root u64 |
+ *                   sequence u64 | freelist u64 | pages u64 | transaction u64 |
+ *                   FNV-1a of the preceding bytes u64
  *
- * `data` counts from its element on. A page is followed by its further pages as if it were longer.
+ * An element's `data` is an offset from the start of that element. Overflow pages directly follow
+ * their page and extend it.
  */
 
-/** What a page is. */
+/** The page types. */
 export const PageKind = { Branch: 1, Leaf: 2, Meta: 4, Freelist: 16 } as const;
 
-/** Bytes before the elements. */
+/** Size of the page header, which precedes the elements. */
 export const PAGE_HEADER_BYTES = 16;
 
-/** Bytes of an element, of a leaf and of a branch alike. */
+/** Size of a leaf or branch element. */
 export const ELEMENT_BYTES = 16;
 
-/** In the flags of a leaf's element: its value is a bucket. */
+/** Leaf element flag: the value is a bucket. */
 export const BUCKET_FLAG = 1;
 
-/** Bytes of a bucket in its value: root page, which is 0 when the page follows, and sequence. */
+/** Size of a bucket header: the root page (0 if an inline page follows) and the sequence. */
 export const BUCKET_HEADER_BYTES = 16;
 
-/** In place of a count that is larger: the first id of a freelist is the count. */
+/** Count in a freelist's page header which means that the first element holds the real count. */
 export const COUNT_IS_FIRST = 0xffff;
 
-/** In place of a freelist's page: there is none, and whoever writes looks for free pages. */
+/** Freelist page ID which means that no freelist is stored, so a writer scans for free pages. */
 export const NO_FREELIST: number = 2 ** 64;
 
 const MAGIC = 0xed0c_daed;
@@ -39,28 +41,28 @@ const META_BYTES = 64;
 const FNV_OFFSET = 0xcbf2_9ce4_8422_2325n;
 const FNV_PRIME = 0x100_0000_01b3n;
 
-/** Where a database begins. */
+/** The contents of a meta page. */
 export type Meta = {
   readonly pageBytes: number;
   readonly rootPage: number;
   readonly freelistPage: number;
-  /** How many pages there are, these included. */
+  /** Total number of pages, including the meta pages. */
   readonly pageCount: number;
   readonly transaction: number;
 };
 
-/** Reads 64 bits; what is above Number.MAX_SAFE_INTEGER comes out too large, never small. */
+/** Reads a u64. A value above Number.MAX_SAFE_INTEGER is inexact but never wraps around. */
 export function readU64(bytes: Buffer, offset: number): number {
   return bytes.readUInt32LE(offset) + bytes.readUInt32LE(offset + 4) * 0x1_0000_0000;
 }
 
-/** Writes 64 bits. */
+/** Writes a u64. */
 export function writeU64(bytes: Buffer, offset: number, value: number): void {
   bytes.writeUInt32LE(value % 0x1_0000_0000, offset);
   bytes.writeUInt32LE(Math.floor(value / 0x1_0000_0000), offset + 4);
 }
 
-/** Writes a page's head. */
+/** Writes a page header. */
 export function writePageHeader(
   bytes: Buffer,
   page: { readonly id: number; readonly kind: number; readonly count: number },
@@ -72,7 +74,7 @@ export function writePageHeader(
   bytes.writeUInt32LE(furtherPages, 12);
 }
 
-/** Reads what a meta page says, from the whole page; undefined when it is damaged, or none. */
+/** Decodes a meta page. Returns undefined if the page is corrupt or is not a meta page. */
 export function decodeMeta(page: Buffer): Meta | undefined {
   if (page.length < PAGE_HEADER_BYTES + META_BYTES) return undefined;
   const bytes = page.subarray(PAGE_HEADER_BYTES, PAGE_HEADER_BYTES + META_BYTES);
@@ -87,7 +89,7 @@ export function decodeMeta(page: Buffer): Meta | undefined {
   };
 }
 
-/** Makes the meta page of an id, 0 or 1. */
+/** Encodes meta page 0 or 1. */
 export function encodeMeta(id: number, meta: Meta): Buffer {
   const page = Buffer.alloc(meta.pageBytes);
   writePageHeader(page, { id, kind: PageKind.Meta, count: 0 }, 0);

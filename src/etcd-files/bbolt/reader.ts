@@ -1,10 +1,10 @@
 /**
- * Reads a database of bbolt, of which nothing is believed: whatever a file says, it is refused or
- * read in time and memory that go with its size.
+ * Reads an untrusted bbolt database. Any file is either rejected or read in time and memory
+ * proportional to its size.
  *
- * So that no file leads in circles, each page is read once: a bit a page remembers it, and that of
- * a page that the freelist names is set from the start. Keys ascend through a whole bucket. The
- * pairs of a leaf lie one behind the other and share no byte.
+ * To rule out cycles, each page is read at most once. A bitmap tracks visited pages, and pages on
+ * the freelist are marked from the start. Keys must ascend throughout a bucket. The pairs in a leaf
+ * must be stored in order and must not overlap.
  */
 
 import {
@@ -27,19 +27,19 @@ import {
   readU64,
 } from './page.ts';
 
-/** Sizes that pages may have: those of the machine that wrote them. */
+/** Possible page sizes. bbolt uses the page size of the machine that wrote the file. */
 const PAGE_BYTES = [4_096, 8_192, 16_384, 32_768, 65_536, 1_024, 2_048];
 
-/** Ids of a freelist that are looked at together. */
+/** Number of freelist IDs read per batch. */
 const FREE_IDS_AT_ONCE = 65_536;
 
-/** Pages at the file's start. */
+/** Number of meta pages at the start of the file. */
 const META_PAGES = 2;
 
-/** Pairs that lie side by side, in the order of their keys. */
+/** A leaf page: key-value pairs in key order. */
 export class Leaf {
   readonly count: number;
-  /** Where the pairs are. */
+  /** The page's bytes. */
   readonly bytes: Buffer;
 
   constructor(count: number, bytes: Buffer) {
@@ -47,13 +47,13 @@ export class Leaf {
     this.bytes = bytes;
   }
 
-  /** Where a key begins. */
+  /** Returns the offset of a key. */
   keyStart(slot: number): number {
     const element = PAGE_HEADER_BYTES + slot * ELEMENT_BYTES;
     return element + this.bytes.readUInt32LE(element + 4);
   }
 
-  /** Where a key ends, and its value begins. */
+  /** Returns the offset where a key ends and its value begins. */
   keyEnd(slot: number): number {
     const element = PAGE_HEADER_BYTES + slot * ELEMENT_BYTES;
     return this.keyStart(slot) + this.bytes.readUInt32LE(element + 8);
@@ -64,18 +64,18 @@ export class Leaf {
     return this.keyEnd(slot) + this.bytes.readUInt32LE(element + 12);
   }
 
-  /** A view. */
+  /** Returns a key as a view into the page. */
   key(slot: number): Buffer {
     return this.bytes.subarray(this.keyStart(slot), this.keyEnd(slot));
   }
 
-  /** A view. */
+  /** Returns a value as a view into the page. */
   value(slot: number): Buffer {
     return this.bytes.subarray(this.keyEnd(slot), this.valueEnd(slot));
   }
 }
 
-/** A page, its further ones included. */
+/** A page, including its overflow pages. */
 type Page = { readonly id: number; readonly bytes: Buffer };
 
 /** An open database. */
@@ -83,12 +83,12 @@ export class BoltReader {
   readonly sizeBytes: number;
   readonly #source: ByteSource;
   readonly #meta: Meta;
-  /** A bit for each page that was read or is free. */
+  /** One bit per page, set if the page has been read or is free. */
   readonly #seen: Uint8Array;
-  /** By name, its value; undefined once it was read. */
+  /** Each bucket's value by name; undefined once the bucket has been read. */
   readonly #buckets = new Map<string, Buffer | undefined>();
 
-  /** @throws KvorumError FrameMalformed, as all that reads does */
+  /** @throws KvorumError FrameMalformed, as do all methods that read */
   constructor(source: ByteSource) {
     this.#source = source;
     this.#meta = findMeta(source);
@@ -103,7 +103,7 @@ export class BoltReader {
     }
   }
 
-  /** Counts what was committed to it. */
+  /** The ID of the last committed transaction. */
   get transaction(): number {
     return this.#meta.transaction;
   }
@@ -113,7 +113,7 @@ export class BoltReader {
     return [...this.#buckets.keys()];
   }
 
-  /** The pairs of a bucket, leaf by leaf; none when there is no such bucket. To be read once. */
+  /** Yields a bucket's leaves, or none if it does not exist. Each bucket can be read only once. */
   *leaves(name: string): Generator<Leaf, void> {
     const value = this.#buckets.get(name);
     if (value === undefined) return;
@@ -156,7 +156,7 @@ export class BoltReader {
     }
   }
 
-  /** Reads a page that was not read before, with those that belong to it. */
+  /** Reads an unvisited page and its overflow pages. */
   #page(id: number): Page {
     const { pageBytes } = this.#meta;
     this.#see(id);
@@ -169,7 +169,7 @@ export class BoltReader {
     return { id, bytes: this.#source.read(id * pageBytes, runBytes) };
   }
 
-  /** Checks whose page it is. @returns how many further pages belong to it, all of them there */
+  /** Validates a page's ID and extent. @returns its number of overflow pages */
   #headOf(id: number, bytes: Buffer): number {
     if (readU64(bytes, 0) !== id) throw damaged(`page ${id} is another one`);
     const furtherPages = bytes.readUInt32LE(12);
@@ -185,7 +185,7 @@ export class BoltReader {
     this.#seen[slot]! |= bit;
   }
 
-  /** Takes the pages that are free for seen. */
+  /** Marks the pages on the freelist as visited. */
   #seeFree(id: number): void {
     const { pageBytes } = this.#meta;
     this.#see(id);
@@ -208,7 +208,7 @@ export class BoltReader {
   }
 }
 
-/** The newer of the two meta pages that are whole. */
+/** Returns the newest valid meta page. */
 function findMeta(source: ByteSource): Meta {
   for (const pageBytes of PAGE_BYTES) {
     let newest: Meta | undefined;
@@ -232,7 +232,7 @@ function disorder({ id }: Page, name: string): Error {
   return damaged(`the keys of bucket ${name} are out of order in page ${id}`);
 }
 
-/** Checks where the pairs of a leaf lie: whoever reads them need not. */
+/** Validates the bounds and order of a leaf's pairs, so that callers do not have to. */
 function readLeaf({ id, bytes }: Page, name: string, hasBuckets: boolean): Leaf {
   const count = bytes.readUInt16LE(10);
   const dataOffset = PAGE_HEADER_BYTES + count * ELEMENT_BYTES;

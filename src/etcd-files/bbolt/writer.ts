@@ -1,16 +1,15 @@
 /**
- * Writes a database of bbolt from front to back, in memory that does not grow with it, from pairs
- * that come in order.
+ * Writes a bbolt database sequentially from sorted pairs, in memory that does not grow with its
+ * size.
  *
- *   meta | meta | the pages of one bucket after the other | free pages | freelist | root
+ *   meta | meta | the pages of each bucket in turn | free pages | freelist | root
  *
- * The first page names the last ones, so how many pages there are is said before any is made: as
- * many as may be needed (pagesFor). What is left over are free pages, which whoever opens it takes
- * for what he writes.
+ * The meta pages refer to the last pages, so the page count is fixed in advance at an upper bound
+ * (`pagesFor`). Unused pages go on the freelist, where bbolt reuses them for later writes.
  *
- * Pages are closed when they have PAGE_FILL_BYTES, and are as many of pageBytes as that takes: so
- * they are full but for the last of each, however long the pairs are. bbolt splits them when it
- * changes them.
+ * A page is closed once it holds PAGE_FILL_BYTES, and takes as many overflow pages as it needs. So
+ * all but its last overflow page are full, whatever the size of the pairs. bbolt splits such a page
+ * when it modifies it.
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
@@ -26,43 +25,42 @@ import {
   writeU64,
 } from './page.ts';
 
-/** Those of nearly every machine. */
+/** The page size of almost all machines. */
 const PAGE_BYTES = 4_096;
 
-/** A page is closed as soon as it has so much. */
+/** A page is closed once it holds this many bytes. */
 const PAGE_FILL_BYTES = 64 * 1024;
 
-/** Elements that fit into that, and one. */
+/** Number of elements that fit in PAGE_FILL_BYTES, plus one. */
 const ELEMENTS_MAX = PAGE_FILL_BYTES / ELEMENT_BYTES + 1;
 
-/** Where the first page of a bucket is. */
+/** ID of the first bucket page. */
 const FIRST_PAGE = 2;
 
-/** Pages that the smallest database has besides those of its pairs: meta, freelist and root. */
+/** Pages in every database besides those of its pairs: two meta pages, freelist and root. */
 const FIXED_PAGES = 4;
 
-/** Free pages handed out at once. */
+/** Zeros for the free pages that are yielded in one piece. */
 const ZEROS = Buffer.alloc(256 * PAGE_BYTES);
 
-/** A page that a branch will name. */
+/** A child page that a branch will refer to. */
 type Child = { readonly key: Buffer; readonly id: number };
 
-/** Takes a piece of the file, and owns it. */
+/** Receives a piece of the file and takes ownership of it. */
 type Take = (piece: Buffer) => void;
 
-/** How much there is to write. */
+/** The amount of data to write. */
 export type Amount = {
   readonly bucketCount: number;
   readonly pairCount: number;
-  /** Of all keys and values. */
+  /** Total size of all keys and values. */
   readonly dataBytes: number;
 };
 
 /**
- * How many pages are enough.
- *
- * A closed page wastes less than one of PAGE_BYTES, and takes a key and an element in a branch:
- * with one page each for that too, and one of each kind that a bucket ends with, none is short.
+ * Returns an upper bound on the number of pages needed. Each closed page wastes less than
+ * PAGE_BYTES and needs a key and an element in a branch, so one extra page is allowed for each of
+ * the two. Each bucket also gets one last leaf and one last branch.
  */
 export function pagesFor({ bucketCount, pairCount, dataBytes }: Amount): number {
   const leafBytes = dataBytes + pairCount * ELEMENT_BYTES;
@@ -71,21 +69,21 @@ export function pagesFor({ bucketCount, pairCount, dataBytes }: Amount): number 
   return FIXED_PAGES + pages + freelistPagesFor(pages);
 }
 
-/** Pages of a freelist that names so many. */
+/** Returns the number of pages that a freelist with `pageCount` entries needs. */
 function freelistPagesFor(pageCount: number): number {
   return Math.ceil((PAGE_HEADER_BYTES + 8 * (1 + pageCount)) / PAGE_BYTES);
 }
 
-/** Makes a database. */
+/** Writes a bbolt database. */
 export class BoltWriter {
   readonly sizeBytes: number;
   readonly #take: Take;
   readonly #pageCount: number;
   readonly #freelistPage: number;
   #nextPage = FIRST_PAGE;
-  /** By name, in the order in which they were written. */
+  /** Each bucket's value by name, in the order written. */
   readonly #buckets = new Map<string, Buffer>();
-  /** Keys and values of the page under way, one behind the other. */
+  /** The concatenated keys and values of the current page. */
   bytes: Buffer = Buffer.allocUnsafe(2 * PAGE_FILL_BYTES);
   #used = 0;
   #count = 0;
@@ -93,7 +91,7 @@ export class BoltWriter {
   readonly #valueBytes = new Uint32Array(ELEMENTS_MAX);
   #leaves: Child[] = [];
 
-  /** @param pageCount at least pagesFor what will come */
+  /** @param pageCount at least `pagesFor` of the data to be written */
   constructor(pageCount: number, take: Take) {
     this.#take = take;
     this.#pageCount = pageCount;
@@ -105,7 +103,7 @@ export class BoltWriter {
     }
   }
 
-  /** Writes a pair, whose key is above the last one of the bucket. Both are borrowed. */
+  /** Appends a pair, whose key must sort after the bucket's last. Both buffers are borrowed. */
   put(key: Buffer, value: Buffer): void {
     const offset = this.place(key.length, value.length);
     key.copy(this.bytes, offset);
@@ -113,8 +111,9 @@ export class BoltWriter {
   }
 
   /**
-   * Makes room for a pair: as `put`, for who writes it himself.
-   * @returns where in `bytes` the key and, right behind it, the value belong
+   * Like `put`, but only reserves the space. The caller writes the pair.
+   *
+   * @returns the offset in `bytes` for the key, which the value directly follows
    */
   place(keyBytes: number, valueBytes: number): number {
     if (this.#used + this.#count * ELEMENT_BYTES >= PAGE_FILL_BYTES) this.#closeLeaf();
@@ -131,14 +130,14 @@ export class BoltWriter {
     return offset;
   }
 
-  /** Ends a bucket: what was put since the last one ended is in it. */
+  /** Ends a bucket, which contains the pairs put since the previous bucket ended. */
   endBucket(name: string): void {
     if (this.#count > 0) this.#closeLeaf();
     let level = this.#leaves;
     while (level.length > 1) level = this.#writeBranches(level);
     this.#leaves = [];
     const root = level[0]?.id ?? 0;
-    // An empty one has its page in its value.
+    // An empty bucket stores its page inline in its value.
     const value = Buffer.alloc(BUCKET_HEADER_BYTES + (root === 0 ? PAGE_HEADER_BYTES : 0));
     writeU64(value, 0, root);
     if (root === 0) {
@@ -148,7 +147,7 @@ export class BoltWriter {
     this.#buckets.set(name, value);
   }
 
-  /** Writes what follows the buckets. */
+  /** Yields the rest of the file: free pages, freelist and root. */
   *end(): Generator<Buffer, void> {
     const free = { from: this.#nextPage, count: this.#freelistPage - this.#nextPage };
     for (let rest = free.count * PAGE_BYTES; rest > 0; rest -= ZEROS.length) {
@@ -171,7 +170,7 @@ export class BoltWriter {
     return bytes;
   }
 
-  /** The names of the buckets, in order. */
+  /** Builds the root page, which lists the buckets in name order. */
   #root(): Buffer {
     const names = [...this.#buckets.keys()].sort();
     for (const name of names) this.put(Buffer.from(name, 'latin1'), this.#buckets.get(name)!);
@@ -189,7 +188,7 @@ export class BoltWriter {
     this.#emit(page);
   }
 
-  /** Makes a page of what was placed. */
+  /** Builds a leaf page from the buffered pairs. */
   #leafPage(id: number): Buffer {
     const count = this.#count;
     const dataOffset = PAGE_HEADER_BYTES + count * ELEMENT_BYTES;
@@ -209,7 +208,7 @@ export class BoltWriter {
     return page;
   }
 
-  /** Writes the branches over some pages; returns them. */
+  /** Writes one level of branch pages above `children`, and returns those pages. */
   #writeBranches(children: readonly Child[]): Child[] {
     const branches: Child[] = [];
     let from = 0;
@@ -217,7 +216,7 @@ export class BoltWriter {
     for (const [slot, { key }] of children.entries()) {
       usedBytes += ELEMENT_BYTES + key.length;
       const isLast = slot === children.length - 1;
-      // One child alone would make a level that holds nothing.
+      // Avoid a last branch with a single child, which would be a useless level.
       if (!isLast && (usedBytes < PAGE_FILL_BYTES || slot === children.length - 2)) continue;
       const held = children.slice(from, slot + 1);
       branches.push({ key: held[0]!.key, id: this.#nextPage });
@@ -252,7 +251,7 @@ function branchPage(id: number, children: readonly Child[], usedBytes: number): 
   return page;
 }
 
-/** A page of as many bytes as it takes; what is behind `usedBytes` is zeros. */
+/** Allocates a page with enough overflow pages for `usedBytes`, and zeroes the rest. */
 function createPage(id: number, kind: number, count: number, usedBytes: number): Buffer {
   const pages = Math.ceil(usedBytes / PAGE_BYTES);
   const page = Buffer.allocUnsafe(pages * PAGE_BYTES);

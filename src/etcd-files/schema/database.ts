@@ -1,7 +1,7 @@
 /**
- * What etcd keeps in its database, bucket by bucket (etcd 3.4 to 3.6):
+ * Reads etcd's backend database. Its buckets in etcd 3.4 to 3.6 are:
  *
- *   key         revision -> mvccpb.KeyValue; of a deletion the key alone
+ *   key         revision -> mvccpb.KeyValue; a tombstone has only the key
  *   lease       id u64 -> leasepb.Lease
  *   auth        authEnabled -> u8, authRevision -> u64
  *   authUsers   name -> authpb.User
@@ -9,10 +9,10 @@
  *   meta        consistent_index, term -> u64; scheduledCompactRev, finishedCompactRev -> revision;
  *               confState -> JSON; storageVersion
  *   cluster     clusterVersion, downgrade
- *   members     id in hexadecimals -> JSON; members_removed
+ *   members     id in hex -> JSON; members_removed
  *   alarm       etcdserverpb.AlarmMember -> nothing
  *
- * A revision is main u64 | '_' | sub u64, and of a deletion a 't' behind it. Big-endian.
+ * A revision is main u64 | '_' | sub u64, followed by 't' for a tombstone. Big-endian.
  */
 
 import type { EtcdAlarm, EtcdLease, EtcdMeta } from '../../../include/etcd-files.ts';
@@ -35,24 +35,24 @@ export const Bucket = {
   Meta: 'meta',
 } as const;
 
-/** Bytes of a revision, and of that of a deletion. */
+/** Size of a revision key, and of a tombstone's revision key. */
 export const REVISION_BYTES = 17;
 export const DELETION_BYTES = 18;
 
-/** What stands in a revision between its numbers, and behind that of a deletion. */
+/** The separator in a revision key ('_'), and the suffix of a tombstone ('t'). */
 export const REVISION_MARK = 0x5f;
 export const DELETION_MARK = 0x74;
 
 const fields = new FieldReader();
 const inner = new FieldReader();
 
-/** The main of a revision. */
+/** Returns the main revision of a revision key. */
 export function mainOf(revision: Buffer): number {
   checkRevisionKey(revision, 0, revision.length);
   return readCounter(revision, 0, 'a revision');
 }
 
-/** Whether a part of bytes is a revision. @returns whether it is that of a deletion */
+/** Validates a revision key. @returns true if it is a tombstone */
 export function checkRevisionKey(bytes: Buffer, start: number, end: number): boolean {
   const sizeBytes = end - start;
   const isDeletion =
@@ -63,7 +63,7 @@ export function checkRevisionKey(bytes: Buffer, start: number, end: number): boo
   return isDeletion;
 }
 
-/** Reads the small buckets that say where a database stands. */
+/** Reads the index, term, compaction and auth status from the meta and auth buckets. */
 export function readMeta(database: BoltReader): EtcdMeta {
   const meta = readPairs(database, Bucket.Meta);
   const auth = readPairs(database, Bucket.Auth);
@@ -77,13 +77,13 @@ export function readMeta(database: BoltReader): EtcdMeta {
   };
 }
 
-/** A number, or the main of a revision; 0 when it is not there. */
+/** Returns a u64 value or a revision key's main revision; 0 if it is absent. */
 function counterOf(pairs: ReadonlyMap<string, Buffer>, name: string): number {
   const value = pairs.get(name);
   return value === undefined || value.length < 8 ? 0 : readCounter(value, 0, name);
 }
 
-/** How many members the cluster has. */
+/** Returns the number of cluster members. */
 export function countMembers(database: BoltReader): number {
   return readPairs(database, Bucket.Members).size;
 }
@@ -164,7 +164,7 @@ function decodePermission(bytes: Buffer): Permission {
   return { type: type as PermissionType, key, rangeEnd, isDenial: false };
 }
 
-/** The pairs of a bucket that has few. */
+/** Reads all pairs of a small bucket. */
 function readPairs(database: BoltReader, name: string): ReadonlyMap<string, Buffer> {
   const pairs = new Map<string, Buffer>();
   for (const leaf of database.leaves(name)) {
@@ -175,7 +175,7 @@ function readPairs(database: BoltReader, name: string): ReadonlyMap<string, Buff
   return pairs;
 }
 
-/** Reads 64 bits. @throws KvorumError FrameMalformed: no counter is so large */
+/** Reads a big-endian u64. @throws KvorumError FrameMalformed if it is not a safe integer */
 export function readCounter(bytes: Buffer, offset: number, what: string): number {
   const value = bytes.readUInt32BE(offset) * 0x1_0000_0000 + bytes.readUInt32BE(offset + 4);
   if (value > Number.MAX_SAFE_INTEGER) throw damaged(`${what} is ${value}`);

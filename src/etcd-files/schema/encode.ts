@@ -1,4 +1,4 @@
-/** What etcd keeps in its database, as bytes. database.ts says what is where, and reads it. */
+/** Encodes the records of etcd's backend database. database.ts describes and reads the layout. */
 
 import type { EtcdLease, EtcdMember } from '../../../include/etcd-files.ts';
 import type { KeyValue, Permission } from '../../../include/kvstore.ts';
@@ -6,7 +6,7 @@ import type { BoltWriter } from '../bbolt/writer.ts';
 import { DELETION_BYTES, DELETION_MARK, REVISION_BYTES, REVISION_MARK } from './database.ts';
 import { Wire } from './fields.ts';
 
-/** Makes a revision as meta names it. */
+/** Encodes a revision key as the meta bucket stores it. */
 export function encodeRevisionKey(main: number): Buffer {
   const key = Buffer.alloc(REVISION_BYTES);
   putRevisionKey(key, 0, main, 0);
@@ -14,8 +14,10 @@ export function encodeRevisionKey(main: number): Buffer {
 }
 
 /**
- * Writes a revision into its bucket, byte for byte as etcd does: members hash them.
- * @param kv as the put left it; of a deletion only the key counts
+ * Writes a revision to the key bucket. The bytes must match etcd's exactly, because members compare
+ * hashes of them.
+ *
+ * @param kv the pair after the put; for a deletion only the key is used
  */
 export function putRevision(
   writer: BoltWriter,
@@ -46,7 +48,7 @@ export function putRevision(
   if (lease !== 0) putNumber(bytes, offset, 6, lease.low, lease.high);
 }
 
-/** Makes a leasepb.Lease. */
+/** Encodes a leasepb.Lease. */
 export function encodeLease({ id, ttlSeconds, remainingSeconds }: EtcdLease): Buffer {
   const { low, high } = splitLease(id);
   const parts = [numberField(1, low, high), numberField(2, ttlSeconds)];
@@ -54,7 +56,7 @@ export function encodeLease({ id, ttlSeconds, remainingSeconds }: EtcdLease): Bu
   return Buffer.concat(parts);
 }
 
-/** Makes an authpb.User. One without a password says so. */
+/** Encodes an authpb.User. An empty hash sets the no-password option. */
 export function encodeUser(name: string, passwordHash: string, roles: readonly string[]): Buffer {
   const isWithout = passwordHash === '';
   return Buffer.concat([
@@ -65,7 +67,7 @@ export function encodeUser(name: string, passwordHash: string, roles: readonly s
   ]);
 }
 
-/** Makes an authpb.Role. */
+/** Encodes an authpb.Role. */
 export function encodeRole(name: string, permissions: readonly Permission[]): Buffer {
   const encoded = permissions.map(({ type, key, rangeEnd }) =>
     Buffer.concat([
@@ -80,13 +82,13 @@ export function encodeRole(name: string, permissions: readonly Permission[]): Bu
   ]);
 }
 
-/** Makes an AlarmMember: whose alarm, and of which kind. */
+/** Encodes an AlarmMember: the member's ID and the alarm type. */
 export function encodeAlarm(memberId: bigint, kind: number): Buffer {
   const { low, high } = splitLease(memberId);
   return Buffer.concat([numberField(1, low, high), numberField(2, kind)]);
 }
 
-/** What `members` says of one. Its id is a number that JSON's of JavaScript cannot write. */
+/** Encodes a member as JSON. The 64-bit ID is spliced in, as JSON.stringify rejects a bigint. */
 export function encodeMember(member: EtcdMember): Buffer {
   const { id, peerUrls, name, clientUrls, isLearner } = member;
   const rest = JSON.stringify({
@@ -128,7 +130,7 @@ function putBytes(bytes: Buffer, offset: number, field: number, value: Buffer): 
   return start + value.length;
 }
 
-/** @param high the upper half, where `value` is the lower one alone */
+/** @param high the upper 32 bits, if `value` holds only the lower 32 */
 function putNumber(
   bytes: Buffer,
   offset: number,

@@ -1,41 +1,41 @@
 /**
- * Protobuf as etcd's files have it: fields one after the other, read where they lie. Each record
- * of a database passes here, so that nothing is made for a field but what is asked of it.
+ * An in-place protobuf field reader for etcd's files. Every database record passes through it, so
+ * it allocates nothing for a field unless the caller requests the value.
  */
 
 import { damaged } from '../damaged.ts';
 
-/** How a field travels. */
+/** Protobuf wire types. */
 export const Wire = { Varint: 0, Fixed64: 1, Bytes: 2, Fixed32: 5 } as const;
 
 const EMPTY = Buffer.alloc(0);
 
-/** Walks the fields of a message. */
+/** Iterates over the fields of a protobuf message. */
 export class FieldReader {
-  /** The number of the field that `next` came to, and how it travels. */
+  /** The field number and wire type of the current field. */
   field = 0;
   wire = 0;
-  /** The value of a varint, in two halves. */
+  /** The current varint, as two 32-bit halves. */
   #low = 0;
   #high = 0;
   #bytes: Buffer = EMPTY;
-  /** Where the field's bytes begin; they end where the next one begins. */
+  /** Offset of the current field's bytes, which end where the next field starts. */
   #start = 0;
   #offset = 0;
   /** Where the message ends. */
   #messageEnd = 0;
 
-  /** Where the field's bytes begin, counted as the message's are. */
+  /** Start offset of the current field's bytes in the buffer passed to `open`. */
   get start(): number {
     return this.#start;
   }
 
-  /** Where they end. */
+  /** End offset of the current field's bytes. */
   get end(): number {
     return this.#offset;
   }
 
-  /** Starts with a message, or with a part of bytes that is one. They are borrowed. */
+  /** Starts reading the message in `bytes` from `start` to `end`. The buffer is borrowed. */
   open(bytes: Buffer, start = 0, end: number = bytes.length): this {
     this.#bytes = bytes;
     this.#offset = start;
@@ -43,7 +43,7 @@ export class FieldReader {
     return this;
   }
 
-  /** Goes to the next field; false at the end. @throws KvorumError FrameMalformed */
+  /** Advances to the next field; returns false at the end. @throws KvorumError FrameMalformed */
   next(): boolean {
     if (this.#offset === this.#messageEnd) return false;
     this.#varint();
@@ -59,19 +59,19 @@ export class FieldReader {
     return true;
   }
 
-  /** The varint as a number that is not negative; one above 2^53 is not exact. */
+  /** The varint as an unsigned number. Values above 2^53 are inexact. */
   get number(): number {
     return this.#high * 0x1_0000_0000 + this.#low;
   }
 
   /** The varint as an int64. */
   get int64(): bigint {
-    // Nearly all are small, and making a bigint of two halves costs.
+    // Most values are small, and combining two halves into a bigint is slow.
     if (this.#high === 0) return BigInt(this.#low);
     return BigInt.asIntN(64, (BigInt(this.#high) << 32n) | BigInt(this.#low));
   }
 
-  /** The field's bytes: a view. */
+  /** The field's bytes, as a view. */
   get bytes(): Buffer {
     if (this.wire !== Wire.Bytes) throw damaged(`field ${this.field} has no bytes`);
     return this.#bytes.subarray(this.#start, this.#offset);

@@ -1,9 +1,9 @@
 /**
- * The hash of the history of keys that members of etcd compare with each other, of a database on
- * disk: what `etcdutl hashkv` prints, and HashKV answers.
+ * Computes the hash of the key history that etcd members compare with each other, from a database
+ * on disk. It equals the result of `etcdutl hashkv` and of the HashKV RPC.
  *
- * What a compaction has still to remove does not count. Which revisions those are, only the keys
- * can tell, so a database that was compacted is read twice, and its keys are held in memory.
+ * Revisions that a compaction has yet to remove are excluded. Finding them requires the keys, so a
+ * compacted database is read twice and its keys are held in memory.
  */
 
 import type { EtcdHash } from '../../../include/etcd-files.ts';
@@ -13,14 +13,14 @@ import { crc32c } from '../castagnoli.ts';
 import { Bucket, mainOf, readMeta } from './database.ts';
 import { RevisionReader } from './revisions.ts';
 
-/** A database that was never compacted says so by this (etcd). */
+/** etcd's compact revision for a database that was never compacted. */
 const NEVER_COMPACTED = -1;
 
 /**
  * Hashes the history up to a revision.
  *
- * @param open makes a reader of the database: one reads a bucket once
- * @param asked 0 for the newest revision
+ * @param open creates a new reader, because a reader can read each bucket only once
+ * @param asked 0 for the latest revision
  * @throws KvorumError Compacted, FutureRevision
  */
 export function hashKv(open: () => BoltReader, asked: number): EtcdHash {
@@ -43,7 +43,7 @@ export function hashKv(open: () => BoltReader, asked: number): EtcdHash {
   return { hash, revision, compactRevision: compacted || NEVER_COMPACTED };
 }
 
-/** What a compaction to this revision would leave: the newest one of each key that is there. */
+/** Returns the revisions that compacting to `revision` would keep: the latest of each live key. */
 function keptRevisions(database: BoltReader, revision: number): ReadonlySet<string> {
   const newest = new Map<string, string>();
   const reader = new RevisionReader(database);
@@ -63,7 +63,7 @@ function newestRevision(database: BoltReader): number {
   return last;
 }
 
-/** All revisions, ascending. Views. */
+/** Yields all revisions in ascending order, as views. */
 function* revisions(database: BoltReader): Generator<readonly [Buffer, Buffer], void> {
   for (const leaf of database.leaves(Bucket.Key)) {
     for (let slot = 0; slot < leaf.count; slot += 1) yield [leaf.key(slot), leaf.value(slot)];

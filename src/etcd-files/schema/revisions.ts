@@ -1,6 +1,6 @@
 /**
- * Walks over the revisions of a database, one after the other. There may be hundreds of millions:
- * so nothing is made for one, but the reader itself shows what the revision is, until the next.
+ * Iterates over the revisions of a database. There may be hundreds of millions, so the reader
+ * allocates no object per revision and exposes the current one in its own fields.
  */
 
 import type { BoltReader, Leaf } from '../bbolt/reader.ts';
@@ -8,7 +8,7 @@ import { damaged } from '../damaged.ts';
 import { Bucket, checkRevisionKey, readCounter } from './database.ts';
 import { FieldReader, Wire } from './fields.ts';
 
-/** Stands on a revision. Of a deletion all but its key is 0. */
+/** A cursor over revisions. For a deletion, the pair's fields other than the key are 0. */
 export class RevisionReader {
   main = 0;
   sub = 0;
@@ -16,7 +16,7 @@ export class RevisionReader {
   createRevision = 0;
   version = 0;
   lease = 0n;
-  /** Where key and value are, from a start to an end. */
+  /** The buffer that holds the key and value, at the offsets below. */
   bytes: Buffer = Buffer.alloc(0);
   keyStart = 0;
   keyEnd = 0;
@@ -31,7 +31,7 @@ export class RevisionReader {
     this.#leaves = database.leaves(Bucket.Key);
   }
 
-  /** Goes to the next revision; false behind the last. @throws KvorumError FrameMalformed */
+  /** Advances to the next revision; returns false at the end. @throws KvorumError FrameMalformed */
   next(): boolean {
     this.#slot += 1;
     if (this.#leaf === undefined || this.#slot >= this.#leaf.count) {
@@ -47,17 +47,17 @@ export class RevisionReader {
     return true;
   }
 
-  /** The revision as its bucket has it. A view. */
+  /** The revision key as stored in the bucket, as a view. */
   get revisionKey(): Buffer {
     return this.#leaf?.key(this.#slot) ?? this.bytes;
   }
 
-  /** A view. */
+  /** The user's key, as a view. */
   get key(): Buffer {
     return this.bytes.subarray(this.keyStart, this.keyEnd);
   }
 
-  /** A view. */
+  /** The value, as a view. */
   get value(): Buffer {
     return this.bytes.subarray(this.valueStart, this.valueEnd);
   }

@@ -1,10 +1,10 @@
-/** What a database of etcd comes to, as `etcdctl snapshot status` counts and hashes it. */
+/** Counts and hashes an etcd database as `etcdctl snapshot status` does. */
 
 import type { BoltReader } from '../bbolt/reader.ts';
 import { crc32c } from '../castagnoli.ts';
 import { Bucket, mainOf } from './database.ts';
 
-/** Reads a database from end to end. */
+/** Scans a whole database and returns its hash, revision, key count and size. */
 export function surveyDatabase(database: BoltReader) {
   let hash = 0;
   let revision = 0;

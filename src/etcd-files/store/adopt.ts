@@ -1,10 +1,11 @@
 /**
- * A store made of etcd's database, with all that clients can see of it: every revision that is not
- * compacted, versions, leases with their time, users with their hashes, roles.
+ * Imports an etcd database into a kvorum store, with everything that clients can observe: every
+ * uncompacted revision, versions, leases with their TTLs, users with their password hashes, and
+ * roles.
  *
- * Revisions say themselves what they did to their keys, since a key's first one may be compacted.
- *
- * Alarms stay behind: who raised them is no member of the new cluster. So do the members.
+ * A key's version and create revision are taken from each revision's record, because its first
+ * revision may be compacted. Members are not imported, and neither are alarms, because the members
+ * that raised them are not part of the new cluster.
  */
 
 import { join } from 'node:path';
@@ -45,14 +46,15 @@ import { encodeLeaseId, KeyChains, type KeySinks, sortStep } from './key-chains.
 import { OutsizedFound } from './outsized-found.ts';
 import { PairSorter } from './pair-sorter.ts';
 
-/** Bytes taken in one turn of the event loop: a pair is what it has, and what it costs. */
+/** Bytes processed per event-loop iteration. A pair counts as its value plus PAIR_BYTES. */
 const TURN_BYTES = 512 * 1024;
 const PAIR_BYTES = 256;
 
 /**
- * Fills a map from a file.
- * @param directory where files may lie meanwhile
- * @param onRead is told how many bytes of how many were read
+ * Imports an etcd database file into a map.
+ *
+ * @param directory for temporary files
+ * @param onRead receives the bytes read so far and the total
  */
 export function adoptFile(
   fill: MapFill,
@@ -61,7 +63,7 @@ export function adoptFile(
   onRead: (doneBytes: number, sizeBytes: number) => void,
 ): Promise<ByteMap> {
   return withFile(path, ({ sizeBytes, read }) => {
-    // It is read twice.
+    // The file is read twice, so each byte counts half.
     let doneBytes = 0;
     const reading = (offset: number, readBytes: number): Buffer => {
       doneBytes += readBytes / 2;
@@ -73,11 +75,11 @@ export function adoptFile(
 }
 
 /**
- * Fills a map, and ends that.
+ * Imports an etcd database into a map, and ends the fill.
  *
- * @param open the database, whenever it is called
- * @param directory where files may lie meanwhile
- * @throws KvorumError FrameMalformed: the database is damaged, or has what no store of kvorum takes
+ * @param open returns a new reader on each call
+ * @param directory for temporary files
+ * @throws KvorumError FrameMalformed if the database is corrupt or exceeds kvorum's limits
  */
 export async function adoptDatabase(
   fill: MapFill,
@@ -101,7 +103,7 @@ export async function adoptDatabase(
   state.tombstoneCount = counts.tombstoneCount;
   state.outsized = counts.outsized.count(map, state.revision);
   state.applied = { ...state.applied, index: indexOf(meta), term: Math.max(1, meta.term) };
-  // Its keys may be of any length.
+  // etcd's keys may have any length.
   saveClusterVersion(map, LONG_KEYS_VERSION);
   saveStatus(map, auth);
   for (const name of auth.roles.keys()) saveRole(map, auth, name);
@@ -115,12 +117,12 @@ function compactRevisionOf({ scheduledCompaction }: EtcdMeta): number {
   return scheduledCompaction === 0 ? NEVER_COMPACTED : scheduledCompaction;
 }
 
-/** Sessions are named by the index of their entry, and 0 names none. */
+/** Returns the applied index, at least 1: a session's ID is its entry's index, and 0 means none. */
 function indexOf({ consistentIndex }: EtcdMeta): number {
   return Math.max(1, consistentIndex);
 }
 
-/** Reads users and roles, and whether a store can have them. */
+/** Reads users and roles, and checks them against kvorum's limits. */
 function readAuth(database: BoltReader, meta: EtcdMeta): AuthTable {
   const auth = createAuthTable();
   auth.status = { isEnabled: meta.isAuthEnabled, revision: Math.max(1, meta.authRevision) };
@@ -144,7 +146,10 @@ function readAuth(database: BoltReader, meta: EtcdMeta): AuthTable {
   return auth;
 }
 
-/** Whether a store can have a revision. @throws KvorumError FrameMalformed */
+/**
+ * Checks that a revision is valid and within kvorum's limits.
+ * @throws KvorumError FrameMalformed
+ */
 function checkRevision(revision: RevisionReader): void {
   const { main, sub, isDeletion, createRevision, version } = revision;
   const keyBytes = revision.keyEnd - revision.keyStart;
@@ -164,14 +169,14 @@ function checkRevision(revision: RevisionReader): void {
 }
 
 /**
- * Fills the tables that grow with a store, each from its front to its end: keys and what is left of
- * deleted ones, leases, and revisions. What is in another order in the database is sorted on disk.
+ * Bulk-loads the tables that grow with the store, each in key order: keys and tombstones, leases,
+ * and revisions. Data that etcd stores in a different order is sorted on disk.
  */
 class Adoption {
   readonly #fill: MapFill;
   readonly #meta: EtcdMeta;
   readonly #arena = new Arena();
-  /** What revisions do, by the keys they do it to. */
+  /** The changes ("steps") that revisions make, sorted by key. */
   readonly #steps: PairSorter;
   readonly #sinks: KeySinks;
   readonly #outsized = new OutsizedFound();
@@ -200,7 +205,7 @@ class Adoption {
     }
   }
 
-  /** @returns the newest revision */
+  /** Adds every revision to the step sorter. @returns the latest revision */
   async #sortSteps(database: BoltReader): Promise<number> {
     const turns = new Turns(this.#fill);
     const revision = new RevisionReader(database);
@@ -225,7 +230,7 @@ class Adoption {
     return chains;
   }
 
-  /** Leases, and the keys that hang on those that are there. */
+  /** Imports the leases, and attaches keys to those that exist. */
   async #adoptLeases(database: BoltReader): Promise<void> {
     const target = { map: { put: this.#sinks.put }, arena: this.#arena };
     const grantIndex = indexOf(this.#meta);
@@ -259,7 +264,7 @@ class Adoption {
     }
   }
 
-  /** @param chain the record that its key had before it */
+  /** @param chain the key's record before this revision */
   #encode(revision: RevisionReader, chain: Buffer | undefined): Buffer {
     const { isDeletion, key, value } = revision;
     const kind = isDeletion ? RevisionKind.Deletion : RevisionKind.Put;
@@ -273,7 +278,7 @@ class Adoption {
   }
 }
 
-/** Lets signals and other events come in, and the disk keep up. */
+/** Yields to the event loop periodically, so that signals are handled and the disk keeps up. */
 class Turns {
   readonly #fill: MapFill;
   #sizeBytes = 0;
@@ -282,7 +287,7 @@ class Turns {
     this.#fill = fill;
   }
 
-  /** Counts a pair, with the bytes of its value; true when it is time for a turn. */
+  /** Counts a pair and its value's size. Returns true when it is time to yield. */
   isDue(valueBytes: number): boolean {
     this.#sizeBytes += PAIR_BYTES + valueBytes;
     return this.#sizeBytes >= TURN_BYTES;

@@ -1,9 +1,9 @@
 /**
- * A snapshot of a store as etcd's database, with its SHA-256 behind it: what etcdctl and etcdutl
- * restore, and etcd then serves with the same revisions, versions, leases and users.
+ * Exports a store's snapshot as an etcd database followed by its SHA-256. etcdctl and etcdutl can
+ * restore it, and etcd then serves the same revisions, versions, leases and users.
  *
- * What etcd has no place for stays behind: sessions, tokens, the tree of v2. So do rules that deny:
- * what any role denies, no role permits there.
+ * Data that etcd has no place for is omitted: sessions, tokens, the v2 tree and deny rules. Keys
+ * that any role denies are removed from the permissions of every exported role.
  */
 
 import { createHash, type Hash } from 'node:crypto';
@@ -40,32 +40,31 @@ import {
   putRevision,
 } from '../schema/encode.ts';
 
-/** By how many bytes a revision or a lease is longer here than in a store, at most. */
+/** Maximum number of bytes by which a revision or lease grows in etcd's encoding. */
 const PAIR_GROWTH_BYTES = 18;
 
-/** Users and roles: their names stand there twice, and what is denied cuts ranges in pieces. */
+/** Growth of users and roles: names are stored twice, and deny rules split ranges. */
 const AUTH_GROWTH = 3;
 const AUTH_PAIR_GROWTH_BYTES = 600;
 const DENIED_BYTES_MAX = 4 * 1024 * 1024;
 
-/** What all else takes: members, alarms, meta. */
+/** Allowance for everything else: members, alarms and meta. */
 const REST = { pairCount: 500, dataBytes: 128 * 1024 };
 
 const EVERYTHING = { key: Buffer.alloc(1), rangeEnd: Buffer.alloc(1) };
 
-/** The version of the cluster that it says: each newer etcd raises it. */
+/** The exported cluster version. A newer etcd raises it. */
 const CLUSTER_VERSION = '3.5.0';
 
-/** How often it is asked again while many keys are being deleted, and milliseconds in between. */
+/** Maximum attempts, and the pause between them, while a large range deletion is in progress. */
 const ATTEMPTS_MAX = 600;
 const PAUSE_MS = 100;
 
 /**
- * Saves a snapshot as a database.
+ * Saves a snapshot as an etcd database. A large range deletion is a single revision that is written
+ * incrementally, so this retries until it has finished.
  *
- * A deletion of many keys is one revision that is not all written yet: its end is waited for.
- *
- * @param save downloads a snapshot in the format that it is given
+ * @param save downloads a snapshot in the given format
  */
 export async function saveDatabase<T>(
   clock: Clock,
@@ -83,15 +82,15 @@ export async function saveDatabase<T>(
   }
 }
 
-/** How etcd's clients know a node. */
+/** Returns the member ID by which etcd clients know a node. */
 export type MemberIdOf = (clusterId: bigint, nodeId: NodeId) => bigint;
 
-/** Makes the file. Nothing is handed out before it is known that nothing is being deleted. */
+/** Produces the database file. Emits nothing until it is known that no deletion is in progress. */
 class DatabaseFormat implements SnapshotFormat {
   sizeBytes = 0;
-  /** Of the database, from `begin` on: the checksum follows it. */
+  /** Size of the database without the trailing checksum. Set by `begin`. */
   databaseBytes = 0;
-  /** Whether many keys were being deleted, so that it failed. */
+  /** True if the export failed because a large range deletion was in progress. */
   isDeleting = false;
   readonly #memberIdOf: MemberIdOf;
   #clusterId = 0n;
@@ -99,7 +98,7 @@ class DatabaseFormat implements SnapshotFormat {
   readonly #pairs = new SnapshotPairs((table, key, value) => this.#takePair(table, key, value));
   #writer: BoltWriter | undefined;
   #pieces: Buffer[] = [];
-  /** The bucket that pairs go into. */
+  /** The bucket being written. */
   #bucket: string | undefined;
   readonly #written = new Set<string>();
   #state: ReturnType<typeof decodeState> | undefined;
@@ -110,7 +109,7 @@ class DatabaseFormat implements SnapshotFormat {
     this.#memberIdOf = memberIdOf;
   }
 
-  /** @throws KvorumError SnapshotFailed: the node is too old */
+  /** @throws KvorumError SnapshotFailed if the node's release is too old */
   begin(clusterId: bigint, sizes: readonly TableSize[]): Buffer[] {
     this.#clusterId = clusterId;
     this.#writer = new BoltWriter(pagesFor(amountOf(sizes)), (piece) => this.#pieces.push(piece));
@@ -118,7 +117,7 @@ class DatabaseFormat implements SnapshotFormat {
     return [];
   }
 
-  /** @throws KvorumError: the stream is damaged, or SnapshotFailed while keys are being deleted */
+  /** @throws KvorumError if the stream is corrupt; SnapshotFailed while keys are being deleted */
   chunk(bytes: Buffer): Buffer[] {
     this.#pairs.write(bytes);
     return this.#given();
@@ -166,7 +165,7 @@ class DatabaseFormat implements SnapshotFormat {
     throw new KvorumError(ErrorCode.SnapshotFailed, why);
   }
 
-  /** Goes on in a bucket. */
+  /** Returns the writer for a bucket, ending the previous bucket if it is a different one. */
   #into(name: string): BoltWriter {
     const writer = this.#writer!;
     if (this.#bucket === name) return writer;
@@ -237,7 +236,7 @@ class DatabaseFormat implements SnapshotFormat {
 
 const NO_STATE = 'kvorum: a snapshot is damaged: it says nothing of its state';
 
-/** How much there is to write, at most. */
+/** Returns an upper bound on the amount of data to write. */
 function amountOf(sizes: readonly TableSize[]) {
   const [revisions, leases, auth] = [Table.Revisions, Table.Leases, Table.Auth].map(
     (table) => sizes[table],
@@ -260,7 +259,7 @@ function amountOf(sizes: readonly TableSize[]) {
   };
 }
 
-/** What a role permits that none denies. */
+/** Returns a role's permissions without the keys that any role denies. */
 function permittedBy(role: Role, denials: readonly Role[]): Permission[] {
   const denied = denials.map(({ name, permissions }) => ({
     name,

@@ -1,8 +1,9 @@
 /**
- * What a store keeps of each key, made of all its revisions at once: they come sorted by key, so
- * that its table is written from front to back. That of a key is looked up nowhere.
+ * Builds each key's record from all of its revisions. The revisions arrive sorted by key, so the
+ * table is written sequentially and no record has to be looked up.
  *
- * A revision leads to the one before it. Which those are, is told of those that have one.
+ * Each revision links to the key's previous one. For every revision that has a predecessor, the
+ * earlier record goes to the `before` sorter.
  */
 
 import { Table } from '../../../include/kvstore.ts';
@@ -21,18 +22,18 @@ import { damaged } from '../damaged.ts';
 import type { RevisionReader } from '../schema/revisions.ts';
 import type { PairSorter, SortedPair } from './pair-sorter.ts';
 
-/** Writes a pair, which comes behind all others of its table. Both buffers are borrowed. */
+/** Appends a pair that sorts after all others in its table. Both buffers are borrowed. */
 export type PutPair = (table: Table, key: Buffer, value: Buffer) => void;
 
 /**
- * What the sorter has behind a key: a revision's key, by which the steps of a user's key are in
- * order, and what it does.
+ * Size of a step, which is one change to a key as stored after that key in the sorter. It starts
+ * with the revision key, so that a key's steps sort in revision order.
  *
  *   revision, 12 bytes | deletion u8 | create revision u64 | version u64 | lease i64
  */
 const STEP_BYTES = REVISION_KEY_BYTES + 1 + 8 + 8 + 8;
 
-/** Gives a revision to a sorter, to be taken from there as a step of its key. */
+/** Adds a revision to the sorter as a step of its key. */
 export function sortStep(steps: PairSorter, revision: RevisionReader): void {
   const { bytes: from, keyStart, keyEnd } = revision;
   const offset = steps.place(keyEnd - keyStart, STEP_BYTES);
@@ -53,7 +54,7 @@ function putCounter(bytes: Buffer, offset: number, value: number): void {
   bytes.writeUInt32BE(value >>> 0, offset + 4);
 }
 
-/** @param offset of the step */
+/** @param offset start of the step */
 function readStep(bytes: Buffer, offset: number): KeyChange & { readonly isDeletion: boolean } {
   return {
     main: readCounter(bytes, offset),
@@ -65,23 +66,23 @@ function readStep(bytes: Buffer, offset: number): KeyChange & { readonly isDelet
   };
 }
 
-/** Who is told of what follows from the steps. */
+/** The outputs of KeyChains. */
 export type KeySinks = {
   readonly put: PutPair;
-  /** By revision, the record that its key had before it. */
+  /** Maps each revision to the record that its key had before it. */
   readonly before: PairSorter;
-  /** By lease, the keys that hang on it. */
+  /** Maps each lease to its attached keys. */
   readonly leased: PairSorter;
 };
 
-/** A lease as bytes: in order they are sorted as etcd's leases are. */
+/** Encodes a lease ID so that the bytes sort in the order of etcd's lease bucket. */
 export function encodeLeaseId(lease: bigint): Buffer {
   const bytes = Buffer.allocUnsafe(8);
   bytes.writeBigInt64BE(lease);
   return bytes;
 }
 
-/** Writes the records of keys, one after the other. */
+/** Builds and writes key records, one key at a time. */
 export class KeyChains {
   keyCount = 0;
   tombstoneCount = 0;
@@ -89,9 +90,9 @@ export class KeyChains {
   readonly #arena: Arena;
   readonly #compactRevision: number;
   #key: Buffer = Buffer.alloc(0);
-  /** Its record, while it is there. */
+  /** The current key's record, while the key exists. */
   #known: Buffer | undefined;
-  /** Its record, when it is deleted. */
+  /** The current key's record, while the key is deleted. */
   #tombstone: Buffer | undefined;
 
   constructor(sinks: KeySinks, arena: Arena, compactRevision: number) {
@@ -100,7 +101,7 @@ export class KeyChains {
     this.#compactRevision = compactRevision;
   }
 
-  /** Takes the next step of a key, or the first one of the next key. */
+  /** Processes the next step of the current key, or the first step of the next key. */
   take(pair: SortedPair): void {
     const { bytes, keyStart, keyEnd } = pair;
     const isNext =
@@ -119,13 +120,13 @@ export class KeyChains {
       this.#sinks.before.put(bytes.subarray(keyEnd, keyEnd + REVISION_KEY_BYTES), chain);
     }
     const startsAnew = chain !== undefined && headMain(chain) <= compactRevision;
-    // A piece of the arena, which holds until long after the key's next one is made of it.
+    // An arena slice, which stays valid long after the key's next record is built from it.
     const record = encodeKeyRecord(this.#arena, chain, startsAnew, step);
     this.#known = step.isDeletion ? undefined : record;
     this.#tombstone = step.isDeletion ? record : undefined;
   }
 
-  /** Ends the last key. */
+  /** Writes the current key's final record. */
   end(): void {
     const { put, leased } = this.#sinks;
     if (this.#known !== undefined) {
@@ -141,7 +142,7 @@ export class KeyChains {
     this.#tombstone = undefined;
   }
 
-  /** One that is compacted counts as gone. */
+  /** Returns the current key's tombstone, unless it is compacted. */
   #lastDeletion(compactRevision: number): Buffer | undefined {
     const record = this.#tombstone;
     return record === undefined || headMain(record) < compactRevision ? undefined : record;

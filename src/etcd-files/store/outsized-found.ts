@@ -1,4 +1,4 @@
-/** Finds what an older release would not take (records/outsized.ts) while a database is read. */
+/** Finds keys and values above an older release's limits (records/outsized.ts) during an import. */
 
 import {
   type ByteMap,
@@ -10,14 +10,14 @@ import { encodeRevisionKey, headKey } from '../../kvstore/records/key.ts';
 import { noOutsized, type Outsized } from '../../kvstore/records/outsized.ts';
 import type { RevisionReader } from '../schema/revisions.ts';
 
-/** What was found so far. */
+/** The oversized keys and values found so far. */
 export class OutsizedFound {
   #isAny = false;
   #longCount = 0;
-  /** Pairs that are too large though their keys are not too long, and their revisions. */
+  /** Pairs that are too large although their keys are not too long, with their revisions. */
   readonly #large: { readonly key: Buffer; readonly revision: Buffer }[] = [];
 
-  /** Looks at each revision once. */
+  /** Checks a revision. Call it once per revision. */
   takeRevision(revision: RevisionReader): void {
     const { keyStart, keyEnd, valueStart, valueEnd, main, sub } = revision;
     const keyBytes = keyEnd - keyStart;
@@ -28,12 +28,14 @@ export class OutsizedFound {
     this.#large.push({ key: Buffer.from(revision.key), revision: encodeRevisionKey(main, sub) });
   }
 
-  /** Looks at what goes into a table. */
+  /** Checks a pair that is being written to a table. */
   takePair(table: Table, key: Buffer): void {
     if (table === Table.Keys && key.length > OLD_KEY_BYTES_MAX) this.#longCount += 1;
   }
 
-  /** All in all. Where there was any, the newest revision counts as the last that changed it. */
+  /**
+   * Returns the totals. If anything was oversized, the latest revision counts as its last change.
+   */
   count(map: ByteMap, newestMain: number): Outsized {
     if (!this.#isAny) return noOutsized();
     const live = this.#large.filter(({ key, revision }) => {

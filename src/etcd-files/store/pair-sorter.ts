@@ -1,27 +1,27 @@
 /**
- * Sorts any number of pairs in memory that does not grow with them: as many as have room are sorted
- * there, written into a file as a run, and the runs merged when all are there.
+ * An external merge sort for pairs, in bounded memory. Each full buffer is sorted and written to a
+ * file as a run, and the runs are merged at the end.
  *
- *   pair   bytes of the pair u32 | bytes of the key u32 | key | rest
+ *   pair   pair size u32 | key size u32 | key | rest
  *
- * Pairs of one key are in the order of their rests.
+ * Pairs with equal keys are ordered by `rest`.
  */
 
 import { closeSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
 import { compareBytes } from '../../kvstore/map/slabs.ts';
 import { readWord, SORTED_ENTRIES_MAX, sortEntries } from '../../kvstore/map/sort-entries.ts';
 
-/** Bytes of the room that a run is sorted in. */
+/** Size of the buffer in which a run is sorted. */
 const RUN_BYTES = 64 * 1024 * 1024;
 
-/** Bytes of a run that are read at once. */
+/** Size of each read from a run. */
 const READ_BYTES = 1024 * 1024;
 
 const HEAD_BYTES = 8;
 
-/** Takes pairs, and gives them in order. */
+/** Collects pairs and yields them in sorted order. */
 export class PairSorter {
-  /** Where `place` makes room. */
+  /** The buffer in which `place` reserves space. */
   bytes: Buffer = Buffer.alloc(0);
   readonly #path: string;
   readonly #runBytes: number;
@@ -29,20 +29,20 @@ export class PairSorter {
   #used = 0;
   readonly #runs: number[] = [];
 
-  /** @param path what files are called that it may need, with a number behind */
+  /** @param path path prefix of the temporary run files, to which a number is appended */
   constructor(path: string, runBytes = RUN_BYTES) {
     this.#path = path;
     this.#runBytes = runBytes;
   }
 
-  /** Takes a pair; both buffers are copied. */
+  /** Adds a pair. Both buffers are copied. */
   put(key: Buffer, rest: Buffer): void {
     const offset = this.place(key.length, rest.length);
     this.bytes.set(key, offset);
     this.bytes.set(rest, offset + key.length);
   }
 
-  /** Makes room for a pair. @returns where the key and, right behind it, the rest belong */
+  /** Reserves space for a pair. @returns the offset for the key, which `rest` directly follows */
   place(keyBytes: number, restBytes: number): number {
     const pairBytes = HEAD_BYTES + keyBytes + restBytes;
     const isFull = this.#offsets.length === SORTED_ENTRIES_MAX;
@@ -55,7 +55,7 @@ export class PairSorter {
     return offset + HEAD_BYTES;
   }
 
-  /** All pairs, in order. To be called once, when nothing more is put. */
+  /** Yields all pairs in order. Call it once, after the last `put`. */
   *pairs(): Generator<SortedPair, void> {
     const cursors = [readRoom(this.bytes, this.#sorted()), ...this.#runs.map(readRun)]
       .map((next) => new SortedPair(next))
@@ -68,7 +68,7 @@ export class PairSorter {
     }
   }
 
-  /** Removes its files. */
+  /** Deletes the temporary files. */
   close(): void {
     for (const [slot, run] of this.#runs.entries()) {
       closeSync(run);
@@ -78,7 +78,7 @@ export class PairSorter {
     this.bytes = Buffer.alloc(0);
   }
 
-  /** Writes what is there as a run; while that is little, takes more memory. */
+  /** Grows the buffer while it is below the run size, and otherwise writes it out as a run. */
   #makeRoom(pairBytes: number, isFull: boolean): void {
     const wanted = Math.max(this.bytes.length * 4, this.#used + pairBytes);
     const larger = Math.max(pairBytes, Math.min(this.#runBytes, wanted), 64 * 1024);
@@ -109,7 +109,7 @@ export class PairSorter {
     this.#used = 0;
   }
 
-  /** The offsets of the pairs in the room, in their order. */
+  /** Returns the offsets of the buffered pairs in sorted order. */
   #sorted(): Int32Array {
     const { bytes } = this;
     const keyBytes = (pair: number): number => bytes.readUInt32LE(pair + 4);
@@ -129,14 +129,14 @@ export class PairSorter {
   }
 }
 
-/** Where pairs come from: each has its offset in `bytes`, which may be others each time. */
+/** A source of pairs. Each pair is at an offset in `bytes`, which may change between pairs. */
 type PairSource = {
   bytes: Buffer;
-  /** That of the next pair; -1 behind the last. */
+  /** Returns the offset of the next pair, or -1 at the end. */
   readonly offset: () => number;
 };
 
-/** A pair where it lies, until the next one is asked for: then it is that one. */
+/** A cursor on a pair, read in place. Its contents are valid until it advances. */
 export class SortedPair {
   bytes: Buffer = Buffer.alloc(0);
   offset = 0;
@@ -150,22 +150,22 @@ export class SortedPair {
     return this.offset + HEAD_BYTES;
   }
 
-  /** Where the key ends, and the rest begins. */
+  /** The offset where the key ends and the rest begins. */
   get keyEnd(): number {
     return this.offset + HEAD_BYTES + this.bytes.readUInt32LE(this.offset + 4);
   }
 
-  /** A view. */
+  /** The key, as a view. */
   get key(): Buffer {
     return this.bytes.subarray(this.keyStart, this.keyEnd);
   }
 
-  /** A view. */
+  /** The bytes after the key, as a view. */
   get rest(): Buffer {
     return this.bytes.subarray(this.keyEnd, this.offset + this.bytes.readUInt32LE(this.offset));
   }
 
-  /** Goes to the next pair; false behind the last. */
+  /** Advances to the next pair; returns false at the end. */
   advance(): boolean {
     this.offset = this.#source.offset();
     this.bytes = this.#source.bytes;
@@ -173,7 +173,7 @@ export class SortedPair {
   }
 }
 
-/** Pairs in memory. */
+/** Returns a source for the pairs in memory. */
 function readRoom(bytes: Buffer, offsets: Int32Array): PairSource {
   let slot = 0;
   const offset = (): number => {
@@ -188,7 +188,7 @@ function readRun(run: number): PairSource {
   let offset = 0;
   let used = 0;
   let fileOffset = 0;
-  /** Makes sure that so many bytes are there, if the file has them. */
+  /** Buffers at least `sizeBytes` bytes. Returns false if the file ends first. */
   const fill = (sizeBytes: number): boolean => {
     if (used - offset >= sizeBytes) return true;
     const isLarge = sizeBytes > source.bytes.length;
@@ -215,7 +215,7 @@ function readRun(run: number): PairSource {
   return source;
 }
 
-/** Puts the first of cursors that are in order but for it into its place. */
+/** Moves the first cursor to its position in an otherwise sorted array. */
 function sinkFirst(cursors: SortedPair[]): void {
   const first = cursors[0]!;
   let low = 1;

@@ -1,13 +1,12 @@
 /**
- * Reads the log of an etcd member, from the segment on that has a given entry.
+ * Reads an etcd member's WAL, starting at the segment that contains a given entry.
  *
- *   segment  frames, then the zeros of room that was prepared
- *   frame    bytes of the record u56, little-endian | padding u8: 0x80 and up to 7 | record
- *            | padding
- *   record   walpb.Record: 1 kind, 2 CRC-32C of the data of all records so far, 3 data
+ *   segment  frames, then preallocated zeros
+ *   frame    record size u56, little-endian | padding u8: 0x80 plus 0 to 7 | record | padding
+ *   record   walpb.Record: 1 type, 2 CRC-32C of the data of all records so far, 3 data
  *
- * A segment begins with a record of the checksum that the one before it ended with, so that each
- * can be read by itself. No checksum covers of which kind a record is.
+ * A segment starts with a record that holds the previous segment's final checksum, so each segment
+ * can be read independently. No checksum covers a record's type.
  */
 
 import { type ByteSource, WAL_RECORD_BYTES_MAX } from '../../../include/etcd-files.ts';
@@ -15,7 +14,7 @@ import { crc32c } from '../castagnoli.ts';
 import { damaged } from '../damaged.ts';
 import { FieldReader } from '../schema/fields.ts';
 
-/** What a record is. */
+/** The WAL record types. */
 const Kind = { Metadata: 1, Entry: 2, State: 3, Checksum: 4, Snapshot: 5 } as const;
 
 /** Bytes read at once. */
@@ -27,31 +26,32 @@ const FRAME_BYTES = 8;
 export type LoggedEntry = {
   readonly index: number;
   readonly term: number;
-  /** 0 for a request; else a change of members. */
+  /** 0 for a normal entry; otherwise a membership change. */
   readonly type: number;
   readonly data: Buffer;
 };
 
-/** What a log says. */
+/** The contents of a WAL. */
 export type EtcdLog = {
-  /** By their index; a later one of the same index has taken the place of the first. */
+  /** Entries by index. A later entry with the same index replaces the earlier one. */
   readonly entries: Map<number, LoggedEntry>;
   lastIndex: number;
-  /** The newest term, and the last index known to be committed. */
+  /** The latest term and commit index. */
   term: number;
   commit: number;
 };
 
 const fields = new FieldReader();
 
-/** Starts with nothing. */
+/** Creates an empty log. */
 export function createLog(): EtcdLog {
   return { entries: new Map(), lastIndex: 0, term: 0, commit: 0 };
 }
 
 /**
- * Reads a segment.
- * @param after entries up to this one are left out
+ * Reads a WAL segment into `log`.
+ *
+ * @param after entries up to and including this index are skipped
  * @throws KvorumError FrameMalformed
  */
 export function readSegment(log: EtcdLog, source: ByteSource, name: string, after: number): void {
@@ -83,7 +83,7 @@ function takeEntry(log: EtcdLog, bytes: Buffer, after: number): void {
     else if (fields.field === 3) index = fields.number;
     else if (fields.field === 4) data = Buffer.from(fields.bytes);
   }
-  // What a new leader overwrote is gone, and all behind it.
+  // An entry that a new leader overwrote is dropped, along with all entries after it.
   for (let lost = log.lastIndex; lost > index; lost -= 1) log.entries.delete(lost);
   log.lastIndex = index;
   if (index > after) log.entries.set(index, { index, term, type, data });
@@ -97,7 +97,7 @@ function takeState(log: EtcdLog, bytes: Buffer): void {
   }
 }
 
-/** Walks the records of a segment. */
+/** Iterates over the records of a segment. */
 class Records {
   offset = 0;
   readonly #source: ByteSource;
@@ -110,7 +110,7 @@ class Records {
     this.#name = name;
   }
 
-  /** Undefined at the end: of the file, or of what was written into it. */
+  /** Returns the next record, or undefined at the end of the file or of its written part. */
   next(): { readonly kind: number; readonly crc: number; readonly data: Buffer } | undefined {
     if (this.offset + FRAME_BYTES > this.#source.sizeBytes) return undefined;
     const head = this.#at(this.offset, FRAME_BYTES);
@@ -135,7 +135,7 @@ class Records {
     return { kind, crc, data };
   }
 
-  /** A view of bytes that are there. */
+  /** Returns a view of a byte range, which must be within the file. */
   #at(offset: number, sizeBytes: number): Buffer {
     const start = offset - this.#start;
     if (start < 0 || start + sizeBytes > this.#bytes.length) {
