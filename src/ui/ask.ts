@@ -1,19 +1,19 @@
 /**
- * How the pages ask their node: by etcd's JSON, with their cookie. Keys and values are bytes, which
- * travel as base64; numbers of 64 bits are text.
+ * The web UI's HTTP client. It calls etcd's JSON gateway and authenticates with a cookie. Keys and
+ * values are base64, and 64-bit integers are strings.
  */
 
 import { signal } from '@preact/signals';
 
-/** What the node last refused for want of a login; shown until somebody logs in. */
+/** True from when the node requires a login until the user logs in. */
 export const isLoginWanted = signal(false);
 
-/** Who has logged in, as this browser remembers it; empty for nobody, and where there is none. */
+/** The logged-in user, as stored in this browser. Empty if none, or outside a browser. */
 export const user = signal<string>(globalThis.localStorage?.user ?? '');
 
-/** A refusal, in the words of the node. */
+/** An error response, with the node's message. */
 export class Refusal extends Error {
-  /** The number of gRPC. */
+  /** The gRPC status code. */
   readonly code: number;
 
   constructor(code: number, message: string) {
@@ -22,7 +22,7 @@ export class Refusal extends Error {
   }
 }
 
-/** One pair, as etcd's JSON has it. */
+/** A key-value pair in etcd's JSON. */
 export type Pair = {
   readonly key: string;
   readonly value?: string;
@@ -32,7 +32,7 @@ export type Pair = {
   readonly lease?: string;
 };
 
-/** The answer to a range; what is zero is left out. */
+/** A range response. Zero-valued fields are omitted. */
 export type RangeAnswer = {
   readonly header: { readonly revision?: string };
   readonly kvs?: readonly Pair[];
@@ -40,10 +40,10 @@ export type RangeAnswer = {
   readonly more?: boolean;
 };
 
-/** Texts by which a node says that it wants to know who asks. */
+/** Error messages which mean that a login is required. */
 const NOBODY = /user name is empty|invalid auth token|user name not found/;
 
-/** Asks something of the JSON gateway, such as `kv/range`. @throws Refusal */
+/** Calls a JSON gateway method, such as `kv/range`. @throws Refusal */
 export async function ask<Answer>(
   path: string,
   body: object,
@@ -53,31 +53,31 @@ export async function ask<Answer>(
   return (await response.json()) as Answer;
 }
 
-/** Reads what only the pages ask. @throws Refusal */
+/** Gets JSON from a web UI endpoint or a v2 path. @throws Refusal */
 export async function read<Answer>(path: string): Promise<Answer> {
   return (await send(path, 'GET')).json() as Promise<Answer>;
 }
 
-/** Does what only the pages ask, or changes a path of v2. @throws Refusal */
+/** Sends a PUT to a web UI endpoint or a v2 path. @throws Refusal */
 export async function change(path: string, form?: Readonly<Record<string, string>>): Promise<void> {
   const type = { 'content-type': 'application/x-www-form-urlencoded' };
   if (form === undefined) await send(path, 'PUT');
   else await send(path, 'PUT', new URLSearchParams(form).toString(), type);
 }
 
-/** Deletes a path of v2. @throws Refusal */
+/** Deletes a v2 path. @throws Refusal */
 export async function remove(path: string): Promise<void> {
   await send(path, 'DELETE');
 }
 
-/** Logs in: from now on the cookie says who asks. @throws Refusal */
+/** Logs in. The session cookie authenticates later requests. @throws Refusal */
 export async function logIn(name: string, password: string): Promise<void> {
   const { token } = await ask<{ token: string }>('auth/authenticate', { name, password });
   await send('session', 'PUT', undefined, { authorization: token });
   remember(name);
 }
 
-/** Forgets who asks. */
+/** Logs out. */
 export async function logOut(): Promise<void> {
   await send('session', 'PUT');
   remember('');
@@ -112,7 +112,7 @@ async function send(
   throw new Refusal(code, message);
 }
 
-/** Tells each line of what only the pages ask, for as long as the node goes on. @throws Refusal */
+/** Streams JSON lines from a web UI endpoint until the node ends the response. @throws Refusal */
 export function follow<Line>(
   path: string,
   tell: (line: Line) => void,
@@ -122,9 +122,9 @@ export function follow<Line>(
 }
 
 /**
- * Asks for a stream, and tells each of its lines.
+ * Requests a stream and passes each line to `tell`.
  *
- * @param body for the JSON gateway; undefined for what only the pages ask
+ * @param body the POST body for the JSON gateway; undefined to GET a web UI endpoint
  * @throws Refusal
  */
 export async function readLines(
@@ -156,19 +156,19 @@ function parse(text: string): { readonly code?: number; readonly message?: strin
   }
 }
 
-/** Bytes as base64. */
+/** Encodes bytes as base64. */
 export function toBase64(bytes: Uint8Array): string {
   let text = '';
   for (const byte of bytes) text += String.fromCharCode(byte);
   return btoa(text);
 }
 
-/** The bytes of a text. */
+/** Encodes a string as UTF-8. */
 export function fromText(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** Base64 as bytes. */
+/** Decodes base64. */
 export function fromBase64(text = ''): Uint8Array {
   const characters = atob(text);
   const bytes = new Uint8Array(characters.length);

@@ -1,14 +1,14 @@
-/** What a page does when told to: what went wrong is said, and the page looks again. */
+/** Runs a user action, records any error, and refreshes the page's data. */
 
 import { type ReadonlySignal, useSignal } from '@preact/signals';
 
-/** Does something, and resolves to whether it went well. */
+/** Runs an action and resolves to true if it succeeded. */
 export type Attempt = (run: () => Promise<unknown>) => Promise<boolean>;
 
-/** @param look what the page does after each step */
+/** Returns an action runner and its last error. @param look refreshes the page after each action */
 export function useAttempts(look: () => Promise<void>): {
   readonly attempt: Attempt;
-  /** Why the last step failed; empty when it did not. */
+  /** The last action's error; empty if it succeeded. */
   readonly trouble: ReadonlySignal<string>;
 } {
   const trouble = useSignal('');

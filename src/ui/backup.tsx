@@ -1,4 +1,4 @@
-/** The state of the node as a file: what `kvorum snapshot save` writes. */
+/** Downloads a backup of the node's state: the file that `kvorum snapshot save` writes. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
@@ -6,20 +6,20 @@ import { fromBase64, Refusal, readLines } from './ask.ts';
 import type { Attempt } from './attempts.ts';
 import { showBytes } from './words.ts';
 
-/** Pieces that are put together at a time, so that the browser may keep them on its disk. */
+/** Number of chunks merged into the Blob at a time, so that the browser can keep them on disk. */
 const PIECES_MAX = 1_000;
 
-/** What a line of the answer says. */
+/** One line of the snapshot response. */
 type Piece = {
   readonly result?: { readonly remaining_bytes?: string; readonly blob?: string };
   readonly error?: { readonly grpc_code: number; readonly message: string };
 };
 
-/** How far it is, in bytes. */
+/** Download progress in bytes. */
 type Progress = { readonly done: number; readonly all: number };
 
 type BackupProps = {
-  /** The newest one: the file is called by it. */
+  /** The current revision, used in the file name. */
   readonly revision: number;
   readonly attempt: Attempt;
 };
@@ -64,7 +64,7 @@ export function Backup({ revision, attempt }: BackupProps) {
   );
 }
 
-/** Undefined when it was stopped. */
+/** Downloads the snapshot. Returns undefined if the download was cancelled. */
 async function download(
   tell: (done: number, all: number) => void,
   signal: AbortSignal,
@@ -97,12 +97,12 @@ async function download(
   return whole;
 }
 
-/** Hands a file to the browser's downloads. */
+/** Saves a file as a browser download. */
 function offer(file: Blob, name: string): void {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(file);
   link.download = name;
   link.click();
-  // The browser has to begin first.
+  // Give the browser time to start the download.
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }

@@ -1,6 +1,6 @@
 /**
- * A cluster as it is drawn: members on a ring, and what flies between them. Plain data goes in; it
- * knows neither node nor clock, so that a live cluster and a simulated one look the same.
+ * Draws a cluster as members on a ring with the messages between them. It takes plain data and
+ * depends on no node or clock, so live and simulated clusters look the same.
  */
 
 import type { RaftMemberView } from '../../include/raft-view.ts';
@@ -9,15 +9,15 @@ import './cluster-drawing.css';
 
 export type { Flight };
 
-/** What a ring shows, and what happens when something of it is pressed; nothing when left out. */
+/** The ring's data and optional click handlers. */
 export type RingProps = {
   /** Ascending by id. */
   readonly members: readonly RaftMemberView[];
   readonly flights: readonly Flight[];
-  /** Links that are cut, the lower id first. */
+  /** Partitioned links, with the lower ID first. */
   readonly cut?: readonly (readonly [number, number])[];
   readonly frozen?: readonly number[];
-  /** The member that is chosen. */
+  /** The selected member. */
   readonly chosen?: number | undefined;
   readonly onMember?: (id: number) => void;
   readonly onLink?: (a: number, b: number) => void;
@@ -29,16 +29,16 @@ const RING_RADIUS = 148;
 const MEMBER_RADIUS = 38;
 const TIMER_RADIUS = MEMBER_RADIUS + 6;
 const TIMER_LENGTH = 2 * Math.PI * TIMER_RADIUS;
-/** Messages of the two directions pass each other at this distance. */
+/** Offset from the link, so that messages in opposite directions pass each other. */
 const LANE = 7;
-/** How far from its dot a count stands, away from the other lane. */
+/** Distance from a dot to its count label, away from the other lane. */
 const LABEL = 15;
-/** Where on its way a snapshot is named: nearer to who gets it, away from what else is written. */
+/** Position of a snapshot's label along the link: nearer the receiver, clear of other labels. */
 const LABEL_AT = 0.6;
-/** Where messages that are lost end. */
+/** Fraction of the link that a lost message travels. */
 const LOST_AT = 0.5;
 
-/** From how many messages on it says how many a dot stands for. */
+/** A dot is labelled with its message count above this number. */
 const COUNT_SHOWN = 9;
 
 type Point = { readonly x: number; readonly y: number };
@@ -92,7 +92,7 @@ export function Ring({
   );
 }
 
-/** What the colours of messages mean. */
+/** Explains the colours of the messages. */
 export function Legend() {
   return (
     <ul class="legend">
@@ -134,7 +134,7 @@ function pairsOf(members: readonly RaftMemberView[]): (readonly [number, number]
   );
 }
 
-/** What makes a part of a drawing a button, if it does something. */
+/** Returns the attributes that make an SVG element a button, if it has a handler. */
 function buttonOf(label: string, press: (() => void) | undefined) {
   if (press === undefined) return {};
   const onKeyDown = (event: KeyboardEvent): void => {
@@ -142,7 +142,7 @@ function buttonOf(label: string, press: (() => void) | undefined) {
     event.preventDefault();
     press();
   };
-  // SVG knows no `tabIndex`.
+  // SVG needs the lowercase `tabindex`.
   return { role: 'button', tabindex: 0, 'aria-label': label, onClick: press, onKeyDown } as const;
 }
 
@@ -170,7 +170,7 @@ function Dot({ flight, from, to }: { flight: Flight; from: Point; to: Point }) {
   const { kind, isReply, isRefusal, isLost, count } = flight;
   const distance = Math.hypot(to.x - from.x, to.y - from.y);
   const [alongX, alongY] = [(to.x - from.x) / distance, (to.y - from.y) / distance];
-  // From rim to rim, on the right lane.
+  // Travel from rim to rim in the right-hand lane.
   const way = distance - 2 * TIMER_RADIUS;
   const gone = TIMER_RADIUS + way * flight.progress * (isLost ? LOST_AT : 1);
   const x = from.x + alongX * gone - alongY * LANE;
@@ -188,7 +188,7 @@ function Dot({ flight, from, to }: { flight: Flight; from: Point; to: Point }) {
   );
 }
 
-/** The state of a member on its way to one that is too far behind for entries. */
+/** Draws a snapshot transfer to a member that is too far behind to catch up from the log. */
 function Snapshot({ start, end, share }: { start: Point; end: Point; share: number }) {
   const x = start.x + (end.x - start.x) * share;
   const y = start.y + (end.y - start.y) * share;
@@ -202,7 +202,7 @@ function Snapshot({ start, end, share }: { start: Point; end: Point; share: numb
   );
 }
 
-/** What stands below a member: whom it voted for, or that it comes or goes. */
+/** Returns the note below a member: its vote, or that it is joining or leaving. */
 function noteOn({ id, vote }: RaftMemberView, members: readonly RaftMemberView[]): string {
   const teller = members.find(({ role }) => role === 'leader') ?? members[0];
   const { voters = [], outgoing = [] } = teller ?? {};
@@ -225,7 +225,7 @@ function Member({ member, at, note, isFrozen, isChosen, onPress }: MemberProps) 
   const { id, role, term, electionLeftMs = 0, electionTimeoutMs = 0 } = member;
   const state = isFrozen ? 'frozen' : role === 'unreachable' ? 'away' : role;
   const left = electionTimeoutMs > 0 ? Math.max(0, electionLeftMs / electionTimeoutMs) : 0;
-  // What it says of itself is not known while it does not answer.
+  // An unreachable member's term is unknown.
   const era = role === 'unreachable' ? '' : `term ${term}`;
   const label = `Node ${id}: ${[state, era, note].filter((part) => part !== '').join(', ')}`;
   const classes = ['member', role, isFrozen && 'frozen', isChosen && 'chosen'];

@@ -1,11 +1,11 @@
-/** A button for what cannot be undone: it says first what will happen. */
+/** A button that asks for confirmation before an irreversible action. */
 
 import { useSignal } from '@preact/signals';
 import { useFocus } from './focus.ts';
 
 type ConsideredProps = {
   readonly label: string;
-  /** What will happen. */
+  /** Describes the action's effect. */
   readonly what: string;
   readonly onDecided: () => void;
 };

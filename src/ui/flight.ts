@@ -1,13 +1,13 @@
-/** Messages as they are drawn. */
+/** Raft messages as the ring draws them. */
 
 import type { RaftMessageView } from '../../include/raft-view.ts';
 
-/** Messages on their way. */
+/** A group of messages in flight. */
 export type Flight = RaftMessageView & {
-  /** Tells it from the others that are drawn. */
+  /** Unique among the flights drawn. */
   readonly key: string;
-  /** How far they are, from 0 to 1. */
+  /** Position along the link, from 0 to 1. */
   readonly progress: number;
-  /** Whether they do not arrive. */
+  /** True if the messages will not arrive. */
   readonly isLost: boolean;
 };

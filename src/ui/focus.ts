@@ -1,12 +1,12 @@
-/** The keyboard's place, where what was pressed makes room for something else. */
+/** Keeps the keyboard focus when a pressed button is replaced by another element. */
 
 import { useLayoutEffect, useRef } from 'preact/hooks';
 
 /**
- * Moves the focus to what is there each time that `isOpen` changes: the button that was pressed is
- * gone by then.
+ * Moves the focus to the current element whenever `isOpen` changes, because the pressed button has
+ * been removed by then.
  *
- * @returns what the element that is to have it takes as its `ref`, whichever is there
+ * @returns the `ref` for the element to focus in either state
  */
 export function useFocus(isOpen: boolean): (element: HTMLElement | null) => void {
   const place = useRef<HTMLElement | null>(null);
@@ -16,7 +16,7 @@ export function useFocus(isOpen: boolean): (element: HTMLElement | null) => void
     before.current = isOpen;
   }, [isOpen]);
   return (element) => {
-    // The one that goes may be told of behind the one that comes.
+    // The old element's ref may be cleared after the new element's is set.
     if (element !== null) place.current = element;
   };
 }

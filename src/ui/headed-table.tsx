@@ -1,8 +1,8 @@
-/** A table with a head for each column; on a narrow page it scrolls by itself. */
+/** A table with column headers, which scrolls horizontally on a narrow page. */
 
 import type { ComponentChildren } from 'preact';
 
-/** @param children its rows */
+/** Renders the table. @param children the rows */
 export function HeadedTable(shown: {
   readonly heads: readonly string[];
   readonly children: ComponentChildren;

@@ -1,24 +1,24 @@
-/** The one question first: is it well, and what may fail now? */
+/** Summarizes the cluster's health and how many members can currently fail. */
 
 import { CERTIFICATE_WARNING_DAYS } from '../../include/certificates.ts';
 import type { ClusterView, MemberView } from '../../include/dashboard.ts';
 import { list } from './words.ts';
 
-/** The answer: a sentence, and how much it presses. */
+/** A health summary: one message and its severity. */
 export type Health = {
   readonly level: 'well' | 'warning' | 'bad';
   readonly text: string;
 };
 
-/** Entries behind at which a member counts as behind: it cannot replace another one yet. */
+/** Lag in entries above which a member counts as behind and cannot yet stand in for another. */
 const LAG_MAX = 1_000;
 
-/** Share of its quota at which a store counts as nearly full. */
+/** Fraction of the quota above which a store counts as nearly full. */
 const NEARLY_FULL = 0.9;
 
 const DAY_SECONDS = 86_400;
 
-/** Judges a cluster, the worst first. */
+/** Returns the cluster's health, reporting the most severe problem. */
 export function judge({ members, atSeconds }: ClusterView): Health {
   const voters = members.filter(({ role }) => role !== 'learner');
   const up = voters.filter(({ error }) => error === '');
@@ -59,7 +59,7 @@ function silent(names: readonly string[]): string {
   return `${begin(names)} ${names.length === 1 ? 'does' : 'do'} not answer.`;
 }
 
-/** Who may fail without a loss of service: a majority that is up to date has to stay. */
+/** Describes which members can fail without an outage. An up-to-date majority must remain. */
 function mayFail(up: readonly MemberView[], needed: number): string {
   const behind = up.filter(isBehind);
   const spareCount = up.length - behind.length - needed;
@@ -75,7 +75,7 @@ function isNearlyFull({ inUseBytes = 0, quotaBytes = 0 }: MemberView): boolean {
   return quotaBytes > 0 && inUseBytes > NEARLY_FULL * quotaBytes;
 }
 
-/** The certificate that ends first, if that is soon. */
+/** Returns a warning about the first certificate to expire, if it expires soon. */
 function findEnding(members: readonly MemberView[], atSeconds: number): string | undefined {
   const endOf = ({ work }: MemberView): number =>
     work?.certificateEndSeconds ?? Number.POSITIVE_INFINITY;
@@ -86,12 +86,12 @@ function findEnding(members: readonly MemberView[], atSeconds: number): string |
   return `The certificate of ${nameOf(first)} ends in ${Math.max(0, Math.floor(days))} days.`;
 }
 
-/** `node 2`, or its address while nobody says its id. */
+/** Returns a name such as `node 2`, or the member's address if its ID is unknown. */
 export function nameOf({ id, address }: MemberView): string {
   return id === undefined ? address : `node ${id}`;
 }
 
-/** Names at the beginning of a sentence. */
+/** Joins names and capitalizes them for the start of a sentence. */
 function begin(names: readonly string[]): string {
   const text = list(names);
   return text.charAt(0).toUpperCase() + text.slice(1);

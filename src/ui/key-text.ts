@@ -1,11 +1,11 @@
 /**
- * Keys and values as people read them. Bytes that are no text are shown as `\x` and two hex digits,
- * a backslash as two; what is typed so is read back to the same bytes.
+ * Formats keys and values for display. Non-text bytes are shown as `\x` and two hex digits, and a
+ * backslash is doubled. Input in this notation is parsed back to the same bytes.
  */
 
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
-/** Bytes as text; undefined when they are none. */
+/** Decodes bytes as text. Returns undefined for binary data. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     const text = decoder.decode(bytes);
@@ -16,7 +16,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** A key in one line. */
+/** Formats a key on one line. */
 export function showKey(bytes: Uint8Array): string {
   const text = textOf(bytes);
   if (text !== undefined && !/[\\\n\r\t]/.test(text)) return text;
@@ -29,7 +29,7 @@ export function showKey(bytes: Uint8Array): string {
   return shown;
 }
 
-/** What was typed as a key. */
+/** Parses a key typed in the notation of `showKey`. */
 export function readKey(shown: string): Uint8Array {
   const bytes: number[] = [];
   const parts = shown.match(/\\x[0-9a-f]{2}|\\\\|[^\\]+|\\/gi) ?? [];
@@ -41,7 +41,7 @@ export function readKey(shown: string): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-/** Bytes as lines of sixteen, with their text beside. */
+/** Formats a hex dump with 16 bytes per line and their ASCII text. */
 export function hexLines(bytes: Uint8Array): string {
   const lines: string[] = [];
   for (let offset = 0; offset < bytes.length; offset += 16) {
@@ -55,7 +55,7 @@ export function hexLines(bytes: Uint8Array): string {
   return lines.join('\n');
 }
 
-/** The end of the range of all keys that begin so: the next one that does not. */
+/** Returns the range end for a prefix: the first key after all keys with that prefix. */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let last = prefix.length - 1; last >= 0; last -= 1) {
     if (prefix[last] === 0xff) continue;
@@ -66,7 +66,7 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   return Uint8Array.of(0);
 }
 
-/** As the store orders keys. */
+/** Compares keys bytewise, as the store does. */
 export function compare(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let offset = 0; offset < length; offset += 1) {

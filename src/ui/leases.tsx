@@ -1,4 +1,4 @@
-/** Leases: how long each has left, and the keys that end with it. */
+/** Lists the leases with their remaining TTLs and attached keys. */
 
 import { ask, fromBase64 } from './ask.ts';
 import type { Attempt } from './attempts.ts';
@@ -9,7 +9,7 @@ import { Trouble } from './trouble.tsx';
 
 const LOOK_MS = 3_000;
 
-/** Leases, and keys of each, that are shown at most. */
+/** Maximum leases shown, and keys per lease. */
 const LEASES_MAX = 50;
 const KEYS_MAX = 5;
 
@@ -29,7 +29,7 @@ export async function readLeases(): Promise<Shown> {
     .slice(0, LEASES_MAX)
     .map(({ ID }) => ask<Lease>('lease/timetolive', { ID, keys: true }));
   const found = await Promise.all(asked);
-  // One that has ended meanwhile has -1 s left.
+  // A lease that has ended since the list was read has a TTL of -1.
   return { count: leases.length, leases: found.filter(({ TTL }) => !TTL?.startsWith('-')) };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Which keys the cluster is busy with, judged by samples: the last changes, and a few values of
- * each folder. Asked once, when somebody wants to know.
+ * Estimates which keys cause the load by sampling recent changes and a few values per folder. It
+ * runs once, when the user requests it.
  */
 
 import { ask, fromBase64, type RangeAnswer, toBase64 } from './ask.ts';
@@ -8,34 +8,34 @@ import { prefixEnd, showKey } from './key-text.ts';
 import { readFolder } from './keys/folder.ts';
 import { CompactedError, watch } from './watch.ts';
 
-/** How many of the last changes are looked at: more as long as their values are no burden. */
+/** Sample sizes, in revisions. The next is tried as long as the values stay small enough. */
 const CHANGES = [20, 200, 2_000];
 
-/** Characters of values at which that is enough. */
+/** Total characters of values at which sampling stops. */
 const CHARACTERS_MAX = 4 * 1024 * 1024;
 
-/** Folders that are looked at, and values of each. */
+/** Maximum folders sampled, and values per folder. */
 const FOLDERS_MAX = 50;
 const VALUES_MAX = 20;
 
-/** Entries that are told: those with most. */
+/** Number of top entries reported. */
 const TOLD_MAX = 10;
 
 const SLASH = 0x2f;
 
-/** How much of something lies below a prefix. */
+/** An amount attributed to a prefix. */
 export type Part = { readonly name: string; readonly amount: number };
 
-/** The folder that a change is counted for: down to the second, `/registry/pods/` and `jobs/`. */
+/** Returns the folder that a key counts under, at most two deep: `/registry/pods/`, `jobs/`. */
 export function folderOf(key: Uint8Array): string {
-  // Where a watch of everything begins.
+  // A watch on all keys starts at the zero byte.
   if (key.length === 1 && key[0] === 0) return 'all keys';
   const first = key.indexOf(SLASH, 1);
   const second = first < 0 ? -1 : key.indexOf(SLASH, first + 1);
   return showKey(key.subarray(0, Math.max(first, second) + 1 || key.length));
 }
 
-/** Where the last changes were made: how many below each folder. */
+/** Returns the number of recent changes per folder. */
 export async function sampleWrites(revision: number): Promise<readonly Part[]> {
   let counts: ReadonlyMap<string, number> = new Map();
   for (const changes of CHANGES) {
@@ -44,14 +44,14 @@ export async function sampleWrites(revision: number): Promise<readonly Part[]> {
       if (!(cause instanceof CompactedError)) throw cause;
       return countChanges(Number(cause.revision) + 1);
     });
-    // Of those that are too much the oldest were looked at.
+    // A truncated sample covers only the oldest changes, so prefer the previous sample.
     if (more.isCut && counts.size > 0) break;
     counts = more.counts;
   }
   return mostOf(counts);
 }
 
-/** Counts the changes from a revision on, up to now or until there are too many. */
+/** Counts changes per folder from revision `from`, until caught up or over the size limit. */
 async function countChanges(
   from: number,
 ): Promise<{ readonly counts: ReadonlyMap<string, number>; readonly isCut: boolean }> {
@@ -77,11 +77,11 @@ async function countChanges(
   return { counts, isCut: characters > CHARACTERS_MAX };
 }
 
-/** About how many bytes the newest values and keys below each folder take. */
+/** Estimates the size in bytes of the current keys and values per folder. */
 export async function sampleSizes(): Promise<readonly Part[]> {
   const nothing = new Uint8Array(0);
   let { entries } = await readFolder(nothing, nothing, FOLDERS_MAX);
-  // Where all lies in one folder, what is in that tells more.
+  // If all keys are in one folder, its subfolders are more informative.
   if (entries.length === 1 && entries[0]!.isFolder) {
     const { path } = entries[0]!;
     entries = (await readFolder(path, path, FOLDERS_MAX)).entries;

@@ -1,4 +1,4 @@
-/** Where the load comes from: keys by size and writes, watches, clients. */
+/** Shows the sources of load: keys by size and by writes, watches, and clients. */
 
 import { useSignal } from '@preact/signals';
 import type { LoadView } from '../../include/dashboard.ts';
@@ -7,7 +7,7 @@ import type { Attempt } from './attempts.ts';
 import { folderOf, type Part, sampleSizes, sampleWrites } from './load-sample.ts';
 import { showBytes, showNumber } from './words.ts';
 
-/** What was found. */
+/** The sampling results. */
 type Found = {
   readonly sizes: readonly Part[];
   readonly writes: readonly Part[];
@@ -19,7 +19,7 @@ export function Load({ revision, attempt }: { revision: number; attempt: Attempt
   const found = useSignal<Found | undefined>(undefined);
   const look = (): Promise<boolean> =>
     attempt(async () => {
-      // First: looking at changes is a watch, too.
+      // Read this first, because sampling the changes adds a watch of its own.
       const view = await read<LoadView>('load');
       const [sizes, writes] = await Promise.all([sampleSizes(), sampleWrites(revision)]);
       found.value = { sizes, writes, ...partsOf(view) };
@@ -62,7 +62,7 @@ function partsOf({ watches, callers }: LoadView): Pick<Found, 'watches' | 'calle
 type SharesProps = {
   readonly title: string;
   readonly parts: readonly Part[];
-  /** An amount in words; its share of all when left out. */
+  /** Formats an amount. If omitted, its percentage of the total is shown. */
   readonly show?: (amount: number) => string;
 };
 

@@ -1,25 +1,25 @@
 /**
- * The logs of a cluster as they are drawn: a row for each member, a column for each index, so that
- * what differs stands below each other. Plain data goes in, as for the ring.
+ * Draws the members' Raft logs with a row per member and a column per index, so that differences
+ * line up. Like the ring, it takes plain data.
  */
 
 import type { RaftEntryView, RaftMemberView } from '../../include/raft-view.ts';
 import './cluster-drawing.css';
 
-/** Colours that terms take in turn. */
+/** Number of colours that terms cycle through. */
 const TERM_COLOURS = 4;
 
-/** Pixels of an entry of a log, of what stands before them, and the width of a phone or tablet. */
+/** Widths in pixels: one log entry, the space before the entries, and a phone or tablet. */
 const ENTRY_WIDTH = 93;
 const BESIDE_ENTRIES = 100;
 const NARROW = 992;
 
-/** The class that gives something the colour of a term. */
+/** Returns the CSS class for a term's colour. */
 export const termClass = (term: number): string => `term${term % TERM_COLOURS}`;
 
 type LogsProps = {
   readonly members: readonly RaftMemberView[];
-  /** Most entries in a row: the newest. */
+  /** Maximum entries per row. The newest are shown. */
   readonly columns: number;
 };
 
@@ -59,7 +59,7 @@ export function Logs({ members, columns }: LogsProps) {
   );
 }
 
-/** As many entries as there is room for in a window that has a ring beside them. */
+/** Returns how many entries fit beside the ring in a window of this width. */
 export function columnsOf(width: number): number {
   const room = (width < NARROW ? width : width * 0.6) - BESIDE_ENTRIES;
   return Math.max(3, Math.min(16, Math.floor(room / ENTRY_WIDTH)));

@@ -1,4 +1,4 @@
-/** What members log: how much, and requests that took long, with where their time went. */
+/** Shows the members' log level, and their slow requests with a latency breakdown. */
 
 import type { MemberLog } from '../../include/dashboard.ts';
 import { LOG_LEVELS } from '../../include/log.ts';
@@ -11,7 +11,7 @@ import { list, showMoment, showSeconds } from './words.ts';
 
 const LOOK_MS = 5_000;
 
-/** Requests that are shown: the last ones. */
+/** Number of recent slow requests shown. */
 const SHOWN_MAX = 20;
 
 /** A request as its node logged it. */
@@ -89,7 +89,7 @@ function Table({ slow }: { slow: readonly Slow[] }) {
   );
 }
 
-/** The newest first. */
+/** Returns the most recent slow requests, newest first. */
 function slowOf(logs: readonly MemberLog[]): readonly Slow[] {
   const found = logs.flatMap(({ nodeId, aheadMs, events }) =>
     events

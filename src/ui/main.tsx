@@ -1,4 +1,4 @@
-/** The pages of a node at /ui/: which one is shown, and who looks. */
+/** Entry point of the web UI at /ui/: routing and login. */
 
 import { computed, effect, signal, useSignal } from '@preact/signals';
 import { type ComponentChildren, render } from 'preact';
@@ -16,7 +16,7 @@ addEventListener('hashchange', () => {
   place.value = location.hash;
 });
 
-/** The pages by what follows the `#` of their address. */
+/** The pages by URL fragment. */
 const PAGES: readonly (readonly [place: string, name: string, Page: () => ComponentChildren])[] = [
   ['#', 'Overview', () => <Overview wallMs={Date.now} />],
   ['#keys', 'Keys', Keys],

@@ -1,4 +1,4 @@
-/** One more member, or one in the place of another. How it is started is said in its row then. */
+/** The form that adds or replaces a member. The new member's row then shows its start command. */
 
 import { useSignal } from '@preact/signals';
 import { change } from './ask.ts';
@@ -7,9 +7,9 @@ import { useFocus } from './focus.ts';
 
 type NewMemberProps = {
   readonly label: string;
-  /** What will happen. */
+  /** Describes the action's effect. */
   readonly what: string;
-  /** etcd's id of the one that goes, if one does. */
+  /** The etcd member ID of the member being replaced, if any. */
   readonly replaced?: string;
   readonly attempt: Attempt;
 };

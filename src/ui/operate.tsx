@@ -1,4 +1,4 @@
-/** What an operator does: each step says what it comes to before it is taken. */
+/** The operations page. Each action describes its effect before the operator confirms it. */
 
 import { ask, change } from './ask.ts';
 import { type Attempt, useAttempts } from './attempts.ts';
@@ -57,12 +57,16 @@ function called(member: Member): string {
   return member.name || placeOf(member);
 }
 
-/** Whether it has ever been started: it has no name before. */
+/** Returns true if the member has ever started. It has no name until then. */
 function hasStarted({ name = '' }: Member): boolean {
   return name !== '';
 }
 
-/** How a member is started at a place. @param members those that it may ask who the others are */
+/**
+ * Returns the command that starts a member at an address.
+ *
+ * @param members the members that it can contact to join
+ */
 function startCommand(members: readonly Member[], place: string): string {
   const join = members.filter((member) => member.isLearner !== true).map(placeOf);
   return `kvorum serve --join ${join.join()} --listen ${place} --data-dir DIRECTORY`;
@@ -192,7 +196,7 @@ type StepsProps = Pick<SectionProps, 'attempt'> & {
   readonly voterCount: number;
 };
 
-/** What can be done with a member. */
+/** Renders the actions for a member. */
 function Steps({ member, leader, voterCount, attempt }: StepsProps) {
   const { ID, isLearner } = member;
   const left = voterCount - 1;

@@ -1,4 +1,4 @@
-/** Is it well? The members, what they do, and the last hour of the one that is asked. */
+/** The overview page: cluster health, each member's activity, and this node's last hour. */
 
 import type {
   ClusterView,
@@ -21,17 +21,17 @@ const LOOK_MS = 2_000;
 const LOOK_BACK_MS = 10_000;
 const LOOK_LOG_MS = 5_000;
 
-/** Clocks that differ by so much are told: no answer takes as long. */
+/** Clock skew from which a warning is shown. No response is delayed that long. */
 const OTHER_CLOCK_MINUTES = 2;
 
-/** What is said while nobody answers. */
+/** The health shown while the node does not respond. */
 const UNKNOWN = { level: 'warning', text: 'How the cluster is now is not known.' } as const;
 
-/** @param wallMs what time it is on this computer */
+/** Renders the overview page. @param wallMs returns the browser's wall-clock time */
 export function Overview({ wallMs }: { wallMs: () => number }) {
   const view = usePolled(LOOK_MS, () => readCluster(wallMs));
   const past = usePolled(LOOK_BACK_MS, () => read<PastWork[]>('past'));
-  // Not everybody may see it. Why nobody is answered is said above.
+  // Not all users may read the log, so its error is hidden. The cluster poll reports outages.
   const logs = usePolled(LOOK_LOG_MS, () => read<MemberLog[]>('log'));
   const trouble = view.trouble.value;
   const now = view.value.value;
@@ -51,7 +51,7 @@ export function Overview({ wallMs }: { wallMs: () => number }) {
           <Row key={member.address} member={member} pace={pace} />
         ))}
       </HeadedTable>
-      {/* At once, so that nothing moves when the rest comes. */}
+      {/* Render these together, so that the layout does not shift. */}
       {isKnown(past) && isKnown(logs) && (
         <div class="below">
           <Hour nodeId={nodeId} past={past.value.value ?? []} />
@@ -63,7 +63,7 @@ export function Overview({ wallMs }: { wallMs: () => number }) {
   );
 }
 
-/** With how far the clock of the member asked is ahead of the one here. */
+/** Reads the cluster view, and how far the node's clock is ahead of the browser's. */
 async function readCluster(
   wallMs: () => number,
 ): Promise<ClusterView & { readonly aheadSeconds: number }> {
@@ -83,12 +83,12 @@ function OtherClock({ nodeId, aheadSeconds }: { nodeId: number; aheadSeconds: nu
   );
 }
 
-/** Whether it was answered, or refused. */
+/** Returns true once a poll has returned a value or an error. */
 function isKnown({ value, trouble }: Polled<unknown>): boolean {
   return value.value !== undefined || trouble.value !== '';
 }
 
-/** @param pace entries that the leader applies a second */
+/** @param pace entries that the leader applies per second */
 type Show = (member: MemberView, work: MemberWork, pace: number) => string;
 type Column = readonly [head: string, show: Show];
 
@@ -112,7 +112,7 @@ const COLUMNS: readonly Column[] = [
   ['Version', ({ version = '–' }) => version],
 ];
 
-/** In entries, and the time that the leader took for as many. */
+/** Formats a member's lag in entries, and as the time that the leader takes to apply them. */
 function showLag({ lag }: MemberView, _: MemberWork, pace: number): string {
   if (lag === undefined) return '–';
   return lag > 0 && pace > 0 ? `${showNumber(lag)}, ${showSeconds(lag / pace)}` : showNumber(lag);

@@ -1,31 +1,31 @@
-/** A plot of the last hour: lines over time. */
+/** A time series plot of the last hour. */
 
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
 import { showTime } from './words.ts';
 
-/** What a plot shows: its lines by name, each as long as the times. */
+/** A plot's data. Each named line has one value per time. */
 export type PlotData = {
   readonly title: string;
   /** Seconds since 1970, ascending. */
   readonly times: readonly number[];
   readonly lines: readonly (readonly [name: string, values: readonly (number | null)[]])[];
-  /** A number of it in words. */
+  /** Formats a value. */
   readonly show: (value: number) => string;
 };
 
 const HEIGHT = 160;
-/** Properties of the style sheet. */
+/** The CSS custom properties with the line colours. */
 const COLOURS = ['--first', '--second'];
 
-/** Draws it as wide as there is room. */
+/** Draws a plot that fills the available width. */
 export function Plot({ title, times, lines, show }: PlotData) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const data = [times, ...lines.map(([, values]) => values)] as unknown as uPlot.AlignedData;
 
-  // Before anything is painted: what is below does not move.
+  // Run before paint, so that the content below does not shift.
   useLayoutEffect(() => {
     const element = place.current!;
     const style = getComputedStyle(element);
@@ -38,7 +38,7 @@ export function Plot({ title, times, lines, show }: PlotData) {
         width: element.clientWidth,
         height: HEIGHT,
         cursor: { y: false },
-        // Room for half of the last time below it.
+        // Leave space for half of the last time label.
         padding: [null, 28, null, null],
         series: [
           {
@@ -82,7 +82,7 @@ export function Plot({ title, times, lines, show }: PlotData) {
   );
 }
 
-/** Where a value has none beside it: no line goes there. */
+/** Returns the indexes of values without a neighbour, which no line segment reaches. */
 function lonely(values: ArrayLike<number | null | undefined>): number[] {
   const isNone = (slot: number): boolean => (values[slot] ?? null) === null;
   return Array.from(values, (_, at) => at).filter(
@@ -90,7 +90,7 @@ function lonely(values: ArrayLike<number | null | undefined>): number[] {
   );
 }
 
-/** A colour of the style sheet as a canvas takes it. */
+/** Resolves a CSS custom property to a colour that a canvas accepts. */
 function colourOf(element: HTMLElement, property: string): string {
   element.style.color = `var(${property})`;
   const { color } = getComputedStyle(element);

@@ -1,18 +1,18 @@
-/** Something that changes, as a page shows it: read now and then while somebody sees the page. */
+/** A value that is polled while the page is visible. */
 
 import { type ReadonlySignal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 
 export type Polled<Value> = {
-  /** What was read last; undefined before the first answer. */
+  /** The last value read; undefined before the first response. */
   readonly value: ReadonlySignal<Value | undefined>;
-  /** Why the last look failed; empty when it did not. */
+  /** The last poll's error; empty if it succeeded. */
   readonly trouble: ReadonlySignal<string>;
-  /** Reads it now. */
+  /** Polls immediately. */
   readonly look: () => Promise<void>;
 };
 
-/** Reads something each `periodMs`, never twice at a time. */
+/** Polls `read`, waiting `periodMs` after each poll, so that scheduled polls never overlap. */
 export function usePolled<Value>(periodMs: number, read: () => Promise<Value>): Polled<Value> {
   const value = useSignal<Value | undefined>(undefined);
   const trouble = useSignal('');

@@ -1,4 +1,4 @@
-/** What the cluster is asked, by kinds of requests. */
+/** Shows the cluster's request rate and latency by request type. */
 
 import type { MemberView, RequestWork } from '../../include/dashboard.ts';
 import { HeadedTable } from './headed-table.tsx';
@@ -24,7 +24,7 @@ export function Requests({ members }: { members: readonly MemberView[] }) {
   );
 }
 
-/** Of all members: how many, and the times of the slowest; the most frequent first. */
+/** Sums the members' rates and takes their worst latencies. Sorts by descending rate. */
 function addUp(members: readonly MemberView[]): readonly (readonly [string, RequestWork])[] {
   const sums = new Map<string, RequestWork>();
   for (const [kind, work] of members.flatMap(({ requests = {} }) => Object.entries(requests))) {

@@ -1,30 +1,30 @@
 /**
- * What has happened to a cluster, of what its members have logged: elections, members that came and
- * went, alarms, restarts, backups. The same thing logged by several is told once.
+ * Builds a timeline from the members' logs: elections, members joining and leaving, alarms,
+ * restarts and backups. An event that several members logged is listed once.
  */
 
 import type { MemberLog } from '../../include/dashboard.ts';
 import type { LoggedEvent } from '../../include/log.ts';
 import { list } from './words.ts';
 
-/** Something that happened. */
+/** An event in the timeline. */
 export type Happening = {
-  /** In milliseconds since 1970, on the clock of the member asked. */
+  /** Milliseconds since 1970, on the clock of the node that serves the web UI. */
   readonly atMs: number;
   readonly level: 'well' | 'warning' | 'bad';
   readonly text: string;
 };
 
-/** Milliseconds within which the same is one thing. */
+/** Identical events within this interval are merged. */
 const SAME_MS = 5_000;
 
-/** Fields of an event, as far as these texts need them. */
+/** The fields of a log event. */
 type Fields = Readonly<Record<string, unknown>>;
 
 const AWAY = ' went away.';
 const BACK = ' is back.';
 
-/** Events in words, by their names. */
+/** Formatters by log event name. */
 const TELLERS: Readonly<Record<string, (fields: Fields, nodeId: number) => string>> = {
   'leader elected': ({ leader, term }) => `Node ${leader} leads, in term ${term}.`,
   'node started': (_, nodeId) => `Node ${nodeId} has started.`,
@@ -54,7 +54,7 @@ function tellMembers({ voters, outgoing, learners }: Fields): string {
   return `Members: ${list(voting!)} voting${change}${also}.`;
 }
 
-/** The newest first. */
+/** Returns the timeline's events, newest first. */
 export function tellTimes(logs: readonly MemberLog[]): readonly Happening[] {
   const told = logs.flatMap(({ nodeId, aheadMs, events }) =>
     events.flatMap((logged) => {
@@ -69,9 +69,9 @@ export function tellTimes(logs: readonly MemberLog[]): readonly Happening[] {
   const lastMs = new Map<string, number>();
   const members = { index: 0, text: '' };
   const once = told.filter(({ event, index = 0, what: { atMs, text } }) => {
-    // When all start, they find each other: only who comes back is told of.
+    // All peers come online at startup, so list only those that were offline before.
     if (text.endsWith(BACK) && !lastMs.has(text.replace(BACK, AWAY))) return false;
-    // Who comes later logs what the others have known for long.
+    // A member that starts later logs events that the others logged long before.
     if (event === 'leader elected' && lastMs.has(text)) return false;
     if (event === 'configuration') {
       const isNew = index > members.index && text !== members.text;
@@ -99,7 +99,7 @@ function tell({ event, level, fields }: LoggedEvent, nodeId: number): string | u
     .join('; ');
 }
 
-/** When the last backup was made that ended well, and of which member; undefined for none. */
+/** Returns the time and member of the last successful backup, or undefined if there is none. */
 export function lastBackup(
   logs: readonly MemberLog[],
 ): { readonly atMs: number; readonly nodeId: number } | undefined {
@@ -111,10 +111,10 @@ export function lastBackup(
   return sent.sort((a, b) => b.atMs - a.atMs)[0];
 }
 
-/** Milliseconds by which clocks of members may differ without a word about it. */
+/** Clock skew between members that is tolerated without a warning. */
 const CLOCKS_MS = 2_000;
 
-/** Members whose clocks differ from that of the member asked, in words; empty for none. */
+/** Describes the members whose clocks differ from the serving node's; empty if none do. */
 export function tellClocks(logs: readonly MemberLog[]): string {
   return logs
     .filter(({ aheadMs }) => Math.abs(aheadMs) > CLOCKS_MS)

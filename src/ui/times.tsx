@@ -1,4 +1,4 @@
-/** What has happened to the cluster, and when it was last saved. */
+/** Shows the cluster's event timeline and the time of its last backup. */
 
 import { useSignal } from '@preact/signals';
 import type { MemberLog } from '../../include/dashboard.ts';

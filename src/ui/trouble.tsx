@@ -1,4 +1,4 @@
-/** What went wrong, where something did. */
+/** Shows an error message, or nothing if it is empty. */
 export function Trouble({ text }: { text: string }) {
   return text === '' ? null : (
     <p role="alert" class="trouble">

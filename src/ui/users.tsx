@@ -1,4 +1,4 @@
-/** Who may do what: users with their roles, roles with the keys they are for. */
+/** The RBAC page: users with their roles, and roles with their permissions. */
 
 import { ask, fromBase64, toBase64 } from './ask.ts';
 import { type Attempt, useAttempts } from './attempts.ts';
@@ -36,13 +36,13 @@ async function readAccess(): Promise<Access> {
   };
 }
 
-/** A user's roles. @throws Refusal */
+/** Reads a user's roles. @throws Refusal */
 export async function readUser(name: string): Promise<User> {
   const { roles = [] } = await ask<{ roles?: string[] }>('auth/user/get', { name });
   return { name, roles };
 }
 
-/** What a role permits. @throws Refusal */
+/** Reads a role's permissions. @throws Refusal */
 export async function readRole(name: string): Promise<Role> {
   const { perm = [] } = await ask<{ perm?: Permission[] }>('auth/role/get', { role: name });
   return { name, permissions: perm };
@@ -90,7 +90,7 @@ export function Users() {
 
 type PartProps = { readonly attempt: Attempt };
 
-/** Whether users count. */
+/** Renders the control that enables or disables authentication. */
 function Switch({ access: { isEnabled, users }, attempt }: PartProps & { access: Access }) {
   const hasRoot = users.some(({ name, roles }) => name === 'root' && roles.includes('root'));
   return (
@@ -194,7 +194,7 @@ function RoleRow({ role: { name, permissions }, attempt }: PartProps & { role: R
   );
 }
 
-/** `app/…` for all keys that begin so, one key, or a range. */
+/** Formats a permission's keys as a prefix (`app/…`), a single key or a range. */
 function showRange(key: string, rangeEnd: string | undefined): string {
   const first = fromBase64(key);
   if (rangeEnd === undefined) return showKey(first);
@@ -212,7 +212,7 @@ type FormProps = {
   readonly onSubmit: (values: Readonly<Record<string, string>>) => Promise<boolean>;
 };
 
-/** Empties the fields that are as they were: into others the next was written meanwhile. */
+/** Clears the fields that still hold the submitted values, and keeps those edited since. */
 function empty(form: HTMLFormElement, values: Readonly<Record<string, string>>): void {
   for (const field of form.querySelectorAll('input')) {
     if (field.value === values[field.name]) field.value = '';
@@ -222,7 +222,7 @@ function empty(form: HTMLFormElement, values: Readonly<Record<string, string>>):
 const SECRET = { type: 'password', autocomplete: 'new-password' } as const;
 const PLAIN = { type: 'text', autocomplete: 'off' } as const;
 
-/** A line to fill in. */
+/** Renders a one-line form. */
 function Form({ fields, choices = [], action, onSubmit }: FormProps) {
   return (
     <form

@@ -1,18 +1,18 @@
-/** Changes of keys as they happen, or happened: etcd's watches as JSON, a line each. */
+/** Watches keys through etcd's JSON gateway, which sends one response per line. */
 
 import { type Pair, Refusal, readLines } from './ask.ts';
 
 /** An event of a watch; a put when it has no type. */
 export type WatchEvent = { readonly type?: 'DELETE'; readonly kv: Pair };
 
-/** What is watched. */
+/** The key range and start revision of a watch. */
 export type Watched = {
   readonly key: string;
   readonly range_end?: string;
   readonly start_revision: string;
 };
 
-/** What a line of the answer says. */
+/** One line of the watch response. */
 type WatchLine = {
   readonly result?: {
     readonly created?: boolean;
@@ -28,9 +28,9 @@ type WatchLine = {
   };
 };
 
-/** Why a watch cannot begin so early: what was before is compacted. */
+/** Thrown when a watch's start revision has been compacted. */
 export class CompactedError extends Refusal {
-  /** The oldest revision there is. */
+  /** The oldest available revision. */
   readonly revision: string;
 
   constructor(revision: string) {
@@ -40,10 +40,11 @@ export class CompactedError extends Refusal {
 }
 
 /**
- * Tells each change of a key, or of a range, from a revision on. Ends quietly when `signal` aborts.
+ * Delivers each change to a key or range from a start revision. Rejects with an AbortError when
+ * `signal` aborts.
  *
- * @param tell gets the changes of a revision
- * @param onCaughtUp called once all that has happened is told
+ * @param tell receives the events of a revision
+ * @param onCaughtUp called once all past events have been delivered
  * @throws Refusal
  */
 export async function watch(
@@ -73,17 +74,17 @@ export async function watch(
   );
 }
 
-/** Milliseconds until a node that went away is asked again. */
+/** Delay before reconnecting to an unavailable node. */
 const AGAIN_MS = 1_000;
 
-/** Number of gRPC for who cannot answer now. */
+/** The gRPC status code UNAVAILABLE. */
 const UNAVAILABLE = 14;
 
 /**
- * Watches until `signal` aborts: when the node goes away, from where it broke off once it is back.
+ * Watches until `signal` aborts. After a disconnect it reconnects and resumes where it stopped.
  *
- * @param onTrouble gets why nothing is told now, and an empty text when that is over
- * @throws Refusal but of a node that is away
+ * @param onTrouble receives a message while the watch is interrupted, and '' once it recovers
+ * @throws Refusal for any error other than UNAVAILABLE
  */
 export async function keepWatching(
   watched: Watched,

@@ -1,4 +1,4 @@
-/** What happens to keys while somebody looks. */
+/** A live feed of the changes to a key range. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -8,18 +8,18 @@ import { Trouble } from '../trouble.tsx';
 import { keepWatching, type WatchEvent } from '../watch.ts';
 import { showBytes, showNumber } from '../words.ts';
 
-/** Changes that are shown: the last ones. */
+/** Number of recent changes shown. */
 const SHOWN_MAX = 100;
 
-/** Characters of a value that are looked at, as base64: 90 bytes. */
+/** Base64 characters of a value that are previewed (90 bytes). */
 const CHARACTERS_MAX = 120;
 
-/** A change in a line. */
+/** One change in the feed. */
 type Line = { readonly revision: string; readonly key: Uint8Array; readonly text: string };
 
 type ChangesProps = {
   readonly range: { readonly key: string; readonly range_end: string };
-  /** The first revision that is told. */
+  /** The first revision to show. */
   readonly from: number;
   readonly onOpen: (key: Uint8Array) => void;
 };
@@ -31,7 +31,7 @@ export function Changes({ range, from, onOpen }: ChangesProps) {
   useEffect(() => {
     const leaving = new AbortController();
     let waiting: Line[] = [];
-    // However much happens, the page is drawn once a frame.
+    // Render at most once per frame, however many events arrive.
     const draw = (): void => {
       count.value += waiting.length;
       shown.value = [...waiting.reverse(), ...shown.value].slice(0, SHOWN_MAX);
@@ -75,11 +75,11 @@ function lineOf({ type, kv }: WatchEvent): Line {
   return { revision: kv.mod_revision, key: fromBase64(kv.key), text };
 }
 
-/** A value as far as there is room for it. */
+/** Returns a short preview of a value. */
 function summary({ value = '' }: Pair): string {
   let start = fromBase64(value.slice(0, CHARACTERS_MAX));
   const isCut = value.length > CHARACTERS_MAX;
-  // Not in the middle of a letter.
+  // Do not cut inside a UTF-8 character.
   while (isCut && start.length > 0 && start.at(-1)! >= 0x80) start = start.subarray(0, -1);
   const text = textOf(start);
   if (text === undefined) return showBytes((value.length * 3) / 4);

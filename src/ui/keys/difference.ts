@@ -1,19 +1,19 @@
-/** How two texts differ, line by line. */
+/** A line-based diff of two texts. */
 
-/** A line: in both, only in the later, only in the former, or so many that are left out. */
+/** A diff line: unchanged, added, removed, or a count of omitted lines. */
 export type DifferentLine = { readonly sign: ' ' | '+' | '-' | '…'; readonly text: string };
 
-/** Lines in both that are shown around what differs. */
+/** Lines of context around each change. */
 const AROUND = 2;
 
-/** Pairs of lines that are compared at most; beyond, all in between counts as changed. */
+/** Maximum line pairs compared. Above it, everything between the common ends counts as changed. */
 const PAIRS_MAX = 1_000_000;
 
-/** Lines that are shown at most, and characters of each. */
+/** Maximum lines shown, and characters per line. */
 const SHOWN_MAX = 200;
 const CHARACTERS_MAX = 1_000;
 
-/** Compares two texts. Empty when they are the same. */
+/** Returns the diff of two texts; empty if they are equal. */
 export function difference(before: string, after: string): readonly DifferentLine[] {
   if (before === after) return [];
   const [from, to] = [linesOf(before), linesOf(after)];
@@ -31,7 +31,7 @@ export function difference(before: string, after: string): readonly DifferentLin
   return [...lines.slice(0, SHOWN_MAX), leftOut(lines.length - SHOWN_MAX)];
 }
 
-/** No text has no lines. */
+/** Splits a text into lines. An empty text has none. */
 function linesOf(text: string): readonly string[] {
   return text === '' ? [] : text.split('\n');
 }
@@ -40,11 +40,11 @@ function signed(sign: DifferentLine['sign'], lines: readonly string[]): Differen
   return lines.map((text) => ({ sign, text }));
 }
 
-/** By the longest lines that both have in common. */
+/** Diffs lines by their longest common subsequence (LCS). */
 function compareLines(from: readonly string[], to: readonly string[]): DifferentLine[] {
   if (from.length * to.length > PAIRS_MAX) return [...signed('-', from), ...signed('+', to)];
   const width = to.length + 1;
-  /** How many lines what follows both places has in common. */
+  /** LCS length of the suffixes that start at each pair of positions. */
   const common = new Uint32Array((from.length + 1) * width);
   for (let row = from.length - 1; row >= 0; row -= 1) {
     for (let column = to.length - 1; column >= 0; column -= 1) {
@@ -71,7 +71,7 @@ function compareLines(from: readonly string[], to: readonly string[]): Different
   return lines;
 }
 
-/** Leaves out what both have, but for a few lines around what differs. */
+/** Collapses unchanged lines, except for the context around changes. */
 function shorten(lines: readonly DifferentLine[]): readonly DifferentLine[] {
   const isNear = new Uint8Array(lines.length);
   for (const [slot, { sign }] of lines.entries()) {

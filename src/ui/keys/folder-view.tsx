@@ -1,4 +1,4 @@
-/** All keys that begin alike: how many, what recipes made of them, what happens to them. */
+/** The view of a key prefix: its key count, any recipe that uses it, and its live changes. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -12,23 +12,25 @@ import { Changes } from './changes.tsx';
 import { leaseOf, type Recipe, recipeOf } from './recipes.ts';
 import { Turns } from './turns.tsx';
 
-/** Keys that are looked at to see what they are for. */
+/** Number of keys read to detect a recipe. */
 const KEYS_MAX = 200;
 
-/** Milliseconds between two looks at who waits. */
+/** Poll interval for a recipe's waiters. */
 const LOOK_MS = 3_000;
 
-/** Keys named of those that would be deleted. */
+/** Number of keys named in the delete confirmation. */
 const NAMED_MAX = 5;
 
-/** Keys up to which a deletion spares what was written meanwhile: that costs a look at each. */
+/**
+ * Up to this many keys, a deletion fails if any was written meanwhile. The check reads each key.
+ */
 const SPARED_MAX = 10_000;
 
-/** What lies below a prefix. */
+/** A summary of the keys under a prefix. */
 type Below = {
   readonly revision: number;
   readonly count: number;
-  /** The first of them. */
+  /** The first KEYS_MAX keys. */
   readonly keys: readonly Pair[];
   readonly recipe: Recipe | undefined;
 };
@@ -37,7 +39,7 @@ type FolderViewProps = {
   readonly prefix: Uint8Array;
   readonly onOpen: (key: Uint8Array) => void;
   readonly onOpenFolder: (prefix: Uint8Array) => void;
-  /** Keys were deleted here. */
+  /** Called after this view deletes keys. */
   readonly onChanged: () => void;
 };
 
@@ -92,7 +94,7 @@ export function FolderView({ prefix, onOpen, onOpenFolder, onChanged }: FolderVi
 type KeyRange = { readonly key: string; readonly range_end: string };
 
 function rangeOf(prefix: Uint8Array): KeyRange {
-  // An empty key stands for none: the least one is a zero byte.
+  // An empty key is invalid. The smallest key is a zero byte.
   const key = prefix.length === 0 ? Uint8Array.of(0) : prefix;
   return { key: toBase64(key), range_end: toBase64(prefixEnd(prefix)) };
 }
@@ -125,7 +127,7 @@ async function deleteAll(range: KeyRange, { revision, count }: Below): Promise<v
   if (!succeeded) throw new Error('Somebody has written there meanwhile: look again.');
 }
 
-/** What keys of a recipe say. */
+/** Shows the state of a queue, barrier, lock or election. */
 function Made({ recipe, onOpen }: { recipe: Recipe; onOpen: (key: Uint8Array) => void }) {
   if (recipe.kind === 'queue') {
     const [first] = recipe.items;

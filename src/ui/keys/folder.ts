@@ -1,8 +1,7 @@
 /**
- * The keys below a prefix as a folder shows them: keys, and folders for what has a `/` further on.
- *
- * A folder costs one question, however many keys are in it: the next question begins behind it. So
- * a million keys open as fast as ten.
+ * Lists the keys under a prefix as a folder, with a subfolder for keys that contain another `/`. A
+ * subfolder costs at most one request however many keys it has, because the next request starts
+ * after it. So a million keys open as fast as ten.
  */
 
 import { ask, fromBase64, type RangeAnswer, toBase64 } from '../ask.ts';
@@ -10,12 +9,12 @@ import { compare, prefixEnd } from '../key-text.ts';
 
 const SLASH = 0x2f;
 
-/** Keys asked for at a time. Most of them may lie in one folder. */
+/** Keys per request. Most of them may be in a single subfolder. */
 const PAGE = 100;
 
-/** Something in a folder. */
+/** A key or subfolder in a folder. */
 export type Entry = {
-  /** The whole key, or the prefix of all in the folder, with its slash. */
+  /** The full key, or the subfolder's prefix including its slash. */
   readonly path: Uint8Array;
   readonly isFolder: boolean;
 };
@@ -23,11 +22,15 @@ export type Entry = {
 /** Part of a folder. */
 export type Folder = {
   readonly entries: readonly Entry[];
-  /** Where the rest begins; undefined when there is none. */
+  /** The key at which to continue; undefined at the end. */
   readonly next: Uint8Array | undefined;
 };
 
-/** Reads up to `entriesMax` entries of a folder. @param from where to begin: its prefix at first */
+/**
+ * Reads up to `entriesMax` entries of a folder.
+ *
+ * @param from the key to start at; initially the folder's prefix
+ */
 export async function readFolder(
   prefix: Uint8Array,
   from: Uint8Array,
@@ -38,7 +41,7 @@ export async function readFolder(
   let next: Uint8Array | undefined = from;
   while (next !== undefined && entries.length < entriesMax) {
     const answer: RangeAnswer = await ask('kv/range', {
-      // An empty key stands for none: the least one is a zero byte.
+      // An empty key is invalid. The smallest key is a zero byte.
       key: toBase64(next.length === 0 ? Uint8Array.of(0) : next),
       range_end: toBase64(end),
       limit: Math.min(PAGE, entriesMax - entries.length),
@@ -51,10 +54,10 @@ export async function readFolder(
 }
 
 /**
- * The folder that something is in.
+ * Returns the parent folder of a key or folder.
  *
- * @param path a key, or a folder with its slash; undefined for what has no place among keys
- * @param found what all keys shown begin with: they are one folder, too
+ * @param path a key, or a folder with its slash; undefined for a view outside the key space
+ * @param found the search prefix, which also counts as a folder
  */
 export function parentOf(path: Uint8Array | undefined, found: Uint8Array): Uint8Array {
   if (path === undefined) return found;
@@ -64,7 +67,7 @@ export function parentOf(path: Uint8Array | undefined, found: Uint8Array): Uint8
   return isFound && found.length > folder.length ? found : folder;
 }
 
-/** Returns where to go on. */
+/** Adds a page of keys to `entries`, and returns the key at which to continue, if any. */
 function addEntries(
   entries: Entry[],
   prefix: Uint8Array,
@@ -76,7 +79,7 @@ function addEntries(
     const key = fromBase64(pair.key);
     if (end !== undefined && compare(key, end) < 0) continue;
     const slash = key.indexOf(SLASH, prefix.length);
-    // A key that ends with its slash is no folder unless others follow it: it is shown as it is.
+    // A key that ends at this slash is listed as a key. Only longer keys make it a folder.
     const isFolder = slash >= 0 && slash < key.length - 1;
     const path = isFolder ? key.slice(0, slash + 1) : key;
     entries.push({ path, isFolder });

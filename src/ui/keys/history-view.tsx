@@ -1,4 +1,4 @@
-/** What a key has been: each change with what it changed, and a way back. */
+/** A key's history, with a diff for each change and a button to restore that version. */
 
 import { useMemo } from 'preact/hooks';
 import type { PastWork } from '../../../include/dashboard.ts';
@@ -14,7 +14,7 @@ const LOOK_BACK_MS = 10_000;
 type HistoryProps = {
   /** The newest first. */
   readonly changes: readonly Change[];
-  /** What the key is now; undefined when it is not there. */
+  /** The key's current pair; undefined if it does not exist. */
   readonly newest: Pair | undefined;
   readonly onRestore: (pair: Pair) => void;
 };
@@ -47,7 +47,7 @@ export function History({ changes, newest, onRestore }: HistoryProps) {
   );
 }
 
-/** How two values differ; all of the later one where there was none before. */
+/** Shows the diff of two values, or the whole new value if there was none before. */
 function Changed({ from, to }: { from: Pair | undefined; to: Pair }) {
   const lines = useMemo(() => {
     const before = from === undefined ? '' : linesOf(valueBytes(from));

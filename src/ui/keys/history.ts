@@ -1,6 +1,6 @@
 /**
- * What a key has been, as far as it is not compacted: read by a watch that begins at the oldest
- * revision there is. When that was, the node can say of the last hour.
+ * Reads a key's uncompacted history with a watch from the oldest available revision. The node's
+ * samples of the last hour give the approximate time of a revision.
  */
 
 import type { PastWork } from '../../../include/dashboard.ts';
@@ -8,18 +8,22 @@ import { ask, type Pair, type RangeAnswer } from '../ask.ts';
 import { CompactedError, watch } from '../watch.ts';
 import { showTime } from '../words.ts';
 
-/** Changes that are remembered, and characters of their values. */
+/** Maximum changes kept, and total characters of their values. */
 const CHANGES_MAX = 50;
 const CHARACTERS_MAX = 16 * 1024 * 1024;
 
-/** What a key became. */
+/** One change to a key. */
 export type Change = {
   readonly revision: string;
-  /** Undefined when it was deleted. */
+  /** Undefined for a deletion. */
   readonly pair: Pair | undefined;
 };
 
-/** The last changes of a key, the newest first. @param key as base64 */
+/**
+ * Returns a key's most recent changes, newest first.
+ *
+ * @param key in base64
+ */
 export async function readHistory(key: string): Promise<readonly Change[]> {
   let oldest = '1';
   for (;;) {
@@ -28,7 +32,7 @@ export async function readHistory(key: string): Promise<readonly Change[]> {
       const start_revision = oldest === '1' ? oldest : String(Number(oldest) + 1);
       return await readFrom(key, start_revision, first);
     } catch (cause) {
-      // Somebody may compact while this is read.
+      // A compaction may happen during the read.
       if (!(cause instanceof CompactedError)) throw cause;
       oldest = cause.revision;
     }
@@ -77,8 +81,8 @@ function lengthOf(pair: Pair | undefined): number {
 }
 
 /**
- * When a revision was made, as a node that looked at itself now and then knows it; empty when it
- * does not.
+ * Describes when a revision was written, from the node's periodic samples. Returns an empty string
+ * if that is unknown.
  *
  * @param past oldest first
  */

@@ -1,6 +1,6 @@
 /**
- * One key as it is looked at: what is shown of it, what it has become meanwhile, and what can be
- * done to it. What is written demands that the key still is what was shown.
+ * The view model of one key: the displayed pair, the latest pair, and the actions on the key.
+ * Writes are conditional on the key still having the displayed revision.
  */
 
 import { signal } from '@preact/signals';
@@ -9,13 +9,13 @@ import { keepWatching } from '../watch.ts';
 import { type Change, readHistory } from './history.ts';
 
 export class KeyStory {
-  /** The pair on the page; what it was last, once it is deleted. */
+  /** The displayed pair. After a deletion it is the key's last pair. */
   readonly shown = signal<Pair | undefined>(undefined);
-  /** What the key is now; undefined when it is not there. */
+  /** The key's current pair; undefined if it does not exist. */
   readonly newest = signal<Pair | undefined>(undefined);
-  /** What it has been, the newest first; undefined until that is asked for. */
+  /** The key's history, newest first; undefined until it is requested. */
   readonly history = signal<readonly Change[] | undefined>(undefined);
-  /** What went wrong last; empty for nothing. */
+  /** The last error; empty if none. */
   readonly trouble = signal('');
   readonly #key: string;
   #isEdited = false;
@@ -24,7 +24,7 @@ export class KeyStory {
     this.#key = toBase64(key);
   }
 
-  /** Shows the key, and follows it until `leaving` aborts. */
+  /** Loads the key and watches it until `leaving` aborts. */
   open(leaving: AbortSignal): Promise<boolean> {
     return this.#attempt(async () => {
       const { kvs = [], header } = await this.#read();
@@ -43,34 +43,34 @@ export class KeyStory {
     }, leaving);
   }
 
-  /** Somebody types: what others write is not shown until he wants to see it. */
+  /** Marks the value as being edited, so that other writes are not shown until `catchUp`. */
   edit(): void {
     this.#isEdited = true;
   }
 
-  /** Shows what it is now. */
+  /** Shows the key's current pair. */
   catchUp(): void {
     this.#isEdited = false;
     this.shown.value = this.newest.value;
   }
 
-  /** Reads what it has been. */
+  /** Loads the key's history. */
   lookBack(): Promise<boolean> {
     return this.#attempt(() => this.#lookBack());
   }
 
-  /** Writes a value, if the key still is what is shown. */
+  /** Writes a value if the key still has the displayed revision. */
   save(value: Uint8Array): Promise<boolean> {
     const revision = this.newest.value === undefined ? '0' : this.shown.value?.mod_revision;
     return this.#write(revision ?? '0', value);
   }
 
-  /** Makes it again what it was, whatever is shown. */
+  /** Restores an earlier value, regardless of which revision is displayed. */
   restore(pair: Pair): Promise<boolean> {
     return this.#write(this.newest.value?.mod_revision ?? '0', valueBytes(pair));
   }
 
-  /** Deletes it. */
+  /** Deletes the key if it still has the displayed revision. */
   remove(): Promise<boolean> {
     const revision = this.shown.value?.mod_revision ?? '0';
     const deletion = { request_delete_range: { key: this.#key } };
@@ -84,7 +84,7 @@ export class KeyStory {
     return this.#attempt(async () => {
       await write(this.#key, revision, { request_put: { key: this.#key, value: toBase64(value) } });
       this.#isEdited = false;
-      // The watch may have told already.
+      // The watch may already have delivered this write.
       const { kvs = [] } = await this.#read();
       [this.shown.value, this.newest.value] = [kvs[0], kvs[0]];
     });
@@ -105,7 +105,7 @@ export class KeyStory {
     return ask<RangeAnswer>('kv/range', { key: this.#key });
   }
 
-  /** Resolves to whether it went well. */
+  /** Runs an action, records any error, and resolves to true on success. */
   async #attempt(run: () => Promise<void>, leaving?: AbortSignal): Promise<boolean> {
     this.trouble.value = '';
     try {
@@ -118,18 +118,18 @@ export class KeyStory {
   }
 }
 
-/** Makes a key that is not there yet. @throws Error when it is */
+/** Creates a key. @throws Error if it already exists */
 export function create(path: Uint8Array, value: Uint8Array): Promise<void> {
   const key = toBase64(path);
   return write(key, '0', { request_put: { key, value: toBase64(value) } });
 }
 
-/** The value of a pair. */
+/** Decodes a pair's value. */
 export function valueBytes({ value }: Pair): Uint8Array {
   return fromBase64(value);
 }
 
-/** Writes if the key still has that revision; 0 says that there is none. */
+/** Runs a write if the key still has this mod revision. 0 means that the key must not exist. */
 async function write(key: string, revision: string, success: object): Promise<void> {
   const compare = { key, target: 'MOD', result: 'EQUAL', mod_revision: revision };
   const failure = { request_range: { key } };

@@ -1,4 +1,4 @@
-/** One key, to be looked at and changed; and one that is to be. */
+/** Views for reading and editing one key, and for creating a key. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
@@ -13,7 +13,7 @@ import { Value } from './value.tsx';
 
 type KeyViewProps = {
   readonly path: Uint8Array;
-  /** It was made or deleted here. */
+  /** Called after this view writes or deletes the key. */
   readonly onChanged: () => void;
 };
 
@@ -82,7 +82,7 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
   );
 }
 
-/** What is shown is not the newest any more. */
+/** Warns that the displayed value is out of date. */
 function Overtaken({ revision, onShow }: { revision: string; onShow: () => void }) {
   return (
     <p class="row" role="status">
@@ -105,7 +105,7 @@ function Facts({ pair }: { pair: Pair }) {
   );
 }
 
-/** A key that is to be. */
+/** Renders the form that creates a key. */
 export function NewKey({ onDone }: { onDone: (key: Uint8Array) => void }) {
   const name = useSignal('');
   const error = useSignal('');

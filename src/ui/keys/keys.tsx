@@ -1,6 +1,6 @@
 /**
- * Keys as a tree, and what is open of it beside: a key, or all below a folder. Where there is no
- * room for both, a folder at a time: what can be done with it, what is in it, and a way up.
+ * The key browser: a tree of keys, with the selected key or folder beside it. A narrow window shows
+ * one folder at a time, with its actions, its contents and a link to its parent.
  */
 
 import { signal, useSignal } from '@preact/signals';
@@ -16,14 +16,14 @@ import './keys.css';
 
 const ALL: Uint8Array = new Uint8Array(0);
 
-/** Whether the window is too narrow for two columns; its style has the same. */
+/** Matches a window too narrow for two columns. The style sheet uses the same breakpoint. */
 const narrow = matchMedia('(width < 48rem)');
 const isNarrow = signal(narrow.matches);
 narrow.addEventListener('change', () => {
   isNarrow.value = narrow.matches;
 });
 
-/** What is open beside the tree. */
+/** The item that is open beside the tree. */
 type Open =
   | { readonly kind: 'key' | 'folder'; readonly path: Uint8Array }
   | { readonly kind: 'v2'; readonly path: string }
@@ -32,9 +32,9 @@ type Open =
 export function Keys() {
   const prefix = useSignal(ALL);
   const open = useSignal<Open>({ kind: 'folder', path: ALL });
-  /** What was left by the way up. */
+  /** The key or folder from which the user navigated up. */
   const left = useSignal<Uint8Array | undefined>(undefined);
-  /** Grows when keys come or go by this page: the tree is read again. */
+  /** Incremented when this page adds or deletes keys, which reloads the tree. */
   const edition = useSignal(0);
   const go = (to: Open, from?: Uint8Array): void => {
     open.value = to;

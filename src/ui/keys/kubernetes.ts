@@ -1,7 +1,7 @@
 /**
- * What Kubernetes stores: `k8s\0`, then a message runtime.Unknown with apiVersion, kind and the
- * object itself, whose metadata every kind has alike. The rest needs a schema for each kind: it is
- * shown by the numbers of its fields.
+ * Decodes Kubernetes objects: `k8s\0`, then a runtime.Unknown message with apiVersion, kind and the
+ * object. All kinds share the same metadata. The other fields would need a schema per kind, so they
+ * are shown by field number.
  */
 
 import { textOf } from '../key-text.ts';
@@ -9,14 +9,14 @@ import { byNumber, type Field, guess, readFields } from './protobuf.ts';
 
 const MAGIC = [0x6b, 0x38, 0x73, 0];
 
-/** How a field of a message is called, and read where it is no text or number. */
+/** Each field's name by number, with a decoder unless it is a string or a number. */
 type Names = Readonly<
   Record<number, readonly [name: string, read?: (bytes: Uint8Array) => unknown]>
 >;
 
 const OWNER: Names = { 1: ['kind'], 3: ['name'], 4: ['uid'], 5: ['apiVersion'], 6: ['controller'] };
 
-/** ObjectMeta, without who manages which field. */
+/** The fields of ObjectMeta, without managedFields. */
 const METADATA: Names = {
   1: ['name'],
   2: ['generateName'],
@@ -32,7 +32,7 @@ const METADATA: Names = {
   14: ['finalizers', (bytes) => [textOf(bytes)]],
 };
 
-/** An object of Kubernetes as far as it can be read; undefined when it is none. */
+/** Decodes a Kubernetes object as far as possible. Returns undefined for other values. */
 export function readKubernetes(bytes: Uint8Array): Readonly<Record<string, unknown>> | undefined {
   if (MAGIC.some((byte, offset) => bytes[offset] !== byte)) return undefined;
   const [type, raw] = [1, 2].map((number) => bytesOf(readFields(bytes.subarray(4)), number));
@@ -52,7 +52,7 @@ function bytesOf(fields: readonly Field[] | undefined, wanted: number): Uint8Arr
   return value instanceof Uint8Array ? value : undefined;
 }
 
-/** The fields that have names. Lists and pairs that come several times are put together. */
+/** Decodes the named fields. Repeated list and map entries are merged. */
 function readNamed(bytes: Uint8Array, names: Names): Record<string, unknown> {
   const found: Record<string, unknown> = {};
   for (const { number, value } of readFields(bytes) ?? []) {

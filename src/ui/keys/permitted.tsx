@@ -1,4 +1,4 @@
-/** Where somebody may look who may not see all keys: what his roles permit him to read. */
+/** Lists the keys that a user's roles can read, for a user who cannot read all keys. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -6,7 +6,7 @@ import { fromBase64, user } from '../ask.ts';
 import { compare, prefixEnd, showKey } from '../key-text.ts';
 import { readRole, readUser } from '../users.tsx';
 
-/** Keys that begin alike, one, or a range, which has no place in a tree. */
+/** A prefix, a single key, or a range, which the tree cannot show. */
 type Place = {
   readonly kind: 'folder' | 'key' | 'range';
   readonly path: Uint8Array;
@@ -21,7 +21,7 @@ type PermittedProps = {
 export function Permitted({ onOpen, onFind }: PermittedProps) {
   const places = useSignal<readonly Place[]>([]);
   useEffect(() => {
-    // Who may not even ask that is told of the refusal before it.
+    // If this request is rejected too, the user already sees the earlier error.
     readPlaces(user.value).then(
       (found) => {
         places.value = found;

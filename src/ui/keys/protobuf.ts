@@ -1,14 +1,14 @@
-/** Messages of protobuf as far as they can be read by who has no schema of them. */
+/** Best-effort decoding of protobuf messages without a schema. */
 
 import { textOf } from '../key-text.ts';
 
-/** A field: a number, or bytes that may be a text or another message. */
+/** A field: a number, or bytes that may be a string or a nested message. */
 export type Field = { readonly number: number; readonly value: bigint | Uint8Array };
 
-/** Levels of messages within messages that are looked into. */
+/** Maximum nesting depth that is decoded. */
 const DEPTH_MAX = 16;
 
-/** The fields of a message, in their order; undefined when it is none. */
+/** Returns a message's fields in order, or undefined if the bytes are not a valid message. */
 export function readFields(bytes: Uint8Array): readonly Field[] | undefined {
   const fields: Field[] = [];
   const reader = { bytes, offset: 0 };
@@ -56,18 +56,18 @@ function readVarint(reader: Reader): bigint | undefined {
   return undefined;
 }
 
-/** What a field holds, by what it looks like: a text, a message by its numbers, or its size. */
+/** Guesses a field's type. Returns a number, a string, fields by number, or its size in bytes. */
 export function guess(value: bigint | Uint8Array, depth = 0): unknown {
   if (!(value instanceof Uint8Array)) return Number(value);
   const fields = depth < DEPTH_MAX ? readFields(value) : undefined;
-  // Few texts are a message that begins with bytes as well; digits often are one of numbers.
+  // Text rarely parses as a message that starts with bytes, but digits often parse as numbers.
   if (fields?.[0]?.value instanceof Uint8Array) return byNumber(fields, depth + 1);
   const text = textOf(value);
   if (text !== undefined) return text;
   return fields === undefined ? `(${value.length} bytes)` : byNumber(fields, depth + 1);
 }
 
-/** Fields as an object; one that comes several times is a list. */
+/** Converts fields to an object keyed by field number. A repeated field becomes an array. */
 export function byNumber(fields: readonly Field[], depth = 0): Readonly<Record<string, unknown>> {
   const found = new Map<string, unknown[]>();
   for (const { number, value } of fields) {

@@ -1,28 +1,28 @@
 /**
- * What recipes have made of the keys below a prefix (include/recipes.ts): who holds a lock or leads
- * an election and who waits, who is in a barrier, what is in a queue.
+ * Recognizes the keys of recipes (include/recipes.ts) under a prefix: the holder and waiters of a
+ * lock or election, the parties in a barrier, or the items in a queue.
  */
 
 import { fromBase64, type Pair } from '../ask.ts';
 import { textOf } from '../key-text.ts';
 
-/** What keys below a prefix are for. */
+/** The recipe that the keys under a prefix belong to. */
 export type Recipe =
   | {
-      /** The first holds, or leads; the others wait, in this order. */
+      /** A lock or election. The first contender holds it, and the others wait in order. */
       readonly kind: 'turns';
       readonly contenders: readonly Pair[];
     }
   | { readonly kind: 'barrier'; readonly inside: readonly Pair[] }
   | { readonly kind: 'queue'; readonly items: readonly Pair[] };
 
-/** The part of a queue's key behind its name: priority, revision and chance. */
+/** The part of a queue item's key after the name: priority, revision and random suffix. */
 const ITEM = /^[0-9a-f]{4}\/[0-9a-f]{14}-[0-9a-f]{8}$/;
 
 /** The folder of a barrier's parties. */
 const WAITERS = /(^|\/)waiters\/$/;
 
-/** What the keys below a prefix are for; undefined when they are of no recipe. */
+/** Returns the recipe that the keys under a prefix belong to, or undefined if there is none. */
 export function recipeOf(prefix: Uint8Array, pairs: readonly Pair[]): Recipe | undefined {
   if (pairs.length === 0 || prefix.at(-1) !== 0x2f) return undefined;
   const names = pairs.map(({ key }) => textOf(fromBase64(key).subarray(prefix.length)) ?? '');
@@ -33,20 +33,20 @@ export function recipeOf(prefix: Uint8Array, pairs: readonly Pair[]): Recipe | u
   return { kind: 'turns', contenders: pairs.toSorted(byAge) };
 }
 
-/** The lease of a pair in hex, as keys of recipes have it; empty for none. */
+/** Returns a pair's lease ID in hex, as recipe keys contain it; empty if it has no lease. */
 export function leaseOf({ lease = '0' }: Pair): string {
   return lease === '0' ? '' : BigInt(lease).toString(16);
 }
 
-/** A lock or an election, as leases tell of it. */
+/** A lock or election, found through the keys attached to leases. */
 export type Contended = {
-  /** As base64. */
+  /** The lock's or election's key prefix, in base64. */
   readonly prefix: string;
-  /** Who holds it, and who waits. */
+  /** Number of contenders, including the holder. */
   readonly count: number;
 };
 
-/** Below which prefixes keys of leases contend, in their order. */
+/** Returns the prefixes of the locks and elections among the leases' keys, in key order. */
 export function findContended(
   leases: readonly { readonly ID: string; readonly keys?: readonly string[] }[],
 ): readonly Contended[] {

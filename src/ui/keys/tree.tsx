@@ -1,4 +1,4 @@
-/** The keys below a prefix as a tree: folders are read when they are opened. */
+/** The keys under a prefix as a tree. Folders are loaded when they are opened. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
@@ -11,20 +11,20 @@ import { Permitted } from './permitted.tsx';
 /** Entries of a folder that are shown at first, and added by each `More`. */
 const ENTRIES = 200;
 
-/** Characters of a name that a row shows. */
+/** Maximum characters of a name shown in a row. */
 const NAME_LENGTH_MAX = 200;
 
 type TreeProps = {
   readonly prefix: Uint8Array;
-  /** Another one when keys have come or gone. */
+  /** Changes when keys are added or deleted, which reloads the tree. */
   readonly edition: number;
-  /** The key or folder that is open beside it; of a flat one, where somebody comes back from. */
+  /** The open key or folder. In a flat tree, the one that the user navigated up from. */
   readonly current: Uint8Array | undefined;
-  /** Whether folders open in its place, not in it. */
+  /** True if opening a folder replaces the tree instead of expanding in it. */
   readonly isFlat: boolean;
   readonly onOpen: (key: Uint8Array) => void;
   readonly onOpenFolder: (prefix: Uint8Array) => void;
-  /** Shows the keys alone that begin so. */
+  /** Shows only the keys with this prefix. */
   readonly onFind: (prefix: Uint8Array) => void;
 };
 
@@ -33,7 +33,7 @@ export function Tree(props: TreeProps) {
   const entries = useSignal<readonly Entry[] | undefined>(undefined);
   const next = useSignal<Uint8Array | undefined>(undefined);
   const error = useSignal('');
-  /** Reads on behind what is there, or as much as is there anew. */
+  /** Loads entries from `from` and appends them to `known`, for both `More` and a reload. */
   const look = async (known: readonly Entry[], from: Uint8Array, entriesMax: number) => {
     try {
       const read = await readFolder(prefix, from, entriesMax);
@@ -48,7 +48,7 @@ export function Tree(props: TreeProps) {
     void look([], prefix, Math.max(ENTRIES, entries.value?.length ?? 0));
   }, [edition]);
   if (entries.value === undefined) {
-    // Why not all keys can be seen is said beside it.
+    // The view beside the tree shows why not all keys are readable.
     const isRoot = prefix.length === 0 && error.value !== '';
     return isRoot ? <Permitted {...props} /> : <Trouble text={error.value} />;
   }
@@ -83,7 +83,7 @@ function Item({ entry: { path, isFolder }, ...props }: TreeProps & { readonly en
   useEffect(() => {
     if (isCurrent && isFlat) button.current?.focus();
   }, []);
-  // The folder that it is in has been named above it.
+  // Omit the parent folder's prefix, which is shown above.
   const name = nameOf(path.subarray(prefix.at(-1) === 0x2f ? prefix.length : 0));
   if (!isFolder) {
     return (

@@ -1,4 +1,4 @@
-/** Locks and elections that somebody holds, found by the leases that their keys hang on. */
+/** Lists held locks and elections, found through the keys attached to leases. */
 
 import { fromBase64 } from '../ask.ts';
 import { showKey } from '../key-text.ts';
@@ -6,7 +6,7 @@ import { readLeases } from '../leases.tsx';
 import { usePolled } from '../polled.ts';
 import { findContended } from './recipes.ts';
 
-/** Milliseconds between two looks: each asks for every lease that is shown. */
+/** Poll interval. Each poll sends one request per listed lease. */
 const LOOK_MS = 10_000;
 
 export function Turns({ onOpenFolder }: { onOpenFolder: (prefix: Uint8Array) => void }) {

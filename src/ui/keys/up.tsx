@@ -1,11 +1,11 @@
-/** The way from a key or folder to the folder that it is in, where only one of them is shown. */
+/** The link to the parent folder, for the layout that shows one key or folder at a time. */
 
 import { useEffect, useRef } from 'preact/hooks';
 import { showKey } from '../key-text.ts';
 
 type UpProps = { readonly to: Uint8Array; readonly onUp: (to: Uint8Array) => void };
 
-/** Takes the focus when it appears: what was pressed is gone. */
+/** Renders the link and focuses it, because the button that was pressed has been removed. */
 export function Up({ to, onUp }: UpProps) {
   const button = useRef<HTMLButtonElement>(null);
   useEffect(() => button.current?.focus(), []);

@@ -1,4 +1,4 @@
-/** Files and directories of etcd's v2 API, where a node serves them and there are some. */
+/** The files and directories of etcd's v2 API, shown if the node serves v2 and has any. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -8,7 +8,7 @@ import { Considered } from '../considered.tsx';
 import { Trouble } from '../trouble.tsx';
 import { Value } from './value.tsx';
 
-/** What is at a path. */
+/** A v2 file or directory. */
 type V2Node = {
   /** Left out for the root. */
   readonly key?: string;
@@ -34,7 +34,7 @@ type V2TreeProps = { readonly path: string; readonly onOpen: (path: string) => v
 export function V2Tree({ path, onOpen }: V2TreeProps) {
   const nodes = useSignal<readonly V2Node[]>([]);
   useEffect(() => {
-    // A node may have no v2.
+    // The node may not serve v2.
     void readNode(path).then(
       (node) => {
         nodes.value = node.nodes ?? [];
@@ -77,7 +77,7 @@ function Item({ node: { key = '', dir }, path, onOpen }: V2TreeProps & { node: V
   );
 }
 
-/** A file of v2. */
+/** Shows and edits a v2 file. */
 export function V2File({ path }: { path: string }) {
   const node = useSignal<V2Node | undefined>(undefined);
   const { attempt, trouble } = useAttempts(async () => {
@@ -88,7 +88,7 @@ export function V2File({ path }: { path: string }) {
   const place = `${placeOf(path)}?prevIndex=${modifiedIndex}`;
   const save = (bytes: Uint8Array): Promise<void> => {
     const form = { value: new TextDecoder().decode(bytes) };
-    // Left out, it would stay for ever.
+    // Resend the TTL, or the file would never expire.
     return change(place, ttl === undefined ? form : { ...form, ttl: String(ttl) });
   };
   return (

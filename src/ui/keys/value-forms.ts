@@ -1,20 +1,20 @@
-/** The ways in which a value can be read, by what its bytes are. */
+/** Detects the formats in which a value can be displayed. */
 
 import { hexLines, textOf } from '../key-text.ts';
 import { readKubernetes } from './kubernetes.ts';
 import { toYaml } from './yaml.ts';
 
-/** A way to read a value. */
+/** A display format of a value. */
 export type ValueForm = {
   readonly name: 'Kubernetes' | 'Image' | 'Text' | 'JSON' | 'YAML' | 'Hex';
-  /** The value as text; of an image, its media type. */
+  /** Returns the value as text, or the media type of an image. */
   readonly read: () => string;
 };
 
-/** Bytes shown in hex at most: each takes four times as many characters. */
+/** Maximum bytes shown in hex. Each byte takes about four characters. */
 const HEX_BYTES_MAX = 65_536;
 
-/** How images begin, as text of one character a byte. */
+/** Image signatures, matched against the bytes as a latin1 string. */
 const IMAGES: readonly (readonly [start: RegExp, type: string])[] = [
   [/^\x89PNG\r\n/, 'image/png'],
   [/^\xff\xd8\xff/, 'image/jpeg'],
@@ -22,7 +22,7 @@ const IMAGES: readonly (readonly [start: RegExp, type: string])[] = [
   [/^RIFF.{4}WEBP/s, 'image/webp'],
 ];
 
-/** The forms that a value has; the first tells most. */
+/** Returns the formats that apply to a value, most informative first. */
 export function formsOf(bytes: Uint8Array): readonly ValueForm[] {
   const start = String.fromCharCode(...bytes.subarray(0, 16));
   const image = IMAGES.find(([pattern]) => pattern.test(start))?.[1];
@@ -40,14 +40,14 @@ export function formsOf(bytes: Uint8Array): readonly ValueForm[] {
   return forms.filter((form) => form !== undefined);
 }
 
-/** A value in lines, as it is compared with another one. */
+/** Returns the text of a value that is used for diffs. */
 export function linesOf(bytes: Uint8Array): string {
   const forms = formsOf(bytes);
   const told = forms.find(({ name }) => name === 'JSON' || name === 'Kubernetes');
   return (told ?? forms.find(({ name }) => name !== 'Image')!).read();
 }
 
-/** An object or a list; other texts say no more as JSON. */
+/** Parses a JSON object or array. Other text gains nothing from being shown as JSON. */
 function readJson(text: string): object | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
   try {

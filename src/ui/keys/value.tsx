@@ -1,4 +1,4 @@
-/** A value, to be read or changed: as text where it is one. */
+/** A viewer for values, with an editor for those that are text. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
@@ -6,11 +6,11 @@ import { fromText } from '../ask.ts';
 import { showBytes } from '../words.ts';
 import { formsOf, type ValueForm } from './value-forms.ts';
 
-/** Characters that are shown at once: a browser takes seconds for a million of them. */
+/** Characters shown initially. A browser takes seconds to render a million. */
 const SHOWN_MAX = 65_536;
 
 type ValueProps = {
-  /** Always the same: another value is another one of these. */
+  /** Must not change. A different value needs a new component instance. */
   readonly bytes: Uint8Array;
   readonly action: string;
   readonly onSave: (value: Uint8Array) => void;
@@ -84,7 +84,7 @@ type ChoiceProps = {
   readonly onChoose: (name: ValueForm['name']) => void;
 };
 
-/** The ways to read it, and its size. */
+/** Renders the format selector and the value's size. */
 function Choice({ names, chosen, sizeBytes, onChoose }: ChoiceProps) {
   return (
     <p class="row">

@@ -1,19 +1,19 @@
-/** Writes what JSON can hold as YAML, which people read more easily. */
+/** Formats JSON data as YAML, which is easier to read. */
 
-/** Texts that YAML would not read as texts, were they written without quotes. */
+/** Strings that YAML would parse as another type if they were unquoted. */
 const OTHERS = /^(?:~|null|true|false|yes|no|on|off|y|n|[-+.\d].*)$/i;
 const PLAIN = /^[\w/](?:[\w ./@=+,()-]|:(?=\S))*$/;
 
-/** Lines that stay the same in a block: the first begins with no space, the last says something. */
+/** Strings that a block scalar preserves: no leading space, and a last line that is not blank. */
 const BLOCK =
   /^[!-~\u00a1-\ud7ff][ -~\u00a1-\ud7ff]*\n(?:[ -~\n\u00a1-\ud7ff]*[!-~\u00a1-\ud7ff])\n?$/;
 
-/** A value as YAML. */
+/** Formats a value as YAML. */
 export function toYaml(value: unknown): string {
   return write(value, '').trimStart();
 }
 
-/** Writes a value behind its key or dash: in the same line, or in lines of its own. */
+/** Formats a value to follow its key or dash, either inline or on its own lines. */
 function write(value: unknown, indent: string): string {
   if (typeof value === 'string') return ` ${writeText(value, indent)}`;
   if (Array.isArray(value)) {
@@ -33,7 +33,7 @@ function write(value: unknown, indent: string): string {
   return `\n${lines.join('\n')}`;
 }
 
-/** @param mayBreak whether it may take several lines */
+/** @param mayBreak true if the result may span several lines */
 function writeText(text: string, indent: string, mayBreak = true): string {
   if (PLAIN.test(text) && !OTHERS.test(text) && !text.endsWith(' ')) return text;
   if (!mayBreak || !BLOCK.test(text)) return JSON.stringify(text);

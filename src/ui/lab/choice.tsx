@@ -1,9 +1,9 @@
-/** Chooses what is looked at: a cluster of its own, or a scene. */
+/** The form that selects the experiment: a custom cluster or a scripted scene. */
 
 import { LAB_MEMBERS_MAX } from '../../../include/laboratory.ts';
 import type { Player } from './player.ts';
 
-/** Instead of a count: all is drawn from the seed, as by `make sim`. */
+/** Member count option that generates everything from the seed, as `make sim` does. */
 const DRAWN = 'drawn';
 
 const COUNTS = Array.from({ length: LAB_MEMBERS_MAX }, (_, slot) => slot + 1);

@@ -1,9 +1,9 @@
-/** Time: play, step, speed, and back. */
+/** Playback controls: play, step, speed and rewind. */
 
 import type { LabMoment } from '../../../include/laboratory.ts';
 import type { Player } from './player.ts';
 
-/** Seconds of the cluster in one of the clock's. */
+/** Simulated seconds per real second. */
 const SPEEDS = [0.02, 0.1, 0.25, 1, 5];
 
 export function Controls({ player, moment }: { player: Player; moment: LabMoment }) {

@@ -1,14 +1,14 @@
 /**
- * What was seen of a run, to slide back in. Where the memory of it is full, every other moment is
- * forgotten: each can be come back to, since the simulator runs again up to any step.
+ * The recorded states ("moments") of a run, for rewinding. When the recording is full, every second
+ * moment is dropped. Each stays reachable, because the simulator can replay to any step.
  */
 
 import type { LabMoment } from '../../../include/laboratory.ts';
 
-/** Most moments that are remembered: some 10 MB. */
+/** Maximum number of recorded moments (about 10 MB). */
 export const MOMENTS_MAX = 3_000;
 
-/** Remembers moments. */
+/** Records the moments of a run. */
 export class Film {
   #moments: LabMoment[] = [];
 
@@ -29,7 +29,7 @@ export class Film {
     }
   }
 
-  /** The place of the last moment up to a time; of the first one for earlier ones. */
+  /** Returns the index of the last moment at or before `atMs`, or 0 if there is none. */
   slotAt(atMs: number): number {
     let low = 0;
     let high = this.#moments.length;

@@ -1,9 +1,9 @@
-/** What happened up to the moment shown, in words. */
+/** Describes the events up to the displayed moment. */
 
 import type { LabMoment } from '../../../include/laboratory.ts';
 import type { Player } from './player.ts';
 
-/** Lines shown, and how many moments are looked through for them. */
+/** Number of lines shown, and of moments searched for them. */
 const LINES = 9;
 const MOMENTS = 300;
 

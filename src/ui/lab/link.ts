@@ -1,16 +1,16 @@
 /**
- * A moment of a run as what follows the `#` of an address:
+ * Encodes a moment of a run as a URL fragment:
  *
  *   members=3&seed=7&at=1200&do=kill.2@800,cut.0-1@950,lose.35@960
  *   simulation=123&at=4000      scene=figure-8&at=12
  *
- * `at` is a step, and so is what follows an `@`.
+ * The value of `at` and the numbers after `@` are simulator steps.
  */
 
 import type { Experiment, Intervention } from '../../../include/laboratory.ts';
 import { LAB_MEMBERS_MAX } from '../../../include/laboratory.ts';
 
-/** What a link leads to. */
+/** The run and step that a link identifies. */
 export type Place = {
   readonly experiment: Experiment;
   /** Ascending by step. */
@@ -20,12 +20,12 @@ export type Place = {
 
 const SEED_MAX = 2 ** 32 - 1;
 
-/** What to do to a member, a link between two, a message. */
+/** Patterns of the faults for a member, a network link and a message. */
 const MEMBER = /^(kill|power|tear|start|freeze|thaw)\.(\d)@(\d+)$/;
 const LINK = /^(cut|mend)\.(\d)-(\d)@(\d+)$/;
 const MESSAGE = /^(lose|delay)\.(\d+)@(\d+)$/;
 
-/** Reads a link; what is wrong with it is left out. */
+/** Parses a URL fragment, ignoring invalid parts. */
 export function readLink(text: string): Place {
   const fields = new URLSearchParams(text);
   const number = (name: string, most: number, otherwise: number): number => {
@@ -47,7 +47,7 @@ export function readLink(text: string): Place {
   };
 }
 
-/** Writes a link. */
+/** Formats a URL fragment. */
 export function writeLink({ experiment, interventions, step }: Place): string {
   const done = interventions.map(writeIntervention).join();
   return [beginningOf(experiment), `at=${step}`, ...(done === '' ? [] : [`do=${done}`])].join('&');

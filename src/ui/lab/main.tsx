@@ -1,4 +1,4 @@
-/** The laboratory: the simulator in a browser, with a cluster to look at and to break. */
+/** The laboratory: runs the simulator in the browser, to observe a cluster and inject faults. */
 
 import { effect } from '@preact/signals';
 import { render } from 'preact';
@@ -55,7 +55,7 @@ function Laboratory() {
   );
 }
 
-/** Draws as time goes by, and goes where the address says: on from there if it names no moment. */
+/** Starts the animation loop and follows the URL. Plays automatically if the URL has no step. */
 function follow(): () => void {
   let beforeMs = 0;
   let frame = requestAnimationFrame(draw);
@@ -79,7 +79,7 @@ function follow(): () => void {
   }
 }
 
-/** The address leads to the moment shown, whenever time stands still. */
+/** Updates the URL to the displayed moment while playback is paused. */
 function nameMoment(): void {
   const { place, shown, isPlaying, isBusy } = player;
   if (isPlaying.value || isBusy.value || place.value === undefined || !shown.value) return;

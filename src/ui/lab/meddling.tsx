@@ -1,11 +1,11 @@
-/** What can be done to a cluster. */
+/** Controls that inject faults into the simulated cluster. */
 
 import type { LabMoment } from '../../../include/laboratory.ts';
 import type { Player } from './player.ts';
 
 type Deed = readonly [deed: 'kill' | 'power' | 'tear' | 'start' | 'freeze' | 'thaw', name: string];
 
-/** What can be done to the member that is chosen. */
+/** Renders the fault buttons for the selected member. */
 export function Deeds({ player, moment }: { player: Player; moment: LabMoment }) {
   if (player.isScene) return null;
   const member = moment.members.find(({ id }) => id === player.chosen.value);
@@ -35,10 +35,10 @@ export function Deeds({ player, moment }: { player: Player; moment: LabMoment })
   );
 }
 
-/** Messages on their way, while time stands still. */
+/** Lists the messages in flight while playback is paused. */
 export function Messages({ player, moment }: { player: Player; moment: LabMoment }) {
   if (player.isScene || player.isPlaying.value) return null;
-  // In a simulation most travel as by TCP, which sends again what is lost.
+  // In a full simulation most messages travel over simulated TCP, which resends lost ones.
   const isAlone = player.place.value?.experiment.kind === 'cluster';
   return (
     <ul class="rows" aria-label="Messages on their way">

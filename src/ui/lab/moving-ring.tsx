@@ -1,10 +1,10 @@
-/** Members and messages, drawn anew as time goes by. */
+/** The animated ring of members and messages. */
 
 import type { LabMessage } from '../../../include/laboratory.ts';
 import { type Flight, Ring } from '../cluster-drawing.tsx';
 import type { Player } from './player.ts';
 
-/** Whether somebody wants no motion. */
+/** Matches if the user prefers reduced motion. */
 export const stillness: MediaQueryList = matchMedia('(prefers-reduced-motion: reduce)');
 
 export function MovingRing({ player }: { player: Player }) {
@@ -30,7 +30,7 @@ export function MovingRing({ player }: { player: Player }) {
   );
 }
 
-/** Who wants no motion sees it half-way. */
+/** Returns a message's position, which is fixed halfway with reduced motion. */
 function flightOf(message: LabMessage, atMs: number): Flight {
   const { id, sentMs, arrivesMs } = message;
   const share = (atMs - sentMs) / Math.max(1, arrivesMs - sentMs);

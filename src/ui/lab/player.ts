@@ -1,6 +1,6 @@
 /**
- * Shows a run: what was seen already from memory, what comes next from the simulator's thread. What
- * is done to a run at a moment that has gone by begins it anew up to there, and another future.
+ * Plays a run. Past moments come from the recording, and new ones from the simulator's worker.
+ * Injecting a fault at a past moment replays the run up to there and continues differently.
  */
 
 import { signal } from '@preact/signals';
@@ -15,36 +15,36 @@ import type {
 import { Film } from './film.ts';
 import type { Place } from './link.ts';
 
-/** An Intervention at the moment that is shown. */
+/** An Intervention at the displayed moment. */
 export type Meddling = Intervention extends infer Each
   ? Each extends Intervention
     ? Omit<Each, 'step'>
     : never
   : never;
 
-/** Longest that a picture may take to be drawn and still count as time that went by. */
+/** Maximum real time that one frame adds to playback, however long it took. */
 const PICTURE_MS_MAX = 100;
 
-/** Plays runs. */
+/** Controls the playback of a simulator run. */
 export class Player {
   readonly scenes = signal<readonly SceneTitle[]>([]);
   readonly place = signal<Place | undefined>(undefined);
   readonly shown = signal<LabMoment | undefined>(undefined);
-  /** Milliseconds of the cluster: the moment shown, and a little more while it plays. */
+  /** Simulated time: that of the displayed moment, or slightly later while playing. */
   readonly atMs = signal(0);
   readonly isPlaying = signal(false);
-  /** Seconds of the cluster in one of the clock's. */
+  /** Simulated seconds per real second. */
   readonly speed = signal(0.25);
-  /** Whether the simulator runs up to a moment. */
+  /** True while the simulator replays up to a moment. */
   readonly isBusy = signal(false);
   readonly trouble = signal('');
-  /** The member that is to be broken. */
+  /** The member selected for fault injection. */
   readonly chosen = signal<number | undefined>(undefined);
   film = new Film();
   readonly #thread: Worker;
-  /** What was asked and is not answered, oldest first. */
+  /** Pending requests to the worker, oldest first. */
   readonly #asked: { readonly film: Film; readonly resolve: () => void }[] = [];
-  /** Resolves when all of it is. */
+  /** Resolves when all pending requests are complete. */
   #before: Promise<void> = Promise.resolve();
 
   constructor() {
@@ -58,12 +58,12 @@ export class Player {
     };
   }
 
-  /** Whether it is a scene: seen whole at once, and not to be meddled with. */
+  /** True for a scripted scene, which is loaded in full and accepts no faults. */
   get isScene(): boolean {
     return this.place.value?.experiment.kind === 'scene';
   }
 
-  /** Goes to a place. */
+  /** Opens a run at a step. */
   async open(place: Place, isPlaying = false): Promise<void> {
     const { experiment, interventions, step } = place;
     this.isPlaying.value = false;
@@ -71,7 +71,7 @@ export class Player {
     const film = new Film();
     this.place.value = place;
     await this.#ask({ kind: 'open', experiment, interventions, step }, film);
-    if (this.place.value !== place) return; // Somebody wants to be elsewhere by now.
+    if (this.place.value !== place) return; // A later `open` has superseded this one.
     this.film = film;
     this.isBusy.value = false;
     const slot = this.isScene ? film.moments.findIndex((moment) => moment.step >= step) : -1;
@@ -79,7 +79,11 @@ export class Player {
     this.isPlaying.value = isPlaying;
   }
 
-  /** Draws what is due. @param goneMs since it was called before */
+  /**
+   * Advances playback by one frame.
+   *
+   * @param goneMs real time since the previous call
+   */
   play(goneMs: number): void {
     const { last } = this.film;
     if (!this.isPlaying.value || this.#asked.length > 0 || last === undefined) return;
@@ -94,7 +98,7 @@ export class Player {
     }
   }
 
-  /** The next thing that happens, or the one before. */
+  /** Moves to the next or previous moment. */
   async step(by: 1 | -1): Promise<void> {
     this.isPlaying.value = false;
     await this.#before;
@@ -105,13 +109,13 @@ export class Player {
     else if (last !== undefined && !this.#isOver(last)) await this.#goOn({ kind: 'step' });
   }
 
-  /** Shows what was seen at a time. */
+  /** Pauses and shows the recorded moment at `atMs`. */
   slideTo(atMs: number): void {
     this.isPlaying.value = false;
     this.#show(this.film.moments[this.film.slotAt(atMs)]);
   }
 
-  /** Does something to the cluster, at the moment shown. */
+  /** Injects a fault at the displayed moment. */
   async meddle(meddling: Meddling): Promise<void> {
     await this.#before;
     const place = this.place.value;

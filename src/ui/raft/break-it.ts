@@ -1,12 +1,12 @@
-/** Breaks and mends a development cluster. */
+/** Injects and clears faults in a development cluster. */
 
 import type { Fault } from '../../../include/raft-view.ts';
 import { change } from '../ask.ts';
 
-/** What breaks it, and says where it could not. */
+/** Injects faults and displays any error. */
 export type Break = (...faults: readonly Fault[]) => void;
 
-/** Does it all in order, at once; resolves when it is done. @throws Refusal */
+/** Applies the faults in order in one request, and resolves when done. @throws Refusal */
 export function breakIt(...faults: readonly Fault[]): Promise<void> {
   return change(`faults?do=${encodeURIComponent(JSON.stringify(faults))}`);
 }

@@ -1,4 +1,4 @@
-/** What can be done to a member of a development cluster. */
+/** Fault injection controls for a member of a development cluster. */
 
 import { type Signal, useSignal } from '@preact/signals';
 import type { RaftView } from '../../../include/raft-view.ts';
@@ -7,7 +7,7 @@ import { leaderOf } from './history.ts';
 
 type FaultsProps = {
   readonly view: RaftView;
-  /** The leader when nobody is. */
+  /** The selected member. Defaults to the leader. */
   readonly chosen: Signal<number | undefined>;
   readonly onBreak: Break;
 };
@@ -20,7 +20,7 @@ export function Faults({ view, chosen, onBreak }: FaultsProps) {
   if (member === undefined || id === undefined) return null;
   const isKilled = killed.includes(id);
   const isFrozen = frozen.includes(id);
-  /** What was broken stays chosen: it will be mended there. */
+  /** Applies faults and keeps the member selected, so that the user can repair it next. */
   const act: Break = (...faults) => {
     chosen.value = id;
     onBreak(...faults);

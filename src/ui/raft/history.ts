@@ -1,8 +1,8 @@
 /**
- * The last ten minutes of a cluster, to be looked at again.
+ * Records the last ten minutes of a cluster's Raft state for replay.
  *
- * Limits: HISTORY_MS, and 3,000 views at five a second. Logs of members mostly hold the same
- * entries, which are kept once: some 5 MB under load, a tenth of it at rest.
+ * Limits: HISTORY_MS, which is 3,000 views at five per second. The members' logs mostly hold the
+ * same entries, which are stored once. This takes about 5 MB under load, and a tenth of that idle.
  */
 
 import type {
@@ -13,37 +13,37 @@ import type {
 } from '../../../include/raft-view.ts';
 import type { Flight } from '../flight.ts';
 
-/** Milliseconds that are remembered. */
+/** How long views are kept. */
 export const HISTORY_MS = 600_000;
 
-/** Milliseconds that a message is on its way as it is drawn; an answer leaves that much later. */
+/** Animated travel time of a message, and the delay before its reply is drawn. */
 const FLIGHT_MS = 600;
 const REPLY_MS = 300;
 
-/** Milliseconds within which messages of a kind are drawn as one. */
+/** Messages of one kind within this interval are drawn as one. */
 const BATCH_MS = 400;
 
-/** Milliseconds for which a change of members is drawn: it is done in some ten of them. */
+/** How long a membership change is displayed. The change itself takes tens of milliseconds. */
 const CHANGE_MS = 3_000;
 
-/** Most messages drawn of one view: 250 a second. */
+/** Maximum messages drawn per view (250 per second). */
 const FLIGHTS_A_VIEW = 50;
 
-/** Who led from a moment on; nobody when undefined. */
+/** A period with one leader, or without one if `leader` is undefined. */
 export type Era = {
   readonly fromMs: number;
   readonly leader: number | undefined;
   readonly term: number;
 };
 
-/** Remembers views. */
+/** Records views of the cluster's Raft state. */
 export class RaftHistory {
   /** Ascending by time. */
   readonly views: RaftView[] = [];
   readonly eras: Era[] = [];
   #entries: ReadonlyMap<string, RaftEntryView> = new Map();
 
-  /** Adds the newest. When the node's clock was set back, what was before has no place any more. */
+  /** Adds the newest view. Clears the history if the node's clock has gone backwards. */
   add(view: RaftView): void {
     if (view.atMs < (this.views.at(-1)?.atMs ?? 0)) {
       this.views.length = 0;
@@ -70,14 +70,15 @@ export class RaftHistory {
     while ((this.eras[1]?.fromMs ?? view.atMs) < oldestMs) this.eras.shift();
   }
 
-  /** The last view up to a moment; the first one for earlier ones. */
+  /** Returns the last view at or before `atMs`, or the first view if there is none. */
   at(atMs: number): RaftView | undefined {
     return this.views[this.#slotAt(atMs)];
   }
 
   /**
-   * What is on its way at a moment.
-   * @param isStill whether nothing is to move: what was said last stands halfway instead
+   * Returns the messages in flight at a time.
+   *
+   * @param isStill true for reduced motion: the latest messages are drawn halfway and do not move
    */
   flightsAt(atMs: number, isStill: boolean): Flight[] {
     const newest = this.#slotAt(atMs);
@@ -96,7 +97,9 @@ export class RaftHistory {
     return [...flights.values()];
   }
 
-  /** Who voted before a change of members that is drawn at a moment; nobody while there is none. */
+  /**
+   * Returns the old voters of the membership change displayed at `atMs`; empty if there is none.
+   */
   outgoingAt(atMs: number): readonly number[] {
     const [now, before] = [atMs, atMs - CHANGE_MS].map((ms) => {
       const view = this.at(ms);
@@ -106,7 +109,7 @@ export class RaftHistory {
     return before === undefined || isEqual(before.voters, now.voters) ? [] : before.voters;
   }
 
-  /** What was done in the second before a moment. */
+  /** Counts the messages and read rounds in the second before `atMs`. */
   lastSecond(atMs: number): { readonly messageCount: number; readonly readRounds: number } {
     let [messageCount, readRounds] = [0, 0];
     for (let slot = this.#slotAt(atMs); slot >= 0; slot -= 1) {
@@ -133,13 +136,13 @@ function isEqual(one: readonly number[], other: readonly number[]): boolean {
   return one.length === other.length && one.every((id) => other.includes(id));
 }
 
-/** The leader that counts: one that was cut off may not know yet that there is another. */
+/** Returns the leader with the highest term. A partitioned leader may not know it was replaced. */
 export function leaderOf({ members }: RaftView): RaftMemberView | undefined {
   const leaders = members.filter(({ role }) => role === 'leader');
   return leaders.sort((a, b) => b.term - a.term)[0];
 }
 
-/** The messages of a view that are drawn: heartbeats last. */
+/** Returns the messages of a view to draw. Above the limit, heartbeats are dropped first. */
 function drawnOf({ messages }: RaftView): readonly RaftMessageView[] {
   if (messages.length <= FLIGHTS_A_VIEW) return messages;
   const isRare = ({ kind }: RaftMessageView): boolean => kind !== 'heartbeat';
@@ -147,7 +150,7 @@ function drawnOf({ messages }: RaftView): readonly RaftMessageView[] {
   return [...messages.filter(isRare), ...others].slice(0, FLIGHTS_A_VIEW);
 }
 
-/** Votes fly as they were given; of what is said all the time, one stands for those near it. */
+/** Positions a message. Votes and leader transfers keep their own time; others are batched. */
 function flightOf(
   { atMs: toldMs, members }: RaftView,
   message: RaftMessageView,

@@ -1,4 +1,4 @@
-/** The live Raft: members, what they say to each other, and their logs, now or minutes ago. */
+/** The live Raft page: members, their messages and their logs, live or replayed. */
 
 import { type Signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -17,18 +17,18 @@ import { Tour } from './tour.tsx';
 import { TOUR_MEMBERS_MIN } from './tour-steps.ts';
 import './raft.css';
 
-/** Milliseconds that the drawing is behind, so that it has what comes next. */
+/** The animation lags by this much, so that the next view has already arrived. */
 const BEHIND_MS = 250;
 
-/** Milliseconds until a node that does not answer is asked again. */
+/** Delay before reconnecting to an unresponsive node. */
 const AGAIN_MS = 1_000;
 
-/** Least milliseconds between two drawings; and where people want nothing to move. */
+/** Minimum interval between frames, normally and with reduced motion. */
 const DRAW_MS = 40;
 const DRAW_STILL_MS = 500;
 const STILL = matchMedia('(prefers-reduced-motion: reduce)');
 
-/** It stays while other pages are looked at. */
+/** Module-level, so that it survives navigation to other pages. */
 const history = new RaftHistory();
 
 export function LiveRaft() {
@@ -96,7 +96,7 @@ type MovingRingProps = {
   readonly onBreak: Break;
 };
 
-/** The only part that is drawn anew all the time. */
+/** Draws the animated ring, the only component that renders on every frame. */
 function MovingRing({ playing, chosen, canBreak, onBreak }: MovingRingProps) {
   const atMs = playing.atMs.value;
   const view = history.at(atMs);
@@ -125,7 +125,7 @@ function MovingRing({ playing, chosen, canBreak, onBreak }: MovingRingProps) {
   );
 }
 
-/** Hears what the node tells, while somebody sees the page. */
+/** Streams views from the node while the page is visible. */
 function listen(newest: Signal<RaftView | undefined>, trouble: Signal<string>): () => void {
   let reading = new AbortController();
   let timer: ReturnType<typeof setTimeout>;
@@ -160,7 +160,7 @@ function listen(newest: Signal<RaftView | undefined>, trouble: Signal<string>): 
   };
 }
 
-/** Moves the moment that is drawn. */
+/** Starts the animation loop that advances the displayed time. */
 function play({ atMs, speed }: Playing, shown: Signal<RaftView | undefined>): () => void {
   let beforeMs = 0;
   let newest: RaftView | undefined;
@@ -176,7 +176,7 @@ function play({ atMs, speed }: Playing, shown: Signal<RaftView | undefined>): ()
     const liveMs = last.atMs + Math.min(BEHIND_MS, nowMs - newestMs) - BEHIND_MS;
     const wantedMs = speed.value === undefined ? liveMs : atMs.value + goneMs * speed.value;
     if (wantedMs >= liveMs) speed.value = undefined;
-    // Never back by a little, for a view that came early.
+    // Do not jump back slightly when a view arrives early.
     const isEarly = liveMs < atMs.value && liveMs > atMs.value - BEHIND_MS;
     if (speed.value !== undefined) atMs.value = wantedMs;
     else if (!isEarly) atMs.value = liveMs;

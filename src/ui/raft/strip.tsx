@@ -1,4 +1,4 @@
-/** The last ten minutes as a strip: who led when. It is pulled back, and played from there. */
+/** A timeline of the last ten minutes that shows the leaders. The user can rewind and replay. */
 
 import type { Signal } from '@preact/signals';
 import { termClass } from '../log-drawing.tsx';
@@ -7,11 +7,11 @@ import { HISTORY_MS, type RaftHistory } from './history.ts';
 /** Milliseconds that an arrow key moves. */
 const STEP_MS = 100;
 
-/** What is looked at. */
+/** The playback state. */
 export type Playing = {
-  /** The moment that is drawn, on the clock of the node. */
+  /** The displayed time, on the node's clock. */
   readonly atMs: Signal<number>;
-  /** How fast time goes there: 0 stands still. Undefined while it is now. */
+  /** Playback speed: 0 is paused, and undefined is live. */
   readonly speed: Signal<number | undefined>;
 };
 

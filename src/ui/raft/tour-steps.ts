@@ -1,23 +1,23 @@
 /**
- * The tour: what Raft is for, in seven steps on a cluster that can be broken. Each says what it
- * does, and whether that has happened, by what members tell of themselves.
+ * A guided tour of Raft in seven steps, on a cluster that allows fault injection. Each step defines
+ * its faults and detects its completion from the state that the members report.
  */
 
 import type { Fault, RaftMemberView, RaftView } from '../../../include/raft-view.ts';
 import { leaderOf } from './history.ts';
 
-/** A step. */
+/** A step of the tour. */
 export type TourStep = {
   readonly title: string;
   /** What to watch for. */
   readonly watch: string;
-  /** What is done when it is played; nothing when it cannot be yet. */
+  /** Returns the faults to inject, or undefined if the step cannot start yet. */
   readonly begin: (view: RaftView) => readonly Fault[] | undefined;
-  /** Whether it has happened. @param before the view when it was played */
+  /** Returns true if the step is complete. @param before the view when the step started */
   readonly hasHappened: (view: RaftView, before: RaftView) => boolean;
 };
 
-/** With fewer there is no minority that a leader could be left with. */
+/** With fewer members, a partition cannot leave the leader in a minority. */
 export const TOUR_MEMBERS_MIN = 3;
 
 export const TOUR: readonly TourStep[] = [
@@ -96,7 +96,7 @@ export const TOUR: readonly TourStep[] = [
   },
 ];
 
-/** Members that are left with a leader, as many as are no majority; and the others. */
+/** Splits the members into the largest minority that includes the leader, and the rest. */
 function sidesOf({ members }: RaftView, leader: number): [number[], number[]] {
   const ids = [leader, ...members.map(({ id }) => id).filter((id) => id !== leader)];
   const minority = Math.ceil(ids.length / 2) - 1;
@@ -115,7 +115,7 @@ function termOf({ members }: RaftView): number {
   return Math.max(0, ...members.map(({ term }) => term));
 }
 
-/** Whether all members follow one leader. */
+/** Returns true if all members follow the same leader. */
 function isLed(view: RaftView): boolean {
   const leader = leaderOf(view);
   return view.members.every(
@@ -124,7 +124,7 @@ function isLed(view: RaftView): boolean {
   );
 }
 
-/** Whether all members hold the same, and know that it is committed. */
+/** Returns true if all members have the same last entry and know that it is committed. */
 function areLogsSame({ members }: RaftView): boolean {
   const ends = members.map(({ log, commitIndex }) => {
     const last = log.at(-1);
@@ -133,7 +133,7 @@ function areLogsSame({ members }: RaftView): boolean {
   return ends[0] !== undefined && ends.every((end) => end === ends[0]);
 }
 
-/** Whether a member has committed a key that was not there before. */
+/** Returns true if a member has committed a write to `key` since the view `before`. */
 function hasCommitted(
   { log, commitIndex }: RaftMemberView,
   key: string,

@@ -1,4 +1,4 @@
-/** The tour, step by step: each is played at a click, and ticked off when it has happened. */
+/** The tour's panel. A click starts each step, which is ticked off once it is complete. */
 
 import { signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -11,7 +11,7 @@ const END =
   'What a majority holds is never lost, whoever dies or is cut off. Of what it does not hold, ' +
   'nobody was told that it is there.';
 
-/** Which step is next, and the view when it was played: kept while other things are looked at. */
+/** The current step and the view when it started. Both survive navigation to other pages. */
 const place = signal(0);
 const before = signal<RaftView | undefined>(undefined);
 
@@ -25,7 +25,7 @@ export function Tour({ view }: { readonly view: RaftView }) {
     place.value += 1;
   }, [view]);
   const step = TOUR[place.value];
-  // An answer may be lost whose question was heard: what has happened is ticked off all the same.
+  // A request may succeed although its response is lost, so a completed step is still ticked off.
   const isPlaying = before.value !== undefined && trouble.value === '';
   const faults = step?.begin(view) ?? [];
   const startOver = (): void => {
