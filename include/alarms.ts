@@ -1,12 +1,13 @@
 /**
- * Alarms: what is wrong with a member, as all members know it (etcd's alarms). Part of
- * include/kvstore.ts, which exports it.
+ * Alarms: member faults that the whole cluster knows about (etcd's alarms). Re-exported by
+ * include/kvstore.ts.
  *
- * An alarm is replicated state: it survives restarts and travels in snapshots. It is raised by the
- * member concerned, or by who compared it with others, and stays until an operator disarms it.
+ * An alarm is replicated state: it survives restarts and is included in snapshots. The affected
+ * member raises it, or the member that compared its store with the others. It stays active until an
+ * operator disarms it, or the leader does after repairing a corrupt member.
  *
- * - NoSpace, of any member: every member refuses what would make stores grow.
- * - Corrupt: the member named refuses to serve; the others go on.
+ * - NoSpace, on any member: all members reject writes that would grow the store.
+ * - Corrupt: the named member stops serving requests; the others continue.
  *
  * Disk alarms are the exception (src/node/upkeep/fitness.ts). Stalled, and NoSpace for lack of free
  * disk space, are reported while their cause lasts. They are not replicated and need no disarming.
@@ -14,13 +15,13 @@
 
 import type { NodeId } from './configuration.ts';
 
-/** What is wrong. The number is what log and wire carry (etcd AlarmType). */
+/** The alarm type (etcd AlarmType). The values are used in the log and on the wire. */
 export const AlarmKind = {
-  /** Its store is larger than its quota, or its disk is low on space. */
+  /** The member's store exceeds its quota, or its disk is low on space. */
   NoSpace: 1,
-  /** What its store holds differs from what most others hold. */
+  /** The member's store differs from the majority's. */
   Corrupt: 2,
-  /** Its disk does not complete writes. etcd has no such alarm; it never enters the log. */
+  /** The member's disk does not complete writes. Not an etcd alarm; never enters the log. */
   Stalled: 3,
 } as const;
 /** One of the values of AlarmKind. */
@@ -36,22 +37,22 @@ export const ALARM_KIND_NAMES: Readonly<Record<AlarmKind, string>> = {
 /** The first protocol version whose clients can decode AlarmKind.Stalled. */
 export const STALLED_ALARM_VERSION = 6;
 
-/** One alarm: of a kind a member has at most one. */
+/** An alarm. A member has at most one of each kind. */
 export type Alarm = { readonly nodeId: NodeId; readonly kind: AlarmKind };
 
-/** What is done to an alarm (etcd AlarmAction). */
+/** The operation to perform on an alarm (etcd AlarmAction). */
 export const AlarmAction = { Raise: 1, Disarm: 2 } as const;
 /** One of the values of AlarmAction. */
 export type AlarmAction = (typeof AlarmAction)[keyof typeof AlarmAction];
 
-/** Raises or disarms an alarm. Doing it twice does no more than once. */
+/** Raises or disarms an alarm. Idempotent. */
 export type AlarmRequest = Alarm & { readonly action: AlarmAction };
 
-/** The answer: the alarm concerned; none when one was to be disarmed that is not there. */
+/** The alarm that was raised or disarmed. The list is empty if the alarm to disarm was inactive. */
 export type AlarmResult = { readonly revision: number; readonly alarms: readonly Alarm[] };
 
-/** Default quota of a store, in bytes of its pages in use: no wall for any store of today. */
+/** Default store quota, in bytes of pages in use. Large enough not to limit typical stores. */
 export const QUOTA_BYTES: number = 64 * 1024 ** 3;
 
-/** Largest quota: half of the address space that a store reserves. */
+/** Maximum store quota: half of the address space that a store reserves. */
 export const QUOTA_BYTES_MAX: number = 512 * 1024 ** 3;

@@ -1,11 +1,11 @@
 /**
- * The errors about users, roles and rights (include/auth.ts): texts are etcd's wherever etcd has
- * the error. Part of include/errors.ts, which has them in its table.
+ * Authentication and RBAC errors (include/auth.ts). Messages match etcd's wherever etcd has the
+ * same error. include/errors.ts merges these into its table.
  */
 
 import { ErrorCode, type ErrorFacts, Retry } from './error-codes.ts';
 
-/** Each code with its facts. None is safe to send again: who asks has to log in, or be allowed. */
+/** The auth errors. None is retryable: the caller must log in or be granted permission first. */
 export const AUTH_ERRORS: readonly (readonly [ErrorCode, ErrorFacts])[] = [
   [
     ErrorCode.AuthFailed,

@@ -1,119 +1,124 @@
 /**
- * Who may do what: users, roles and permissions, as every member has them (etcd v3 Auth). Part of
- * include/kvstore.ts, which exports it.
+ * Role-based access control (RBAC): users, roles and permissions (etcd v3 Auth). Re-exported by
+ * include/kvstore.ts.
  *
- * They are replicated state: changed by entries of the log, the same on every member, in every
- * snapshot. The check that counts is made where a write is applied, against the rights as of that
- * place in the log; reads are checked where they are answered.
+ * Auth data is replicated state: log entries change it, it is identical on all members, and every
+ * snapshot includes it. A write is authorized when it is applied, against the permissions at that
+ * log position. A read is authorized on the member that serves it.
  *
- * - A user has roles, a role has permissions; what a user may do is all that his roles permit
- *   together, so that two ranges that touch are one.
- * - A rule that denies wins over every one that permits, whichever roles they are of.
- * - The role `root` may do everything, and nothing is denied to it.
- * - While auth is off everybody may do everything, and whoever asks is not looked at.
+ * - A user has roles, and a role has permissions. A user's access is the union of those
+ *   permissions, so adjacent ranges merge.
+ * - A deny rule overrides every allow rule, whichever roles they belong to.
+ * - The `root` role may do everything; deny rules do not apply to it.
+ * - While authentication is disabled, every request is allowed and the principal is ignored.
  *
- * The store knows neither passwords nor time: it is given hashes, and told which tokens have ended.
+ * The store never sees plaintext passwords or a clock: it receives password hashes, and log entries
+ * that list expired tokens.
  */
 
 import type { ErrorCode } from './errors.ts';
 
-/** The user that must be there, and the role that it must have, before auth can be enabled. */
+/** Name of the user that must exist, and of the role it must have, before auth can be enabled. */
 export const ROOT = 'root';
 
-/** Most bytes of the name of a user or a role: a mail address has 254, a certificate's CN 64. */
+/** Maximum bytes of a user or role name. An email address has up to 254, a certificate CN 64. */
 export const AUTH_NAME_BYTES_MAX = 256;
 
-/** Most bytes of a password's hash: bcrypt's have 60. */
+/** Maximum bytes of a password hash. A bcrypt hash has 60. */
 export const PASSWORD_HASH_BYTES_MAX = 256;
 
-/** Most users. All are in memory, some 300 bytes each, and one answer lists all their names. */
+/**
+ * Maximum number of users. All are held in memory, about 300 bytes each, and one response lists all
+ * their names.
+ */
 export const USERS_MAX = 10_000;
 
-/** Most roles, for the same reason. */
+/** Maximum number of roles. All are held in memory, and one response lists all their names. */
 export const ROLES_MAX = 10_000;
 
 /**
- * Most roles of a user: merging what so many full ones permit takes 0.1 s, once behind each change.
- * Ten roles of a hundred permissions take 2 ms.
+ * Maximum roles per user. Merging the permissions of this many full roles takes 0.1 s, once after
+ * each change. Ten roles of a hundred permissions take 2 ms.
  */
 export const USER_ROLES_MAX = 32;
 
-/** Most permissions of a role, which are one record. */
+/** Maximum permissions per role. A role's permissions are stored as one record. */
 export const ROLE_PERMISSIONS_MAX = 1_000;
 
-/** Most bytes of the keys and range ends that a role's permissions name. */
+/** Maximum total bytes of the keys and range ends in one role's permissions. */
 export const ROLE_BYTES_MAX = 4_000_000;
 
 /**
- * Most tokens of a user; beyond, his oldest ends. One is made by each run of a command that logs
- * in, and lives for minutes.
+ * Maximum tokens per user; beyond it, the user's oldest token is revoked. Each run of a command
+ * that logs in creates a token, which lives for minutes.
  */
 export const USER_TOKENS_MAX = 10_000;
 
-/** Most tokens of all users, some 200 bytes each; beyond, the oldest of all ends. */
+/** Maximum tokens of all users, about 200 bytes each; beyond it, the oldest token is revoked. */
 export const TOKENS_MAX = 100_000;
 
 /** Bytes of a token's digest (SHA-256). */
 export const TOKEN_DIGEST_BYTES = 32;
 
-/** Bytes of the secret by which gateways prove themselves to other members. */
+/** Bytes of the secret with which gateways authenticate to other members. */
 export const CLUSTER_SECRET_BYTES = 32;
 
-// ---- who asks ----
+// ---- principals ----
 
-/** A user who has proved who he is. */
+/** An authenticated user. */
 export type Identity = {
   readonly user: string;
   /**
-   * The auth revision (AuthStatus.revision) that the store had when he proved it, at least 1. For
-   * who proves it with each request, by a token or a certificate, it is the one as of that request.
+   * The store's auth revision (AuthStatus.revision) when the user authenticated, at least 1. If
+   * each request is authenticated by a token or certificate, it is the revision at that request.
    *
-   * If the user was made anew, or got another password, since then, he is refused (AuthOldRevision)
-   * and has to log in again. Any other change simply counts.
+   * If the user was recreated or the password changed since then, requests fail with
+   * AuthOldRevision and the user must log in again. Other changes take effect without a new login.
    */
   readonly authRevision: number;
   /**
-   * Whether a gateway says so, which has proved that it may speak for others: it numbers all its
-   * clients' writes in sessions of its own.
+   * True if an authenticated gateway asserts this identity on a client's behalf. A gateway numbers
+   * all its clients' writes in its own sessions.
    */
   readonly isVouchedFor: boolean;
 };
 
 /**
- * The cluster itself: a leader that proposes on its own account or for a member, and a gateway that
- * opens a session for itself. It may do everything. No connection is taken for it by what it says.
+ * The principal of the cluster itself, which may do everything. Used by a leader that proposes for
+ * itself or for a member, and by a gateway that opens its own session. A connection cannot become
+ * this principal by claiming to be it.
  */
 export const CLUSTER = 'cluster';
 
-/** Who asks: a user, the cluster, or somebody who has proved nothing. */
+/** The principal of a request: a user, the cluster, or undefined for an anonymous caller. */
 export type Asker = Identity | typeof CLUSTER | undefined;
 
-// ---- what is kept ----
+// ---- stored state ----
 
-/** What a permission is for (etcd Permission.Type). */
+/** The access that a permission covers (etcd Permission.Type). */
 export const PermissionType = { Read: 0, Write: 1, ReadWrite: 2 } as const;
 /** One of the values of PermissionType. */
 export type PermissionType = (typeof PermissionType)[keyof typeof PermissionType];
 
 /**
- * A rule about a key, a range, a prefix, or all keys from one on (etcd Permission): see
- * NO_RANGE_END and FROM_KEY. A role has at most one about the same `key` and `rangeEnd`.
+ * A rule for a key, a range, a prefix, or all keys from `key` on (etcd Permission); see
+ * NO_RANGE_END and FROM_KEY. A role has at most one rule per `key` and `rangeEnd`.
  */
 export type Permission = {
   readonly type: PermissionType;
   readonly key: Buffer;
   readonly rangeEnd: Buffer;
-  /** It forbids, and wins over whatever permits. etcd has no such rules. */
+  /** True for a deny rule, which overrides all allow rules. etcd has no deny rules. */
   readonly isDenial: boolean;
 };
 
-/** A user. The hash of his password is told by Auth.passwordHash only. */
+/** A user. The password hash is available only through Auth.passwordHash. */
 export type User = {
   readonly name: string;
-  /** Sorted by their bytes. */
+  /** Role names, in byte order. */
   readonly roles: readonly string[];
   readonly hasPassword: boolean;
-  /** The auth revision at which he was made or got his password. */
+  /** The auth revision at which the user was created or the password was last set. */
   readonly provenSince: number;
 };
 
@@ -123,22 +128,22 @@ export type Role = {
   /** Sorted by key, then by rangeEnd. */
   readonly permissions: readonly Permission[];
   /**
-   * Whether a range that its users may read only in part is answered with that part. Else, and in
-   * etcd always, such a range is refused.
+   * If true, a range that the role's users may read only in part returns the readable part. If
+   * false, the range is rejected, as it always is in etcd.
    */
   readonly filtersRanges: boolean;
 };
 
-/** How things stand (etcd AuthStatusResponse). */
+/** Whether authentication is enabled, and the auth revision (etcd AuthStatusResponse). */
 export type AuthStatus = {
   readonly isEnabled: boolean;
-  /** Counts changes, from 1; etcd's authRevision. Tokens are no change. */
+  /** Counts auth changes, from 1 (etcd's authRevision). Token changes do not count. */
   readonly revision: number;
 };
 
-// ---- changes: entries of the log ----
+// ---- changes: log entries ----
 
-/** What a change does. The numbers travel on the wire and stand in the log. */
+/** The kind of an auth change. The values are used in the log and on the wire. */
 export const AuthAction = {
   Enable: 1,
   Disable: 2,
@@ -158,23 +163,24 @@ export const AuthAction = {
 /** One of the values of AuthAction. */
 export type AuthAction = (typeof AuthAction)[keyof typeof AuthAction];
 
-/** Changes users, roles, tokens, or whether they count. Each is an entry of the log. */
+/** Changes users, roles or tokens, or enables or disables auth. Each request is one log entry. */
 export type AuthRequest =
   /**
-   * `secret` is drawn by who proposes it, and taken over if there is none yet. Enabling twice does
-   * no more: it is how a leader brings a secret to a cluster that was restored from a backup.
+   * The proposer generates `secret` randomly; the store adopts it if it has none yet. Enabling
+   * again has no other effect, which lets a leader give a secret to a cluster restored from a
+   * backup.
    */
   | { readonly action: typeof AuthAction.Enable; readonly secret: Buffer }
-  /** Ends all tokens. */
+  /** Revokes all tokens. */
   | { readonly action: typeof AuthAction.Disable }
-  /** An empty hash: a user without a password, who can only come by a certificate. */
+  /** An empty hash creates a user without a password, who can log in only by certificate. */
   | {
       readonly action: typeof AuthAction.UserAdd;
       readonly user: string;
       readonly passwordHash: string;
     }
   | { readonly action: typeof AuthAction.UserDelete; readonly user: string }
-  /** Ends the user's tokens. A user without a password stays so (etcd). */
+  /** Revokes the user's tokens. A user without a password stays without one, as in etcd. */
   | {
       readonly action: typeof AuthAction.UserPassword;
       readonly user: string;
@@ -189,7 +195,7 @@ export type AuthRequest =
       readonly action: typeof AuthAction.RoleAdd | typeof AuthAction.RoleDelete;
       readonly role: string;
     }
-  /** Takes the place of the role's rule about the same keys. */
+  /** Replaces the role's existing rule for the same keys. */
   | {
       readonly action: typeof AuthAction.RoleGrantPermission;
       readonly role: string;
@@ -207,8 +213,8 @@ export type AuthRequest =
       readonly filtersRanges: boolean;
     }
   /**
-   * A login: from now on all members know the token by its SHA-256. `authRevision` as in Identity,
-   * of when the password was checked. Proposed by the cluster.
+   * Records a login: all members then recognize the token by its SHA-256. `authRevision` is the
+   * revision at which the password was checked (see Identity). Proposed by the cluster.
    */
   | {
       readonly action: typeof AuthAction.TokenGrant;
@@ -216,15 +222,15 @@ export type AuthRequest =
       readonly authRevision: number;
       readonly digest: Buffer;
     }
-  /** Those that were not used for their time, or were given back. Proposed by the cluster. */
+  /** Removes tokens, such as those that went unused for their TTL. Proposed by the cluster. */
   | { readonly action: typeof AuthAction.TokenEnd; readonly digests: readonly Buffer[] };
 
-/** The answer to a change: the store's revision, which it does not move. */
+/** The result of an auth change: the store's revision, which the change does not advance. */
 export type AuthResult = { readonly revision: number };
 
-// ---- questions: answered by any member from its own state ----
+// ---- queries: any member serves them from its own state ----
 
-/** What is asked. The numbers travel on the wire. */
+/** The kind of an auth query. The values are used on the wire. */
 export const AuthQuestion = {
   Status: 1,
   UserGet: 2,
@@ -235,78 +241,78 @@ export const AuthQuestion = {
 /** One of the values of AuthQuestion. */
 export type AuthQuestion = (typeof AuthQuestion)[keyof typeof AuthQuestion];
 
-/** Asks about users and roles; `name` is empty for what is not about one. */
+/** A query about users or roles. `name` is empty unless the query is about one user or role. */
 export type AuthQuery = { readonly question: AuthQuestion; readonly name: string };
 
-/** The answer; what was not asked for is empty. */
+/** The result of an AuthQuery. Fields that the query did not request are empty. */
 export type AuthAnswer = {
   readonly status: AuthStatus;
-  /** The users, the roles, or the roles of the user, sorted by their bytes. */
+  /** All users, all roles, or one user's roles, in byte order. */
   readonly names: readonly string[];
-  /** Those of the role. Whoever tells a client of etcd leaves out denials. */
+  /** The role's permissions. Deny rules must be omitted from responses to etcd clients. */
   readonly permissions: readonly Permission[];
   readonly filtersRanges: boolean;
 };
 
-// ---- the store's side ----
+// ---- the store's interface ----
 
-/** Keys of a request: one key, a range, or all from one on. */
+/** The keys of a request: one key, a range, or all keys from `key` on. */
 export type KeySpan = { readonly key: Buffer; readonly rangeEnd: Buffer };
 
 /**
- * Store.auth: users, roles and rights of a member, as of the last entry applied.
+ * Store.auth: a member's users, roles and permissions as of the last applied entry.
  *
- * Who may do a request, checkAccess(auth, asker, request) in src/kvstore/auth/check-access.ts says,
- * which knows what each kind touches. It is asked
+ * checkAccess in src/kvstore/auth/check-access.ts authorizes a request; it knows which keys each
+ * request type accesses. It is called:
  *
- * - at apply, for each write, by applyCommand (src/node/applying/apply-command.ts), which is given
- *   the asker that the entry names. What is checked before a write is proposed only saves work;
- * - when a read is answered, and before each further turn of one that takes turns if
- *   `status().revision` has changed;
- * - when a watch is created, and of each watch again whenever `status().revision` has changed.
+ * - for each write at apply time, by applyCommand (src/node/applying/apply-command.ts), with the
+ *   principal recorded in the entry. The check before proposing is only an optimization;
+ * - when a read is served, and before each further step of a long read if `status().revision` has
+ *   changed;
+ * - when a watch is created, and again for every watch whenever `status().revision` changes.
  */
 export type Auth = {
   readonly status: () => AuthStatus;
-  /** Applies a change. Who may ask for it, checkAuthRequest (beside checkAccess) says. */
+  /** Applies an auth change. checkAuthRequest (next to checkAccess) authorizes it. */
   readonly apply: (request: AuthRequest) => AuthResult | ErrorCode;
   /**
-   * Runs the check of a write that is being applied. Damage that it comes across halts the store,
-   * as it does when a write comes across it.
+   * Runs the authorization check of a write that is being applied. If the check finds corruption,
+   * the store halts, as it does when the write itself finds it.
    */
   readonly judge: (check: () => ErrorCode | 0) => ErrorCode | 0;
-  /** Answers a question, if the asker may ask it: root all, a user about himself and his roles. */
+  /** Runs a query. Root may query everything; other users only themselves and their roles. */
   readonly ask: (asker: Asker, query: AuthQuery) => AuthAnswer | ErrorCode;
-  /** The user of a name; undefined when there is none. */
+  /** Returns the named user, or undefined if there is none. */
   readonly user: (name: string) => User | undefined;
-  /** The bcrypt hash of a user's password; undefined when he has none, or is none. */
+  /** Returns a user's bcrypt hash, or undefined if the user does not exist or has no password. */
   readonly passwordHash: (name: string) => string | undefined;
-  /** The user whose token has this SHA-256; undefined when it is none, or has ended. */
+  /** Returns the owner of the token with this SHA-256, or undefined if it is unknown or expired. */
   readonly tokenUser: (digest: Buffer) => string | undefined;
-  /** Visits the digests of all tokens, the oldest first: for who counts their time. */
+  /** Visits the digest of every token, oldest first. Used to track token expiry. */
   readonly visitTokens: (visit: (digest: Buffer, user: string) => void) => void;
-  /** What gateways prove themselves with; undefined before auth was first enabled. */
+  /** Returns the secret that gateways authenticate with; undefined until auth is first enabled. */
   readonly secret: () => Buffer | undefined;
-  /** Whether keys may be read or written, all of them. @returns why not, or 0 */
+  /** Checks that the principal has `type` access to all `keys`. @returns an error code, or 0 */
   readonly checkKeys: (asker: Asker, type: PermissionType, keys: KeySpan) => ErrorCode | 0;
   /**
-   * Whether all keys that hang on a lease may be.
-   * @returns why not, or 0
+   * Checks that the principal has `type` access to all keys attached to a lease.
+   * @returns an error code, or 0
    * @throws StoreDamage
    */
   readonly checkLease: (asker: Asker, type: PermissionType, lease: bigint) => ErrorCode | 0;
-  /** Whether the asker is a user, whatever he may do. @returns why not, or 0 */
+  /** Checks that the principal is a valid user, of any permissions. @returns an error code, or 0 */
   readonly checkUser: (asker: Asker) => ErrorCode | 0;
-  /** Whether the asker has the role root. @returns why not, or 0 */
+  /** Checks that the principal has the root role. @returns an error code, or 0 */
   readonly checkRoot: (asker: Asker) => ErrorCode | 0;
-  /**
-   * The parts of a range that may be read, in key order: none, the whole, or what is left of it.
-   */
+  /** Returns the parts of a range that the principal may read, in key order; possibly none. */
   readonly readableParts: (asker: Asker, keys: KeySpan) => readonly KeySpan[] | ErrorCode;
-  /** Whether a range that may be read only in part is answered so: a role of the asker says it. */
+  /** Returns true if one of the principal's roles has `filtersRanges` set. */
   readonly filtersRanges: (asker: Asker) => boolean;
   /**
-   * Whether the asker may write in a session. One belongs to who opened it, or, when that was while
-   * auth was off, to who uses it first: its answers tell what keys hold. @returns why not, or 0
+   * Checks that the principal may write in a session. A session has one owner, because its cached
+   * responses reveal values: the principal that opened it or, if auth was disabled then, the first
+   * one to use it.
+   * @returns an error code, or 0
    */
   readonly claimSession: (asker: Asker, session: number) => ErrorCode | 0;
 };

@@ -1,6 +1,6 @@
 /**
- * The ordered byte map: the narrow contract that the store stands on. Part of include/kvstore.ts,
- * which exports it.
+ * The ordered byte map: the storage interface that the store is built on. Re-exported by
+ * include/kvstore.ts.
  */
 
 import type { StoreDamage } from './store-damage.ts';
@@ -15,44 +15,43 @@ export type StoreSize = {
 export const Table = {
   /** One record: applied position, revisions, progress of a compaction, format version. */
   Meta: 0,
-  /** Live keys: key -> where its newest revision is. */
+  /** Live keys: key -> location of its newest revision. */
   Keys: 1,
-  /** revision, sub -> what happened: the only place a value is kept. */
+  /** revision, sub -> the change. Values are stored only here. */
   Revisions: 2,
-  /** Deleted keys not yet compacted: the record that Keys had, its newest revision the deletion. */
+  /** Deleted keys not yet compacted: the Keys record, with the deletion as its newest revision. */
   Tombstones: 3,
-  /** lease -> what was granted. */
+  /** lease -> the grant. */
   Leases: 4,
-  /** lease, key -> nothing: the keys that hang on a lease. */
+  /** lease, key -> nothing: the keys attached to a lease. */
   LeaseKeys: 5,
-  /**
-   * session -> its time; session, block of writes -> the answers it remembers. Written at each
-   * flush.
-   */
+  /** session -> its TTL; session, block of writes -> cached responses. Written at each flush. */
   Sessions: 6,
-  /** Users, roles, tokens, and whether they count. */
+  /** Users, roles, tokens, and whether authentication is enabled. */
   Auth: 7,
-  /** The files and directories of etcd's v2 API, what runs out of them, and their last events. */
+  /** Files and directories of etcd's v2 API, their expiry times, and the recent v2 events. */
   V2: 8,
   /**
-   * What of other tables has keys that are too long for a page, in pieces. The map's own: who reads
-   * the other tables finds these keys there.
+   * Entries of other tables whose keys are too long for a page, split into pieces. Internal to the
+   * map: readers see these keys in their original tables.
    */
   LongKeys: 9,
 } as const;
 /** One of the values of Table. */
 export type Table = (typeof Table)[keyof typeof Table];
 
-/** How many tables there are. */
+/** The number of tables. */
 export const TABLE_COUNT = 10;
 
 /**
- * Called once per pair in key order; return false to stop. The buffers may be kept, never written
- * to.
+ * Called once per pair in key order; return false to stop. The buffers may be retained but must not
+ * be modified.
  */
 export type VisitPair = (key: Buffer, value: Buffer) => boolean;
 
-/** The number of pairs up to a key. */
+/**
+ * A partial count: the pairs counted, and the first key not counted (undefined if none is left).
+ */
 export type PartCount = { readonly count: number; readonly rest: Buffer | undefined };
 
 /** Bounds of a scan: from <= key < to, in byte order. `to` undefined: to the end. */
@@ -61,47 +60,47 @@ export type ScanBounds = {
   readonly to: Buffer | undefined;
   readonly reverse: boolean;
   /**
-   * Whether values may be lent: one holds while no more than 3/4 of LENT_BYTES are lent after it.
-   * Whoever visits very many and keeps none makes no garbage then.
+   * If true, values may be borrowed from a reused buffer. A value stays valid until more than 3/4
+   * of LENT_BYTES has been lent after it. This avoids garbage in large scans that retain nothing.
    */
   readonly lends?: boolean;
 };
 
-/** Bytes of the room that values are lent in; one above a quarter of it has its own. */
+/** Size of the reused buffer for borrowed values. A value above a quarter of it gets its own. */
 export const LENT_BYTES: number = 1024 * 1024;
 
-/** How far a look at all that is on disk has come: up to a key of a table. */
+/** The position of a scrub (a check of all data on disk): a table and a key in it. */
 export type ScrubPlace = { readonly table: Table; readonly from: Buffer };
 
-/** Where a look begins. */
+/** The position at which a scrub starts. */
 export const SCRUB_BEGIN: ScrubPlace = { table: Table.Meta, from: Buffer.alloc(0) };
 
-/** What one step of a look came to. */
+/** The result of one scrub step. */
 export type ScrubStep = {
-  /** Where to go on; undefined when all was looked at. */
+  /** Where to continue; undefined when the scrub is complete. */
   readonly next: ScrubPlace | undefined;
-  /** 0 when nothing could be read now. */
+  /** Bytes read; 0 if nothing could be read at this time. */
   readonly readBytes: number;
 };
 
 /**
- * An ordered map from bytes to bytes, the ground the store stands on. LMDB implements it in
- * production; a map in memory that can lose what was not flushed implements it for the simulator.
+ * An ordered map from bytes to bytes. LMDB implements it in production. The simulator uses an
+ * in-memory map that can lose unflushed writes.
  *
- * Writes are visible to reads at once. All writes between two flushes become durable together or
- * not at all; a crash loses at most what came after the last completed flush.
+ * Reads see writes immediately. All writes between two flushes become durable atomically; a crash
+ * loses at most the writes after the last completed flush.
  */
 export type ByteMap = {
-  /** The value of a key; undefined when absent. The buffer may be kept, never written to. */
+  /** Returns a key's value, or undefined if absent. The buffer may be retained but not modified. */
   readonly get: (table: Table, key: Buffer) => Buffer | undefined;
-  /** Both buffers are borrowed. */
+  /** Stores a pair. Both buffers are borrowed. */
   readonly put: (table: Table, key: Buffer, value: Buffer) => void;
-  /** Removes a key, present or not. The buffer is borrowed. */
+  /** Removes a key if it exists. The buffer is borrowed. */
   readonly delete: (table: Table, key: Buffer) => void;
   /**
    * Visits pairs in order. `visit` must not write.
-   * @param visitDeleted called in its place for each key that was deleted and is on disk still;
-   *   they cost as much as pairs. Returns false to stop
+   * @param visitDeleted called instead of `visit` for each deleted key that is still on disk, since
+   *   skipping one costs as much as visiting a pair. Return false to stop
    */
   readonly scan: (
     table: Table,
@@ -109,97 +108,101 @@ export type ByteMap = {
     visit: VisitPair,
     visitDeleted?: (key: Buffer) => boolean,
   ) => void;
-  /** Pairs in bounds, without visiting values. */
+  /** Counts the pairs within bounds without reading their values. */
   readonly count: (table: Table, bounds: ScanBounds) => number;
   /**
-   * Counts pairs in bounds upwards, not more than about `countMax`: 30,000 take 1 or 2 ms.
-   * @returns their number, and the first key not looked at; undefined when all were
+   * Counts up to about `countMax` pairs within bounds, in ascending order. 30,000 take 1 to 2 ms.
+   * @returns the count, and the first key not counted (undefined if all were)
    */
   readonly countSome: (table: Table, bounds: ScanBounds, countMax: number) => PartCount;
   /**
-   * Reads the first `countMax` pairs in bounds from the disk into memory, in another thread: a scan
-   * need not wait for the disk then.
-   * @returns the first key behind them; undefined when there is none in bounds
+   * Prefetches the first `countMax` pairs within bounds from disk on another thread, so that a
+   * following scan does not block on I/O.
+   * @returns the first key after them, or undefined if there is none within bounds
    */
   readonly readAhead: (
     table: Table,
     bounds: ScanBounds,
     countMax: number,
   ) => Promise<Buffer | undefined>;
-  /** Bytes of memory taken by what is written and not yet given to a flush. */
+  /** Returns the bytes of memory used by writes that no flush has picked up yet. */
   readonly unflushedBytes: () => number;
   /**
-   * Makes everything written before the call durable, atomically. A call during a flush waits for
-   * it first. A rejection is fatal: what the disk holds is the last flush that resolved, or the
-   * failed one.
+   * Atomically makes all earlier writes durable. Waits first for any flush in progress. A rejection
+   * is fatal: the disk then holds either the last successful flush or the failed one.
    */
   readonly flush: () => Promise<void>;
-  /** Flushes, then opens a view that no later write changes; close it soon, it pins space. */
+  /** Flushes, then opens a point-in-time view. Close it promptly: it pins disk space. */
   readonly snapshot: () => Promise<ByteMapSnapshot>;
   readonly size: () => StoreSize;
-  /** The first damage found; whichever operation found it has thrown it. */
+  /** Returns the first corruption found. The operation that found it has already thrown it. */
   readonly damage: () => StoreDamage | undefined;
   /**
-   * Checks some of what is on disk, whether anybody reads it or not: about a page.
+   * Verifies about one page of on-disk data, whether or not any request reads it.
    * @throws StoreDamage
    */
   readonly scrub: (place: ScrubPlace) => ScrubStep;
-  /** Notes what the owner found: what must be there is not. Returns the error to be thrown. */
+  /**
+   * Records corruption that the caller found, such as a missing record. Returns the error to throw.
+   */
   readonly noteDamage: (what: string) => StoreDamage;
   /**
-   * Waits for a flush in flight; does not flush what came after it. Every snapshot must be closed.
+   * Closes the map. Waits for a flush in progress, but does not flush later writes. All snapshots
+   * must be closed first.
    */
   readonly close: () => Promise<void>;
 };
 
 /**
- * A new map that is filled at once: faster than one that is written to, since the pairs of a table
- * come in order and nothing is read. It is nothing before `end` has resolved.
+ * A bulk load of a new map. It is faster than ordinary writes because each table's pairs arrive in
+ * order and nothing is read. The map is not valid until `end` resolves.
  */
 export type MapFill = {
   /**
-   * Takes a pair. Both buffers are borrowed.
-   * @returns false, and takes nothing, when the key is not behind the last one of its table
+   * Appends a pair. Both buffers are borrowed.
+   * @returns false, without storing the pair, if the key does not sort after its table's last key
    */
   readonly put: (table: Table, key: Buffer, value: Buffer) => boolean;
-  /** Resolves when more may come. What is put without it gathers in memory: wait each few MiB. */
+  /** Resolves when more pairs may be added. Await it every few MiB, or pairs pile up in memory. */
   readonly settle: () => Promise<void>;
-  /** Makes everything durable. To be called once. @returns the map, open; `close` closes it too */
+  /** Makes the map durable. Call it once. @returns the open map, which `close` also closes */
   readonly end: () => Promise<ByteMap>;
-  /** Ends it, whatever it has become. */
+  /** Closes the bulk load, finished or not. */
   readonly close: () => Promise<void>;
 };
 
 /**
- * Where the map of one store lives: a data directory, or a disk in memory for the simulator. Beside
- * the map it keeps room for one more, into which a snapshot is received while the first one serves.
+ * The location of one store's map: a data directory, or an in-memory disk in the simulator. It can
+ * hold a second, incoming map, which receives a snapshot while the first keeps serving.
  */
 export type StoreHome = {
-  /** Where it is, for messages. */
+  /** The path to show in messages. */
   readonly path: string;
-  /** Opens the map, empty the first time, after clearing what an interrupted import left. */
+  /** Removes leftovers of an interrupted import, then opens the map (empty the first time). */
   readonly open: () => Promise<ByteMap>;
-  /** Begins a map for a snapshot; an earlier one is thrown away. */
+  /** Creates the incoming map for a snapshot, discarding any earlier one. */
   readonly createIncoming: () => Promise<MapFill>;
-  /** Throws the incoming map away. It must be closed. */
+  /** Discards the incoming map, which must be closed. */
   readonly discardIncoming: () => Promise<void>;
-  /** Puts the incoming map in place of the other, atomically and durably. Both must be closed. */
+  /**
+   * Replaces the current map with the incoming one, atomically and durably. Both must be closed.
+   */
   readonly installIncoming: () => Promise<void>;
-  /** The map was closed, or has served for a while: it does not end the process. */
+  /** Records that the map was closed or has served for a while, so it is not causing crashes. */
   readonly confirm: () => Promise<void>;
 };
 
-/** What a table comes to. `sizeBytes` is at least what its keys and values have together. */
+/** The size of a table. `sizeBytes` is at least the total size of its keys and values. */
 export type TableSize = { readonly pairCount: number; readonly sizeBytes: number };
 
-/** A view of a ByteMap as of one moment. */
+/** A point-in-time view of a ByteMap. */
 export type ByteMapSnapshot = {
-  /** By table. */
+  /** Sizes, indexed by table. */
   readonly sizes: readonly TableSize[];
   readonly get: (table: Table, key: Buffer) => Buffer | undefined;
   /**
-   * Visits from a key on until `visit` returns false: called again from where it stopped. A value
-   * is lent until `visit` returns.
+   * Visits pairs until `visit` returns false. To resume, call it again from the key where it
+   * stopped. A value is valid only until `visit` returns.
    */
   readonly scan: (table: Table, bounds: ScanBounds, visit: VisitPair) => void;
   readonly close: () => void;

@@ -1,21 +1,21 @@
 /**
- * Certificates that kvorum makes: an authority of the cluster's own, and what it signs for nodes
- * and clients. Keys are ECDSA on P-256. Certificate and key are PEM.
+ * Certificates that kvorum generates: a private certificate authority (CA) for the cluster, and the
+ * node and client certificates it signs. Keys are ECDSA P-256. Certificates and keys are PEM.
  */
 
-/** Days that an authority is valid, unless told otherwise: who trusts it need not be told again. */
+/** Default validity of a CA in days. It is long so that the CA need not be redistributed. */
 export const AUTHORITY_DAYS = 3_650;
 
-/** Days that other certificates are valid, unless told otherwise. */
+/** Default validity of node and client certificates, in days. */
 export const CERTIFICATE_DAYS = 365;
 
-/** Most days that a certificate is valid. */
+/** Maximum validity of a certificate, in days. */
 export const CERTIFICATE_DAYS_MAX = 36_500;
 
-/** Days before its end from which on a certificate is warned of. */
+/** Days before a certificate expires at which warnings start. */
 export const CERTIFICATE_WARNING_DAYS = 30;
 
-/** Most characters of a common name (RFC 5280, ub-common-name). */
+/** Maximum characters of a common name (RFC 5280, ub-common-name). */
 export const COMMON_NAME_CHARACTERS_MAX = 64;
 
 /** A certificate and its key, each as PEM. */
@@ -24,27 +24,27 @@ export type CertificatePair = { readonly certificate: string; readonly key: stri
 /** What a certificate may be used for. */
 export type CertificateUsage = 'authority' | 'server' | 'client';
 
-/** From when, in milliseconds since the epoch, and for how many days a certificate is valid. */
+/** A certificate's validity period: its start in milliseconds since the epoch, and its length. */
 export type Validity = { readonly nowMs: number; readonly days: number };
 
-/** What a new certificate is to say. */
+/** The contents of a certificate to issue. */
 export type CertificateRequest = {
-  /** Whom it names: of a client, the user. */
+  /** The subject's common name (CN). In a client certificate, this is the user name. */
   readonly commonName: string;
-  /** Host names and IP addresses that a server is reached at. */
+  /** Host names and IP addresses at which a server is reached. */
   readonly hosts: readonly string[];
-  /** A node is both: it is dialled, and dials others. */
+  /** A node needs both usages, because it accepts and opens connections. */
   readonly usages: readonly ('server' | 'client')[];
 };
 
-/** What a certificate says. */
+/** The fields of a parsed certificate. */
 export type CertificateFacts = {
-  /** Empty when it has none. */
+  /** The subject's common name; empty if it has none. */
   readonly commonName: string;
-  /** The common name of who signed it. */
+  /** The issuer's common name. */
   readonly issuer: string;
   readonly hosts: readonly string[];
-  /** Empty when it may be used for anything but signing others. */
+  /** Empty if the certificate may be used for anything except signing other certificates. */
   readonly usages: readonly CertificateUsage[];
   /** Hexadecimal, upper case. */
   readonly serialNumber: string;

@@ -1,58 +1,60 @@
 /**
- * Users and roles, as a user of the client library asks for and changes them. Part of
- * include/client.ts, which exports it. What they are, and who may do what: include/auth.ts.
+ * The client library's API for managing users and roles. Re-exported by include/client.ts.
+ * include/auth.ts describes the RBAC model.
  *
- * Every change fails with ClusterTooOld while a member is of a release without users. The refusals
- * are etcd's: UserExists, UserNotFound, RoleNotFound, and others of their kind.
+ * Every change fails with ClusterTooOld while any member runs a release without authentication.
+ * Other errors match etcd's: UserExists, UserNotFound, RoleNotFound and so on.
  */
 
 import type { AuthQuery, AuthRequest, Permission, PermissionType } from './auth.ts';
 import type { Bytes, CallOptions, KeySpan } from './client-data.ts';
 import type { AuthAskReply, AuthReply, LoginReply, ReplyHeader } from './rpc.ts';
 
-/** How a user is made. */
+/** Options for creating a user. */
 export type NewUserOptions = CallOptions & {
-  /** At most PASSWORD_BYTES_MAX. Without one he can only come by a certificate that names him. */
+  /**
+   * At most PASSWORD_BYTES_MAX bytes. If omitted, the user can log in only by client certificate.
+   */
   readonly password?: string;
 };
 
-/** What a role is to say about the keys that a key, or a span from it on, means. */
+/** Options for granting a permission on a key, range or prefix. */
 export type PermissionOptions = CallOptions &
   KeySpan & {
-    /** Reading and writing when left out. */
+    /** The access covered. Default: read and write. */
     readonly type?: PermissionType;
-    /** Whether it forbids, and wins over whatever permits; false when left out. */
+    /** Creates a deny rule, which overrides all allow rules. Default: false. */
     readonly denies?: boolean;
   };
 
-/** Whether users count. */
+/** Reports whether authentication is enabled. */
 export type AuthStatusReply = ReplyHeader & {
   readonly isEnabled: boolean;
-  /** Counts changes of users and roles, from 1. */
+  /** Counts changes to users and roles, from 1. */
   readonly authRevision: number;
 };
 
-/** Names, sorted by their bytes. */
+/** User or role names, in byte order. */
 export type NamesReply = ReplyHeader & { readonly names: readonly string[] };
 
-/** A role. */
+/** A role's permissions and settings. */
 export type RoleReply = ReplyHeader & {
   readonly permissions: readonly Permission[];
-  /** Whether a range that may be read only in part is answered with that part. */
+  /** If true, a partly readable range returns its readable part instead of an error. */
   readonly filtersRanges: boolean;
 };
 
-/** The requests about users and roles. */
+/** Client methods for authentication, users and roles. */
 export type AuthRequests = {
-  /** Makes users count: there must be a user root with the role root. */
+  /** Enables authentication. The user `root` must exist and have the role `root`. */
   readonly enableAuth: (options?: CallOptions) => Promise<AuthReply>;
-  /** Everybody may do everything again. */
+  /** Disables authentication, which allows every request. */
   readonly disableAuth: (options?: CallOptions) => Promise<AuthReply>;
   readonly authStatus: (options?: CallOptions) => Promise<AuthStatusReply>;
-  /** Makes a user. His password is hashed here, in a thread of its own, and never travels. */
+  /** Creates a user. The client hashes the password in a worker thread and sends only the hash. */
   readonly addUser: (user: string, options?: NewUserOptions) => Promise<AuthReply>;
   readonly deleteUser: (user: string, options?: CallOptions) => Promise<AuthReply>;
-  /** Gives a user another password, hashed likewise. Whoever had logged in has to do so again. */
+  /** Changes a user's password, sending only its hash. The user must then log in again. */
   readonly setPassword: (
     user: string,
     password: string,
@@ -61,43 +63,43 @@ export type AuthRequests = {
   readonly grantRole: (user: string, role: string, options?: CallOptions) => Promise<AuthReply>;
   readonly revokeRole: (user: string, role: string, options?: CallOptions) => Promise<AuthReply>;
   readonly users: (options?: CallOptions) => Promise<NamesReply>;
-  /** The roles of a user. */
+  /** Returns a user's roles. */
   readonly rolesOf: (user: string, options?: CallOptions) => Promise<NamesReply>;
   readonly addRole: (role: string, options?: CallOptions) => Promise<AuthReply>;
   readonly deleteRole: (role: string, options?: CallOptions) => Promise<AuthReply>;
   readonly roles: (options?: CallOptions) => Promise<NamesReply>;
   readonly role: (role: string, options?: CallOptions) => Promise<RoleReply>;
-  /** Adds a rule to a role, in place of the one that it has about the same keys. */
+  /** Adds a rule to a role, replacing any existing rule for the same keys. */
   readonly grantPermission: (
     role: string,
     key: Bytes,
     options?: PermissionOptions,
   ) => Promise<AuthReply>;
-  /** Takes away the rule about exactly these keys, whatever it says. */
+  /** Removes a role's allow or deny rule for exactly these keys. */
   readonly revokePermission: (
     role: string,
     key: Bytes,
     options?: CallOptions & KeySpan,
   ) => Promise<AuthReply>;
-  /** Whether a range that a role lets read only in part is answered with that part. */
+  /** Sets whether a range that the role may read only in part returns the readable part. */
   readonly filterRanges: (
     role: string,
     filters: boolean,
     options?: CallOptions,
   ) => Promise<AuthReply>;
   /**
-   * The hash of a password, as a change wants it (bcrypt). Made in a thread of its own.
+   * Computes, in a worker thread, the bcrypt hash of a password for use with `changeAuth`.
    *
-   * @param cost rounds, as a power of two; 10 when left out
+   * @param cost base-2 logarithm of the number of rounds; default 10
    */
   readonly hashPassword: (password: string, cost?: number) => Promise<string>;
   /**
-   * A token, which stands for a user and his password at every member, until nobody has used it for
-   * a while. The client stays who it is.
+   * Returns a token that authenticates the user at every member until it has gone unused for a
+   * while. The client's own identity does not change.
    */
   readonly logIn: (user: string, password: string, options?: CallOptions) => Promise<LoginReply>;
-  /** Any change, as it travels: passwords come hashed. */
+  /** Sends a raw auth change. Passwords must already be hashed. */
   readonly changeAuth: (request: AuthRequest, options?: CallOptions) => Promise<AuthReply>;
-  /** Any question, as it travels. */
+  /** Sends a raw auth query. */
   readonly askAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthAskReply>;
 };

@@ -1,22 +1,22 @@
 /**
- * What a client of a cluster can ask beyond single keys: transactions, watches, leases, pages. Part
- * of include/client.ts, which exports it.
+ * The client library's option and result types for reads, writes, transactions, watches, leases and
+ * pagination. Re-exported by include/client.ts.
  */
 
 import { ERRORS, ErrorCode, KvorumError } from './errors.ts';
 import type { KeyValue, SortOrder, SortTarget, WatchEvent } from './kvstore.ts';
 import type { LeaseKeepAliveReply, TxnReply } from './rpc.ts';
 
-/** A key or value: text is taken as UTF-8. Bytes are borrowed until the promise settles. */
+/** A key or value. Strings are encoded as UTF-8. Do not modify bytes until the promise settles. */
 export type Bytes = string | Uint8Array;
 
-/** What every request may say. */
+/** Options that every request accepts. */
 export type CallOptions = {
-  /** Milliseconds until this request fails; the client's when left out. Infinity: never. */
+  /** Request timeout in milliseconds; Infinity disables it. Default: the client's timeout. */
   readonly timeoutMs?: number;
 };
 
-/** Which keys are meant besides `key`; at most one of the three. None: that single key. */
+/** Extends `key` to a range. Set at most one field; with none, only `key` itself is selected. */
 export type KeySpan = {
   /** All keys k with key <= k < rangeEnd. */
   readonly rangeEnd?: Bytes;
@@ -26,85 +26,88 @@ export type KeySpan = {
   readonly fromKey?: boolean;
 };
 
-/** How to put (etcd PutRequest). */
+/** Options for a put (etcd PutRequest). */
 export type PutOptions = CallOptions & {
-  /** The lease to hang the key on. */
+  /** The lease to attach the key to. */
   readonly lease?: bigint;
-  /** Answer with the pair as it was before. */
+  /** Return the previous key-value pair. */
   readonly prevKv?: boolean;
-  /** Keep the value: `value` must be empty, the key must exist. */
+  /** Keep the current value. `value` must be empty and the key must exist. */
   readonly ignoreValue?: boolean;
-  /** Keep the lease; the key must exist. */
+  /** Keep the current lease. The key must exist. */
   readonly ignoreLease?: boolean;
 };
 
-/** How to read one key. */
+/** Options for reading one key. */
 export type GetOptions = CallOptions & {
-  /** The revision to read at; the newest when left out. */
+  /** The revision to read at. Default: the latest. */
   readonly revision?: number;
-  /** Answer from the state of the node asked, maybe stale, without asking its leader. */
+  /** Read the node's local state without contacting the leader. The result may be stale. */
   readonly serializable?: boolean;
 };
 
-/** How to read a range (etcd RangeRequest). */
+/** Options for reading a range (etcd RangeRequest). */
 export type RangeOptions = GetOptions &
   KeySpan & {
-    /** Most pairs answered; 0 for all. */
+    /** Maximum number of pairs to return; 0 for no limit. */
     readonly limit?: number;
     readonly sortOrder?: SortOrder;
     readonly sortTarget?: SortTarget;
-    /** Leave the values out. */
+    /** Return keys without their values. */
     readonly keysOnly?: boolean;
-    /** Answer only how many there are. */
+    /** Return only the number of keys. */
     readonly countOnly?: boolean;
     readonly minModRevision?: number;
     readonly maxModRevision?: number;
     readonly minCreateRevision?: number;
     readonly maxCreateRevision?: number;
-    /** Bytes of keys and values after which the answer is cut as if by a limit; 0 for none. */
+    /**
+     * Truncate the result, as `limit` does, after this many bytes of keys and values; 0 for no
+     * limit.
+     */
     readonly pageBytes?: number;
-    /** Leave `count` at 0: counting a wide range costs more than a page of it. */
+    /** Leave `count` at 0. Counting a large range costs more than reading one page of it. */
     readonly uncounted?: boolean;
   };
 
-/** How to read a range page by page. */
+/** Options for reading a range page by page. */
 export type PageOptions = Omit<
   RangeOptions,
   'countOnly' | 'limit' | 'pageBytes' | 'sortOrder' | 'sortTarget' | 'uncounted'
 > & {
-  /** Most pairs of all pages; 0 for all. */
+  /** Maximum number of pairs across all pages; 0 for no limit. */
   readonly limit?: number;
 };
 
 /** Bytes of keys and values after which a page ends. */
 export const PAGE_BYTES = 256 * 1024;
 
-/** Some pairs of a range, in key order; all pages are of the same revision. */
+/** One page of a range, in key order. */
 export type Page = {
-  /** The revision that all pages show. */
+  /** The revision at which all pages of the range are read. */
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
 };
 
-/** How to delete (etcd DeleteRangeRequest). */
+/** Options for a delete (etcd DeleteRangeRequest). */
 export type DeleteOptions = CallOptions &
   KeySpan & {
-    /** Answer with the pairs as they were before. */
+    /** Return the deleted key-value pairs. */
     readonly prevKv?: boolean;
   };
 
 // ---- transactions ----
 
-/** How what is found relates to the operand. */
+/** The operator of a condition: `stored <operator> operand`. */
 export type CompareOperator = '=' | '!=' | '<' | '>';
 
 /**
- * A condition of a transaction. Exactly one operand. An absent key has version, revisions and lease
- * 0, and no value: comparing its value is false, also with `!=`.
+ * A condition of a transaction. Set exactly one operand. A missing key has version, revisions and
+ * lease 0, and no value: any comparison of its value is false, even `!=`.
  */
 export type Condition = KeySpan & {
   readonly key: Bytes;
-  /** `=` when left out. */
+  /** Default: `=`. */
   readonly operator?: CompareOperator;
   readonly version?: number;
   readonly createRevision?: number;
@@ -121,8 +124,8 @@ export type Operation =
   | { readonly txn: Transaction };
 
 /**
- * A transaction: if every condition of `when` holds, `then` runs, else `otherwise`; in one
- * revision, whole or not at all (etcd Txn).
+ * A transaction (etcd Txn). Runs `then` if every condition in `when` holds, and `otherwise` if not.
+ * The operations take effect atomically, in one revision.
  */
 export type Transaction = {
   readonly when?: readonly Condition[];
@@ -130,71 +133,72 @@ export type Transaction = {
   readonly otherwise?: readonly Operation[];
 };
 
-/** What a key is expected to be before it is changed: one of these. */
+/** The state that a key must have for a compare-and-swap or compare-and-delete to succeed. */
 export type Expected =
   | { readonly modRevision: number }
   | { readonly version: number }
   | { readonly value: Bytes }
   | { readonly absent: true };
 
-/** What a compare-and-swap came to. */
+/** The result of a compare-and-swap or compare-and-delete. */
 export type SwapReply = {
   readonly succeeded: boolean;
-  /** The revision made, or the current one when it did not succeed. */
+  /** The new revision on success, otherwise the current revision. */
   readonly revision: number;
-  /** When it did not succeed: the key as it is; undefined when it is absent. */
+  /** On failure, the key's current pair, or undefined if the key does not exist. */
   readonly current: KeyValue | undefined;
 };
 
 // ---- watches ----
 
-/** How to watch (etcd WatchCreateRequest). */
+/** Options for a watch (etcd WatchCreateRequest). */
 export type WatchOptions = KeySpan & {
-  /** The first revision to tell of, maybe a future one; what comes after now when left out. */
+  /** The first revision to deliver, which may be in the future. Default: the next revision. */
   readonly startRevision?: number;
   readonly prevKv?: boolean;
-  /** Leave out puts. */
+  /** Omit put events. */
   readonly noPut?: boolean;
-  /** Leave out deletions. */
+  /** Omit delete events. */
   readonly noDelete?: boolean;
-  /** Yield a batch without events now and then while nothing happens. */
+  /** Periodically yield an empty batch (a progress notification) while there are no events. */
   readonly progressNotify?: boolean;
-  /** The node to watch at, any address; the endpoint in use when left out. */
+  /** Address of the node to watch on; need not be in `endpoints`. Default: the current endpoint. */
   readonly endpoint?: string;
 };
 
 /**
- * Events of one or more whole revisions, in order; none in a note of progress. Watches of a client
- * that see the same may be given the same objects: nothing in them may be changed.
+ * The events of one or more complete revisions, in order. A progress notification has no events. A
+ * client's watches may share these objects, so do not modify them.
  */
 export type WatchEvents = {
-  /** All events of the watch up to this revision have been yielded, these included. */
+  /** All of the watch's events up to this revision have been yielded, including this batch. */
   readonly revision: number;
   readonly events: readonly WatchEvent[];
 };
 
 /**
- * A watch: iterate it. It lives through lost connections and changes of node: it goes on behind the
- * last revision yielded, without a gap or a repeat. It ends with KvorumError Compacted
- * (WatchError) when what comes next is compacted, and quietly after `close`.
+ * A watch, consumed by async iteration. It survives lost connections and failover to another node
+ * by resuming after the last yielded revision, without gaps or duplicates. It throws a WatchError
+ * (code Compacted) if the next revision has been compacted, and ends normally after `close`.
  *
- * Batches that are not taken wait up to WATCH_BUFFER_BYTES; beyond, the node is told to stop, and
- * asked again later: nobody else waits.
+ * Unconsumed batches are buffered up to WATCH_BUFFER_BYTES. Beyond that, the client stops the watch
+ * on the node and resumes it later, so a slow consumer delays nothing else.
  */
 export type Watcher = AsyncIterable<WatchEvents> & {
-  /** The revision from which on it tells; resolves when a node has accepted the watch. */
+  /** Resolves with the start revision once a node has accepted the watch. */
   readonly created: Promise<number>;
   /**
-   * Resolves with a revision up to which all events have been received; later while the watch is
-   * held back, so go on taking. With `progressNotify` it is also yielded, in order.
+   * Resolves with a revision up to which all events have been received. It is delayed while the
+   * buffer is full, so keep iterating. With `progressNotify`, the revision is also yielded in
+   * order.
    */
   readonly progress: () => Promise<number>;
   readonly close: () => Promise<void>;
 };
 
-/** A watch has ended since what comes next in it is compacted. */
+/** Thrown when a watch ends because its next revision has been compacted. */
 export class WatchError extends KvorumError {
-  /** The oldest revision that can be watched from. */
+  /** The oldest revision from which a watch can start. */
   readonly compactRevision: number;
 
   constructor(compactRevision: number) {
@@ -204,51 +208,51 @@ export class WatchError extends KvorumError {
   }
 }
 
-/** Bytes of events of one watch that wait in the client for its user. */
+/** Bytes of unconsumed events that the client buffers per watch. */
 export const WATCH_BUFFER_BYTES = 8 * 1024 * 1024;
 
 // ---- leases ----
 
-/** How to ask for a lease. */
+/** Options for granting a lease. */
 export type LeaseGrantOptions = CallOptions & {
-  /** The id wanted; the node chooses when left out or 0n. */
+  /** The requested lease id. If omitted or 0n, the node chooses one. */
   readonly id?: bigint;
 };
 
-/** How to ask for what is left of a lease. */
+/** Options for querying a lease's remaining TTL. */
 export type LeaseTimeToLiveOptions = CallOptions & {
-  /** Answer with its keys. */
+  /** Also return the keys attached to the lease. */
   readonly keys?: boolean;
 };
 
-/** A lease that the client renews at a third of its time, for as long as it can. */
+/** A lease that the client keeps alive, renewing it every third of its TTL. */
 export type HeldLease = {
   readonly id: bigint;
-  /** As granted. */
+  /** The granted TTL. */
   readonly ttlSeconds: number;
   /**
-   * Aborted when the lease is gone, or may be: it expired or was revoked, or no renewal came
-   * through for its whole time, counted from when the last one was sent; or the client was closed.
-   * Its reason is the cause. Not aborted by `release` and `stop`.
+   * Aborted when the lease is or may be gone: it expired, it was revoked, the client was closed, or
+   * a full TTL has passed since the last successful renewal was sent. The signal's reason gives the
+   * cause. `release` and `stop` do not abort it.
    */
   readonly lost: AbortSignal;
-  /** Told of each renewal. */
+  /** Registers a callback that runs after each renewal. */
   readonly onRenewed: (told: (reply: LeaseKeepAliveReply) => void) => void;
-  /** Stops renewing and revokes the lease; one that is gone already is as good. */
+  /** Stops renewing and revokes the lease. Also succeeds if the lease is already gone. */
   readonly release: () => Promise<void>;
-  /** Stops renewing; the lease runs out by itself. */
+  /** Stops renewing and lets the lease expire. */
   readonly stop: () => void;
 };
 
 // ---- history ----
 
-/** One revision of a key, oldest first. */
+/** One revision in a key's history, which is yielded oldest first. */
 export type HistoryEntry = {
   readonly revision: number;
   readonly kind: 'put' | 'delete';
-  /** The pair as it was put; undefined of a deletion. */
+  /** The pair that was put; undefined for a deletion. */
   readonly kv: KeyValue | undefined;
 };
 
-/** The answer to a transaction. */
+/** The response to a transaction. */
 export type TransactionReply = TxnReply;

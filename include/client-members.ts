@@ -1,53 +1,53 @@
 /**
- * The members of a cluster, as a user of the client library asks for and changes them. Part of
- * include/client.ts, which exports it.
+ * The client library's API for listing and changing cluster members. Re-exported by
+ * include/client.ts.
  */
 
 import type { CallOptions } from './client-data.ts';
 import type { MemberGoal, NodeId } from './configuration.ts';
 import type { ReplyHeader } from './rpc.ts';
 
-/** One member. */
+/** A cluster member. */
 export type Member = {
   readonly id: NodeId;
-  /** Empty until the member was started for the first time (etcd). */
+  /** Empty until the member first starts, as in etcd. */
   readonly name: string;
-  /** Where it listens for peers and native clients. */
+  /** The address on which the member listens for peers and native clients. */
   readonly address: string;
   readonly port: number;
   /** Port of the etcd-compatible gateway, if it has one. */
   readonly clientPort: number | undefined;
-  /** Its vote does not count, not yet or not at all: see `goal`. */
+  /** True if the member does not vote. `goal` shows whether it will be promoted. */
   readonly isLearner: boolean;
-  /** What it is to become. */
+  /** The member's target state: voter, learner or removed. */
   readonly goal: MemberGoal;
 };
 
 /** The members, ascending by id. */
 export type MembersReply = ReplyHeader & { readonly members: readonly Member[] };
 
-/** A change that took place; `added` are the ids given, in the order of the steps. */
+/** The members after a change. `added` lists the ids assigned to new members, in step order. */
 export type ChangedMembersReply = MembersReply & { readonly added: readonly NodeId[] };
 
-/** How to ask for the members. */
+/** Options for listing members. */
 export type MembersOptions = CallOptions & {
-  /** As the node asked knows them, maybe not the newest; false when left out. */
+  /** Return the node's local view, which may be stale. Default: false. */
   readonly serializable?: boolean;
 };
 
-/** A member to be. */
+/** A member to add. */
 export type NewMember = {
-  /** Host name or IP address that it will be reached at. */
+  /** Host name or IP address at which the member will be reached. */
   readonly address: string;
   readonly port: number;
-  /** Empty when left out: it names itself when it is started. */
+  /** Default: empty; the member sets its own name when it starts. */
   readonly name?: string;
   readonly clientPort?: number;
-  /** It is to stay a learner; false when left out: it votes once it has caught up. */
+  /** Keep the member a learner. Default: false; it becomes a voter once it has caught up. */
   readonly isLearner?: boolean;
 };
 
-/** What is to be different of a member; what is left out stays. */
+/** The member fields to change. Omitted fields keep their values. */
 export type MemberUpdate = {
   readonly address?: string;
   readonly port?: number;
@@ -55,53 +55,54 @@ export type MemberUpdate = {
   readonly clientPort?: number;
 };
 
-/** One step of a change: all steps of one take effect together. */
+/** One step of a membership change. All steps of a change take effect together. */
 export type MemberChange =
   | { readonly add: NewMember }
   | { readonly promote: NodeId }
   | { readonly remove: NodeId }
   | ({ readonly update: NodeId } & MemberUpdate);
 
-/** How to change the members. */
+/** Options for a membership change. */
 export type ChangeMembersOptions = CallOptions & {
   /**
-   * Although fewer members may fail then (UnhealthyCluster), or a learner lags (LearnerNotReady);
-   * false when left out. Who is added to vote counts at once. NotEnoughStarted stays a refusal.
+   * Proceed even if the change reduces fault tolerance (UnhealthyCluster) or a learner lags
+   * (LearnerNotReady). New voters then count toward quorum immediately. Does not override
+   * NotEnoughStarted. Default: false.
    */
   readonly force?: boolean;
 };
 
 /**
- * The requests about members. A change whose outcome is unknown is not repeated: ask for the
- * members to see whether it took place.
+ * Client methods for cluster membership. The client does not retry a change whose outcome is
+ * unknown; list the members to see whether it took effect.
  */
 export type MemberRequests = {
-  /** Who the members are. */
+  /** Lists the members. */
   readonly members: (options?: MembersOptions) => Promise<MembersReply>;
-  /** Adds a member; it is then to be started. */
+  /** Adds a member to the configuration. Start the new member afterwards. */
   readonly addMember: (
     member: NewMember,
     options?: ChangeMembersOptions,
   ) => Promise<ChangedMembersReply>;
-  /** Makes a learner that has caught up vote. */
+  /** Promotes a learner that has caught up to a voter. */
   readonly promoteMember: (
     id: NodeId,
     options?: ChangeMembersOptions,
   ) => Promise<ChangedMembersReply>;
-  /** Removes a member, for good; it stops by itself. */
+  /** Removes a member permanently. The removed member shuts itself down. */
   readonly removeMember: (
     id: NodeId,
     options?: ChangeMembersOptions,
   ) => Promise<ChangedMembersReply>;
-  /** Changes what is known of a member. */
+  /** Updates a member's name, address or ports. */
   readonly updateMember: (
     id: NodeId,
     update: MemberUpdate,
     options?: ChangeMembersOptions,
   ) => Promise<ChangedMembersReply>;
   /**
-   * Makes several changes in one step: replaces a node, for instance. Voters that are removed
-   * together with an addition go when the added ones have caught up.
+   * Makes several changes together, for example to replace a node. If the change also adds members,
+   * the voters it removes leave only after the new members have caught up.
    */
   readonly changeMembers: (
     changes: readonly MemberChange[],

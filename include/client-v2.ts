@@ -1,77 +1,78 @@
 /**
- * The tree of etcd's v2 API, as a user of the client library asks for and changes it. Part of
- * include/client.ts, which exports it. What it is, and what it refuses: include/v2.ts.
+ * The client library's API for etcd's v2 key space. Re-exported by include/client.ts. include/v2.ts
+ * describes the data model and its errors.
  *
  *   const { refusal, events } = await client.v2.put('/a/b', '10', { prevExist: false });
  *   for await (const { node } of client.v2.watch('/a', { recursive: true })) …
  *
- * A refusal by etcd's rules is part of the reply; errors are KvorumErrors as everywhere, and
- * ClusterTooOld while a member is of a release without v2. Paths are cleaned: `a//b/` is `/a/b`.
+ * v2 errors, such as a failed comparison, are returned in the reply's `refusal` field. Other
+ * failures throw KvorumError, including ClusterTooOld while any member runs a release without v2.
+ * Paths are normalized: `a//b/` becomes `/a/b`.
  */
 
 import type { Bytes, CallOptions } from './client-data.ts';
 import type { V2Reply } from './rpc.ts';
 import type { V2Event } from './v2.ts';
 
-/** How to read. */
+/** Options for a v2 read. */
 export type V2GetOptions = CallOptions & {
-  /** All that is below; false when left out. */
+  /** Include all descendants. Default: false. */
   readonly recursive?: boolean;
-  /** Take what the node asked knows, maybe stale (etcd's default); false when left out. */
+  /** Read the node's local state, which may be stale (etcd's default). Default: false. */
   readonly serializable?: boolean;
 };
 
-/** How to create, in order, in a directory. */
+/** Options for creating an in-order key in a directory. */
 export type V2PostOptions = CallOptions & {
-  /** Makes a directory; its value must be empty. */
+  /** Create a directory. The value must be empty. */
   readonly directory?: boolean;
-  /** Seconds until it runs out; never when left out. */
+  /** Seconds until the key expires. Default: never. */
   readonly ttlSeconds?: number;
 };
 
-/** How to write. Conditions that are left out hold. */
+/** Options for a v2 write. Omitted conditions are not checked. */
 export type V2PutOptions = V2PostOptions & {
   readonly prevExist?: boolean;
   readonly prevValue?: Bytes;
   readonly prevIndex?: number;
-  /** Only gives more time: the value stays, and nobody is told. */
+  /** Only refresh the TTL: the value is kept and watchers are not notified. */
   readonly refresh?: boolean;
 };
 
-/** How to delete. */
+/** Options for a v2 delete. */
 export type V2DeleteOptions = CallOptions & {
-  /** It may be an empty directory. */
+  /** Allow deleting an empty directory. */
   readonly directory?: boolean;
-  /** It may be a directory, which goes with all that is in it. */
+  /** Allow deleting a directory together with its contents. */
   readonly recursive?: boolean;
   readonly prevValue?: Bytes;
   readonly prevIndex?: number;
 };
 
-/** How to wait. Without `timeoutMs` as long as it takes. */
+/** Options for a v2 wait or watch. Without `timeoutMs`, it waits indefinitely. */
 export type V2WaitOptions = CallOptions & {
-  /** Whatever happens below as well; false when left out. */
+  /** Include events of all descendants. Default: false. */
   readonly recursive?: boolean;
-  /** The least index that counts; the next one when left out. */
+  /** The lowest event index to report. Default: the next index. */
   readonly fromIndex?: number;
-  /** Gives up when it aborts; what is thrown is its reason. */
+  /** Cancels the wait, which then throws the signal's reason. */
   readonly signal?: AbortSignal;
 };
 
-/** The requests about the tree of v2. */
+/** Client methods for the v2 key space. */
 export type V2Requests = {
-  /** Reads a file, or a directory with what is in it. */
+  /** Reads a file, or a directory and its contents. */
   readonly get: (path: string, options?: V2GetOptions) => Promise<V2Reply>;
-  /** Writes a file, or makes a directory. */
+  /** Writes a file or creates a directory. */
   readonly put: (path: string, value: Bytes, options?: V2PutOptions) => Promise<V2Reply>;
   /** Creates a file or directory whose name is the index of the change. */
   readonly post: (path: string, value: Bytes, options?: V2PostOptions) => Promise<V2Reply>;
   readonly delete: (path: string, options?: V2DeleteOptions) => Promise<V2Reply>;
-  /** Waits for one event. The reply has it, or says that it is not kept any more. */
+  /** Waits for one event. The reply holds the event, or reports that it has left the history. */
   readonly wait: (path: string, options?: V2WaitOptions) => Promise<V2Reply>;
   /**
-   * Every event, one after the other. Fails with Compacted when what comes next is not kept any
-   * more: read again, and watch from there.
+   * Yields every event in order. Fails with Compacted if the next event has left the history; read
+   * the current state and watch again from there.
    */
   readonly watch: (path: string, options?: V2WaitOptions) => AsyncIterable<V2Event>;
 };

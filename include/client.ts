@@ -1,5 +1,5 @@
 /**
- * The client library: what a program that uses a kvorum cluster sees.
+ * The client library's public API.
  *
  *   import { connect } from 'kvorum';
  *   const client = connect({ endpoints: ['127.0.0.1:7001', '127.0.0.1:7002'] });
@@ -7,38 +7,38 @@
  *   const pair = await client.get('a');
  *   await client.close();
  *
- * A client keeps one multiplexed connection to each node it talks to. It follows redirects to the
- * leader and remembers it for writes; reads stick to one endpoint. It moves to another endpoint
- * when one cannot be reached, with a growing pause between rounds, until the request's deadline.
+ * A client keeps one multiplexed connection per node that it uses. It follows redirects to the
+ * leader and sends later writes there; reads stay on one endpoint. If an endpoint is unreachable,
+ * the client fails over to another, with increasing backoff between rounds, until the request's
+ * deadline.
  *
- * What is sent again: a read always; a write after a failure that says it did not take effect
- * (Retry.Safe in include/rpc.ts), and also when its outcome is unknown, since the session it is
- * numbered in lets it take effect once. Without sessions a write of unknown outcome fails with an
- * error that says so.
+ * Retries: reads are always retried. A write is retried after an error that guarantees it had no
+ * effect (Retry.Safe in include/error-codes.ts). It is also retried when its outcome is unknown,
+ * because its session ensures that it takes effect only once. With sessions disabled, such a write
+ * fails with an error that says the outcome is unknown.
  *
- * Keys and values in answers are the caller's, but share memory with what arrived together with
- * them: copy a small one that is kept for long.
+ * Keys and values in responses belong to the caller, but share memory with other data received at
+ * the same time. Copy a small buffer if you keep it for long.
  *
- * Every method fails with KvorumError. Besides the refusals of the nodes:
- * - DeadlineExceeded: no answer in time. The text names each endpoint asked and why it did not
- *   serve, and says whether a write may have taken effect.
- * - Unreachable: the same, but no endpoint could even be connected to: nothing took effect.
- * - SessionExpired: of a write whose outcome was unknown when its session ended, for instance since
- *   this process stood still for a minute; it may have taken effect.
- * - AnswerForgotten: of a write that took effect, but whose answer was too large to be remembered
- *   until it was sent again.
- * - ConnectionLost: the connection broke while a write was in flight, and it has no session, or the
- *   client was closed; it may have taken effect.
- * - TimedOut, LeaderChanged, Stopped: of a write without a session, sent by a node; it may have
- *   taken effect.
+ * Every method fails with KvorumError. Besides the errors that nodes return, expect these codes:
+ * - DeadlineExceeded: no response in time. The message lists each endpoint tried and why it failed,
+ *   and says whether a write may have taken effect.
+ * - Unreachable: like DeadlineExceeded, but no connection was made, so nothing took effect.
+ * - SessionExpired: the session ended while a write's outcome was unknown, for example because this
+ *   process was paused for a minute. The write may have taken effect.
+ * - AnswerForgotten: the write took effect, but its response was too large to cache for the retry.
+ * - ConnectionLost: the connection broke during a write without a session, or the client was
+ *   closed. The write may have taken effect.
+ * - TimedOut, LeaderChanged, Stopped: returned by a node for a write without a session. The write
+ *   may have taken effect.
  * - BadEndpoint: an endpoint is not `host:port`.
- * - BadCredentials: a file of `tls` cannot be used; the text names it.
- * - FrameMalformed: a number does not fit, or a transaction is not one; the text says where.
- * - AuthFailed, InvalidAuthToken: the nodes do not take the client's user, or token.
- * - UserEmpty: they want to know who asks.
- * - PermissionDenied: he may not do that.
+ * - BadCredentials: a file in `tls` is unusable. The message names it.
+ * - FrameMalformed: a number is out of range or a transaction is invalid. The message says where.
+ * - AuthFailed, InvalidAuthToken: the cluster rejected the client's credentials or token.
+ * - UserEmpty: authentication is enabled and the client sent no credentials.
+ * - PermissionDenied: the user lacks the required permission.
  * - Stopped: the client is closed.
- * - TooManyRequests: more than CLIENT_CALLS_MAX requests are under way.
+ * - TooManyRequests: more than CLIENT_CALLS_MAX requests are in flight.
  */
 
 import type { AuthRequests } from './client-auth.ts';
@@ -96,256 +96,260 @@ export * from './client-members.ts';
 export * from './client-v2.ts';
 export type { TlsClientSettings } from './tls.ts';
 
-/** The port of the first node of the development cluster. */
+/** The default endpoint: the first node of the development cluster. */
 export const ENDPOINT_DEFAULT = '127.0.0.1:7001';
 
-/**
- * Default milliseconds a connection may take until its HELLO is answered (etcdctl --dial-timeout).
- */
+/** Default milliseconds to connect and receive the HELLO response (etcdctl --dial-timeout). */
 export const DIAL_TIMEOUT_MS = 2_000;
 
 /**
- * Most requests of one client under way at once; further ones are refused with TooManyRequests.
- * What watches ask is not counted.
+ * Maximum requests in flight per client; further ones fail with TooManyRequests. Requests made by
+ * watches do not count.
  */
 export const CLIENT_CALLS_MAX = 65_536;
 
-/** Most endpoints of one client. */
+/** Maximum endpoints per client. */
 export const ENDPOINTS_MAX = 256;
 
-/** Most nodes learned from redirects and kept besides the endpoints: the oldest is dropped. */
+/**
+ * Maximum nodes learned from redirects, besides the endpoints. Beyond it, the client drops the
+ * least recently used one.
+ */
 export const LEARNED_NODES_MAX = 32;
 
-/** Redirects a request follows in a row; then it pauses like after any failure and starts over. */
+/** Maximum consecutive redirects that a request follows before it backs off and starts over. */
 export const REDIRECT_HOPS_MAX = 5;
 
-/** Least milliseconds between two rounds of attempts; doubled each round, jittered. */
+/** Initial backoff between rounds of attempts, in milliseconds. Doubles each round, with jitter. */
 export const BACKOFF_MIN_MS = 10;
 
 /**
- * Most milliseconds between two rounds of attempts: a new leader is found soon after its election.
+ * Maximum backoff between rounds of attempts, in milliseconds. It is short so that the client finds
+ * a new leader soon after an election.
  */
 export const BACKOFF_MAX_MS = 250;
 
-/** What a client is made from. */
+/** Options for creating a client. */
 export type ClientOptions = {
   /**
-   * `host:port` each, IPv6 addresses in brackets. At least one. `https://` before it asks for TLS,
-   * `http://` for none: all of them alike. Who gives one only is told by its node who the members
-   * are, and goes on with them when that node is gone.
+   * One or more `host:port` addresses, with IPv6 addresses in brackets. The prefix `https://`
+   * selects TLS and `http://` plaintext; all endpoints must agree. Given a single endpoint, the
+   * client discovers the other members from it and fails over to them if that node goes down.
    */
   readonly endpoints: readonly string[];
   /**
-   * TLS, unless the endpoints are `http://`; files are read again when they change. Without it an
-   * `https://` endpoint is believed when a CA of the system has signed its certificate.
+   * TLS settings, used unless the endpoints are `http://`. Files are reloaded when they change. If
+   * omitted, `https://` endpoints are verified against the system's CAs.
    */
   readonly tls?: TlsClientSettings | undefined;
-  /** Milliseconds until a request fails; REQUEST_TIMEOUT_MS when left out. */
+  /** Request timeout in milliseconds. Default: REQUEST_TIMEOUT_MS. */
   readonly requestTimeoutMs?: number;
-  /** Milliseconds until an attempt to connect fails; DIAL_TIMEOUT_MS when left out. */
+  /** Connection timeout in milliseconds. Default: DIAL_TIMEOUT_MS. */
   readonly dialTimeoutMs?: number;
   /**
-   * Most bytes of a write that the nodes take: what their `--max-request-bytes` says, and
-   * REQUEST_BYTES_MAX when left out. A larger one fails before it is sent.
+   * Maximum size of a write in bytes; set it to the nodes' `--max-request-bytes`. A larger write
+   * fails before it is sent. Default: REQUEST_BYTES_MAX.
    */
   readonly requestBytesMax?: number;
   /**
-   * Whether writes are numbered in a session, so that one of unknown outcome is sent again until
-   * its answer comes, and takes effect once (include/session.ts); true when left out. Opened with
-   * the first write. Without it such a write fails and says that its outcome is unknown.
+   * Number writes in a session, so that a write with an unknown outcome is retried until it gets a
+   * response and takes effect only once (include/session.ts). The first write opens the session. If
+   * false, such a write fails with an error that says its outcome is unknown. Default: true.
    */
   readonly sessions?: boolean;
   /**
-   * Who asks, on every connection, where users count; with `password`. Where they do not, nothing
-   * is proven.
+   * User name, sent with `password` on every connection. Ignored when authentication is disabled.
    */
   readonly user?: string;
   readonly password?: string;
-  /** In place of both: a token that a node gave, or a JWT. */
+  /** A token issued by a node, or a JWT, to use instead of `user` and `password`. */
   readonly token?: string;
-  /** Told what the client does on its own account. Called in the middle of it: must not throw. */
+  /** Called synchronously on connects, disconnects, redirects and retries. Must not throw. */
   readonly onEvent?: (event: ClientEvent) => void;
 };
 
-/** Something a client did that its user did not ask for by name. Endpoints are `host:port`. */
+/** A connect, disconnect, redirect or retry inside the client. Endpoints are `host:port`. */
 export type ClientEvent =
   | { readonly kind: 'connected'; readonly endpoint: string; readonly nodeId: NodeId }
   | { readonly kind: 'disconnected'; readonly endpoint: string; readonly reason: string }
   | {
       readonly kind: 'redirect';
-      /** Who sent the redirect. */
+      /** The node that sent the redirect. */
       readonly endpoint: string;
       readonly leaderId: NodeId;
-      /** Where it points. */
+      /** The leader's endpoint. */
       readonly leader: string;
     }
   | { readonly kind: 'retry'; readonly endpoint: string; readonly reason: string };
 
-/** How to compact (etcd CompactionRequest). */
+/** Options for a compaction (etcd CompactionRequest). */
 export type CompactOptions = CallOptions & {
-  /** Answer only once the data is gone from the node that answers. */
+  /** Respond only after the responding node has physically removed the data. */
   readonly physical?: boolean;
 };
 
-/** How to ask for a status. */
+/** Options for a request to one specific node, such as a status request. */
 export type StatusOptions = CallOptions & {
-  /** The node to ask, any address; the endpoint in use when left out. */
+  /** Address of the node to query; need not be in `endpoints`. Default: the current endpoint. */
   readonly endpoint?: string;
 };
 
-/** How to ask for a snapshot. */
+/** Options for saving a snapshot. */
 export type SnapshotOptions = StatusOptions & {
-  /** Gives it up when it aborts; what is thrown is its reason. */
+  /** Cancels the snapshot, which then throws the signal's reason. */
   readonly signal?: AbortSignal;
-  /** What file is made of it: kvorum's own when left out (docs/STORAGE.md). */
+  /** The file format to produce. Default: kvorum's native format (docs/STORAGE.md). */
   readonly format?: SnapshotFormat;
 };
 
-/** Makes the pieces of a file of a snapshot's stream, one file for each of these. */
+/** Encodes a snapshot stream as the pieces of a file. Each instance produces one file. */
 export type SnapshotFormat = {
-  /** Bytes of the file so far. */
+  /** Bytes of the file produced so far. */
   readonly sizeBytes: number;
-  /** @param sizes what each table comes to; none from a node that does not say it */
+  /** @param sizes the size of each table; empty if the node does not report sizes */
   readonly begin: (clusterId: bigint, sizes: readonly TableSize[]) => Iterable<Buffer>;
   readonly chunk: (bytes: Buffer) => Iterable<Buffer>;
   readonly end: () => Iterable<Buffer>;
 };
 
-/** A snapshot that was read to its end. */
+/** Describes a snapshot that was received completely. */
 export type SavedSnapshot = {
   readonly clusterId: bigint;
   /** The node it came from. */
   readonly nodeId: NodeId;
-  /** What it holds is the state as of this revision. */
+  /** The revision at which the snapshot was taken. */
   readonly revision: number;
   /** Bytes of the file. */
   readonly sizeBytes: number;
 };
 
-/** How to ask for a hash. */
+/** Options for `hashKv`. */
 export type HashKvOptions = StatusOptions & {
-  /** The newest revision in it; the current one when left out. */
+  /** The last revision to include in the hash. Default: the current revision. */
   readonly revision?: number;
 };
 
-/** Which sessions are listed, and by whom. */
+/** Options for listing sessions. */
 export type SessionListOptions = StatusOptions & {
-  /** The least id; the first one when left out. */
+  /** The lowest session id to list. Default: the first session. */
   readonly from?: number;
 };
 
-/** What is asked by who runs the cluster. */
+/** Client methods for cluster administrators. */
 type Administration = MemberRequests & AuthRequests;
 
 /** A client of one cluster. Connects on first use. */
 export type Client = Administration & {
-  /** The endpoints as understood, `host:port` each. */
+  /** The normalized endpoints, each as `host:port`. */
   readonly endpoints: readonly string[];
-  /** Writes one pair. */
+  /** Writes one key-value pair. */
   readonly put: (key: Bytes, value: Bytes, options?: PutOptions) => Promise<PutReply>;
-  /** Reads one key; undefined when it is absent. */
+  /** Reads one key. Resolves with undefined if the key does not exist. */
   readonly get: (key: Bytes, options?: GetOptions) => Promise<KeyValue | undefined>;
   /** Reads a key, a range or a prefix. */
   readonly range: (key: Bytes, options?: RangeOptions) => Promise<RangeReply>;
   /** Deletes a key, a range or a prefix, in one revision. */
   readonly delete: (key: Bytes, options?: DeleteOptions) => Promise<DeleteRangeReply>;
   /**
-   * Reads a range page by page, in key order, all of one revision: memory stays bounded on both
-   * sides. Fails with Compacted when that revision is compacted meanwhile.
+   * Reads a range page by page, in key order and at a single revision, so that client and node use
+   * bounded memory. Fails with Compacted if that revision is compacted in the meantime.
    */
   readonly pages: (key: Bytes, options?: PageOptions) => AsyncIterable<Page>;
   /**
-   * Runs a transaction. One without writes is a read: linearizable, unless it has nothing but
+   * Runs a transaction. A read-only transaction is linearizable unless it contains only
    * serializable ranges.
    */
   readonly txn: (transaction: Transaction, options?: CallOptions) => Promise<TxnReply>;
-  /** Puts a key if it is what is expected. */
+  /** Writes a key if its current state matches `expected`. */
   readonly compareAndSwap: (
     key: Bytes,
     expected: Expected,
     value: Bytes,
     options?: PutOptions,
   ) => Promise<SwapReply>;
-  /** Deletes a key if it is what is expected. */
+  /** Deletes a key if its current state matches `expected`. */
   readonly compareAndDelete: (
     key: Bytes,
     expected: Expected,
     options?: CallOptions,
   ) => Promise<SwapReply>;
   /**
-   * Watches a key, a range or a prefix, from the moment it is called.
+   * Watches a key, a range or a prefix. The watch starts when this method is called.
    * @throws KvorumError BadEndpoint, FrameMalformed
    */
   readonly watch: (key: Bytes, options?: WatchOptions) => Watcher;
-  /** Every revision of a key that is not compacted, oldest first, up to now. */
+  /** Yields every uncompacted revision of a key, from the oldest to the current one. */
   readonly history: (key: Bytes, options?: CallOptions) => AsyncIterable<HistoryEntry>;
-  /** Asks for a lease. */
+  /** Grants a lease. */
   readonly grantLease: (
     ttlSeconds: number,
     options?: LeaseGrantOptions,
   ) => Promise<LeaseGrantReply>;
-  /** Ends a lease and deletes its keys. */
+  /** Revokes a lease and deletes its keys. */
   readonly revokeLease: (id: bigint, options?: CallOptions) => Promise<LeaseRevokeReply>;
-  /** Renews a lease once; ttlSeconds 0 says that it is gone. */
+  /** Renews a lease once. `ttlSeconds` is 0 in the reply if the lease does not exist. */
   readonly keepAliveLease: (id: bigint, options?: CallOptions) => Promise<LeaseKeepAliveReply>;
-  /** What is left of a lease; ttlSeconds -1 says that it is gone. */
+  /** Returns a lease's remaining TTL. `ttlSeconds` is -1 if the lease does not exist. */
   readonly leaseTimeToLive: (
     id: bigint,
     options?: LeaseTimeToLiveOptions,
   ) => Promise<LeaseTimeToLiveReply>;
-  /** All leases that the node asked knows of, ids ascending: maybe stale. */
+  /** Lists all leases by ascending id, from one node's local state, which may be stale. */
   readonly leases: (options?: CallOptions) => Promise<LeaseListReply>;
-  /** Asks for a lease and renews it from then on. */
+  /** Grants a lease and keeps it alive. */
   readonly holdLease: (ttlSeconds: number, options?: LeaseGrantOptions) => Promise<HeldLease>;
-  /** Renews a lease that is there from now on. */
+  /** Starts keeping an existing lease alive. */
   readonly keepLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
   /** Makes all revisions below `revision` unreadable. */
   readonly compact: (revision: number, options?: CompactOptions) => Promise<CompactReply>;
-  /** Asks one node how it is. With `endpoint`, fails as soon as that one cannot be reached. */
+  /** Returns one node's status. With `endpoint`, fails as soon as that node is unreachable. */
   readonly status: (options?: StatusOptions) => Promise<StatusReply>;
-  /** What one node measures about itself. With `endpoint`, likewise. */
+  /** Returns one node's metrics. With `endpoint`, fails as soon as that node is unreachable. */
   readonly metrics: (options?: StatusOptions) => Promise<MetricsReply>;
-  /** Sets how much one node logs, until it is set again or the node ends. Likewise. */
+  /**
+   * Sets one node's log level until it is set again or the node stops. With `endpoint`, fails as
+   * soon as that node is unreachable.
+   */
   readonly setLogLevel: (level: LogLevel, options?: StatusOptions) => Promise<LogLevelReply>;
-  /** What one node has logged last. With `endpoint`, likewise. */
+  /** Returns one node's recent log events. With `endpoint`, fails as soon as it is unreachable. */
   readonly logTail: (options?: StatusOptions) => Promise<LogTailReply>;
-  /** Asks one node for a hash of the history of keys that it has. */
+  /** Returns a hash of one node's key history (etcd HashKV). */
   readonly hashKv: (options?: HashKvOptions) => Promise<HashKvReply>;
-  /** The alarms that are raised. */
+  /** Lists the active alarms. */
   readonly alarms: (options?: CallOptions) => Promise<AlarmsReply>;
-  /** Disarms an alarm; the reply has none when it was not raised. */
+  /** Disarms an alarm. The reply lists no alarm if it was not active. */
   readonly disarmAlarm: (alarm: Alarm, options?: CallOptions) => Promise<AlarmsReply>;
-  /** Has the cluster go back to the release before, ends that, or asks whether it could. */
+  /** Validates, enables or cancels a downgrade of the cluster to an earlier release. */
   readonly downgrade: (request: DowngradeRequest, how?: CallOptions) => Promise<DowngradeReply>;
   /**
-   * Sessions that one node knows of, maybe stale: those of ids from `from` on, SESSION_LIST_MAX at
-   * most, and what all of them remember.
+   * Lists up to SESSION_LIST_MAX sessions, starting at id `from`, with totals of the responses that
+   * all sessions cache. Reads one node's local state, which may be stale.
    */
   readonly sessions: (options?: SessionListOptions) => Promise<SessionListReply>;
   /**
-   * Ends a session: what it remembers is forgotten, and its writes are refused with SessionExpired.
-   * The reply says whether it was there.
+   * Ends a session. Its cached responses are discarded, and its writes fail with SessionExpired.
+   * The reply says whether the session existed.
    */
   readonly endSession: (session: number, options?: CallOptions) => Promise<SessionEndReply>;
   /**
-   * Reads the whole state of one node, as of one revision, on a connection of its own: the bytes of
-   * a snapshot file (docs/STORAGE.md). The node serves on meanwhile. Without `timeoutMs` it may
-   * take as long as it likes, as long as something comes.
+   * Streams a snapshot file (docs/STORAGE.md) of one node's whole state at a single revision, over
+   * a dedicated connection. The node keeps serving meanwhile. Without `timeoutMs`, there is no
+   * deadline as long as data keeps arriving.
    *
-   * @param take is given the file piece by piece, each its own from then on; the next one waits for
-   *   its promise. A rejection gives the snapshot up
+   * @param take receives the file piece by piece and owns each piece. The next piece waits for its
+   *   promise, and a rejection aborts the snapshot
    */
   readonly snapshot: (
     take: (piece: Buffer) => Promise<void> | void,
     options?: SnapshotOptions,
   ) => Promise<SavedSnapshot>;
-  /** The tree of etcd's v2 API. */
+  /** The key space of etcd's v2 API. */
   readonly v2: V2Requests;
-  /** Hands leadership to a voter. The reply comes from the old leader. */
+  /** Transfers leadership to a voter. The reply comes from the old leader. */
   readonly moveLeader: (target: NodeId, options?: CallOptions) => Promise<MoveLeaderReply>;
   /**
-   * Closes every connection. Requests under way fail as if their connection was lost, watches end
-   * with Stopped, leases that are held count as lost.
+   * Closes all connections. Requests in flight fail as if their connection was lost, watches end
+   * with Stopped, and held leases are reported as lost.
    */
   readonly close: () => Promise<void>;
 };

@@ -1,78 +1,78 @@
 /**
- * Who belongs to a cluster: whose votes count, and what is known of each member. Part of
- * include/raft.ts, which exports it.
+ * Cluster membership: the voters, the learners, and each member's metadata. Re-exported by
+ * include/raft.ts.
  */
 
 import type { Incarnations } from './incarnation.ts';
 
 /**
- * A node's number, 0 to NODE_ID_MAX. It names the member in Raft and on the wire, and is never
- * given to another: a cluster draws new ones from Roster.nextId.
+ * A member's id in Raft and on the wire, 0 to NODE_ID_MAX. Ids are never reused: the cluster
+ * assigns new ones from Roster.nextId.
  */
 export type NodeId = number;
 
-/** The largest node id: ids travel as u32, the top value means none. */
+/** The largest node id. Ids are encoded as u32, and the top value means "no node". */
 export const NODE_ID_MAX = 0xffff_fffe;
 
-/** Stands where no node is meant: no leader known, no vote cast. Travels as 0xffffffff. */
+/** The id for "no node", such as no known leader or no vote cast. Encoded as 0xffffffff. */
 export const NO_NODE = -1;
 
 /**
- * Who counts. Each list is ascending and free of doubles. While `outgoing` is not empty the
- * configuration is joint: elections and commits need a majority of both lists (thesis 4.3).
+ * A Raft configuration. Each list is ascending and has no duplicates. While `outgoing` is not
+ * empty, the configuration is joint: elections and commits need a majority of both `voters` and
+ * `outgoing` (thesis 4.3).
  */
 export type Configuration = {
-  /** Members whose votes count. */
+  /** The voting members. */
   readonly voters: readonly NodeId[];
-  /** The voters of the configuration being left; empty outside a change. */
+  /** The voters of the old configuration; empty unless a change is in progress. */
   readonly outgoing: readonly NodeId[];
   /**
-   * Members that receive the log but neither vote nor count. A voter that is to become one is in
-   * `outgoing` too while the change is under way.
+   * Members that receive the log but do not vote or count toward quorum. A voter that is being
+   * demoted is also in `outgoing` while the change is in progress.
    */
   readonly learners: readonly NodeId[];
-  /** What is known of the members; undefined where only their ids matter. */
+  /** Member metadata; undefined where only the ids matter. */
   readonly roster?: Roster;
-  /** Which data directories count. Only with a roster, and from INCARNATIONS_VERSION on. */
+  /** The data directories that may vote. Requires a roster and INCARNATIONS_VERSION or later. */
   readonly incarnations?: Incarnations;
 };
 
-/** What a cluster knows of its members, the same on all of them. */
+/** The replicated metadata of all members. */
 export type Roster = {
   /**
-   * The id of the next member to be added. One below it that is no member was removed, or never was
-   * one.
+   * The id for the next member added. A lower id that is not a member was removed or never used.
    */
   readonly nextId: NodeId;
   /** Ascending by id; all members of the configuration's lists. */
   readonly members: readonly MemberRecord[];
 };
 
-/** What a member is meant to become. The number is what log and wire carry. */
+/** A member's target state. The values are used in the log and on the wire. */
 export const MemberGoal = {
-  /** To vote: a learner with this goal is promoted by the leader once it has caught up. */
+  /** Vote. The leader promotes a learner with this goal once it has caught up. */
   Voter: 0,
-  /** To stay a learner. */
+  /** Stay a learner. */
   Learner: 1,
-  /** To be removed, once no learner is on its way to be a voter any more. */
+  /** Be removed, once no learner is waiting for promotion. */
   Gone: 2,
 } as const;
 /** One of the values of MemberGoal. */
 export type MemberGoal = (typeof MemberGoal)[keyof typeof MemberGoal];
 
-/** One member. */
+/** The metadata of one member. */
 export type MemberRecord = {
   readonly id: NodeId;
-  /** For people; empty until the member was started for the first time (etcd). */
+  /** Display name. Empty until the member first starts, as in etcd. */
   readonly name: string;
-  /** Host name or IP address that peers and clients reach the member at; it listens there too. */
+  /** Host name or IP address that the member listens on and that peers and clients connect to. */
   readonly address: string;
-  /** TCP port of peers and native clients, 1 to 65535. */
+  /** TCP port for peers and native clients, 1 to 65535. */
   readonly port: number;
   /** Port of the etcd-compatible gateway, if it has one. */
   readonly clientPort: number | undefined;
   readonly goal: MemberGoal;
 };
 
-/** Most bytes of a member's name in UTF-8. */
+/** Maximum bytes of a member's name in UTF-8. */
 export const MEMBER_NAME_BYTES_MAX = 255;

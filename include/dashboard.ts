@@ -1,96 +1,96 @@
 /**
- * What the pages at `/ui/` are told of a cluster, as JSON: by `GET /ui/cluster` a ClusterView, by
- * `GET /ui/past` the PastWork of the last hour, by `GET /ui/log` a MemberLog of each member.
+ * The JSON that the web UI at `/ui/` fetches. `GET /ui/cluster` returns a ClusterView, `GET
+ * /ui/past` the PastWork samples of the last hour, and `GET /ui/log` a MemberLog per member.
  *
- * Numbers that a node did not tell are left out.
+ * Numbers that a node did not report are omitted.
  */
 
 import type { LogTailReport } from './log.ts';
 
-/** A cluster at a moment, as its members say it. */
+/** The cluster's state at one moment, as reported by its members. */
 export type ClusterView = {
-  /** The member whose gateway answers. */
+  /** The member whose gateway served the request. */
   readonly nodeId: number;
   /** In hex. */
   readonly clusterId: string;
-  /** What time it is there, in seconds since 1970. */
+  /** The time on that member, in seconds since the Unix epoch. */
   readonly atSeconds: number;
   /** Ascending by id. */
   readonly members: readonly MemberView[];
 };
 
-/** One member. */
+/** The state of one member. */
 export type MemberView = {
   readonly id?: number;
-  /** Where it was asked, `host:port`. */
+  /** The `host:port` at which the member was queried. */
   readonly address: string;
   /** `leader`, `follower`, `candidate`, `pre-candidate`, `learner` or `unreachable`. */
   readonly role: string;
-  /** Why it did not answer; empty when it did. */
+  /** Why the member did not respond; empty if it did. */
   readonly error: string;
   readonly term?: number;
   readonly revision?: number;
   /** The index of the last entry applied. */
   readonly applied?: number;
-  /** Entries committed somewhere that it has not applied. */
+  /** Entries that are committed on some member but not yet applied on this one. */
   readonly lag?: number;
   readonly version?: string;
-  /** Bytes in use of its database, and the quota; 0 for none. */
+  /** Database bytes in use, and the quota (0 for none). */
   readonly inUseBytes?: number;
   readonly quotaBytes?: number;
-  /** Such as `NOSPACE`. */
+  /** Active alarms, such as `NOSPACE`. */
   readonly alarms?: readonly string[];
-  /** What it did since somebody looked before. */
+  /** The member's activity since the previous poll. */
   readonly work?: MemberWork;
-  /** Likewise, by kinds such as `put`. */
+  /** Request statistics since the previous poll, by request type such as `put`. */
   readonly requests?: Readonly<Record<string, RequestWork>>;
 };
 
-/** What a member did between two looks: per second, and seconds. */
+/** A member's activity between two polls. Rates are per second, latencies in seconds. */
 export type MemberWork = {
   readonly appliedRate?: number;
   readonly revisionRate?: number;
   readonly readRate?: number;
   readonly refusedRate?: number;
-  /** Requests that wait at this moment. */
+  /** Requests that are currently pending. */
   readonly waiting?: number;
   readonly putP50?: number;
   readonly putP99?: number;
   readonly readP99?: number;
-  /** Of writes of the log to its disk. */
+  /** 99th percentile of the WAL sync latency. */
   readonly syncP99?: number;
-  /** By how long its event loop was late. */
+  /** 99th percentile of the event-loop delay. */
   readonly loopP99?: number;
   readonly keyCount?: number;
-  /** When the first of its certificates ends, in seconds since 1970. */
+  /** The earliest expiry of the member's certificates, in seconds since the Unix epoch. */
   readonly certificateEndSeconds?: number;
 };
 
-/** Requests of a kind that a member answered between two looks: per second, and seconds. */
+/** The rate (per second) and latency (seconds) of one request type between two polls. */
 export type RequestWork = { readonly rate: number; readonly p50: number; readonly p99: number };
 
-/** What the member asked did until a moment, since the moment before. */
+/** One sample of the queried member's activity, covering the time since the previous sample. */
 export type PastWork = MemberWork & {
-  /** Seconds since 1970, on its clock. */
+  /** Seconds since the Unix epoch, on the member's clock. */
   readonly atSeconds: number;
-  /** The newest revision it had applied. */
+  /** The latest revision that the member had applied. */
   readonly revision?: number;
 };
 
-/** What a member that answers has logged last. */
+/** The recent log events of a reachable member. */
 export type MemberLog = LogTailReport & {
   readonly nodeId: number;
-  /** By how much its clock is ahead of that of the member asked. */
+  /** How far this member's clock is ahead of the queried member's. */
   readonly aheadMs: number;
 };
 
-/** How much of something belongs to a name. */
+/** A count attributed to a name, such as a client address or a key. */
 export type Share = { readonly name: string; readonly count: number };
 
-/** Who asks a gateway for what: answered by `GET /ui/load`, those with most first. */
+/** The sources of a gateway's load, highest count first. Returned by `GET /ui/load`. */
 export type LoadView = {
-  /** Calls by the addresses they came from: a sample of late ones. */
+  /** A sample of recent calls, counted by client address. */
   readonly callers: readonly Share[];
-  /** Watches by the keys that they begin at, as base64. */
+  /** Watches, counted by start key (base64). */
   readonly watches: readonly Share[];
 };

@@ -1,72 +1,76 @@
 /**
- * Deletions of many keys: one revision, carried out step by step. Part of include/kvstore.ts, which
- * exports it.
+ * Incremental deletion: removing many keys in one revision, in small steps. Re-exported by
+ * include/kvstore.ts.
  *
- * Such a deletion takes its revision when it is applied, and from then on nobody sees the keys;
- * they are removed between other entries, so that no heartbeat and no client waits for a million of
- * them. Meanwhile its keys must not be written: whoever applies entries asks first (touches), and
- * waits with the entry and all behind it. Everything else goes on.
+ * The deletion gets its revision when it is applied, and its keys are invisible from then on. They
+ * are removed in steps between other entries, so that deleting a million keys delays neither
+ * heartbeats nor clients. The keys must not be written meanwhile: the apply loop checks `touches`
+ * first, and holds back a conflicting entry and all entries after it. Other work continues.
  *
  * A transaction may start several deletions, which share its revision with its other writes. All
  * watches wait for such a revision.
  *
- * Guarantees: what is read, counted, compared and watched is the same as if all had been removed at
- * once, on every member, however far each has come; a restart or a snapshot goes on with the rest.
- * Watches are told of the revision once it is whole; those of other keys do not wait for it.
+ * Guarantees: on every member, whatever its progress, reads, counts, compares and watches behave as
+ * if all keys had been removed at once. The deletion resumes after a restart or a snapshot. Watches
+ * receive the revision once it is complete; watches on other keys do not wait for it.
  */
 
 import type { ErrorCode } from './errors.ts';
 import type { DeleteRangeResult } from './key-values.ts';
 import type { SessionMark } from './session.ts';
 
-/** More keys than so many are deleted step by step: this many take 5 to 10 ms. */
+/** A deletion of more keys than this is incremental. Deleting this many takes 5 to 10 ms. */
 export const DELETE_AT_ONCE_KEYS_MAX = 1_000;
 
-/** Most keys one step removes: a step takes 1 or 2 ms. */
+/** Maximum keys removed per deletion step, which takes 1 to 2 ms. */
 export const DELETE_STEP_KEYS_MAX = 250;
 
-/** Deletions under way at which further ones wait. */
+/** Maximum incremental deletions in progress; further ones wait. */
 export const DELETIONS_MAX = 16;
 
 /**
- * Most bytes of keys and values that a deletion carried out step by step answers. With more it
- * takes effect, and is told AnswerForgotten.
+ * Maximum bytes of keys and values that an incremental deletion returns. A deletion that exceeds it
+ * still takes effect, but returns AnswerForgotten.
  */
 export const DELETE_ANSWER_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** The answer to a deletion that is carried out step by step, until it has ended. */
+/** The provisional result of an incremental deletion that is still in progress. */
 export type DeletionUnderWay = {
-  /** The revision made. */
+  /** The revision of the deletion. */
   readonly revision: number;
   readonly isUnderWay: true;
 };
 
-/** What a deletion of a range came to that was carried out step by step. */
+/** The final result of an incremental range deletion. */
 export type EndedDeletion = {
-  /** The revision made. */
+  /** The revision of the deletion. */
   readonly revision: number;
-  /** A refusal: AnswerForgotten. */
+  /** The result, or the error AnswerForgotten. */
   readonly answer: DeleteRangeResult | ErrorCode;
 };
 
 /** The first protocol version whose watches handle a revision that deletions share. */
 export const SHARED_DELETIONS_VERSION = 6;
 
-/** The deletions of a store that are under way. */
+/** A store's incremental deletions in progress. */
 export type Deletions = {
   readonly count: () => number;
-  /** Whether the deletion that made a revision is among them. */
+  /** Returns true if the deletion with this revision is in progress. */
   readonly has: (revision: number) => boolean;
-  /** Whether one of them shares its revision with other writes of a transaction. */
+  /**
+   * Returns true if a deletion in progress shares its revision with a transaction's other writes.
+   */
   readonly sharesRevision: () => boolean;
-  /** Whether a write of keys, named as in a request, must wait. */
+  /** Returns true if a write to these keys must wait for a deletion. */
   readonly touches: (keys: { readonly key: Buffer; readonly rangeEnd: Buffer }) => boolean;
-  /** Whether a grant or the end of a lease must wait. */
+  /** Returns true if granting, revoking or expiring this lease must wait for a deletion. */
   readonly touchesLease: (id: bigint) => boolean;
-  /** Whether a write of a session is answered from memory, so that it writes nothing. */
+  /** Returns true if this session write is served from the response cache and so writes nothing. */
   readonly isAnswered: (mark: SessionMark) => boolean;
-  /** Removes some of the keys, a few milliseconds at most. Returns whether more is left. */
+  /** Removes some keys, for a few milliseconds at most. Returns true if more remain. */
   readonly step: () => boolean;
-  /** The deletions of ranges that ended since the last call, except those of transactions. */
+  /**
+   * Returns the range deletions that finished since the last call, except those in transactions.
+   */
   readonly takeEnded: () => readonly EndedDeletion[];
 };

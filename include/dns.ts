@@ -1,14 +1,15 @@
 /**
- * DNS: what is registered in the cluster, as names that everything can look up. A module of its own
- * beside the gateway, in a thread of its own: a client of its node, whose keys it follows into a
- * table in memory, so that an answer costs the node nothing.
+ * A DNS server for services and members registered in the cluster. It runs in its own thread,
+ * separate from the gateway, as a client of its node. It watches the relevant keys and mirrors them
+ * in an in-memory table, so queries put no load on the node.
  *
  *   web.service.kvorum.        instances of the service `web` (include/recipes.ts)
- *   v2.web.service.kvorum.     those of them that have the tag `v2`
- *   0.node.kvorum.             the member 0 of the cluster, also by its name
- *   www.example.com.           /skydns/com/example/www, as SkyDNS and CoreDNS read it
+ *   v2.web.service.kvorum.     the instances of `web` with the tag `v2`
+ *   0.node.kvorum.             member 0 of the cluster; its name also works
+ *   www.example.com.           /skydns/com/example/www, in the SkyDNS and CoreDNS format
  *
- * Its keys are read as the cluster: who switches DNS on publishes them to whoever reaches the port.
+ * The server reads keys as the cluster principal, so enabling DNS exposes these keys to anyone who
+ * can reach the port.
  *
  * Sources: RFC 1034, 1035 (DNS), 2308 (negative answers), 2782 (SRV), 4592 (wildcards), 6891
  * (EDNS), 7766 (TCP), 8482 (ANY).
@@ -17,77 +18,78 @@
 /** The domain of the cluster's own names. */
 export const DNS_DOMAIN = 'kvorum';
 
-/** Below it lie the keys that SkyDNS and CoreDNS' etcd plugin read. */
+/** The key prefix that SkyDNS and CoreDNS's etcd plugin read. */
 export const SKYDNS_PREFIX = '/skydns/';
 
-/** Port in `kvorum dev`. */
+/** The DNS port of `kvorum dev`. */
 export const DNS_DEV_PORT = 8600;
 
 /**
- * Seconds that others may remember what is on a lease, or a member, or that there is nothing: it
- * may change at any moment.
+ * TTL of records for leased keys and members, and of negative answers. These can change at any
+ * time.
  */
 export const DNS_TTL_SECONDS = 5;
 
-/** Seconds for keys below SKYDNS_PREFIX that say nothing else and are on no lease (CoreDNS). */
+/** Default TTL for keys under SKYDNS_PREFIX that have no TTL and no lease, as in CoreDNS. */
 export const SKYDNS_TTL_SECONDS = 300;
 
 /**
- * Milliseconds that names are answered although no majority has confirmed them; beyond, the answer
- * is SERVFAIL, and clients ask another server.
+ * Milliseconds for which the server keeps answering without a quorum confirming its data. After
+ * that it returns SERVFAIL, so that clients try another server.
  */
 export const DNS_STALE_MS = 300_000;
 
-/** Milliseconds between two confirmations of a majority. */
+/** Milliseconds between quorum confirmations of the DNS table. */
 export const DNS_CONFIRM_MS = 1_000;
 
-/** Most bytes by UDP: what passes everywhere without being cut (DNS flag day 2020). */
+/** Maximum bytes of a UDP response, chosen to avoid fragmentation (DNS flag day 2020). */
 export const DNS_UDP_BYTES_MAX = 1_232;
 
-/** Most bytes by UDP to who does not say what he takes (RFC 1035 4.2.1). */
+/** Maximum bytes of a UDP response to a client that advertises no size (RFC 1035 4.2.1). */
 export const DNS_UDP_BYTES_PLAIN = 512;
 
-/** Most bytes by TCP: its length is a u16. */
+/** Maximum bytes of a DNS message over TCP, whose length prefix is a u16. */
 export const DNS_TCP_BYTES_MAX = 65_535;
 
-/** Most keys that are followed; what comes beyond is not found until others go. */
+/** Maximum keys in the DNS table. Further keys do not resolve until others are deleted. */
 export const DNS_KEYS_MAX = 100_000;
 
-/** Most bytes of a key and its value; a larger one is no record. */
+/** Maximum bytes of a key plus its value. A larger pair produces no DNS record. */
 export const DNS_KEY_BYTES_MAX = 4_096;
 
-/** Most bytes of keys and values that are followed. */
+/** Maximum bytes of keys and values in the DNS table. */
 export const DNS_TABLE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Most entries that one answer is made of. */
+/** Maximum table entries in one DNS response. */
 export const DNS_ENTRIES_MAX = 512;
 
-/** Most names that are looked at for one answer: wildcards in a question can match many. */
+/** Maximum names visited per query. A query with wildcards can match many. */
 export const DNS_VISITS_MAX = 4_096;
 
-/** Most orders that an answer of several records is given in, one after the other. */
+/** Maximum round-robin rotations of a response that has several records. */
 export const DNS_TURNS_MAX = 8;
 
-/** Names that a chain of CNAMEs may have (CoreDNS). */
+/** Maximum length of a CNAME chain, as in CoreDNS. */
 export const DNS_CHAIN_MAX = 8;
 
-/** Most bytes of answers that are kept ready; beyond, all are made anew. */
+/** Maximum bytes of cached DNS responses; beyond it, the cache is cleared. */
 export const DNS_READY_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Most connections by TCP; further ones are closed at once. */
+/** Maximum DNS connections over TCP; further ones are closed immediately. */
 export const DNS_CONNECTIONS_MAX = 512;
 
-/** Most of them from one address. */
+/** Maximum DNS connections over TCP from one address. */
 export const DNS_CONNECTIONS_PER_ADDRESS_MAX = 64;
 
-/** Milliseconds without a whole question after which a connection is closed (RFC 7766 6.2.3). */
+/** Milliseconds without a complete query after which a connection is closed (RFC 7766 6.2.3). */
 export const DNS_IDLE_MS = 10_000;
 
-/** Bytes of answers that a connection leaves unread at which nothing more is read of it. */
+/** Bytes of unread responses at which the server stops reading from a TCP connection. */
 export const DNS_UNREAD_BYTES_MAX = 256 * 1024;
 
 /**
- * Bytes a second of answers larger than DNS_UDP_BYTES_PLAIN to one network (/24, /56) by UDP, whose
- * senders can be forged: beyond, it is told to come by TCP. So nobody is flooded by way of a node.
+ * Rate limit, per network (/24 or /56), on UDP responses larger than DNS_UDP_BYTES_PLAIN. Beyond
+ * it, the server tells the client to retry over TCP. UDP source addresses can be spoofed, so this
+ * keeps a node from being used in amplification attacks.
  */
 export const DNS_LARGE_BYTES_PER_SECOND = 256 * 1024;

@@ -1,13 +1,13 @@
 /**
- * The errors of going back to an older release (include/downgrade.ts): texts are etcd's wherever
- * etcd has the error. Part of include/errors.ts, which has them in its table.
+ * Downgrade errors (include/downgrade.ts). Messages match etcd's wherever etcd has the same error.
+ * include/errors.ts merges these into its table.
  */
 
 import { ErrorCode, type ErrorFacts, Retry } from './error-codes.ts';
 
 const BEFORE = 'kvorum: the release before does not know';
 
-/** Each code with its facts. */
+/** The downgrade errors, each with its name, retry rule and message. */
 export const DOWNGRADE_ERRORS: readonly (readonly [ErrorCode, ErrorFacts])[] = [
   [
     ErrorCode.DowngradeTargetInvalid,

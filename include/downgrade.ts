@@ -1,23 +1,23 @@
 /**
- * Going back to the release before: the version that a cluster speaks falls again, so that members
- * of that release may join it. Part of include/kvstore.ts, which exports it.
+ * Downgrade: lowers the cluster version so that members of the previous release can join.
+ * Re-exported by include/kvstore.ts.
  *
- * It is refused while the store holds what that release does not know. Once it is done, nothing
- * that came later is put into the log until the downgrade is cancelled, or all members are upgraded
- * anew.
+ * A downgrade is rejected while the store holds data that the target release does not support. Once
+ * it is enabled, no entry that needs a newer version enters the log until the downgrade is
+ * cancelled or all members are upgraded again.
  */
 
-/** What is asked about it (etcd DowngradeRequest). The numbers travel on the wire. */
+/** The downgrade operation (etcd DowngradeRequest). The values are used on the wire. */
 export const DowngradeAction = { Validate: 0, Enable: 1, Cancel: 2 } as const;
 /** One of the values of DowngradeAction. */
 export type DowngradeAction = (typeof DowngradeAction)[keyof typeof DowngradeAction];
 
-/** Asks whether the cluster can go back, has it do so, or ends that. */
+/** Validates, enables or cancels a downgrade. */
 export type DowngradeRequest = {
   readonly action: DowngradeAction;
-  /** The version of the protocol that the release to go back to speaks; 0 to cancel. */
+  /** The protocol version of the target release; 0 for Cancel. */
   readonly version: number;
 };
 
-/** The answer: the version that the cluster spoke when it was asked. */
+/** The result of a downgrade request. `clusterVersion` is the version before the request. */
 export type DowngradeResult = { readonly revision: number; readonly clusterVersion: number };

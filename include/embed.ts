@@ -1,5 +1,5 @@
 /**
- * A node inside a program of one's own.
+ * The API for embedding a node in an application.
  *
  *   import { createNode } from 'kvorum';
  *   const node = await createNode({ dataDir: 'data' });
@@ -8,9 +8,9 @@
  *   await client.close();
  *   await node.stop();
  *
- * The node shares the program's event loop: what holds that up for longer than the election timeout
- * makes others take the node for dead. It does not keep the process alive by itself. What was
- * acknowledged is on disk, however the process ends.
+ * The node shares the application's event loop. If the loop is blocked for longer than the election
+ * timeout, other members treat the node as failed. The node does not keep the process alive by
+ * itself. Acknowledged writes are on disk, however the process exits.
  */
 
 import type { Client, ClientOptions } from './client.ts';
@@ -18,44 +18,47 @@ import type { Log } from './log.ts';
 import type { NodeId, ReadMode } from './node.ts';
 import type { TlsNodeSettings } from './tls.ts';
 
-/** A member of a cluster, as a line of nodes.conf has it. */
+/** A cluster member: the equivalent of one line of nodes.conf. */
 export type ClusterMember = {
   readonly id: NodeId;
-  /** Host name or IP address that the others reach it at; it listens there too. */
+  /** Host name or IP address that the member listens on and that other members connect to. */
   readonly address: string;
   /** 1 to 65535. */
   readonly port: number;
-  /** `voter` when left out. */
+  /** Default: `voter`. */
   readonly role?: 'voter' | 'learner';
 };
 
-/** Where a node stands. */
+/** Selects whether a node runs standalone or as a cluster member. */
 export type NodePlace =
-  /** Alone, without a port: reached by `client` only. */
+  /** Standalone: the node opens no port and is reachable only through `client`. */
   | { readonly cluster?: undefined; readonly id?: undefined }
-  /** One of a cluster: all members, or the text of a nodes.conf, and which of them this is. */
+  /**
+   * Cluster member: `cluster` lists all members or is the text of a nodes.conf; `id` is this node.
+   */
   | { readonly cluster: string | readonly ClusterMember[]; readonly id: NodeId };
 
-/** What a node is made from. */
+/** Options for createNode. */
 export type CreateNodeOptions = NodePlace & {
-  /** The directory that holds all it has; made if need be, one node's only. */
+  /** The data directory, created if missing. It must not be shared with another node. */
   readonly dataDir: string;
-  /** Milliseconds between a leader's heartbeats; HEARTBEAT_MS when left out. */
+  /** Heartbeat interval in milliseconds. Default: HEARTBEAT_MS. */
   readonly heartbeatMs?: number;
-  /** Least milliseconds without a leader before an election; ELECTION_MS when left out. */
+  /** Minimum election timeout in milliseconds. Default: ELECTION_MS. */
   readonly electionMs?: number;
   /**
-   * How it confirms linearizable reads while it leads; `quorum` when left out. `lease` needs most
-   * of the voters started with it, and clocks that run alike.
+   * How the node confirms linearizable reads as leader. Default: `quorum`. `lease` requires that a
+   * majority of voters are started with it and that their clocks run at about the same rate.
    */
   readonly reads?: ReadMode;
-  /** TLS on its port, and to the others of its cluster; plain when left out. */
+  /** TLS settings for the node's port and its peer connections. Default: plaintext. */
   readonly tls?: TlsNodeSettings;
-  /** Where its events go; nowhere when left out. */
+  /** The logger. Default: no logging. */
   readonly log?: Log;
   /**
-   * The node cannot go on: its disk failed. Called once; nothing is written any more, and the
-   * process should end: a restart recovers. Left out, the cause is thrown as an uncaught exception.
+   * Called once if the node cannot continue because its disk failed. The node stops writing, and
+   * the process should exit; a restart recovers. By default, the cause is thrown as an uncaught
+   * exception.
    */
   readonly onFatal?: (cause: unknown) => void;
 };
@@ -64,12 +67,13 @@ export type CreateNodeOptions = NodePlace & {
 export type EmbeddedNode = {
   readonly id: NodeId;
   /**
-   * Makes a client that asks this node, within the process; in a cluster it follows this node's
-   * redirects to the leader. Close it before the node stops.
+   * Creates an in-process client of this node. In a cluster, the client follows redirects to the
+   * leader. Close it before stopping the node.
    */
   readonly client: (options?: Omit<ClientOptions, 'endpoints'>) => Client;
   /**
-   * Hands leadership over, closes and syncs everything. Resolves when the directory is free again.
+   * Transfers leadership, then syncs and closes everything. Resolves once the data directory is
+   * released.
    */
   readonly stop: () => Promise<void>;
 };

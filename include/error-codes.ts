@@ -1,21 +1,18 @@
-/**
- * The codes of all errors, their numbers on the wire, and what may be done about one. Part of
- * include/errors.ts, which exports it.
- */
+/** Error codes, their wire values, and retry rules. Re-exported by include/errors.ts. */
 
-/** Whether the same request may be sent again without harm. */
+/** Whether a failed request can be retried safely. */
 export const Retry = {
-  /** It did not and will not take effect: send it again. */
+  /** The request did not and will not take effect, so it is safe to retry. */
   Safe: 0,
-  /** Nobody knows whether it took effect. */
+  /** The request may or may not have taken effect. */
   Unknown: 1,
-  /** It would fail again. */
+  /** A retry would fail again. */
   Never: 2,
 } as const;
 /** One of the values of Retry. */
 export type Retry = (typeof Retry)[keyof typeof Retry];
 
-/** Error codes, as they travel in an ERROR frame. Numbers are never reused. */
+/** Error codes, as sent in an ERROR frame. Numbers are never reused. */
 export const ErrorCode = {
   // Frames and connections.
   FrameTooShort: 1,
@@ -33,7 +30,7 @@ export const ErrorCode = {
   AlreadyConnected: 13,
   TlsExpected: 14,
   CertificateRefused: 15,
-  // Requests: refusals, with etcd's wording.
+  // Rejected requests, with etcd's messages.
   KeyEmpty: 32,
   KeyTooLong: 33,
   RequestTooLarge: 34,
@@ -63,7 +60,7 @@ export const ErrorCode = {
   AnswerGiven: 58,
   AnswerForgotten: 59,
   Cancelled: 60,
-  // Weather.
+  // Transient failures.
   NoLeader: 64,
   LeaderChanged: 65,
   TimedOut: 66,
@@ -71,7 +68,7 @@ export const ErrorCode = {
   Stopped: 68,
   TransferFailed: 69,
   SnapshotFailed: 70,
-  // Changing the members.
+  // Membership changes.
   MemberNotFound: 71,
   PeerUrlExists: 72,
   InvalidPeerUrl: 73,
@@ -86,14 +83,14 @@ export const ErrorCode = {
   // Alarms.
   CorruptCluster: 84,
   DataLoss: 85,
-  // Seen by a client only, never sent.
+  // Raised by the client library only, never sent.
   Unreachable: 96,
   ConnectionLost: 97,
   DeadlineExceeded: 98,
   BadEndpoint: 99,
   NotHeld: 100,
   BadCredentials: 101,
-  // Who may do what.
+  // Authentication and authorization.
   AuthFailed: 112,
   NoPasswordUser: 113,
   InvalidAuthToken: 114,
@@ -125,10 +122,10 @@ export const ErrorCode = {
 /** One of the values of ErrorCode. */
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 
-/** What is known of an error code. */
+/** The name, retry rule and message of an error code. */
 export type ErrorFacts = {
   readonly name: keyof typeof ErrorCode;
   readonly retry: Retry;
-  /** The text sent, where it is constant: etcd's, for errors that etcd has. */
+  /** The default message. It matches etcd's wherever etcd has the same error. */
   readonly text: string;
 };

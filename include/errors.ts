@@ -1,6 +1,6 @@
 /**
- * What can go wrong between a client and a node, or two nodes: each code's text, and whether the
- * same request may be sent again. Part of include/rpc.ts, which exports it.
+ * Errors between a client and a node, or between two nodes: each code's message and retry rule.
+ * Re-exported by include/rpc.ts.
  */
 
 import { AUTH_ERRORS } from './auth-errors.ts';
@@ -370,23 +370,21 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorFacts> = new Map<ErrorCode, Err
   ...DOWNGRADE_ERRORS,
 ]);
 
-/**
- * A refusal or failure with a code that travels on the wire. Told apart by `code`, never by text.
- */
+/** An error with a protocol error code. Distinguish errors by `code`, never by message. */
 export class KvorumError extends Error {
   override readonly name = 'KvorumError';
   readonly code: ErrorCode;
 
   /**
-   * @param code what went wrong
-   * @param detail the text; the code's own text when left out
+   * @param code the error code
+   * @param detail the message; defaults to the code's standard message
    */
   constructor(code: ErrorCode, detail?: string, options?: ErrorOptions) {
     super(detail ?? ERRORS.get(code)?.text ?? `error ${code}`, options);
     this.code = code;
   }
 
-  /** Whether the request that failed may be sent again. */
+  /** Whether the failed request can be retried safely. */
   get retry(): Retry {
     return ERRORS.get(this.code)?.retry ?? Retry.Unknown;
   }

@@ -1,27 +1,27 @@
 /**
- * etcd's files: the database that a member has and that a backup is, and the log beside it.
+ * etcd's on-disk files: the bbolt database (a member's store or a backup) and the WAL.
  *
- * They are read and written as bytes; what they say becomes a store's records, and the other way
- * round, so that a cluster of etcd moves in with its revisions and out again with them.
+ * kvorum reads and writes these formats directly and converts them to and from store records, so
+ * that a cluster can migrate from etcd, and back, with its revisions intact.
  */
 
-/** Where bytes are read from: a file, or memory. */
+/** A random-access source of bytes: a file or memory. */
 export type ByteSource = {
   readonly sizeBytes: number;
-  /** So many bytes from an offset on, all of them there. The buffer is given away. */
+  /** Reads exactly `sizeBytes` bytes at `offset`. The caller owns the returned buffer. */
   readonly read: (offset: number, sizeBytes: number) => Buffer;
 };
 
 /**
- * Most bytes of one page and those that belong to it: a leaf has at least two pairs, and etcd takes
- * requests of what --max-request-bytes says.
+ * Maximum bytes of a bbolt page with its overflow pages. A leaf holds at least two pairs, and each
+ * can be as large as etcd's --max-request-bytes.
  */
 export const BBOLT_PAGE_RUN_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** Most levels of a tree: 20 of pages with two keys each are a million pages. */
+/** Maximum depth of a bbolt tree. With two keys per page, 20 levels are already a million pages. */
 export const BBOLT_LEVELS_MAX = 40;
 
-/** What is known of an etcd member. */
+/** The metadata of an etcd member. */
 export type EtcdMember = {
   readonly id: bigint;
   readonly name: string;
@@ -30,11 +30,11 @@ export type EtcdMember = {
   readonly isLearner: boolean;
 };
 
-/** A lease as etcd's database has it. */
+/** A lease as stored in etcd's database. */
 export type EtcdLease = {
   readonly id: bigint;
   readonly ttlSeconds: number;
-  /** Of the last checkpoint; 0 when there was none. */
+  /** The remaining TTL at the last checkpoint; 0 if there was none. */
   readonly remainingSeconds: number;
 };
 
@@ -45,27 +45,27 @@ export type EtcdAlarm = {
   readonly kind: number;
 };
 
-/** Where a database of etcd stands. */
+/** The metadata of an etcd database: log position, compaction and auth state. */
 export type EtcdMeta = {
-  /** The last entry of the log that it has. */
+  /** The index of the last log entry applied to the database. */
   readonly consistentIndex: number;
-  /** That entry's; 0 before etcd 3.5. */
+  /** The term of that entry; 0 before etcd 3.5. */
   readonly term: number;
-  /** The revision that was compacted last; 0 for none. */
+  /** The revision of the latest compaction; 0 for none. */
   readonly scheduledCompaction: number;
-  /** The one whose older revisions are removed. */
+  /** The revision of the latest compaction whose data has been physically removed. */
   readonly finishedCompaction: number;
   readonly isAuthEnabled: boolean;
   readonly authRevision: number;
 };
 
-/** What the history of keys in a database hashes to, and what was hashed. */
+/** The hash of an etcd database's key history, and the revisions that it covers. */
 export type EtcdHash = {
   readonly hash: number;
   readonly revision: number;
-  /** -1 when it was never compacted. */
+  /** -1 if the database was never compacted. */
   readonly compactRevision: number;
 };
 
-/** Most bytes of a record of the log: a request, and its frame. */
+/** Maximum bytes of an etcd WAL record: a request and its framing. */
 export const WAL_RECORD_BYTES_MAX: number = 64 * 1024 * 1024;

@@ -1,16 +1,16 @@
-/** What a frame is, by its number. Part of include/rpc.ts, which exports it. */
+/** Frame type numbers of the native protocol. Re-exported by include/rpc.ts. */
 
-/** What a frame is. Raft messages take 0x20 to 0x2b (MessageType in include/node.ts). */
+/** Frame types. Raft messages use 0x20 to 0x2b (MessageType in include/raft.ts). */
 export const FrameType = {
   Hello: 0x01,
   Error: 0x02,
   Ping: 0x03,
   Pong: 0x04,
-  /** The answer to a request: its body is that of the request's type. */
+  /** The response to a request. The request's type determines the body. */
   Reply: 0x05,
-  /** Ask that node instead: leader id, address, port. */
+  /** Redirects a request to the leader: its id, address and port. */
   Redirect: 0x06,
-  /** Takes back the request whose id it bears, which is answered all the same. */
+  /** Cancels the request with the same id. That request still gets a response. */
   Cancel: 0x07,
   /** A member tells a peer which data directory it runs on. */
   Introduce: 0x08,
@@ -29,80 +29,80 @@ export const FrameType = {
   SessionOpen: 0x1c,
   WatchCreate: 0x1d,
   WatchCancel: 0x1e,
-  /** Asks to be told once every watch of the connection is in sync. */
+  /** Requests a reply once every watch on the connection is synced. */
   WatchProgress: 0x1f,
-  /** The first frame of a snapshot connection: what it stands for. */
+  /** The first frame of a snapshot connection: the snapshot's metadata. */
   SnapshotBegin: 0x30,
   SnapshotChunk: 0x31,
-  /** The last one: totals and checksum. */
+  /** The last frame of a snapshot connection: totals and checksum. */
   SnapshotEnd: 0x32,
-  /** A client asks for the node's whole state: chunks, then the reply. */
+  /** A client requests a snapshot. The node sends the chunks, then the reply. */
   SnapshotSave: 0x33,
   SessionList: 0x34,
   /** Ends a session. */
   SessionEnd: 0x35,
-  /** Changes users, roles, or whether they count. */
+  /** Changes users or roles, or enables or disables authentication. */
   Auth: 0x36,
-  /** Asks about users and roles. */
+  /** Queries users and roles. */
   AuthAsk: 0x37,
-  /** Proves who the other side is. */
+  /** Authenticates the sender. */
   Login: 0x38,
-  /** Changes the tree of etcd's v2 API. */
+  /** Writes to the key space of etcd's v2 API. */
   V2Write: 0x39,
-  /** Asks for what is at a path of it. */
+  /** Reads a v2 path. */
   V2Read: 0x3a,
-  /** Asks for what happens there, and waits for it. */
+  /** Waits for an event at a v2 path. */
   V2Wait: 0x3b,
-  /** Asks for what the node has logged last. */
+  /** Requests the node's recent log events. */
   LogTail: 0x3c,
-  /** What the tables of a snapshot come to, before its first chunk. */
+  /** The table sizes of a snapshot, sent before its first chunk. */
   SnapshotSizes: 0x3d,
-  /** Has the cluster go back to the release before, or asks whether it can. */
+  /** Validates, enables or cancels a downgrade. */
   Downgrade: 0x3e,
-  /** A write of a session: its mark, then the write's own type and body. */
+  /** A session write: its SessionMark, then the write's own type and body. */
   Once: 0x40,
   MemberList: 0x41,
   MemberChange: 0x42,
   AlarmList: 0x43,
-  /** Raises or disarms an alarm: of a client, or of a member to the leader. */
+  /** Raises or disarms an alarm. Sent by a client, or by a member to the leader. */
   AlarmSet: 0x44,
   HashKv: 0x45,
-  /** Asks what the node measures about itself. */
+  /** Requests the node's metrics. */
   Metrics: 0x46,
-  /** Sets how much the node logs. */
+  /** Sets the node's log level. */
   LogLevel: 0x47,
-  // Told by a node unasked; the frame's id is the watch's.
+  // Pushed by the node. The frame id is the watch id.
   WatchEvents: 0x48,
   WatchNote: 0x49,
   WatchCancelled: 0x4a,
-  /** A member to the leader: what its store comes to. */
+  /** A member reports its store's hash to the leader. */
   HashReport: 0x4b,
   /**
-   * Who asks, then the type and body of what he asks: a request that a gateway makes for somebody,
-   * and an entry of the log.
+   * A principal, followed by the type and body of its request. Used for requests that a gateway
+   * makes on a client's behalf, and in log entries.
    */
   As: 0x4c,
-  /** A member to the leader: which tokens were used. */
+  /** A member reports recently used tokens to the leader. */
   TokenUses: 0x4d,
-  /** Told by a node unasked: what a V2Wait has waited for. The frame's id is the wait's. */
+  /** Pushed by the node: the result of a V2Wait. The frame id is the wait's id. */
   V2Told: 0x4e,
-  /** Asks what the node does at this moment, as a member. */
+  /** Requests the member's current Raft state (Observation). */
   Observe: 0x4f,
-  // Never a frame, only in entries of the log: what a leader proposes on its own account.
+  // Internal commands that the leader proposes. They occur only in log entries, never as frames.
   Expire: 0x50,
   LeaseCheckpoint: 0x51,
   ClusterVersion: 0x52,
   HashCheck: 0x53,
   V2Expire: 0x54,
-  /** Told by a node unasked: this watch sees what the last WatchEvents of the connection said. */
+  /** Pushed by the node: the connection's last WatchEvents frame also applies to this watch. */
   WatchAgain: 0x55,
-  /** A member to all its peers: why it is unfit to lead, or that it is fit again. */
+  /** A member tells all peers why it is unfit to lead, or that it is fit again. */
   Fitness: 0x5e,
 } as const;
 /** One of the values of FrameType. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
 
-/** The version that a frame, or an entry of its type, came with. Of those not named: the first. */
+/** The protocol version that introduced each frame or entry type. Unlisted types are version 1. */
 const SINCE_VERSION: ReadonlyMap<number, number> = new Map([
   [FrameType.SnapshotSave, 2],
   [FrameType.AlarmList, 2],
@@ -135,7 +135,9 @@ const SINCE_VERSION: ReadonlyMap<number, number> = new Map([
   [FrameType.Introduce, 6],
 ]);
 
-/** The least protocol version of whoever may be sent a frame, or an entry, of this type. */
+/**
+ * Returns the minimum protocol version that a receiver of this frame or entry type must support.
+ */
 export function sinceVersion(type: number): number {
   return SINCE_VERSION.get(type) ?? 1;
 }

@@ -1,36 +1,36 @@
 /**
- * The gateway: etcd v3's API, gRPC and JSON, on a port of its own. A gateway is a client of its
- * node: it runs in a thread of its own and reaches the node by the native protocol.
+ * The gateway serves etcd's v3 API, as gRPC and JSON, on a separate port. It runs in its own thread
+ * and is a client of its node over the native protocol.
  *
- * What a client sees is etcd's: messages, texts, codes. How errors are told stands here, in one
- * table.
+ * Clients see etcd's messages, error texts and status codes. This file has the gateway's limits and
+ * the table that maps errors to gRPC codes.
  */
 
 import { ERRORS, ErrorCode } from './errors.ts';
 
 /**
- * The version of etcd that this stands for, told to clients: from 3.5.13 on kube-apiserver and
- * others use requests for progress. `--report-version` makes a gateway claim another.
+ * The etcd version reported to clients. From 3.5.13 on, kube-apiserver and others use watch
+ * progress requests. `--report-version` overrides it.
  */
 export const ETCD_VERSION = '3.6.0';
 
-/** A release of etcd that a gateway claims to be, and what it answers differently for it. */
+/** The etcd release that a gateway reports, and the responses that depend on it. */
 export type EtcdRelease = {
   readonly version: string;
-  /** The cluster version that goes with it. */
+  /** The matching cluster version. */
   readonly clusterVersion: string;
   /** Without the patch level, `3.6`. */
   readonly minor: string;
-  /** The one before it, `3.5`: what etcd of this release can go back to. */
+  /** The previous minor version, such as `3.5`: this etcd release's downgrade target. */
   readonly before: string;
-  /** 3.6 has a newer proxy in front of JSON, and tells more of a member. */
+  /** etcd 3.6 has a newer JSON proxy and reports more details about a member. */
   readonly isBefore36: boolean;
 };
 
 /**
- * The release that a version names.
+ * Parses an etcd version string.
  *
- * @returns undefined when it is none of 3.4 to 3.7, whose API this is
+ * @returns undefined unless the version is 3.4 to 3.7, the releases whose API kvorum implements
  */
 export function etcdRelease(version: string): EtcdRelease | undefined {
   const minor = Number(/^3\.([4-7])\.\d{1,4}$/.exec(version)?.[1]);
@@ -44,92 +44,94 @@ export function etcdRelease(version: string): EtcdRelease | undefined {
   };
 }
 
-/** Who may ask a gateway over HTTP; `*` allows all (etcd's --cors and --host-whitelist). */
+/** HTTP access rules of a gateway; `*` allows all (etcd's --cors and --host-whitelist). */
 export type AccessRules = {
-  /** Where pages come from, such as `https://example.com`. */
+  /** Allowed CORS origins, such as `https://example.com`. */
   readonly origins: readonly string[];
-  /** What clients call this machine, without a port. */
+  /** Allowed Host header values, without a port. */
   readonly hosts: readonly string[];
   /** Whether etcd's API is served as JSON. */
   readonly hasJson: boolean;
 };
 
-/** What holds when no flags say otherwise. */
+/** The default access rules, which allow everything. */
 export const OPEN_ACCESS: AccessRules = { origins: ['*'], hosts: ['*'], hasJson: true };
 
-/** Most bytes of a request's message (etcd --max-request-bytes and 512 KiB). */
+/** Maximum bytes of a gRPC request message (etcd's --max-request-bytes plus 512 KiB). */
 export const MESSAGE_BYTES_MAX = 2_097_152;
 
-/** Most bytes of requests that are not whole, of all connections. */
+/** Maximum bytes of partly received requests across all connections. */
 export const UNFINISHED_BYTES_MAX = 256 * 1024 * 1024;
 
-/** Milliseconds until a request fails that its node does not answer (etcd: 5 s + 2 elections). */
+/**
+ * Milliseconds that the gateway waits for its node to respond (etcd: 5 s + 2 election timeouts).
+ */
 export const GATEWAY_TIMEOUT_MS = 7_000;
 
 /**
- * Milliseconds until a login fails that its node does not answer: it may have to wait behind
- * others, and rests up to 10 s after wrong passwords.
+ * Milliseconds that the gateway waits for its node to complete a login. A login may queue behind
+ * others, and is delayed by up to 10 s after wrong passwords.
  */
 export const LOGIN_TIMEOUT_MS = 60_000;
 
 /**
- * Milliseconds until a compaction fails that waits for the removal of what is compacted: a day.
- * etcd waits for it without a limit; who asked has a deadline of its own.
+ * Milliseconds that the gateway waits for a physical compaction: one day. etcd waits indefinitely;
+ * the client has its own deadline.
  */
 export const PHYSICAL_COMPACTION_TIMEOUT_MS = 24 * 3_600_000;
 
 /**
- * Milliseconds a node has to answer from its own state before it counts as hung: twice what its
- * slowest turn of the event loop may take, ten times over.
+ * Milliseconds within which a node must serve a local request or be considered hung: twenty times
+ * the longest that one of its event-loop iterations may take.
  */
 export const LIVE_TIMEOUT_MS = 2_000;
 
-/** Milliseconds its cluster has to confirm a read before the node counts as not ready (etcd's). */
+/**
+ * Milliseconds within which a linearizable read must succeed for a node to be ready, as in etcd.
+ */
 export const READY_TIMEOUT_MS = GATEWAY_TIMEOUT_MS;
 
-/** Milliseconds a node has to say its metrics: scrapes give up after 10 s. */
+/** Milliseconds that the gateway waits for its node's metrics. Scrapes time out after 10 s. */
 export const METRICS_TIMEOUT_MS = 5_000;
 
-/**
- * Most connections of clients of the gateway unless it is told otherwise; further ones are closed
- * at once.
- */
+/** Default maximum of client connections to the gateway; further ones are closed immediately. */
 export const GATEWAY_CONNECTIONS_MAX = 10_000;
 
-/** Most of them from one address. */
+/** Maximum client connections to the gateway from one address. */
 export const GATEWAY_CONNECTIONS_PER_ADDRESS_MAX = 5_000;
 
-/** Most threads of a gateway. A node is busy with what three bring it. */
+/** Maximum threads of a gateway. Three are enough to saturate a node. */
 export const GATEWAY_THREADS_MAX = 16;
 
 /**
- * Most unary calls under way; further ones are refused with `too many requests`. The node reads on
- * while CLIENT_INFLIGHT_MAX requests of its gateway are unanswered: four times as many is a queue
- * that it works off in a second or two.
+ * Maximum unary calls in flight; further ones fail with `too many requests`. The node accepts up to
+ * CLIENT_INFLIGHT_MAX pending requests from its gateway. Four times that is a queue that the node
+ * drains in a second or two.
  */
 export const UNARY_CALLS_MAX = 16_384;
 
 /**
- * Bytes waiting for a client at which its watches wait as well. What its node has sent them by
- * then is taken, up to twice as much.
+ * Bytes queued for a client at which its watches are paused. Events that the node has already sent
+ * are still accepted, up to twice this amount.
  */
 export const STREAM_QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Bytes of answers that a client leaves unread on a connection at which no read begins for it, and
- * those under way are taken back until it reads.
+ * Bytes of unread responses on a connection at which the gateway applies backpressure: it starts no
+ * new reads for the connection and cancels those in flight, until the client catches up.
  */
 export const OUTBOX_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Most bytes of answers that all clients of a gateway leave unread, besides what the largest leaves
- * (one answer may be RANGE_BYTES_MAX): beyond, who has read nothing for the longest is cut.
+ * Maximum bytes of unread responses across a gateway's clients, excluding the largest backlog (one
+ * response may be RANGE_BYTES_MAX). Beyond it, the gateway disconnects the client that has gone
+ * longest without reading.
  */
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
- * Most bytes of answers that a gateway keeps while its node's state is the same, to give them again
- * (src/gateway/http/kept-answers.ts); beyond, it begins anew.
+ * Maximum bytes in the gateway's response cache, which is valid while the node's state is unchanged
+ * (src/gateway/http/kept-answers.ts). Beyond it, the cache is cleared.
  */
 export const KEPT_ANSWERS_BYTES_MAX = 8 * 1024 * 1024;
 
@@ -143,8 +145,8 @@ export const UNREAD_REQUESTS_MAX = 1_000;
 export const UNREAD_GROWTH_BYTES_MAX = 8 * 1024 * 1024;
 
 /**
- * Most bytes of a stream's requests that wait for a watch to be created; beyond that the stream is
- * ended. Enough for a burst of 262,144 cancellations.
+ * Maximum bytes of a stream's requests that wait for a watch to be created; beyond that the stream
+ * is ended. Enough for a burst of 262,144 cancellations.
  */
 export const WATCH_WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -152,14 +154,14 @@ export const WATCH_WAITING_BYTES_MAX = 32 * 1024 * 1024;
 export const WATCH_REQUEST_BYTES = 128;
 
 /**
- * Most lease renewals that a gateway thread has at its node; further ones are queued. Half of
- * CLIENT_INFLIGHT_MAX, so that a burst of renewals leaves room for other requests.
+ * Maximum lease renewals that a gateway thread has in flight to its node; further ones are queued.
+ * Half of CLIENT_INFLIGHT_MAX, so that a burst of renewals leaves capacity for other requests.
  */
 export const RENEWALS_IN_FLIGHT_MAX = 2_048;
 
 /**
- * Most lease renewals without a response in a gateway thread, some 32 bytes each; beyond that the
- * stream with the most is ended.
+ * Maximum pending lease renewals per gateway thread, about 32 bytes each; beyond that the stream
+ * with the most is ended.
  */
 export const RENEWALS_WAITING_MAX = 1_000_000;
 
@@ -186,16 +188,16 @@ export const GrpcCode = {
 /** One of the values of GrpcCode. */
 export type GrpcCode = (typeof GrpcCode)[keyof typeof GrpcCode];
 
-/** The HTTP status that stands for each code of gRPC, by the code; JSON of 3.6 has 499 for 1. */
+/** The HTTP status for each gRPC code, indexed by code. etcd 3.6's JSON API uses 499 for code 1. */
 export const HTTP_STATUS: readonly number[] = [
   ...[200, 408, 500, 400, 504, 404, 409, 403, 429],
   ...[400, 409, 400, 501, 500, 503, 500, 401],
 ];
 
-/** How a call ended. */
+/** The final status of a gRPC call. */
 export type RpcStatus = { readonly code: GrpcCode; readonly message: string };
 
-/** The code of gRPC for each error, as etcd has it. */
+/** The gRPC code for each error, matching etcd. */
 export const GRPC_CODES: ReadonlyMap<ErrorCode, GrpcCode> = new Map<ErrorCode, GrpcCode>([
   [ErrorCode.FrameTooShort, GrpcCode.Internal],
   [ErrorCode.FrameTooLong, GrpcCode.InvalidArgument],
@@ -240,7 +242,7 @@ export const GRPC_CODES: ReadonlyMap<ErrorCode, GrpcCode> = new Map<ErrorCode, G
   [ErrorCode.NoLeader, GrpcCode.Unavailable],
   [ErrorCode.LeaderChanged, GrpcCode.Unavailable],
   [ErrorCode.TimedOut, GrpcCode.Unavailable],
-  // etcd 3.4 declares it and sends Unknown.
+  // etcd 3.4 declares this code but sends Unknown.
   [ErrorCode.TooManyRequests, GrpcCode.ResourceExhausted],
   [ErrorCode.Stopped, GrpcCode.Unavailable],
   [ErrorCode.TransferFailed, GrpcCode.Unavailable],
@@ -298,13 +300,13 @@ export const GRPC_CODES: ReadonlyMap<ErrorCode, GrpcCode> = new Map<ErrorCode, G
   [ErrorCode.DowngradeHasOutsized, GrpcCode.FailedPrecondition],
 ]);
 
-/** What etcd says when its own time for a request is over. */
+/** etcd's message for a server-side request timeout. */
 const TIMED_OUT = 'etcdserver: request timed out';
 
-/** How the texts of errors begin that etcd has too. */
+/** Message prefixes that identify the errors that etcd also has. */
 const ETCD_PREFIXES = ['etcdserver: ', 'mvcc: ', 'auth: '];
 
-/** Errors of the client library that mean that the node did not answer in time. */
+/** Client library errors that mean the node did not respond in time. */
 const OVERDUE: readonly ErrorCode[] = [
   ErrorCode.DeadlineExceeded,
   ErrorCode.Unreachable,
@@ -312,14 +314,14 @@ const OVERDUE: readonly ErrorCode[] = [
 ];
 
 /**
- * How an error is told to a client of etcd.
+ * Converts an error to the gRPC status that an etcd client expects.
  *
- * @param message the text of an error that etcd does not have
+ * @param message the message to use if etcd has no such error
  */
 export function statusOf(code: ErrorCode, message: string): RpcStatus {
   const grpcCode = GRPC_CODES.get(code) ?? GrpcCode.Unknown;
   if (OVERDUE.includes(code)) return { code: grpcCode, message: TIMED_OUT };
-  // To etcd a key is too long where a request is.
+  // etcd has no separate key limit; it reports an oversized key as an oversized request.
   const etcdCode = code === ErrorCode.KeyTooLong ? ErrorCode.RequestTooLarge : code;
   const text = ERRORS.get(etcdCode)?.text;
   const isEtcds = ETCD_PREFIXES.some((prefix) => text?.startsWith(prefix) === true);

@@ -48,9 +48,9 @@ export type IncarnationRecord = {
 
 /** The part of a configuration that identifies the cluster and its members' directories. */
 export type Incarnations = {
-  /** Drawn by the first leader. It tells clusters with the same nodes.conf apart. */
+  /** Generated randomly by the first leader. Distinguishes clusters with the same nodes.conf. */
   readonly cluster: Incarnation;
-  /** The cluster existed before it had incarnations, so it may have directories of that time. */
+  /** True if the cluster predates incarnations, so it may have data directories without one. */
   readonly isUpgraded: boolean;
   /** Ascending by id. */
   readonly members: readonly IncarnationRecord[];

@@ -1,18 +1,18 @@
 /**
- * Keys and values: what is asked of them and what is answered. etcd v3's data model.
- * Part of include/kvstore.ts, which exports it.
+ * Key-value requests and results, following etcd v3's data model. Re-exported by
+ * include/kvstore.ts.
  */
 
-/** Most bytes of a replicated request, key and value included (etcd --max-request-bytes). */
+/** Maximum bytes of a replicated request, key and value included (etcd --max-request-bytes). */
 export const REQUEST_BYTES_MAX = 1_572_864;
 
-/** Most bytes of a key: as many as a request has. The record of a revision could tell 2^23 - 1. */
+/** Maximum bytes of a key: the request limit. The revision record format allows up to 2^23 - 1. */
 export const KEY_BYTES_MAX: number = REQUEST_BYTES_MAX;
 
-/** The version of the protocol from which on a key may be longer than OLD_KEY_BYTES_MAX. */
+/** The first protocol version that allows keys longer than OLD_KEY_BYTES_MAX. */
 export const LONG_KEYS_VERSION = 5;
 
-/** Most bytes of a key while a member is of an older version. */
+/** Maximum bytes of a key while any member is older than LONG_KEYS_VERSION. */
 export const OLD_KEY_BYTES_MAX = 1_900;
 
 /** A key and its value as of some revision (etcd mvccpb.KeyValue). */
@@ -23,24 +23,24 @@ export type KeyValue = {
   readonly createRevision: number;
   /** Revision of the last put. */
   readonly modRevision: number;
-  /** 1 at creation, one more each put. */
+  /** 1 at creation, incremented by each put. */
   readonly version: number;
-  /** The lease the key hangs on; 0n for none. */
+  /** The lease that the key is attached to; 0n for none. */
   readonly lease: bigint;
 };
 
-/** An empty `rangeEnd`: the single key. */
+/** An empty `rangeEnd`, which selects only `key`. */
 export const NO_RANGE_END: Buffer = Buffer.alloc(0);
 
-/** `rangeEnd` of one zero byte: every key from `key` on. */
+/** A `rangeEnd` of one zero byte, which selects every key from `key` on. */
 export const FROM_KEY: Buffer = Buffer.from([0]);
 
-/** Order of a range's answer (etcd RangeRequest.sort_order). */
+/** The sort order of a range result (etcd RangeRequest.sort_order). */
 export const SortOrder = { None: 0, Ascend: 1, Descend: 2 } as const;
 /** One of the values of SortOrder. */
 export type SortOrder = (typeof SortOrder)[keyof typeof SortOrder];
 
-/** What a range is sorted by (etcd RangeRequest.sort_target). */
+/** The field that a range result is sorted by (etcd RangeRequest.sort_target). */
 export const SortTarget = { Key: 0, Version: 1, Create: 2, Mod: 3, Value: 4 } as const;
 /** One of the values of SortTarget. */
 export type SortTarget = (typeof SortTarget)[keyof typeof SortTarget];
@@ -52,40 +52,40 @@ export type SortTarget = (typeof SortTarget)[keyof typeof SortTarget];
 export type RangeRequest = {
   readonly key: Buffer;
   readonly rangeEnd: Buffer;
-  /** Most pairs answered; 0 or less for all. Applied after filters and sorting. */
+  /** Maximum pairs to return; 0 or less for no limit. Applied after filtering and sorting. */
   readonly limit: number;
   /** The revision to read at; 0 or less for the newest. */
   readonly revision: number;
   readonly sortOrder: SortOrder;
   readonly sortTarget: SortTarget;
-  /** Answer from this member's state at once, maybe stale. */
+  /** Read this member's local state immediately. The result may be stale. */
   readonly serializable: boolean;
   readonly keysOnly: boolean;
   readonly countOnly: boolean;
-  /** Inclusive bounds on the pairs answered; 0 for none. `count` ignores them. */
+  /** Inclusive revision filters on the returned pairs; 0 disables one. `count` ignores them. */
   readonly minModRevision: number;
   readonly maxModRevision: number;
   readonly minCreateRevision: number;
   readonly maxCreateRevision: number;
   /**
-   * Bytes of keys and values after which the answer is cut, at least one pair is answered, as if
-   * by a limit; 0 for none. For paging through a range in bounded memory.
+   * Truncate the result, as `limit` does, after this many bytes of keys and values; 0 for no limit.
+   * At least one pair is returned. Used to page through a range in bounded memory.
    */
   readonly pageBytes: number;
-  /** Leave `count` at 0: counting a wide range costs more than a page of it. */
+  /** Leave `count` at 0. Counting a large range costs more than reading one page of it. */
   readonly uncounted: boolean;
-  /** Answer with the pairs as etcd's messages: for a gateway, which passes them on. */
+  /** Return the pairs encoded as etcd protobuf messages, which a gateway forwards unchanged. */
   readonly asMessages?: boolean;
 };
 
-/** The answer to a range. */
+/** The result of a range request. */
 export type RangeResult = {
-  /** The store's revision when it was read, not the one asked for. */
+  /** The store's revision at the time of the read, not the requested revision. */
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
-  /** The limit cut the (filtered) answer. */
+  /** True if a limit truncated the filtered result. */
   readonly more: boolean;
-  /** Keys in the range at that revision, whatever limit and filters. */
+  /** The number of keys in the range at the requested revision, ignoring limit and filters. */
   readonly count: number;
 };
 
@@ -93,9 +93,9 @@ export type RangeResult = {
 export type PutRequest = {
   readonly key: Buffer;
   readonly value: Buffer;
-  /** The lease to hang the key on; 0n for none. */
+  /** The lease to attach the key to; 0n for none. */
   readonly lease: bigint;
-  /** Answer with the pair as it was before. */
+  /** Return the previous key-value pair. */
   readonly prevKv: boolean;
   /** Keep the current value; the key must exist. */
   readonly ignoreValue: boolean;
@@ -103,7 +103,7 @@ export type PutRequest = {
   readonly ignoreLease: boolean;
 };
 
-/** The answer to a put. */
+/** The result of a put. */
 export type PutResult = {
   readonly revision: number;
   readonly prevKv: KeyValue | undefined;
@@ -116,42 +116,43 @@ export type DeleteRangeRequest = {
   readonly prevKv: boolean;
 };
 
-/** The answer to a deletion. */
+/** The result of a deletion. */
 export type DeleteRangeResult = {
-  /** The revision made, or the current one when nothing matched. */
+  /** The new revision, or the current one if no key matched. */
   readonly revision: number;
   readonly deleted: number;
-  /** In key order, when asked for. */
+  /** The deleted pairs in key order, if `prevKv` was set. */
   readonly prevKvs: readonly KeyValue[];
 };
 
 /** Makes all revisions below `revision` unreadable (etcd CompactionRequest). */
 export type CompactRequest = {
   readonly revision: number;
-  /** Answer only once this member has removed the data. */
+  /** Respond only after this member has physically removed the data. */
   readonly physical: boolean;
 };
 
-/** The answer to a compaction. */
+/** The result of a compaction. */
 export type CompactResult = { readonly revision: number };
 
 // ---- transactions ----
 
-/** How a compare's operand relates to what is found (etcd Compare.CompareResult). */
+/** The operator of a compare (etcd Compare.CompareResult). */
 export const CompareResult = { Equal: 0, Greater: 1, Less: 2, NotEqual: 3 } as const;
 /** One of the values of CompareResult. */
 export type CompareResult = (typeof CompareResult)[keyof typeof CompareResult];
 
-/** What of a key is compared (etcd Compare.CompareTarget). */
+/** The field of a key that a compare tests (etcd Compare.CompareTarget). */
 export const CompareTarget = { Version: 0, Create: 1, Mod: 2, Value: 3, Lease: 4 } as const;
 /** One of the values of CompareTarget. */
 export type CompareTarget = (typeof CompareTarget)[keyof typeof CompareTarget];
 
 /**
- * A condition on the state before the transaction: `found <result> operand` (etcd Compare).
+ * A condition on the state before the transaction: `stored <result> operand` (etcd Compare).
  *
- * With a rangeEnd it must hold for every key of the range. An absent key, and an empty range, has
- * version, revisions and lease 0 and no value: comparing its value is false, NotEqual too.
+ * With a rangeEnd, it must hold for every key in the range. A missing key or an empty range has
+ * version, revisions and lease 0, and no value: any comparison of its value is false, even
+ * NotEqual.
  */
 export type Compare = {
   readonly key: Buffer;
@@ -166,7 +167,7 @@ export type Compare = {
   readonly lease: bigint;
 };
 
-/** What an operation of a transaction is. The numbers travel on the wire. */
+/** The kind of a transaction operation. The values are used on the wire. */
 export const OpKind = { Range: 0, Put: 1, DeleteRange: 2, Txn: 3 } as const;
 /** One of the values of OpKind. */
 export type OpKind = (typeof OpKind)[keyof typeof OpKind];
@@ -179,9 +180,10 @@ export type TxnOp =
   | { readonly kind: typeof OpKind.Txn; readonly request: TxnRequest };
 
 /**
- * A transaction (etcd TxnRequest): if all compares hold, `success` runs, else `failure`, in order
- * and in one revision. Compares, nested ones too, see the state before it; operations see what
- * earlier ones did. A refusal on the branch taken refuses all of it.
+ * A transaction (etcd TxnRequest). Runs `success` if all compares hold and `failure` otherwise, in
+ * order and in one revision. Compares, including nested ones, see the state before the transaction;
+ * operations see the effects of earlier operations. An error in the executed branch rejects the
+ * whole transaction.
  */
 export type TxnRequest = {
   readonly compares: readonly Compare[];
@@ -189,7 +191,7 @@ export type TxnRequest = {
   readonly failure: readonly TxnOp[];
 };
 
-/** The answer to an operation of a transaction. */
+/** The result of one transaction operation. */
 export type TxnOpResult =
   | { readonly kind: typeof OpKind.Range; readonly result: RangeResult }
   | { readonly kind: typeof OpKind.Put; readonly result: PutResult }
@@ -197,38 +199,39 @@ export type TxnOpResult =
   | { readonly kind: typeof OpKind.Txn; readonly result: TxnResult };
 
 /**
- * The answer to a transaction. The `revision` of an operation's answer is the one as of that
- * operation, as in etcd: the transaction's own from its first write on.
+ * The result of a transaction. As in etcd, each operation's result has the revision as of that
+ * operation: from the first write on, this is the transaction's new revision.
  */
 export type TxnResult = {
-  /** The revision made, or the current one when nothing was changed. */
+  /** The new revision, or the current one if nothing changed. */
   readonly revision: number;
   /** Whether all compares held. */
   readonly succeeded: boolean;
-  /** Of the branch taken, one an operation. */
+  /** One result per operation of the executed branch. */
   readonly results: readonly TxnOpResult[];
 };
 
 /**
- * Most compares, and most operations of either branch, of a transaction (etcd --max-txn-ops). A
- * nested one may have what the largest of the three lists around it leaves over.
+ * Maximum compares, and maximum operations per branch, of a transaction (etcd --max-txn-ops). A
+ * nested transaction's limit is its parent's limit minus the longest of the parent's three lists.
  */
 export const TXN_OPS_MAX = 128;
 
 /**
- * Most compares and operations of a transaction in all, nested ones and both branches included:
- * checking and applying it holds up everybody else.
+ * Maximum total compares and operations of a transaction, including both branches and nested
+ * transactions. Validating and applying a transaction blocks all other requests.
  */
 export const TXN_PARTS_MAX = 8_192;
 
 /**
- * Most bytes of keys and values that a transaction with writes answers. With more it takes effect,
- * and is told AnswerForgotten: every member gathers the answer while it applies.
+ * Maximum bytes of keys and values that a write transaction returns, because every member builds
+ * the result while applying it. A transaction that exceeds it still takes effect, but returns
+ * AnswerForgotten.
  */
 export const TXN_ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * Most bytes of stored values that the puts of one transaction may copy through `ignoreValue`. A
+ * Maximum bytes of stored values that the puts of one transaction may copy through `ignoreValue`. A
  * transaction with more is rejected with RequestTooLarge, since the copies are written in one step.
  */
 export const TXN_COPIED_BYTES_MAX = 32 * 1024 * 1024;
@@ -236,5 +239,5 @@ export const TXN_COPIED_BYTES_MAX = 32 * 1024 * 1024;
 /** The cluster version from which TXN_COPIED_BYTES_MAX applies. */
 export const COPIED_BYTES_VERSION = 6;
 
-/** Most transactions within each other, the outermost included: bounded by TXN_OPS_MAX as well. */
+/** Maximum nesting depth of transactions, counting the outermost. TXN_OPS_MAX also bounds it. */
 export const TXN_DEPTH_MAX = 16;

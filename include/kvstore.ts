@@ -1,9 +1,9 @@
 /**
- * The key-value store: what a replicated state machine is asked and answers.
+ * The key-value store: the interface of the replicated state machine.
  *
- * The data model is etcd v3's: a flat, ordered, binary key space. Every write transaction makes one
- * revision; every revision stays readable until it is compacted. The store knows nothing of Raft or
- * sockets: it applies requests in the order it is given them, deterministically, and answers reads.
+ * The data model is etcd v3's: a flat, ordered, binary key space. Every write transaction creates
+ * one revision, which stays readable until it is compacted. The store is independent of Raft and
+ * networking: it applies requests deterministically in the order given, and serves reads.
  */
 
 import type { Alarm, AlarmRequest, AlarmResult } from './alarms.ts';
@@ -59,23 +59,23 @@ export * from './store-damage.ts';
 export * from './v2.ts';
 export * from './watch.ts';
 
-/** Where the state stands in the log: stored with the state, so that they cannot disagree. */
+/** The log position of the state. It is stored with the state, so the two cannot disagree. */
 export type AppliedPosition = {
   readonly index: LogIndex;
   readonly term: Term;
   readonly configuration: Configuration;
 };
 
-/** `revision` of a store that was never compacted: not even revision 0 is refused. */
+/** The compact revision of a store that was never compacted. Even revision 0 is above it. */
 export const NEVER_COMPACTED = -1;
 
 /**
- * The store's disk failed, or what it holds cannot be used. Fatal to the node: the message names
- * the path and the remedy.
+ * The store's disk failed, or its data is unusable. Fatal to the node. The message names the path
+ * and the remedy.
  */
 export class StoreError extends Error {
   override readonly name = 'StoreError';
-  /** The file or directory concerned. */
+  /** The affected file or directory. */
   readonly path: string;
 
   constructor(message: string, path: string, options?: ErrorOptions) {
@@ -85,93 +85,95 @@ export class StoreError extends Error {
 }
 
 /**
- * Unflushed bytes at which a flush is due: some 40,000 writes of 256 bytes. Larger flushes write
- * fewer bytes a key (docs/STORAGE.md has the figures), but the first scan has more to look at.
+ * Unflushed bytes that trigger a flush: about 40,000 writes of 256 bytes. Larger flushes write
+ * fewer bytes per key (see docs/STORAGE.md), but leave more for the first scan to process.
  */
 export const FLUSH_BYTES = 16 * 1024 * 1024;
 
 /**
- * Unflushed bytes at which the owner stops applying until the flush in flight is done: the disk is
- * slower than the log.
+ * Unflushed bytes at which the caller pauses applying until the flush in progress completes. This
+ * happens when the store's disk cannot keep up with the log.
  */
 export const UNFLUSHED_BYTES_MAX = 2 * FLUSH_BYTES;
 
-/** Bytes of values that lists have read lately, kept in memory: some 25,000 objects. */
+/**
+ * Size of the in-memory cache of values that range reads returned recently: about 25,000 objects.
+ */
 export const RECENT_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Milliseconds after which unflushed writes are flushed, however few. */
+/** Milliseconds after which unflushed writes are flushed, however few there are. */
 export const FLUSH_MS = 500;
 
-/** Most revisions one step of a compaction visits: a step takes 1 or 2 ms. */
+/** Maximum revisions visited per compaction step, which takes 1 to 2 ms. */
 export const COMPACT_STEP_REVISIONS_MAX = 250;
 
 /**
- * Bytes of revisions after which a step of a compaction stops early: values may be large, and are
- * read from the disk where memory does not have them.
+ * Bytes of revisions after which a compaction step stops early. Values may be large and may have to
+ * be read from disk.
  */
 export const COMPACT_STEP_BYTES_MAX = 256 * 1024;
 
-/** Most bytes of one chunk of a snapshot stream. */
+/** Maximum bytes of one chunk of a snapshot stream. */
 export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
 
 /**
- * A snapshot being read out. Writes go on meanwhile; it pins space in the store's file until
- * closed.
+ * A snapshot being exported. Writes continue meanwhile. It pins space in the store's file until it
+ * is closed.
  */
 export type SnapshotReader = {
-  /** The entry the snapshot stands for. */
+  /** The last log entry included in the snapshot. */
   readonly applied: AppliedPosition;
-  /** The store's revision as of it. */
+  /** The store's revision at that entry. */
   readonly revision: number;
-  /** What each table comes to. */
+  /** The size of each table. */
   readonly sizes: readonly TableSize[];
   /**
-   * The next at most SNAPSHOT_CHUNK_BYTES bytes, given away; undefined when all is read. Takes
-   * about 1 ms.
+   * Returns the next chunk of up to SNAPSHOT_CHUNK_BYTES, or undefined at the end. The caller owns
+   * the buffer. Takes about 1 ms.
    */
   readonly next: () => Buffer | undefined;
-  /** Releases the view, read to its end or not. */
+  /** Releases the snapshot, whether or not it was read to the end. */
   readonly close: () => void;
 };
 
-/** What a snapshot holds. */
+/** A summary of a snapshot's contents. */
 export type SnapshotFacts = {
-  /** The entry it stands for. */
+  /** The last log entry included in the snapshot. */
   readonly applied: AppliedPosition;
   readonly revision: number;
-  /** The oldest revision that can be read; NEVER_COMPACTED if none was compacted. */
+  /** The oldest readable revision; NEVER_COMPACTED if there was no compaction. */
   readonly compactRevision: number;
   readonly keyCount: number;
   /** CRC-32 of keys, revisions, deletions and leases, in order. */
   readonly hash: number;
 };
 
-/** What a store made from a snapshot has otherwise than that. */
+/** Changes to make when a store is restored from a snapshot. */
 export type SnapshotChanges = {
   readonly configuration: Configuration;
-  /** How many revisions its own is above the snapshot's. */
+  /** The amount to add to the snapshot's revision. */
   readonly bumpRevision: number;
-  /** Whether all revisions up to its own are compacted, so that watches of older ones end. */
+  /** Mark all earlier revisions as compacted, so that watches on them are cancelled. */
   readonly marksCompacted: boolean;
 };
 
-/** A snapshot being received, beside the store that goes on serving. */
+/** A snapshot being received while the current store keeps serving. */
 export type SnapshotWriter = {
   /**
-   * Takes the next chunk, of any size, and owns it. Resolves when the next one may come. Rejects on
-   * damage.
+   * Writes the next chunk, of any size, and takes ownership of it. Resolves when the next chunk may
+   * be written. Rejects if the data is corrupt.
    */
   readonly write: (chunk: Buffer) => Promise<void>;
   /**
-   * Checks that it arrived whole, makes it durable and says what it stands for.
+   * Verifies that the snapshot is complete, makes it durable and returns its log position.
    * Store.installSnapshot then swaps it in.
    */
   readonly finish: () => Promise<AppliedPosition>;
-  /** Gives up: throws away what came. */
+  /** Aborts the import and discards the received data. */
   readonly abort: () => Promise<void>;
 };
 
-/** What applying a write came to. */
+/** The result of applying a write. */
 export type WriteResult =
   | PutResult
   | DeleteRangeResult
@@ -189,36 +191,36 @@ export type WriteResult =
 
 /** A checksum of the history of keys (etcd HashKV). */
 export type HashResult = {
-  /** All revisions up to this one are in it. */
+  /** The last revision included in the hash. */
   readonly revision: number;
-  /** What was compacted; NEVER_COMPACTED if nothing was. */
+  /** The compact revision; NEVER_COMPACTED if there was no compaction. */
   readonly compactRevision: number;
   /** 32 bits. */
   readonly hash: number;
 };
 
 /**
- * A read of which more is left than one turn of the event loop should do. It goes on as of the
- * revision that it began with, whatever is applied meanwhile.
+ * A read that is too large for one event-loop iteration and runs in steps. It keeps reading at the
+ * revision at which it started, whatever is applied meanwhile.
  */
 export type LongRead<T> = {
   /**
-   * Does some more, a few milliseconds at most. Undefined: call it again; Compacted when the
-   * revision was compacted meanwhile.
+   * Continues the read for a few milliseconds at most. Returns undefined if it must be called
+   * again, and Compacted if the revision has been compacted meanwhile.
    */
   readonly step: () => T | ErrorCode | undefined;
 };
 
 /**
- * The store of one member: fed with committed entries, and read from. Everything but the promises
- * is synchronous.
+ * One member's store, which applies committed entries and serves reads. Methods are synchronous
+ * unless they return a promise.
  *
- * Writes are applied in log order, by one caller; a refusal is a return value, which is part of the
- * replicated result. After the effects of each entry, in the same turn of the event loop, the
- * caller says which entry it was (setApplied), so that state and position reach the disk together.
+ * A single caller applies writes in log order. A rejected write returns an error code, which is
+ * part of the replicated result. After applying each entry, the caller calls setApplied in the same
+ * event-loop iteration, so that state and log position are flushed together.
  *
- * Not durable by itself: the log is. A restart replays the log from durableApplied(), and the log
- * may be cut only behind it.
+ * Durability comes from the log, not the store. A restart replays the log from durableApplied(), so
+ * the log may be truncated only up to that index.
  */
 export type Store = {
   /** Applies a put that passed checkRequest. */
@@ -227,7 +229,7 @@ export type Store = {
   readonly deleteRange: (
     request: DeleteRangeRequest,
   ) => DeleteRangeResult | DeletionUnderWay | ErrorCode;
-  /** Applies a compaction: older revisions are refused from now on; compactStep removes them. */
+  /** Applies a compaction. Reads of older revisions fail from now on; compactStep removes them. */
   readonly compact: (request: CompactRequest) => CompactResult | ErrorCode;
   /**
    * Does a few milliseconds of the reading that the next entry's transaction needs, and changes
@@ -235,139 +237,139 @@ export type Store = {
    */
   readonly prepareTxn: (request: TxnRequest) => boolean;
   /**
-   * Applies a transaction that passed checkRequest, whole or not at all, in one revision. It may
-   * leave deletions in progress.
+   * Applies a transaction that passed checkRequest, atomically and in one revision. It may leave
+   * deletions in progress.
    */
   readonly txn: (request: TxnRequest) => TxnResult | ErrorCode;
-  /** Applies a grant; its id is not 0n. */
+  /** Applies a lease grant. The id must not be 0n. */
   readonly leaseGrant: (request: LeaseGrantRequest) => LeaseGrantResult | ErrorCode;
-  /** Applies a revocation: all keys of the lease in one revision. */
+  /** Applies a lease revocation, deleting all attached keys in one revision. */
   readonly leaseRevoke: (request: LeaseRevokeRequest) => LeaseRevokeResult | ErrorCode;
-  /** Applies a checkpoint; leases that are gone are passed over. */
+  /** Applies a lease checkpoint, skipping leases that no longer exist. */
   readonly leaseCheckpoint: (request: LeaseCheckpointRequest) => void;
-  /** Applies what all members speak; a lower version than is there does nothing. */
+  /** Raises the cluster version. A version below the current one has no effect. */
   readonly raiseClusterVersion: (version: number) => void;
-  /** The version that all members speak. */
+  /** Returns the cluster version: the protocol version that all members support. */
   readonly clusterVersion: () => number;
-  /** Has the cluster speak an older version again, or looks whether it could. */
+  /** Validates, enables or cancels a downgrade of the cluster version. */
   readonly downgrade: (request: DowngradeRequest) => DowngradeResult | ErrorCode;
-  /** Whether it is on its way back to an older release, as far as this member knows. */
+  /** Returns true if a downgrade is in progress, as far as this member knows. */
   readonly isDowngrading: () => boolean;
-  /** Applies an expiry. */
+  /** Applies the expiry of leases and sessions. */
   readonly expire: (request: ExpireRequest) => void;
-  /**
-   * Raises or disarms an alarm. MemberNotFound when one is to be raised for who is no member.
-   */
+  /** Raises or disarms an alarm. Raising one for a non-member returns MemberNotFound. */
   readonly setAlarm: (request: AlarmRequest) => AlarmResult | ErrorCode;
   /** Opens a session, whose id is the index of the entry being applied. */
   readonly sessionOpen: (request: SessionOpenRequest) => SessionOpenResult | ErrorCode;
-  /** Ends a session, if it is there. */
+  /** Ends a session if it exists. */
   readonly sessionEnd: (request: SessionEndRequest) => SessionEndResult;
   /**
-   * Applies a write of a session, unless it was applied before: then its first answer is returned.
-   * A refusal is an answer like any other.
+   * Applies a session write at most once. A duplicate returns the cached result of the first
+   * attempt, even if that was an error.
    */
   readonly once: (
     mark: SessionMark,
     apply: () => WriteResult | ErrorCode,
   ) => WriteResult | ErrorCode;
   /**
-   * Reads, at once. The buffers answered may be kept, never written to.
-   * @param bytesMax most bytes of keys and values; a larger answer is refused with ReplyTooLarge
+   * Reads a range synchronously. The returned buffers may be retained but must not be modified.
+   * @param bytesMax maximum bytes of keys and values; a larger result fails with ReplyTooLarge
    */
   readonly range: (request: RangeRequest, bytesMax?: number) => RangeResult | ErrorCode;
-  /** Reads: a transaction that has only range operations, nested ones included. */
+  /** Runs a read-only transaction: all its operations, including nested ones, are ranges. */
   readonly readTxn: (request: TxnRequest, bytesMax?: number) => TxnResult | ErrorCode;
   /**
-   * The same as range, for one turn of the event loop: the rest is up to the caller.
-   * @param parts of a range, in order, without a key in common: answers as if there were no keys
-   *   but theirs (Auth.readableParts)
+   * Like `range`, but does only one event-loop iteration's worth of work. If more remains, returns
+   * a LongRead for the caller to continue.
+   * @param parts ordered, disjoint subranges; keys outside them are treated as nonexistent (see
+   *   Auth.readableParts)
    */
   readonly beginRange: (
     request: RangeRequest,
     bytesMax?: number,
     parts?: readonly KeySpan[],
   ) => RangeResult | ErrorCode | LongRead<RangeResult>;
-  /** The same as readTxn, in the same way. */
+  /** Like `readTxn`, but returns a LongRead if it needs more than one event-loop iteration. */
   readonly beginReadTxn: (
     request: TxnRequest,
     bytesMax?: number,
   ) => TxnResult | ErrorCode | LongRead<TxnResult>;
   /**
-   * Hashes the history of keys up to a revision, 0 for the current one: the same on all members
-   * that have compacted alike.
+   * Hashes the key history up to a revision (0 for the current one). Members with the same compact
+   * revision get the same hash.
    */
   readonly beginHash: (revision: number) => HashResult | ErrorCode | LongRead<HashResult>;
-  /** The alarms that are raised: by member, then by kind. */
+  /** Returns the active alarms, sorted by member and then by kind. */
   readonly alarms: () => readonly Alarm[];
-  /** The lease of an id; undefined when there is none. */
+  /** Returns the lease with this id, or undefined if there is none. */
   readonly lease: (id: bigint) => Lease | undefined;
   /**
-   * Visits leases by their ids as unsigned numbers: from `from` on, the first when left out, until
-   * `visit` returns false. A thousand take 1 or 2 ms.
+   * Visits leases in unsigned id order, starting at `from` (default: the first), until `visit`
+   * returns false. A thousand leases take 1 to 2 ms.
    */
   readonly visitLeases: (visit: (lease: Lease) => unknown, from?: bigint) => void;
-  /** How many keys hang on a lease, counted up to about `countMax`. */
+  /** Counts the keys attached to a lease, stopping at about `countMax`. */
   readonly countLeaseKeys: (id: bigint, countMax: number) => number;
-  /** The keys attached to a lease, in key order, up to the one that exceeds `bytesMax`. */
+  /** Returns the keys attached to a lease, in key order, up to the one that exceeds `bytesMax`. */
   readonly leaseKeys: (id: bigint, bytesMax?: number) => readonly Buffer[];
-  /** The session of an id; undefined when there is none. */
+  /** Returns the session with this id, or undefined if there is none. */
   readonly session: (id: number) => Session | undefined;
-  /** Visits every session, in no promised order. */
+  /** Visits every session, in unspecified order. */
   readonly visitSessions: (visit: (session: Session) => void) => void;
-  /** The sessions of ids from `from` on, at most SESSION_LIST_MAX of them. */
+  /** Lists up to SESSION_LIST_MAX sessions, starting at id `from`. */
   readonly listSessions: (from: number) => SessionListResult;
-  /** The deletions of many keys that are being carried out. */
+  /** The incremental deletions in progress. */
   readonly deletions: Deletions;
-  /** Users, roles and rights. */
+  /** Users, roles and permissions. */
   readonly auth: Auth;
   /** The files and directories of etcd's v2 API. */
   readonly v2: V2Tree;
-  /** The watches of this store's changes. */
+  /** The watches on this store. */
   readonly watches: WatchHub;
   /**
-   * Ends the effects of an entry (none too: an empty entry, a configuration). Indexes ascend by
-   * one.
+   * Marks an entry as applied. Call it for every entry, including empty and configuration entries.
+   * The index must increase by one.
    */
   readonly setApplied: (position: AppliedPosition) => void;
-  /** The last entry applied. */
+  /** Returns the position of the last applied entry. */
   readonly applied: () => AppliedPosition;
-  /** The last entry whose effects a completed flush covers. */
+  /** Returns the index of the last entry covered by a completed flush. */
   readonly durableApplied: () => LogIndex;
-  /** The current revision; 1 for an empty store. */
+  /** Returns the current revision, which is 1 for an empty store. */
   readonly revision: () => number;
-  /** The oldest revision that can be read; NEVER_COMPACTED if no compaction was applied. */
+  /** Returns the oldest readable revision, or NEVER_COMPACTED if no compaction was applied. */
   readonly compactRevision: () => number;
   /**
-   * Reads what compactStep looks at next from the disk into memory, in another thread. Undefined
-   * when it is there, or when nothing is to be removed now.
+   * Prefetches the data for the next compactStep from disk, on another thread. Returns undefined if
+   * the data is already in memory or there is currently nothing to remove.
    */
   readonly readAhead: () => Promise<void> | undefined;
   /**
-   * Removes some of what is compacted, a few milliseconds at most. Returns whether more is left;
-   * while a deletion is under way nothing is removed, and the answer is no.
+   * Removes some compacted revisions, for a few milliseconds at most. Returns true if more remain.
+   * While a deletion is in progress, it removes nothing and returns false.
    */
   readonly compactStep: () => boolean;
-  /** How many revisions it has removed since the store was opened. */
+  /** Returns the number of revisions that compaction has removed since the store was opened. */
   readonly compactedCount: () => number;
   /**
-   * The compaction that is completely removed from the tables; compactRevision() when none is under
-   * way.
+   * Returns the revision of the last compaction that is physically complete. It equals
+   * compactRevision() when no compaction is in progress.
    */
   readonly compactedPhysically: () => number;
-  /** Whether a physical compaction, a hash or a downgrade waits for what is left to remove. */
+  /** Returns true if a physical compaction, a hash or a downgrade is waiting for the removal. */
   readonly isCompactionAwaited: () => boolean;
   /**
-   * Starts a flush when FLUSH_BYTES or FLUSH_MS say so and none is in flight. Call it after each
-   * batch and each tick. The promise of the flush begun, undefined when none was. A rejection is
-   * fatal.
+   * Starts a flush if FLUSH_BYTES or FLUSH_MS is reached and none is in progress. Call it after
+   * each batch and each tick. Returns the new flush's promise, or undefined if none was started. A
+   * rejection is fatal.
    * @param nowMs monotonic milliseconds
    */
   readonly flushIfDue: (nowMs: number) => Promise<void> | undefined;
   /** Makes everything applied so far durable. A rejection is fatal. */
   readonly flush: () => Promise<void>;
   /**
-   * Bytes applied and not yet given to a flush: at UNFLUSHED_BYTES_MAX the caller pauses applying.
+   * Returns the applied bytes that no flush has picked up yet. The caller pauses applying at
+   * UNFLUSHED_BYTES_MAX.
    */
   readonly unflushedBytes: () => number;
   /**
@@ -380,30 +382,30 @@ export type Store = {
    * @param waitFor delays the view: it is taken at a moment when this returns undefined
    */
   readonly exportSnapshot: (waitFor?: () => Promise<void> | undefined) => Promise<SnapshotReader>;
-  /** Starts receiving a snapshot; the one before is given up. */
+  /** Starts receiving a snapshot, discarding any earlier import. */
   readonly importSnapshot: () => Promise<SnapshotWriter>;
-  /** Swaps in the snapshot that was finished. Until it resolves the store must not be used. */
+  /** Swaps in the finished snapshot. The store must not be used until this resolves. */
   readonly installSnapshot: () => Promise<void>;
   /**
-   * The first damage that was found in the store's file; undefined while none was. A snapshot that
-   * is installed brings another file.
+   * Returns the first corruption found in the store's file, or undefined. Installing a snapshot
+   * replaces the file and so clears it.
    */
   readonly damage: () => StoreDamage | undefined;
   /**
-   * Whether damage was found in the midst of applying or removing something: nothing is applied,
-   * removed or flushed any more, until a snapshot is installed.
+   * Returns true if corruption was found in the middle of an apply or a removal. A halted store
+   * applies, removes and flushes nothing until a snapshot is installed.
    */
   readonly isHalted: () => boolean;
-  /** As ByteMap.scrub. */
+  /** Verifies about one page of on-disk data (see ByteMap.scrub). */
   readonly scrub: (place: ScrubPlace) => ScrubStep;
-  /** Says that the store has served for a while (StoreHome.confirm). */
+  /** Records that the store has served for a while without crashing (see StoreHome.confirm). */
   readonly confirm: () => Promise<void>;
   readonly size: () => StoreSize;
-  /** How many keys there are now. */
+  /** Returns the current number of keys. */
   readonly keyCount: () => number;
   /**
-   * A checksum of the logical content, the same on all members at the same position. Visits
-   * everything, and ends the deletions under way.
+   * Returns a checksum of the logical content, equal on all members at the same log position. It
+   * finishes all deletions in progress and scans the whole store.
    */
   readonly hash: () => number;
   /** Flushes and closes. */

@@ -1,104 +1,104 @@
 /**
- * What the page at `/ui/lab/` and the simulator, which runs in a thread of the browser, say to each
- * other. The page asks one thing at a time, a LabRequest; each is answered by one LabReply or more.
+ * Messages between the web UI's `/ui/lab/` page and the simulator, which runs in a browser worker.
+ * The page sends one LabRequest at a time and receives one or more LabReply messages for it.
  *
- * A run is what its beginning and what was done to it make it: so an Experiment with its
- * interventions, and a count of steps, is a moment that anybody can come back to.
+ * Runs are deterministic: an Experiment, its interventions and a step count identify a moment that
+ * can always be reproduced.
  */
 
 import type { NodeId } from './configuration.ts';
 import type { RaftMemberView, RaftMessageView } from './raft-view.ts';
 
-/** What is looked at. */
+/** The scenario to simulate. */
 export type Experiment =
-  /** A quiet cluster with one client, to be broken by hand. */
+  /** A fault-free cluster with one client, for manual fault injection. */
   | { readonly kind: 'cluster'; readonly members: number; readonly seed: number }
-  /** A seed as `make sim SEED=…` runs it, with all its misfortune. */
+  /** The run of `make sim SEED=…`, including its injected faults. */
   | { readonly kind: 'simulation'; readonly seed: number }
-  /** A script of test/interaction. */
+  /** A script from test/interaction. */
   | { readonly kind: 'scene'; readonly name: string };
 
-/** Members that a cluster of the laboratory may have. */
+/** Maximum members of a simulated lab cluster. */
 export const LAB_MEMBERS_MAX = 7;
 
-/** Something that is done to a cluster, behind so many steps. */
+/** An action, such as an injected fault, performed on the cluster after `step` steps. */
 export type Intervention = { readonly step: number } & (
   | {
-      /** Death of a process; failure of the power, by which a disk may tear what it was writing. */
+      /** `kill` kills the process, `power` cuts its power, `tear` cuts it during a disk write. */
       readonly do: 'kill' | 'power' | 'tear' | 'start' | 'freeze' | 'thaw';
       readonly member: NodeId;
     }
   | { readonly do: 'cut' | 'mend'; readonly between: readonly [NodeId, NodeId] }
-  /** A message is lost, or arrives LAB_DELAY_MS later. */
+  /** Drops a message, or delays it by LAB_DELAY_MS. */
   | { readonly do: 'lose' | 'delay'; readonly message: number }
 );
 
-/** Milliseconds of the cluster by which a message is delayed. */
+/** Simulated milliseconds by which a `delay` intervention delays a message. */
 export const LAB_DELAY_MS = 500;
 
-/** A message on its way. */
+/** A message in flight. */
 export type LabMessage = RaftMessageView & {
-  /** Its number among all of the run. */
+  /** The message's sequence number within the run. */
   readonly id: number;
   readonly sentMs: number;
   readonly arrivesMs: number;
   readonly isLost: boolean;
-  /** Type and fields, for people. */
+  /** The type and fields, for display. */
   readonly text: string;
 };
 
-/** A run at a moment. */
+/** The state of a run at one step. */
 export type LabMoment = {
-  /** Events of the simulator that were run, or commands of a script. */
+  /** The number of simulator events, or script commands, executed so far. */
   readonly step: number;
-  /** Milliseconds of the cluster since it began; of a scene as many for each command. */
+  /** Simulated milliseconds since the start. In a scene, each command takes a fixed time. */
   readonly atMs: number;
-  /** Over all that happened: two runs that differ anywhere differ here. */
+  /** A hash of all events so far. Two runs that differ anywhere have different hashes. */
   readonly hash: string;
   /** Ascending by id. */
   readonly members: readonly RaftMemberView[];
   readonly messages: readonly LabMessage[];
   readonly frozen: readonly NodeId[];
-  /** Links that are cut, the lower id first. */
+  /** Partitioned links, each with the lower id first. */
   readonly cut: readonly (readonly [NodeId, NodeId])[];
-  /** What a script says of it. */
+  /** The script's comment on this step. */
   readonly comment?: string;
-  /** What happened since the moment before, oldest first. */
+  /** Events since the previous moment, oldest first. */
   readonly notes: readonly string[];
-  /** Why nothing happens any more; left out while something does. */
+  /** Why the run ended; omitted while it continues. */
   readonly end?: string;
 };
 
-/** What the page asks. */
+/** A request from the page to the simulator. */
 export type LabRequest =
-  /** Begins anew, and goes up to a step. */
+  /** Starts a new run and advances it to `step`. */
   | {
       readonly kind: 'open';
       readonly experiment: Experiment;
       readonly interventions: readonly Intervention[];
       readonly step: number;
     }
-  /** Goes on until so many milliseconds of the cluster have gone by since it began. */
+  /** Advances to `atMs` simulated milliseconds since the start. */
   | { readonly kind: 'advance'; readonly atMs: number }
-  /** Goes on until something happens that can be seen. */
+  /** Advances to the next visible event. */
   | { readonly kind: 'step' }
   | { readonly kind: 'intervene'; readonly intervention: Intervention };
 
-/** What it is told: moments, ascending. */
+/** The simulator's reply: moments in ascending order. */
 export type LabReply = {
   readonly moments: readonly LabMoment[];
-  /** Whether this was all. */
+  /** True if this is the last reply to the request. */
   readonly isDone: boolean;
-  /** Why there is nothing to be told. */
+  /** The error that prevented a result. */
   readonly trouble?: string;
 };
 
 /** A scene that can be played. */
 export type SceneTitle = {
   readonly name: string;
-  /** What it shows, in a sentence. */
+  /** A one-sentence description. */
   readonly title: string;
 };
 
-/** What the thread says first. */
+/** The simulator's first message. */
 export type LabGreeting = { readonly scenes: readonly SceneTitle[] };

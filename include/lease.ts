@@ -1,19 +1,19 @@
 /**
- * Leases: a time to live that keys hang on (etcd v3 Lease). Part of include/kvstore.ts, which
- * exports it.
+ * Leases: a time to live (TTL) that keys can be attached to (etcd v3 Lease). Re-exported by
+ * include/kvstore.ts.
  *
- * The store knows no clock: it holds what was granted and which keys hang on it. The leader counts
- * the time, and proposes what has run out (ExpireRequest), so that a lease ends at the same place
- * in the log on every member. A new leader gives every lease its full time again, or what the last
- * checkpoint left of it; so a lease may end late, never early.
+ * The store has no clock; it records only grants and attached keys. The leader tracks time and
+ * proposes expiries (ExpireRequest), so a lease ends at the same log position on every member. A
+ * new leader restarts every lease with its full TTL, or with the remaining TTL of its last
+ * checkpoint. A lease can therefore expire late, but never early.
  */
 
 import type { LogIndex } from './raft.ts';
 
-/** Most seconds of a lease (etcd MaxLeaseTTL); more is refused with LeaseTtlTooLarge. */
+/** Maximum lease TTL in seconds (etcd MaxLeaseTTL). A longer one fails with LeaseTtlTooLarge. */
 export const LEASE_TTL_SECONDS_MAX = 9_000_000_000;
 
-/** Seconds between checkpoints of what is left of long leases (etcd: 5 minutes). */
+/** Seconds between checkpoints of the remaining TTL of long leases (etcd: 5 minutes). */
 export const LEASE_CHECKPOINT_SECONDS = 300;
 
 /**
@@ -22,58 +22,59 @@ export const LEASE_CHECKPOINT_SECONDS = 300;
  */
 export const LEASE_STALL_GRACE_MS = 250;
 
-/** Most leases and sessions that one ExpireRequest ends: a millisecond or two of applying. */
+/** Maximum leases and sessions per ExpireRequest, which then takes 1 to 2 ms to apply. */
 export const EXPIRE_BATCH_MAX = 200;
 
-/** Most leases that one LeaseCheckpointRequest carries (etcd: 1,000). */
+/** Maximum leases per LeaseCheckpointRequest (etcd: 1,000). */
 export const CHECKPOINT_BATCH_MAX = 1_000;
 
-/** Asks for a lease (etcd LeaseGrantRequest). */
+/** Grants a lease (etcd LeaseGrantRequest). */
 export type LeaseGrantRequest = {
-  /** The id wanted; 0n lets the node choose a random positive one before it proposes. */
+  /** The requested id. With 0n, the node chooses a random positive id before proposing. */
   readonly id: bigint;
-  /** Seconds; raised to the least a node allows (1.5 elections) before it is proposed. */
+  /** The requested TTL. The node raises it to at least 1.5 election timeouts before proposing. */
   readonly ttlSeconds: number;
 };
 
-/** The answer to a grant. Granting makes no revision. */
+/** The result of a lease grant. A grant creates no revision. */
 export type LeaseGrantResult = {
   readonly revision: number;
   readonly id: bigint;
-  /** As granted. */
+  /** The granted TTL. */
   readonly ttlSeconds: number;
 };
 
-/** Ends a lease: its keys are deleted in one revision, in key order; none, no revision. */
+/** Revokes a lease. Its keys, if it has any, are deleted in key order in one new revision. */
 export type LeaseRevokeRequest = { readonly id: bigint };
 
-/** The answer to a revocation. */
+/** The result of a lease revocation. */
 export type LeaseRevokeResult = { readonly revision: number };
 
-/** What is left of one lease. Replaces what an earlier checkpoint said. */
+/** The remaining TTL of one lease. Replaces any earlier checkpoint. */
 export type LeaseCheckpoint = { readonly id: bigint; readonly remainingSeconds: number };
 
-/** Remembers what is left of leases, for the next leader. Proposed by the leader only. */
+/** Persists remaining lease TTLs for the next leader. Only the leader proposes it. */
 export type LeaseCheckpointRequest = { readonly checkpoints: readonly LeaseCheckpoint[] };
 
 /**
- * Ends what has run out. Proposed by the leader only.
+ * Removes expired leases and sessions. Only the leader proposes it.
  *
- * Leases end as if revoked, each in a revision of its own; one that was granted anew meanwhile
- * (another grantIndex), and a session used meanwhile (another lastIndex), stays.
+ * Each lease is removed as if revoked, in its own revision. A lease that was granted again
+ * meanwhile (different grantIndex) is kept, as is a session that was used meanwhile (different
+ * lastIndex).
  */
 export type ExpireRequest = {
   readonly leases: readonly { readonly id: bigint; readonly grantIndex: LogIndex }[];
   readonly sessions: readonly { readonly session: number; readonly lastIndex: LogIndex }[];
 };
 
-/** What a store holds of a lease. */
+/** A stored lease. */
 export type Lease = {
   readonly id: bigint;
-  /** As granted. */
+  /** The granted TTL. */
   readonly ttlSeconds: number;
-  /** What the last checkpoint left; 0 when there was none since the grant or renewal. */
+  /** The remaining TTL at the last checkpoint; 0 if there was none since the grant or renewal. */
   readonly remainingSeconds: number;
-  /** The entry that granted it. */
+  /** The index of the log entry that granted the lease. */
   readonly grantIndex: LogIndex;
 };

@@ -1,6 +1,6 @@
 /**
- * What an operator may set of how much a node takes, and of how long it waits for whom: etcd has a
- * flag for each. Node and gateway share them; members of a cluster had better agree.
+ * Size limits and timeouts that an operator can configure, mostly with the same flags as in etcd. A
+ * node and its gateway share them. All members of a cluster should use the same values.
  */
 
 import { REQUEST_BYTES_MAX, TXN_OPS_MAX, TXN_PARTS_MAX } from './kvstore.ts';
@@ -9,31 +9,31 @@ import { LEARNERS_MAX, PEER_SILENCE_MAX_MS } from './rpc.ts';
 
 /** The limits of one server. */
 export type Limits = {
-  /** Bytes of a write, key and value included (--max-request-bytes). */
+  /** Maximum bytes of a write, key and value included (--max-request-bytes). */
   readonly requestBytesMax: number;
-  /** Compares, and operations of either branch, of a transaction (--max-txn-ops). */
+  /** Maximum compares, and operations per branch, of a transaction (--max-txn-ops). */
   readonly txnOpsMax: number;
-  /** Members that are to stay learners (--max-learners). */
+  /** Maximum permanent learners (--max-learners). */
   readonly learnersMax: number;
-  /** Milliseconds without a byte from a peer until its connection is cut (--raft-read-timeout). */
+  /** Milliseconds of silence from a peer before it is disconnected (--raft-read-timeout). */
   readonly peerReadMs: number;
-  /** Milliseconds that a peer may read nothing of what it is sent (--raft-write-timeout). */
+  /** Milliseconds for which a peer may leave sent data unread (--raft-write-timeout). */
   readonly peerWriteMs: number;
-  /** Requests under way on one connection of HTTP/2 (--max-concurrent-streams). */
+  /** Maximum concurrent requests per HTTP/2 connection (--max-concurrent-streams). */
   readonly streamsMax: number;
-  /** Least milliseconds between two pings of a client that asks (--grpc-keepalive-min-time). */
+  /** Minimum milliseconds between pings of a client with open calls (--grpc-keepalive-min-time). */
   readonly pingMinMs: number;
-  /** Milliseconds of silence until a client is pinged; 0: never (--grpc-keepalive-interval). */
+  /** Idle milliseconds before a client is pinged; 0 disables pings (--grpc-keepalive-interval). */
   readonly pingAfterMs: number;
-  /** Milliseconds that it has to answer then (--grpc-keepalive-timeout). */
+  /** Milliseconds within which a client must acknowledge a ping (--grpc-keepalive-timeout). */
   readonly pingTimeoutMs: number;
-  /** Milliseconds from which on an entry counts as slow to apply (--warning-apply-duration). */
+  /** Milliseconds after which applying an entry counts as slow (--warning-apply-duration). */
   readonly slowApplyMs: number;
-  /** Memory that limits are sized from; detected if 0 or left out (--memory-limit-bytes). */
+  /** Memory that limits are sized from; detected if 0 or omitted (--memory-limit-bytes). */
   readonly memoryBytes?: number;
 };
 
-/** What holds unless flags say otherwise. */
+/** The default limits. */
 export const LIMITS: Limits = {
   requestBytesMax: REQUEST_BYTES_MAX,
   txnOpsMax: TXN_OPS_MAX,
@@ -48,16 +48,16 @@ export const LIMITS: Limits = {
 };
 
 /**
- * The largest that `requestBytesMax` may be: etcd warns of more. With what is said around it, it
- * fits into an entry of the log (ENTRY_DATA_BYTES_MAX).
+ * The maximum for `requestBytesMax`; etcd warns above this size. A request of this size plus its
+ * envelope fits into a log entry (ENTRY_DATA_BYTES_MAX).
  */
 export const REQUEST_BYTES_CEILING: number = 10 * 1024 * 1024;
 
-/** The largest that `txnOpsMax` may be: a decoder believes no more. */
+/** The maximum for `txnOpsMax`. Decoders reject larger counts. */
 export const TXN_OPS_CEILING: number = TXN_PARTS_MAX;
 
-/** Since this version of the protocol members take more than REQUEST_BYTES_MAX and TXN_OPS_MAX. */
+/** The first protocol version that accepts more than REQUEST_BYTES_MAX and TXN_OPS_MAX. */
 export const LARGER_REQUESTS_VERSION = 5;
 
-/** Bytes around a request's own, on the wire and in a message of gRPC (etcd). */
+/** Bytes allowed for a request's envelope, in a native frame and in a gRPC message (as in etcd). */
 export const ENVELOPE_BYTES: number = 512 * 1024;

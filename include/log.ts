@@ -1,45 +1,48 @@
-/** Logging, injected: modules report events, src/commands decides where the lines go. */
+/** The injected logging interface. Modules report events; src/commands decides where they go. */
 
-/** How much is logged: a level and all behind it. Their places are their numbers on the wire. */
+/** Log levels by increasing severity. A level's array index is its value on the wire. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 /** One of LOG_LEVELS. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** Values that belong to an event, with units in their names. */
+/** The structured fields of a log event. Field names include their units. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /**
- * Writes one event: a constant message that can be searched for, and fields that vary. State
- * transitions are info, what an operator should look at is warn, nothing is logged per request.
+ * Logs one event as a constant, searchable message plus variable fields. Use info for state
+ * transitions and warn for anything that needs an operator's attention. Do not log per request.
  */
 export type LogEvent = (event: string, fields?: LogFields) => void;
 
-/** An event that a node remembers. */
+/** A log event that a node retains in memory. */
 export type LoggedEvent = {
-  /** Milliseconds since 1970, on the clock of the node. */
+  /** Milliseconds since the Unix epoch, on the node's clock. */
   readonly atMs: number;
   readonly level: LogLevel;
   readonly event: string;
-  /** What belongs to it: an object as JSON. */
+  /** The event's fields, as a JSON object. */
   readonly fields: string;
 };
 
-/** What a node has logged last, and from which level on it logs. */
+/** A node's recent log events and its current log level. */
 export type LogTailReport = {
-  /** What time it is there, as `atMs` has it. */
+  /** The node's current time, on the same clock as `atMs`. */
   readonly nowMs: number;
   readonly level: LogLevel;
-  /** From info on, whatever is logged; the oldest first. */
+  /** Events at info level and above, whatever the log level, oldest first. */
   readonly events: readonly LoggedEvent[];
 };
 
-/** Events of one kind that a node remembers: so many that none of the seldom ones is pushed out. */
+/**
+ * Log events retained per kind. The limit is per kind so that frequent events do not evict rare
+ * ones.
+ */
 export const LOG_TAIL_EACH_MAX = 32;
 
-/** Kinds of them; more than there are. */
+/** Maximum kinds of log events retained. This exceeds the number of kinds that exist. */
 export const LOG_TAIL_KINDS_MAX = 256;
 
-/** Where a module's events go. */
+/** A logger with one function per level. */
 export type Log = {
   readonly debug: LogEvent;
   readonly info: LogEvent;
@@ -49,5 +52,5 @@ export type Log = {
 
 const drop = (): void => {};
 
-/** A log that keeps nothing. */
+/** A logger that discards all events. */
 export const NO_LOG: Log = Object.freeze({ debug: drop, info: drop, warn: drop, error: drop });

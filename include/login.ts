@@ -1,43 +1,43 @@
 /**
- * How whoever connects proves who he is, and how a gateway says for whom it asks. Part of
- * include/rpc.ts, which exports it. What users are: include/auth.ts.
+ * Authentication of connections, and how a gateway names the client that it acts for. Re-exported
+ * by include/rpc.ts. include/auth.ts describes users and roles.
  *
- * A connection is nobody's until a login; one by a certificate (client certificates demanded) is
- * the user's whom the certificate names. While auth is off nobody is asked who he is.
+ * A connection is anonymous until it logs in. If client certificates are required, it is
+ * authenticated as the user named in its certificate. No login is needed while auth is disabled.
  */
 
 import type { CLUSTER, Identity } from './auth.ts';
 
-/** Most bytes of a password: bcrypt would leave out the rest. */
+/** Maximum bytes of a password. bcrypt would ignore any further bytes. */
 export const PASSWORD_BYTES_MAX = 72;
 
-/** Most bytes of a token: a JWT with the longest name, signed with RSA of 8,192 bits, has 2,000. */
+/** Maximum bytes of a token. A JWT with the longest name and an RSA-8192 signature has 2,000. */
 export const TOKEN_BYTES_MAX = 4_096;
 
-/** How somebody logs in. The numbers travel on the wire. */
+/** Authentication methods. The values are used on the wire. */
 export const LoginMethod = { Password: 1, Token: 2, Gateway: 3, Joiner: 4 } as const;
 /** One of the values of LoginMethod. */
 export type LoginMethod = (typeof LoginMethod)[keyof typeof LoginMethod];
 
 /**
- * Settles whose the connection is, for all that follows on it. On a connection of a gateway it
- * tells who that would be, and the connection stays the gateway's.
+ * Authenticates a connection for all following requests. On a gateway's connection, it only
+ * verifies the credentials and returns the user; the connection keeps the gateway's identity.
  */
 export type LoginRequest =
   | {
       readonly method: typeof LoginMethod.Password;
       readonly user: string;
-      /** The one place where it travels in clear text. */
+      /** The plaintext password. No other message carries it. */
       readonly password: string;
-      /** From where he comes, as a gateway sees it; empty from everybody else. */
+      /** The client's address as seen by a gateway; empty if the sender is not a gateway. */
       readonly origin: string;
-      /** Answer with a token, and leave the connection as it is; only the leader does. */
+      /** Return a token instead of authenticating the connection. Only the leader issues tokens. */
       readonly wantsToken: boolean;
     }
   | { readonly method: typeof LoginMethod.Token; readonly token: string }
   /**
-   * A gateway, which may speak for others from then on. Its own node knows the secret that it was
-   * started with, any other one the cluster's (Auth.secret).
+   * Authenticates a gateway, which may then act on behalf of users. Its own node accepts the secret
+   * that the gateway was started with; other nodes accept the cluster's (Auth.secret).
    */
   | { readonly method: typeof LoginMethod.Gateway; readonly secret: Buffer }
   /**
@@ -46,28 +46,29 @@ export type LoginRequest =
    */
   | { readonly method: typeof LoginMethod.Joiner; readonly address: string; readonly port: number };
 
-/** Who has logged in. */
+/** The result of a successful login. */
 export type LoginResult = {
   /** Empty for a gateway and for a joiner. */
   readonly user: string;
-  /** As of when the login was checked: see Identity. */
+  /** The auth revision at which the login was checked (see Identity). */
   readonly authRevision: number;
-  /** Empty unless one was wanted. */
+  /** Empty unless `wantsToken` was set. */
   readonly token: string;
   /**
-   * To a gateway of this node: what it logs in with at others. Empty to everybody else, and before
-   * auth was first enabled: then others ask for nothing.
+   * For this node's own gateway: the secret with which it logs in to other nodes. Empty for all
+   * other callers, and until auth is first enabled, because other nodes need no secret then.
    */
   readonly secret: Buffer;
 };
 
-/** Whoever has a token: the node finds out who that is, with each request. */
+/** A principal given as a token. The node resolves the token to a user on each request. */
 export type TokenBearer = { readonly token: string };
 
 /**
- * For whom a gateway asks: a user, of whom it says that he has proved it, the owner of a token, or
- * itself. Nobody is said by asking without saying for whom.
+ * The principal that a gateway acts for: a user that it has authenticated, a token's owner, or the
+ * cluster itself. For an anonymous client, it sends no principal or an empty user name.
  *
- * The `authRevision` of a user who proves it with each request is 0: as of when it arrives.
+ * `authRevision` is 0 for a user who is authenticated on each request. The node then uses its auth
+ * revision at the time the request arrives.
  */
 export type SpokenFor = Identity | TokenBearer | typeof CLUSTER;

@@ -1,33 +1,33 @@
 /**
- * Asking who the members are, and changing that: what operators ask of a running cluster. Part of
- * include/rpc.ts, which exports it.
+ * Requests that list and change the members of a running cluster. Re-exported by include/rpc.ts.
  *
- * A change is a list of steps that take effect together. Who is added to vote joins as a learner
- * first; the leader promotes it once it has caught up, and only then lets those go that the same
- * change removes: a node is replaced in one change, and at no time does anybody count who is not
- * ready. The removal of a leader hands leadership over first.
+ * A change is a list of steps that take effect together. A new voter first joins as a learner. The
+ * leader promotes it once it has caught up, and only then drops the members that the same change
+ * removes. One change can thus replace a node, and a member that is not ready never counts toward
+ * quorum. A leader that is being removed first transfers leadership.
  */
 
 import type { Configuration, NodeId } from './configuration.ts';
 
-/** What a step does. The number is what the wire carries. */
+/** The kind of a membership step. The values are used on the wire. */
 export const MemberStepKind = {
   Add: 0,
-  /** Makes a learner that has caught up a voter. */
+  /** Promotes a learner that has caught up to a voter. */
   Promote: 1,
   Remove: 2,
-  /** Changes what is known of a member. */
+  /** Updates a member's name, address or ports. */
   Update: 3,
 } as const;
 /** One of the values of MemberStepKind. */
 export type MemberStepKind = (typeof MemberStepKind)[keyof typeof MemberStepKind];
 
 /**
- * One step of a change. One shape for all kinds; what a kind does not use is NO_NODE, empty or 0.
+ * One step of a membership change. All kinds share one shape; unused fields are NO_NODE, empty or
+ * 0.
  *
- * - Add: everything but `id`, which the cluster gives.
+ * - Add: all fields except `id`, which the cluster assigns.
  * - Promote, Remove: `id`.
- * - Update: `id`, and what is to be different; empty or 0 leaves a field as it is.
+ * - Update: `id` and the fields to change. An empty or 0 field keeps its value.
  */
 export type MemberStep = {
   readonly kind: MemberStepKind;
@@ -37,46 +37,49 @@ export type MemberStep = {
   readonly port: number;
   /** 0 for none. */
   readonly clientPort: number;
-  /** Of Add: it is to stay a learner. */
+  /** For Add: keep the member a learner. */
   readonly isLearner: boolean;
 };
 
-/** Asks for the members (etcd MemberList). */
+/** Lists the members (etcd MemberList). */
 export type MemberListRequest = {
-  /** As the node asked knows them, maybe not the newest. */
+  /** Return the node's local view, which may be stale. */
   readonly serializable: boolean;
 };
 
-/** Changes the members. */
+/** Changes the cluster's membership. */
 export type MemberChangeRequest = {
-  /** 1 to MEMBER_STEPS_MAX. */
+  /** 1 to MEMBER_STEPS_MAX steps. */
   readonly steps: readonly MemberStep[];
   /**
-   * Although it is not safe: see UnhealthyCluster, LearnerNotReady. Who is added counts at once.
-   * No force helps against NotEnoughStarted.
+   * Skip the UnhealthyCluster and LearnerNotReady safety checks. New voters then count toward
+   * quorum immediately. Does not override NotEnoughStarted.
    */
   readonly force: boolean;
 };
 
-/** Who the members are, as the node that answers has applied it. */
+/** The membership, as applied on the responding node. */
 export type MembersReport = {
   readonly configuration: Configuration;
 };
 
-/** What a change came to: `added` are the ids given, in the order of the steps. */
+/** The result of a membership change. `added` lists the ids of new members, in step order. */
 export type MemberChangeReport = MembersReport & { readonly added: readonly NodeId[] };
 
-/** Most steps of one change. */
+/** Maximum steps per membership change. */
 export const MEMBER_STEPS_MAX = 64;
 
-/** Most members of a cluster, learners included: beyond a few dozen, more members only cost. */
+/** Maximum members, including learners. Beyond a few dozen, more members only add cost. */
 export const MEMBERS_MAX = 64;
 
-/** Most learners at a time, those on their way to vote included: each costs the leader a stream. */
+/**
+ * Maximum learners, including those awaiting promotion. Each costs the leader a replication stream.
+ */
 export const LEARNERS_MAX = 8;
 
 /**
- * Log entries by which a learner may lag behind to be promoted: what a leader sends in a fraction
- * of a second. A learner that still gets a snapshot, or of which nothing was heard, is not ready.
+ * Maximum log entries by which a learner may lag and still be promoted; a leader sends this many in
+ * a fraction of a second. A learner that is still receiving a snapshot, or has not responded, is
+ * not ready.
  */
 export const LEARNER_LAG_ENTRIES_MAX = 5_000;

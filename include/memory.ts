@@ -10,15 +10,15 @@ const MIB = 1024 * 1024;
 export const MEMORY_BASE_BYTES: number = 256 * MIB;
 
 /**
- * Each limit is the rest of the memory divided by this. A response is held about four times on its
- * way through the node and a gateway.
+ * Each limit is the memory above MEMORY_BASE_BYTES divided by this. A response is held about four
+ * times on its way through the node and a gateway.
  */
 export const MEMORY_SHARE_DIVISOR = 8;
 
 /** The smallest value of each limit, however little memory there is. The largest request fits. */
 export const MEMORY_SHARE_BYTES_MIN: number = 16 * MIB;
 
-/** Bytes of the share per pair of a range: however small, a pair is several objects on the heap. */
+/** Bytes budgeted per pair of a range. Even a small pair is several objects on the heap. */
 export const MEMORY_PAIR_BYTES = 256;
 
 /** The limits of one server. Those in bytes are capped by the constant that is named. */
@@ -45,5 +45,7 @@ export type MemoryBudget = {
   readonly logCatchUpBytesMax: number;
 };
 
-/** Most bytes that reads other than the oldest have gathered before they wait for it. */
+/**
+ * Maximum bytes that reads other than the oldest may accumulate before they wait for the oldest.
+ */
 export const READS_GATHERED_BYTES_MAX: number = 128 * MIB;

@@ -1,7 +1,4 @@
-/**
- * What clients ask and what nodes answer: the shapes of requests and replies. Part of
- * include/rpc.ts, which exports it.
- */
+/** The request and reply types of the native protocol. Re-exported by include/rpc.ts. */
 
 import type { ErrorCode } from './errors.ts';
 import type { FrameType } from './frame-types.ts';
@@ -58,7 +55,7 @@ import type { MetricFamily } from './metrics.ts';
 import type { LogIndex, NodeId, NodeStatus } from './node.ts';
 import type { Observation } from './observation.ts';
 
-/** What every reply to a request starts with (etcd ResponseHeader). */
+/** The header of every reply (etcd ResponseHeader). */
 export type ReplyHeader = {
   readonly clusterId: bigint;
   readonly nodeId: NodeId;
@@ -74,19 +71,21 @@ export type SnapshotTotals = {
   readonly crc32: number;
 };
 
-/** Asks the leader to hand over to a voter (etcd MoveLeaderRequest). */
+/** Transfers leadership to a voter (etcd MoveLeaderRequest). */
 export type MoveLeaderRequest = { readonly target: NodeId };
 
-/** Asks a node for a hash of its history (etcd HashKVRequest); 0 for the current revision. */
+/**
+ * Requests a hash of a node's key history (etcd HashKVRequest). Revision 0 means the current one.
+ */
 export type HashKvRequest = { readonly revision: number };
 
-/** Renews a lease (etcd LeaseKeepAliveRequest). Not replicated: the leader counts the time. */
+/** Renews a lease (etcd LeaseKeepAliveRequest). Not replicated: only the leader tracks the time. */
 export type LeaseKeepAliveRequest = { readonly id: bigint };
 
-/** Asks for what is left of a lease (etcd LeaseTimeToLiveRequest). */
+/** Requests a lease's remaining TTL (etcd LeaseTimeToLiveRequest). */
 export type LeaseTimeToLiveRequest = {
   readonly id: bigint;
-  /** Answer with the keys that hang on it. */
+  /** Also return the keys attached to the lease. */
   readonly keys: boolean;
 };
 
@@ -94,16 +93,16 @@ export type LeaseTimeToLiveRequest = {
 export type WatchCreateRequest = WatchRequest & { readonly watchId: number };
 
 /**
- * Waits for an event of v2. It is answered at once, with what is there already; if that is nothing,
- * and no refusal, V2Told follows, or WatchCancelled. A WatchCancel ends it before. `watchId` is one
- * that no watch of the connection has; 0: nothing follows.
+ * Waits for a v2 event. The node replies immediately with any matching events in its history. If
+ * there are none and no error, a V2Told or WatchCancelled frame follows later, unless WatchCancel
+ * ends the wait first. `watchId` must be unused on the connection; with 0, no frame follows.
  */
 export type V2WatchRequest = V2WaitRequest & { readonly watchId: number };
 
-/** Ends a watch, or a wait. */
+/** Cancels a watch or a v2 wait. */
 export type WatchCancelRequest = { readonly watchId: number };
 
-/** Sets how much the node logs, until it is set again or the node ends. */
+/** Sets the node's log level until it is set again or the node stops. */
 export type LogLevelRequest = { readonly level: LogLevel };
 
 /** A request that changes the store. */
@@ -122,8 +121,8 @@ export type Command =
   | { readonly type: typeof FrameType.V2Write; readonly body: V2WriteRequest };
 
 /**
- * A write of a session. It is answered like the command in it. A SessionOpen has no session, nor
- * have a SessionEnd, an AlarmSet and a Downgrade, which may be repeated.
+ * A session write, which gets the reply of the command that it wraps. SessionOpen is sent without a
+ * session, as are SessionEnd, AlarmSet and Downgrade, which are safe to repeat.
  */
 export type OnceCommand = {
   readonly type: typeof FrameType.Once;
@@ -132,8 +131,8 @@ export type OnceCommand = {
 };
 
 /**
- * A write with who asked for it: what the log has while auth is on. Nobody, and everybody while it
- * is off, is said by none.
+ * A write with its principal, as stored in the log while auth is enabled. Anonymous writes, and all
+ * writes while auth is disabled, are stored without this wrapper.
  */
 export type AsCommand = {
   readonly type: typeof FrameType.As;
@@ -141,7 +140,7 @@ export type AsCommand = {
   readonly command: Command | OnceCommand;
 };
 
-/** What a member tells the leader about itself: an alarm to be put into the log, or its hash. */
+/** A member's report to the leader: an alarm to propose, its hash, used tokens, or its health. */
 export type MemberReport =
   | { readonly type: typeof FrameType.AlarmSet; readonly body: AlarmRequest }
   | { readonly type: typeof FrameType.HashReport; readonly body: HashReport }
@@ -151,28 +150,28 @@ export type MemberReport =
 /** The condition of a member's data and disk, sent to all its peers. */
 export type FitnessReport = {
   readonly isCorrupt: boolean;
-  /** It has been waiting for its disk for longer than the stall limit. */
+  /** The member has been waiting for its disk for longer than the stall limit. */
   readonly isStalled: boolean;
   /** A write has failed for lack of space and is being retried. */
   readonly isFull: boolean;
   /** Only the reserve is left on its disk. */
   readonly isLow: boolean;
-  /** Sent only to a leader that cannot write: the sender reaches a majority that can. */
+  /** Sent only to a leader that cannot write: the sender can reach a majority that can write. */
   readonly hasQuorum: boolean;
   /** Its longest recent wait for the disk; 0 if that was below half the stall limit. */
   readonly latencyMs: number;
 };
 
-/** Tokens that somebody used at a member since it told the leader last, by their SHA-256. */
+/** The SHA-256 digests of the tokens used at a member since its last report to the leader. */
 export type TokenUses = { readonly digests: readonly Buffer[] };
 
-/** What a member's store came to as of the entry at `index`, a HashCheck. */
+/** The hash of a member's store as of the HashCheck entry at `index`. */
 export type HashReport = HashResult & { readonly index: LogIndex };
 
-/** All members speak this version. One that is not above the cluster's does nothing. */
+/** Records that all members support this protocol version. It never lowers the cluster version. */
 export type ClusterVersionRequest = { readonly version: number };
 
-/** What a leader proposes on its own account. */
+/** A command that the leader proposes itself, without a client request. */
 export type InternalCommand =
   | { readonly type: typeof FrameType.Expire; readonly body: ExpireRequest }
   | { readonly type: typeof FrameType.LeaseCheckpoint; readonly body: LeaseCheckpointRequest }
@@ -181,23 +180,23 @@ export type InternalCommand =
   /** Every member hashes its store as of this entry. */
   | { readonly type: typeof FrameType.HashCheck };
 
-/** What an entry of the log may hold. */
+/** Any command that a log entry can hold. */
 export type LoggedCommand = Command | OnceCommand | AsCommand | InternalCommand;
 
-/** A request as it leaves a client, by frame type. A Txn without writes is a read. */
+/** A client request, by frame type. A Txn without writes is a read. */
 export type Request = OwnRequest | AsRequest;
 
-/** A request that a gateway makes for somebody; answered like the request in it. */
+/** A request that a gateway makes on a client's behalf. It gets the wrapped request's reply. */
 export type AsRequest = {
   readonly type: typeof FrameType.As;
-  /** Nobody is said by a user without a name. */
+  /** The principal. An empty user name means an anonymous client. */
   readonly asker: SpokenFor;
-  /** Where he comes from, for the audit log; only where the gateway was told to say it. */
+  /** The client's address, for the audit log. Present only if the gateway is set to send it. */
   readonly origin?: string;
   readonly request: Exclude<OwnRequest, { type: typeof FrameType.Login }>;
 };
 
-/** A request of whoever the connection is. */
+/** A request made as the connection's own principal. */
 export type OwnRequest =
   | Command
   | OnceCommand
@@ -225,112 +224,112 @@ export type OwnRequest =
   | { readonly type: typeof FrameType.V2Read; readonly body: V2ReadRequest }
   | { readonly type: typeof FrameType.V2Wait; readonly body: V2WatchRequest };
 
-/** The answer to a put. */
+/** The reply to a put. */
 export type PutReply = ReplyHeader & Omit<PutResult, 'revision'>;
-/** The answer to a range. */
+/** The reply to a range request. */
 export type RangeReply = ReplyHeader &
   Omit<RangeResult, 'revision'> & {
-    /** Of what is to be written: the pairs go as etcd's messages. */
+    /** When encoding the reply: write the pairs as etcd protobuf messages. */
     readonly asMessages?: boolean;
-    /** The pairs as such: fields `kvs` of a RangeResponse, one after the other; no others come. */
+    /** The pairs as consecutive protobuf `kvs` fields of a RangeResponse. Replaces `kvs`. */
     readonly messages?: Buffer;
   };
-/** The answer to a deletion. */
+/** The reply to a deletion. */
 export type DeleteRangeReply = ReplyHeader & Omit<DeleteRangeResult, 'revision'>;
-/** The answer to a compaction. */
+/** The reply to a compaction. */
 export type CompactReply = ReplyHeader & Omit<CompactResult, 'revision'>;
-/** The answer to a transaction. */
+/** The reply to a transaction. */
 export type TxnReply = ReplyHeader & Omit<TxnResult, 'revision'>;
-/** The answer to a grant. */
+/** The reply to a lease grant. */
 export type LeaseGrantReply = ReplyHeader & Omit<LeaseGrantResult, 'revision'>;
-/** The answer to a revocation. */
+/** The reply to a lease revocation. */
 export type LeaseRevokeReply = ReplyHeader & Omit<LeaseRevokeResult, 'revision'>;
-/** The answer to an opening of a session. */
+/** The reply to opening a session. */
 export type SessionOpenReply = ReplyHeader & Omit<SessionOpenResult, 'revision'>;
-/** The answer to the end of a session. */
+/** The reply to ending a session. */
 export type SessionEndReply = ReplyHeader & Omit<SessionEndResult, 'revision'>;
-/** Sessions that the node asked knows of. */
+/** The sessions in the responding node's local state. */
 export type SessionListReply = ReplyHeader & SessionListResult;
-/** The answer to a status request. */
+/** The reply to a status request. */
 export type StatusReply = NodeStatus;
-/** The answer to a leader transfer. */
+/** The reply to a leadership transfer. */
 export type MoveLeaderReply = ReplyHeader;
 
-/** The answer to a renewal: its new time in seconds; 0 when the lease is gone (etcd). */
+/** The reply to a lease renewal: the new TTL, or 0 if the lease does not exist (as in etcd). */
 export type LeaseKeepAliveReply = ReplyHeader & {
   readonly id: bigint;
   readonly ttlSeconds: number;
 };
 
-/** What is left of a lease. */
+/** A lease's remaining TTL. */
 export type LeaseTimeToLiveReply = ReplyHeader & {
   readonly id: bigint;
   /** Whole seconds left; -1 when there is no such lease (etcd). */
   readonly ttlSeconds: number;
-  /** As granted; 0 when there is no such lease. */
+  /** The granted TTL; 0 if there is no such lease. */
   readonly grantedTtlSeconds: number;
-  /** Empty unless asked for. */
+  /** The attached keys; empty unless requested. */
   readonly keys: readonly Buffer[];
 };
 
-/** All leases that the node asked knows of, ids ascending. */
+/** All leases in the responding node's local state, by ascending id. */
 export type LeaseListReply = ReplyHeader & { readonly ids: readonly bigint[] };
 
-/** The change has taken place. */
+/** Confirms that an auth change was applied. */
 export type AuthReply = ReplyHeader;
-/** What is known of users and roles. */
+/** The reply to a query about users and roles. */
 export type AuthAskReply = ReplyHeader & AuthAnswer;
-/** Who has logged in. */
+/** The reply to a successful login. */
 export type LoginReply = ReplyHeader & LoginResult;
 
-/** What a request about the tree of v2 came to. */
+/** The reply to a v2 request. */
 export type V2Reply = ReplyHeader & V2Answer;
 
-/** All alarms that are raised, or the one that was raised or disarmed. */
+/** All active alarms, or the one that was raised or disarmed. */
 export type AlarmsReply = ReplyHeader & Omit<AlarmResult, 'revision'>;
-/** The version that the cluster spoke when it was asked to go back. */
+/** The reply to a downgrade request, with the cluster version before the request. */
 export type DowngradeReply = ReplyHeader & Omit<DowngradeResult, 'revision'>;
 /**
- * A snapshot was sent whole: `revision` is the one it is as of. It follows the chunks, which bear
- * the request's id.
+ * Confirms that a snapshot was sent completely; `revision` is the snapshot's revision. This reply
+ * follows the chunks, which carry the request's id.
  */
 export type SnapshotSaveReply = ReplyHeader & SnapshotTotals;
 
-/** What the history of keys of the node that answers comes to; `revision` is the current one. */
+/** The hash of the responding node's key history. `revision` is the node's current revision. */
 export type HashKvReply = ReplyHeader &
   Omit<HashResult, 'revision'> & {
-    /** All revisions up to this one are in it. */
+    /** The last revision included in the hash. */
     readonly hashRevision: number;
   };
 
-/** Who the members are. */
+/** The cluster's members. */
 export type MemberListReply = ReplyHeader & MembersReport;
 
-/** The change has taken place, but for what waits for learners to catch up. */
+/** Confirms a membership change. Steps that wait for learners to catch up may still be pending. */
 export type MemberChangeReply = ReplyHeader & MemberChangeReport;
 
-/** What the node measures about itself. */
+/** The node's metrics. */
 export type MetricsReply = ReplyHeader & { readonly families: readonly MetricFamily[] };
 
-/** What the node does, as a member. */
+/** The member's current Raft state. */
 export type ObserveReply = ReplyHeader & Observation;
 
-/** The level is set. */
+/** Confirms that the log level was set. */
 export type LogLevelReply = ReplyHeader;
 
-/** What the node has logged last. */
+/** The node's recent log events. */
 export type LogTailReply = ReplyHeader & LogTailReport;
 
-/** The watch is there; its events follow. `revision` is the current one. */
+/** Confirms that a watch was created; its events follow. `revision` is the current revision. */
 export type WatchCreateReply = ReplyHeader;
 
-/** The watch has ended: no frame of it comes after this one. Also for one that was not there. */
+/** Confirms that no more frames follow for the watch. Also sent if the watch did not exist. */
 export type WatchCancelReply = ReplyHeader;
 
-/** All events up to `revision`, of every watch of the connection, came before this. */
+/** Confirms that all events up to `revision` were sent, for every watch on the connection. */
 export type WatchProgressReply = ReplyHeader;
 
-/** An answer, by the type of its request. */
+/** A reply, tagged with the frame type of its request. */
 export type Reply =
   | { readonly type: typeof FrameType.Put; readonly body: PutReply }
   | { readonly type: typeof FrameType.Range; readonly body: RangeReply }
@@ -368,9 +367,9 @@ export type Reply =
   | { readonly type: typeof FrameType.V2Read; readonly body: V2Reply }
   | { readonly type: typeof FrameType.V2Wait; readonly body: V2Reply };
 
-/** A watch was ended by the node. */
+/** Notifies a client that the node cancelled a watch. */
 export type WatchCancellation = {
   readonly code: ErrorCode;
-  /** The oldest revision that can be watched from; 0 unless the code is Compacted. */
+  /** The oldest revision from which a watch can start; 0 unless the code is Compacted. */
   readonly compactRevision: number;
 };

@@ -1,39 +1,39 @@
 /**
- * What a node counts and measures about itself, as it travels to whoever watches over it: families
- * of samples, each with a name that dashboards and alerts for etcd know where it means the same.
+ * A node's metrics, as sent to monitoring clients: families of samples. A metric that means the
+ * same as an etcd metric has the same name, so etcd dashboards and alerts recognize it.
  *
- * Names, units and kinds are Prometheus's: durations in seconds, sizes in bytes, counters that only
- * grow until the process ends. The table of all names is in docs/OPERATIONS.md.
+ * Names, units and types follow Prometheus conventions: durations in seconds, sizes in bytes, and
+ * counters that only increase until the process exits. docs/OPERATIONS.md lists all names.
  */
 
-/** What the samples of a family are. */
+/** The Prometheus type of a metric family. */
 export const MetricKind = {
-  /** Grows until the process ends. */
+  /** Only increases until the process exits. */
   Counter: 0,
   /** Goes up and down. */
   Gauge: 1,
-  /** How often a value fell into each of some buckets. */
+  /** Counts observed values by bucket. */
   Histogram: 2,
 } as const;
 /** One of the values of MetricKind. */
 export type MetricKind = (typeof MetricKind)[keyof typeof MetricKind];
 
-/** What tells the samples of a family apart. */
+/** A label, which distinguishes the samples of a family. */
 export type MetricLabel = readonly [name: string, value: string];
 
-/** One number. */
+/** One counter or gauge sample. */
 export type MetricSample = { readonly labels: readonly MetricLabel[]; readonly value: number };
 
 /** One histogram. */
 export type HistogramSample = {
   readonly labels: readonly MetricLabel[];
-  /** How many fell into each bucket, by itself: one more than there are bounds. */
+  /** The count per bucket, not cumulative. There is one more bucket than there are bounds. */
   readonly counts: readonly number[];
-  /** Of all values. */
+  /** The sum of all observed values. */
   readonly sum: number;
 };
 
-/** All samples of a name. */
+/** All samples of one metric name. */
 export type MetricFamily =
   | {
       readonly kind: typeof MetricKind.Counter | typeof MetricKind.Gauge;
@@ -45,39 +45,39 @@ export type MetricFamily =
       readonly kind: typeof MetricKind.Histogram;
       readonly name: string;
       readonly help: string;
-      /** Largest value of each bucket but the last, ascending. */
+      /** The inclusive upper bound of each bucket except the last, ascending. */
       readonly bounds: readonly number[];
       readonly samples: readonly HistogramSample[];
     };
 
-/** Most families of one node: bounds what a decoder believes. */
+/** Maximum metric families per node. Decoders reject larger counts. */
 export const METRIC_FAMILIES_MAX = 1_024;
 
-/** Most labels of one sample. */
+/** Maximum labels per sample. */
 export const METRIC_LABELS_MAX = 16;
 
-/** Most bounds of a histogram. */
+/** Maximum bucket bounds per histogram. */
 export const METRIC_BOUNDS_MAX = 64;
 
-/** Bounds of the time a disk takes, in seconds: etcd's, 1 ms to 8.2 s. */
+/** Histogram buckets for disk latency, in seconds: 1 ms to 8.2 s, as in etcd. */
 export const DISK_SECONDS_BOUNDS: readonly number[] = doubled(0.001, 14);
 
-/** Bounds of a round trip between members, in seconds: etcd's, 0.1 ms to 3.3 s. */
+/** Histogram buckets for peer round-trip time, in seconds: 0.1 ms to 3.3 s, as in etcd. */
 export const ROUND_TRIP_SECONDS_BOUNDS: readonly number[] = doubled(0.0001, 16);
 
-/** Bounds of the time a request takes, in seconds: 0.1 ms to 6.6 s. */
+/** Histogram buckets for request latency, in seconds: 0.1 ms to 6.6 s. */
 export const REQUEST_SECONDS_BOUNDS: readonly number[] = doubled(0.0001, 17);
 
-/** Bounds of the time a lease is granted, in seconds: etcd's, 1 s to 97 days. */
+/** Histogram buckets for granted lease TTLs, in seconds: 1 s to 97 days, as in etcd. */
 export const LEASE_SECONDS_BOUNDS: readonly number[] = doubled(1, 24);
 
-/** Bounds of what takes long, a backup or a snapshot, in seconds: etcd's, 10 ms to 11 minutes. */
+/** Histogram buckets for backups and snapshots, in seconds: 10 ms to 11 minutes, as in etcd. */
 export const LONG_SECONDS_BOUNDS: readonly number[] = doubled(0.01, 17);
 
-/** Bounds of the time that compactions take, in milliseconds: 1 ms to 17 minutes. */
+/** Histogram buckets for compaction duration, in milliseconds: 1 ms to 17 minutes. */
 export const COMPACTION_MS_BOUNDS: readonly number[] = doubled(1, 21);
 
-/** Bounds of what holds up the event loop, in seconds: 0.5 ms to 8.2 s. */
+/** Histogram buckets for event-loop delay, in seconds: 0.5 ms to 8.2 s. */
 export const LOOP_SECONDS_BOUNDS: readonly number[] = doubled(0.0005, 15);
 
 function doubled(first: number, count: number): number[] {

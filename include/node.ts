@@ -1,6 +1,6 @@
 /**
- * One member of a cluster: what a node is started with, what it tells about itself, what its log on
- * disk promises, and the limits of its loop. The Raft core's contract is in raft.ts.
+ * A cluster member: its start-up configuration, its status, its WAL format, and the limits of its
+ * main loop. The Raft core's interface is in raft.ts.
  */
 
 import { type Alarm, QUOTA_BYTES } from './alarms.ts';
@@ -12,39 +12,40 @@ export * from './raft.ts';
 /** One line of nodes.conf. */
 export type NodeConfig = {
   readonly id: NodeId;
-  /** For people; `node-` and the id if left out. */
+  /** Display name. Default: `node-` followed by the id. */
   readonly name?: string;
-  /** Host name or IP address that peers and clients reach the node at; it listens there too. */
+  /** Host name or IP address that the node listens on and that peers and clients connect to. */
   readonly address: string;
-  /** TCP port of peers and native clients, 1 to 65535. */
+  /** TCP port for peers and native clients, 1 to 65535. */
   readonly port: number;
   readonly role: 'voter' | 'learner';
-  /** Port of the etcd-compatible gateway, if it has one; 0 for any that is free. */
+  /** Port of the etcd-compatible gateway, if it has one; 0 picks a free port. */
   readonly clientPort: number | undefined;
-  /** The socket in the file system where clients of etcd are served instead. */
+  /** Path of a Unix socket on which the gateway serves etcd clients instead of `clientPort`. */
   readonly clientPath?: string;
-  /** The line in the file, from 1, for messages. */
+  /** The 1-based line number in the file, for error messages. */
   readonly line: number;
 };
 
-/** What nodes.conf says: the members a cluster is born with, ascending by id. */
+/** A parsed nodes.conf: the cluster's initial members, ascending by id. */
 export type ClusterConfig = {
   readonly path: string;
   readonly nodes: readonly NodeConfig[];
   /**
-   * First 8 bytes of a SHA-1 over the members: nodes of different files never talk to each other.
+   * The first 8 bytes of a SHA-1 of the members. Nodes with different member lists reject each
+   * other.
    */
   readonly clusterId: bigint;
 };
 
-/** A member as others see it: the reply to a Status request (etcd Maintenance.Status). */
+/** A member's status: the reply to a Status request (etcd Maintenance.Status). */
 export type NodeStatus = {
   readonly clusterId: bigint;
   readonly nodeId: NodeId;
   readonly version: string;
-  /** The newest version of the protocol that it speaks. */
+  /** The newest protocol version that the member supports. */
   readonly protocolVersion: number;
-  /** The version that all members speak, as the log has it. */
+  /** The protocol version that all members support, as recorded in the log. */
   readonly clusterVersion: number;
   readonly role: Role;
   readonly isLearner: boolean;
@@ -56,12 +57,12 @@ export type NodeStatus = {
   readonly revision: number;
   /** The oldest revision that can be read; 0 before the first compaction. */
   readonly compactRevision: number;
-  /** Bytes of the store's file, and of them in use. */
+  /** The size of the store's file, and how much of it is in use. */
   readonly dbSizeBytes: number;
   readonly dbSizeInUseBytes: number;
-  /** Bytes in use above which it raises an alarm. */
+  /** Bytes in use above which the member raises a NOSPACE alarm. */
   readonly quotaBytes: number;
-  /** The alarms that it knows of, of any member. */
+  /** The alarms of all members, as known to this one. */
   readonly alarms: readonly Alarm[];
   readonly peers: readonly PeerStatus[];
 };
@@ -77,58 +78,65 @@ export type PeerStatus = {
   readonly roundTripMicros: number;
   /** On a leader: the highest index known to be on the peer's disk; else 0. */
   readonly matchIndex: LogIndex;
-  /** Bytes sent of the snapshot that the peer is being sent; 0 if none is. */
+  /** Bytes sent so far of the snapshot being sent to the peer; 0 if there is none. */
   readonly snapshotSentBytes: number;
-  /** Bytes that it has, about: never less than sent; 0 if none is. */
+  /** That snapshot's estimated size, never less than the bytes sent; 0 if there is none. */
   readonly snapshotSizeBytes: number;
 };
 
-// ---- what a member does on its own account ----
+// ---- background maintenance ----
 
-/** How revisions are compacted without anybody asking for it (etcd --auto-compaction-mode). */
+/** The automatic compaction policy (etcd --auto-compaction-mode). */
 export type AutoCompaction =
-  /** Those older than so long, in milliseconds. */
+  /** Compacts revisions older than `retentionMs`. */
   | { readonly mode: 'periodic'; readonly retentionMs: number }
-  /** Those that are so many below the current one. */
+  /** Compacts revisions that are `retention` or more below the current one. */
   | { readonly mode: 'revision'; readonly retention: number };
 
-/** What a member does on its own account now and then. */
+/** Settings for a member's periodic maintenance. */
 export type Upkeep = {
-  /** Bytes of the store in use above which it raises an alarm. */
+  /** Store bytes in use above which the member raises a NOSPACE alarm. */
   readonly quotaBytes: number;
-  /** Undefined: revisions are compacted only when a client asks for it. */
+  /** If undefined, revisions are compacted only on a client's request. */
   readonly autoCompaction: AutoCompaction | undefined;
-  /** Milliseconds between two comparisons of the members' stores; 0 for none. */
+  /** Milliseconds between corruption checks, which compare the members' stores; 0 disables them. */
   readonly corruptCheckMs: number;
-  /** Milliseconds between two looks at all that the store's file holds; 0 for none. */
+  /** Milliseconds between scrubs, which verify the whole store file; 0 disables them. */
   readonly scrubMs: number;
 };
 
-/** Milliseconds between two looks: a disk that fails shows it within days. */
+/** Default milliseconds between scrubs. A failing disk is detected within days. */
 export const SCRUB_MS = 24 * 60 * 60 * 1_000;
 
-/** Milliseconds from a start to the first look: a start has enough to do. */
+/**
+ * Milliseconds from start-up to the first scrub, so that it does not compete with start-up work.
+ */
 export const SCRUB_FIRST_MS = 10 * 60 * 1_000;
 
-/** Bytes of the store's file that a look reads in a second: 1 % of a core, 7 GB an hour. */
+/** The read rate of a scrub: 7 GB per hour, at 1 % of a core. */
 export const SCRUB_BYTES_PER_SECOND = 2 * 1024 * 1024;
 
-/** Bytes that it reads in one turn of the event loop, and a leaf more: a millisecond or two. */
+/** Bytes that a scrub reads per event-loop iteration, plus at most one leaf page: 1 to 2 ms. */
 export const SCRUB_STEP_BYTES_MAX = 128 * 1024;
 
 /**
- * Milliseconds after which a store has served: an end of the process after that is not taken for
- * its fault at the next start.
+ * Milliseconds of uptime after which the store counts as sound. If the process crashes later, the
+ * next start does not suspect the store.
  */
 export const STORE_PROVEN_MS = 60_000;
 
-/** Milliseconds between two comparisons of stores: two seconds of processor for a million keys. */
+/**
+ * Default milliseconds between corruption checks. A check costs 2 s of CPU time per million keys.
+ */
 export const CORRUPT_CHECK_MS = 3_600_000;
 
-/** Milliseconds from a snapshot for a corrupt member to the next: a broken link is there again. */
+/**
+ * Minimum milliseconds between repair snapshots to a corrupt member. This gives a broken link time
+ * to recover.
+ */
 export const HEAL_AGAIN_MS = 10_000;
 
-/** That of a node that is told nothing else. */
+/** The default maintenance settings. */
 export const UPKEEP: Upkeep = {
   quotaBytes: QUOTA_BYTES,
   autoCompaction: undefined,
@@ -136,62 +144,64 @@ export const UPKEEP: Upkeep = {
   scrubMs: SCRUB_MS,
 };
 
-// ---- the log on disk (src/node/wal, src/node/start/data-directory.ts; docs/STORAGE.md) ----
+// ---- the WAL (src/node/wal, src/node/start/data-directory.ts; docs/STORAGE.md) ----
 
-/** The layout of the log's files; a log of a newer version is refused, never guessed at. */
+/** The WAL format version. A node refuses to open a WAL with a newer version. */
 export const WAL_FORMAT_VERSION = 1;
 
 /**
- * The newest layout of the data directory. Its identity file names the oldest that fits: 3 if the
+ * The newest data directory format. The identity file records the oldest format that fits: 3 if the
  * log or the store holds incarnations, else 2 if it was restored from a snapshot, else 1.
  */
 export const DATA_DIRECTORY_FORMAT_VERSION = 3;
 
-/**
- * A segment is closed and the next one begun when the next group would make it longer than this.
- */
+/** The WAL starts a new segment when the next group (one batched write) would exceed this size. */
 export const WAL_SEGMENT_BYTES = 64 * 1024 * 1024;
 
 /**
- * Groups start on multiples of this: a write never touches a page that holds an acknowledged group,
- * so a torn write cannot hurt one. The page size of Linux file systems; part of the format.
+ * WAL groups are aligned to this size, so a write never touches a page that holds an acknowledged
+ * group and a torn write cannot corrupt one. It is the page size of Linux file systems and part of
+ * the format.
  */
 export const WAL_BLOCK_BYTES = 4096;
 
-/** A disk writes so many bytes whole or not at all: the least that any does. */
+/** The smallest unit that any disk writes atomically. */
 export const WAL_SECTOR_BYTES = 512;
 
 /**
- * A segment grows by zeros in steps of this: a sync that need not change the file's length takes
- * 0.7 of the time. Larger steps cost a longer pause each: half a millisecond at this size.
+ * A WAL segment is extended with zeros in steps of this size, because a sync that does not change
+ * the file length takes only 70 % as long. Larger steps cause longer pauses; this one takes 0.5 ms.
  */
 export const WAL_EXTEND_BYTES = 512 * 1024;
 
-/** A group that holds this much takes no more records; what follows goes into the next one. */
+/** A WAL group accepts no more records once it reaches this size; later ones go into the next. */
 export const WAL_GROUP_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Most bytes of data of one entry: REQUEST_BYTES_CEILING and room, below a peer's frame. */
+/**
+ * Maximum data bytes per entry: REQUEST_BYTES_CEILING plus headroom, below the peer frame limit.
+ */
 export const ENTRY_DATA_BYTES_MAX = 12 * 1024 * 1024;
 
 /**
- * Most members a marker's configuration may name, over all three lists: bounds what a decoder
- * believes.
+ * Maximum ids across the three lists of a WAL marker's configuration. Decoders reject larger
+ * counts.
  */
 export const WAL_CONFIGURATION_MEMBERS_MAX = 3 * 1024;
 
 /**
- * Why a node cannot start or go on. For operators: the command prints the message and exits with 1.
+ * The reason why a node cannot start or continue. The command prints the fault's message for the
+ * operator and exits with status 1.
  */
 export const FaultKind = {
-  /** nodes.conf or a flag cannot be understood. */
+  /** nodes.conf or a flag is invalid. */
   Configuration: 'configuration',
   /**
    * A write, sync, rename or removal failed. Never retried: the kernel may have dropped the page.
    */
   DiskFailed: 'disk-failed',
-  /** The log holds something that no crash can leave behind. */
+  /** The WAL has corruption that a crash cannot explain. */
   LogCorrupt: 'log-corrupt',
-  /** The data directory belongs to a member that has run, and its log is gone. */
+  /** The data directory belongs to a member that has run before, but its WAL is missing. */
   LogMissing: 'log-missing',
   /** The log lacks acknowledged entries, and the leader is too old to readmit the member. */
   LogRolledBack: 'log-rolled-back',
@@ -199,11 +209,11 @@ export const FaultKind = {
   LogForeign: 'log-foreign',
   /** The log was written by a newer kvorum. */
   LogNewer: 'log-newer',
-  /** The store lacks entries that the log has dropped already: its file was lost or put back. */
+  /** The store lacks entries already dropped from the log: its file was lost or rolled back. */
   StoreBehind: 'store-behind',
-  /** The data directory cannot be made, read or written. */
+  /** The data directory cannot be created, read or written. */
   DirectoryUnusable: 'directory-unusable',
-  /** The identity file cannot be understood. */
+  /** The identity file cannot be parsed. */
   DirectoryDamaged: 'directory-damaged',
   /** The data directory belongs to another cluster or node. */
   DirectoryForeign: 'directory-foreign',
@@ -211,7 +221,7 @@ export const FaultKind = {
   DirectoryNewer: 'directory-newer',
   /** The member was removed from the cluster. */
   MemberRemoved: 'member-removed',
-  /** The term is near the largest that there is: no election can go on from it. */
+  /** The term is too close to its maximum for further elections. */
   TermSpent: 'term-spent',
   /** Another process or thread uses the data directory. */
   DirectoryLocked: 'directory-locked',
@@ -219,13 +229,13 @@ export const FaultKind = {
 /** One of the values of FaultKind. */
 export type FaultKind = (typeof FaultKind)[keyof typeof FaultKind];
 
-/** A fault that an operator must see: what was wrong, where, and what to do about it. */
+/** A fault that needs an operator. The message says what failed, where, and how to fix it. */
 export class NodeFault extends Error {
   override readonly name = 'NodeFault';
   readonly kind: FaultKind;
   /** The file or directory. */
   readonly path: string;
-  /** Where in the file, in bytes; undefined when the file as a whole is meant. */
+  /** The byte offset in the file; undefined if the fault concerns the whole file. */
   readonly offset: number | undefined;
   /** What the operator can do, one sentence without its full stop. */
   readonly remedy: string;
@@ -250,72 +260,74 @@ export class NodeFault extends Error {
 // ---- the member loop (src/node/member/member.ts) ----
 
 /**
- * Milliseconds a node keeps a request whose fate is open before it answers that nobody knows. Below
- * a client's default deadline, so that the client hears from the node why (etcd: 5 s + 2
- * elections).
+ * Milliseconds that a node waits for a request's outcome before it reports the outcome as unknown.
+ * It is below the client's default deadline, so that the client learns the reason from the node
+ * (etcd: 5 s + 2 election timeouts).
  */
 export const MEMBER_TIMEOUT_MS = 4_000;
 
 /**
- * Entries applied in one turn of the event loop: a few milliseconds, so that no heartbeat waits.
+ * Maximum entries applied per event-loop iteration. This takes a few milliseconds, so heartbeats
+ * are not delayed.
  */
 export const APPLY_SLICE_ENTRIES = 1_000;
 
-/** Milliseconds after which such a turn ends early: one entry may end hundreds of leases. */
+/** Time limit for applying per event-loop iteration. One entry may expire hundreds of leases. */
 export const APPLY_SLICE_MS = 4;
 
-/** Committed entries waiting to be applied at which new writes are refused (etcd: 5,000). */
+/** Committed but unapplied entries at which new writes are rejected (etcd: 5,000). */
 export const APPLY_BACKLOG_MAX = 20_000;
 
 /**
- * Milliseconds from which on a request is logged with its parts, by default (etcd
- * --warning-unary-request-duration).
+ * Default latency in milliseconds at which a request is logged as slow, with a breakdown by phase
+ * (etcd --warning-unary-request-duration).
  */
 export const SLOW_REQUEST_MS = 300;
 
-/** Milliseconds from which on the applying of one entry counts as slow (etcd's 100 ms). */
+/** Default milliseconds after which applying one entry counts as slow, as in etcd. */
 export const SLOW_APPLY_MS = 100;
 
-/** Most slow requests logged in one period; the others are counted in the next line. */
+/** Maximum slow requests logged per SLOW_REQUESTS_LOG_MS. The next line counts the omitted ones. */
 export const SLOW_REQUESTS_LOGGED_MAX = 10;
 
-/** Milliseconds of such a period. */
+/** The period, in milliseconds, to which SLOW_REQUESTS_LOGGED_MAX applies. */
 export const SLOW_REQUESTS_LOG_MS = 1_000;
 
 /**
- * Batches of the log whose times are remembered, to tell where a slow request spent its own: more
- * than a busy node makes within MEMBER_TIMEOUT_MS, 64 KiB.
+ * Log batches whose timestamps are retained (64 KiB), to break down the latency of slow requests.
+ * This is more than a busy node produces within MEMBER_TIMEOUT_MS.
  */
 export const MILESTONES_MAX = 4_096;
 
 /**
- * Every how many reads of a key that are answered at once one is timed, and counts for all of them:
- * two looks at the clock would be a tenth of its cost.
+ * Only one in this many immediate single-key reads is timed, and its latency counts for all of
+ * them. Reading the clock twice would be a tenth of such a read's cost.
  */
 export const LOCAL_READS_A_TIMING = 16;
 
 /**
- * Most writes that wait for their entry; further ones are refused at once. As many as 25 a
- * millisecond for MEMBER_TIMEOUT_MS: what is beyond would wait, and then be given up.
+ * Maximum writes waiting for their entry; further ones are rejected immediately. This is 25 per
+ * millisecond for MEMBER_TIMEOUT_MS; additional writes would only wait and then time out.
  */
 export const WRITES_WAITING_MAX = 100_000;
 
 /**
- * Milliseconds that the oldest write has waited at which further ones are refused at once: half of
- * what it may wait, so that those that come now would hardly be in time.
+ * New writes are rejected immediately once the oldest pending write has waited this many
+ * milliseconds. That is half of MEMBER_TIMEOUT_MS, so new writes would be unlikely to finish in
+ * time.
  */
 export const WRITE_WAIT_MAX_MS = 2_000;
 
 /**
- * Most reads under way that take several turns; further ones are refused at once. Each holds what
- * it has gathered.
+ * Maximum long reads (LongRead) in progress; further ones are rejected immediately. Each holds its
+ * partial result in memory.
  */
 export const LONG_READS_MAX = 1_024;
 
 /** Milliseconds between checks of deadlines. */
 export const DEADLINE_CHECK_MS = 100;
 
-/** Milliseconds after which a write that found the disk full is tried again. */
+/** Milliseconds before a write that failed on a full disk is retried. */
 export const DISK_ROOM_RETRY_MS = 250;
 
 /**
@@ -324,85 +336,81 @@ export const DISK_ROOM_RETRY_MS = 250;
  */
 export const DISK_STALL_MS_MIN = 1_500;
 
-/** Milliseconds between looks at what the log may drop. */
+/** Milliseconds between checks for log entries that can be dropped. */
 export const TRIM_INTERVAL_MS = 1_000;
 
 /**
- * Most bytes of keys and values in the answer to one range; larger ones are refused: set a limit.
+ * Maximum bytes of keys and values in one range response. A larger range is rejected; the client
+ * must set a limit.
  */
 export const RANGE_BYTES_MAX = 512 * 1024 * 1024;
 
-/** Milliseconds a stopping leader waits for its successor before it stops all the same. */
+/** Milliseconds that a stopping leader waits for a leadership transfer before it stops anyway. */
 export const HANDOVER_TIMEOUT_MS = 2_000;
 
-// ---- what a node gives its core (src/node/node.ts) ----
+// ---- settings that a node passes to the Raft core (src/node/node.ts) ----
 
-/** Ticks are this long, in milliseconds: the grain of every timeout of the core. */
+/** The length of a tick in milliseconds: the resolution of all timeouts in the Raft core. */
 export const TICK_MS = 10;
 
 /**
- * Most ticks that a member's loop sleeps through when none of them has anything to do. More than
- * two checks of deadlines are apart: a follower makes them when heartbeats wake it.
+ * Maximum ticks that an idle member's loop sleeps. This is longer than two deadline check
+ * intervals; a follower runs those checks when heartbeats wake it.
  */
 export const TICKS_SLEPT_MAX = (2.5 * DEADLINE_CHECK_MS) / TICK_MS;
 
 /** Default milliseconds between a leader's heartbeats (etcd --heartbeat-interval). */
 export const HEARTBEAT_MS = 100;
 
-/** Default least milliseconds without a leader before an election (etcd --election-timeout). */
+/** Default minimum election timeout in milliseconds (etcd --election-timeout). */
 export const ELECTION_MS = 1_000;
 
-/** Default milliseconds by which the next-ranked follower waits longer after a lost leader. */
+/** Default milliseconds between the campaigns of successive followers after losing the leader. */
 export const LOST_LEADER_STAGGER_MS = 30;
 
 /**
- * Most bytes of entries in one Append: a few milliseconds of a slow link, far below a peer's frame
- * limit.
+ * Maximum bytes of entries per Append: a few milliseconds on a slow link, and far below the peer
+ * frame limit.
  */
 export const APPEND_BYTES_MAX = 1024 * 1024;
 
-/**
- * Most Appends on the way to one follower: enough to fill a 100 ms round trip with full batches.
- */
+/** Maximum Appends in flight per follower: enough to fill a 100 ms round trip with full batches. */
 export const INFLIGHT_MESSAGES_MAX = 256;
 
-/** Most bytes of entries on the way to one follower. */
+/** Maximum bytes of entries in flight per follower. */
 export const INFLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
- * Most bytes proposed and not yet committed: bounds a leader's memory while no majority answers.
+ * Maximum bytes proposed but not yet committed. Bounds a leader's memory while it has no quorum.
  */
 export const UNCOMMITTED_BYTES_MAX = 64 * 1024 * 1024;
 
-/**
- * Most bytes of committed entries in one Ready: bounds a batch of the store, a few milliseconds of
- * work.
- */
+/** Maximum bytes of committed entries per Ready. Bounds a store batch to a few milliseconds. */
 export const COMMITTED_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Most reads that wait for a read index on one member; beyond, they are refused at once. */
+/** Maximum reads waiting for a read index per member; further ones are rejected immediately. */
 export const READS_WAITING_MAX = 65_536;
 
 /**
- * Most campaigns in quick succession after a lost leader's connection; beyond, a member falls back
- * on its ordinary election timeout, so that haste can cost a second but never liveness.
+ * Maximum rapid campaigns after the connection to the leader is lost. The member then falls back to
+ * its normal election timeout, so fast failover can cost a second but never liveness.
  */
 export const HASTY_CAMPAIGNS_MAX = 8;
 
-/** Bytes of entries a node keeps in memory for followers that lag; beyond, they get a snapshot. */
+/** Bytes of entries kept in memory for lagging followers. One that lags further gets a snapshot. */
 export const LOG_KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Entries a node keeps in memory for followers that lag, whatever their size. */
+/** Maximum entries kept in memory for lagging followers, whatever their size. */
 export const LOG_KEPT_ENTRIES_MAX = 50_000;
 
 /**
- * What part of the bytes that a node keeps of its log it reads at least when it starts, though its
- * store has all of it on disk: members that stop together differ by a little.
+ * The minimum fraction of the retained log size that a node loads at start-up, even if its store
+ * has already flushed those entries. Members that stop together end at slightly different indexes.
  */
 export const LOG_START_READ_SHARE = 1 / 16;
 
 /**
- * Bytes of entries a leader keeps instead while a member receives a snapshot and catches up from
- * it, so that writes that go on meanwhile do not make it need another.
+ * Bytes of entries that a leader keeps, instead of LOG_KEPT_BYTES_MAX, while a member receives a
+ * snapshot and catches up. Concurrent writes then do not force a second snapshot.
  */
 export const LOG_CATCH_UP_BYTES_MAX = 256 * 1024 * 1024;

@@ -1,67 +1,66 @@
 /**
- * What a member does at a moment, for whoever looks on: the answer to OBSERVE. Part of
- * include/rpc.ts, which exports it.
+ * A member's live Raft state for monitoring: the reply to OBSERVE. Re-exported by include/rpc.ts.
  */
 
 import type { LogIndex, MessageType, NodeId, Role, Term } from './raft.ts';
 
-/** A member at a moment. */
+/** A member's Raft state at one moment. */
 export type Observation = {
   readonly role: Role;
   readonly leader: NodeId;
-  /** Whom it voted for in its term, or NO_NODE. */
+  /** The candidate that the member voted for in its current term, or NO_NODE. */
   readonly vote: NodeId;
-  /** Milliseconds until it campaigns, and of how many; both 0 where it never does. */
+  /** Milliseconds until the member campaigns, and the full timeout. Both are 0 if it never will. */
   readonly electionLeftMs: number;
   readonly electionTimeoutMs: number;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
-  /** Grows by one with each round of reads. Where it begins means nothing. */
+  /** A counter of read confirmation rounds. Only differences are meaningful. */
   readonly readRounds: number;
-  /** The end of its log, ascending, without a gap: OBSERVED_ENTRIES_MAX at most. */
+  /** The last OBSERVED_ENTRIES_MAX log entries at most, ascending and contiguous. */
   readonly entries: readonly ObservedEntry[];
-  /** The members, as its log has them: of a joint configuration those that go, too. */
+  /** The configuration in the member's log, including the outgoing voters if it is joint. */
   readonly voters: readonly NodeId[];
   readonly outgoing: readonly NodeId[];
   readonly learners: readonly NodeId[];
   /** Members that it cannot reach. */
   readonly unreached: readonly NodeId[];
   readonly snapshots: readonly ObservedSnapshot[];
-  /** Counted since somebody looks. */
+  /** Message counts since observation began. */
   readonly traffic: readonly ObservedTraffic[];
 };
 
-/** An entry of a log, without its values. */
+/** A summary of a log entry, without its values. */
 export type ObservedEntry = {
   readonly index: LogIndex;
   readonly term: Term;
-  /** The key that it writes first, cut; or what else it does, in brackets. */
+  /** The first key that the entry writes, truncated, or a description in brackets. */
   readonly text: string;
 };
 
-/** A snapshot that the member sends. */
+/** A snapshot that the member is sending. */
 export type ObservedSnapshot = {
   readonly to: NodeId;
   readonly sentBytes: number;
-  /** About: never less than sent. */
+  /** The estimated size, never less than `sentBytes`. */
   readonly sizeBytes: number;
 };
 
-/** Messages of one kind between the member and a peer. */
+/** Counts of one message type between the member and a peer. */
 export type ObservedTraffic = {
   readonly peer: NodeId;
   readonly type: MessageType;
-  /** Whether they refuse what they answer. */
+  /** True if these messages are rejections. */
   readonly isRefusal: boolean;
   readonly sentCount: number;
   readonly receivedCount: number;
 };
 
-/** Entries told of a log. */
+/** Maximum log entries in an Observation. */
 export const OBSERVED_ENTRIES_MAX = 16;
 
-/** Characters told of a key. */
+/** Maximum characters of a key in an ObservedEntry. */
 export const OBSERVED_TEXT_MAX = 40;
 
-/** Milliseconds without a look after which nobody looks any more, and nothing is counted. */
+/** Milliseconds without an OBSERVE request after which the member stops counting messages. */
 export const OBSERVED_MS = 3_000;

@@ -1,100 +1,100 @@
 /**
- * What the page of the live Raft draws: members, their logs, and what they say to each other.
- * `GET /ui/live` tells a RaftView a line, some a second, as JSON.
+ * Data for the web UI's live Raft page: members, their logs and their messages. `GET /ui/live`
+ * streams one RaftView per line as JSON, several times per second.
  */
 
 import type { NodeId } from './configuration.ts';
 
-/** A cluster at a moment. */
+/** The cluster's Raft state at one moment. */
 export type RaftView = {
-  /** Milliseconds since 1970, on the clock of the node asked. */
+  /** Milliseconds since the Unix epoch, on the queried node's clock. */
   readonly atMs: number;
   /** Ascending by id. */
   readonly members: readonly RaftMemberView[];
-  /** What was sent since the moment before. */
+  /** Messages sent since the previous view. */
   readonly messages: readonly RaftMessageView[];
-  /** What is broken on purpose: of a development cluster only. */
+  /** Injected faults. Present only for a development cluster. */
   readonly faults?: FaultsView;
 };
 
-/** A member at a moment, as it says it. */
+/** A member's self-reported state at one moment. */
 export type RaftMemberView = {
   readonly id: NodeId;
   /** `leader`, `follower`, `candidate`, `pre-candidate`, `learner` or `unreachable`. */
   readonly role: string;
   readonly term: number;
-  /** Whom it voted for in this term; left out for nobody. */
+  /** The candidate that the member voted for in this term; omitted if it has not voted. */
   readonly vote?: NodeId;
-  /** Milliseconds until it asks for an election, and of how many; left out where it never does. */
+  /** Milliseconds until the member campaigns, and the full timeout. Omitted if it never will. */
   readonly electionLeftMs?: number;
   readonly electionTimeoutMs?: number;
-  /** The end of its log, ascending, without a gap. */
+  /** The last log entries, ascending and contiguous. */
   readonly log: readonly RaftEntryView[];
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** Messages that it received since the moment before. */
+  /** Messages received since the previous view. */
   readonly receivedCount: number;
   /** Members that it cannot reach. */
   readonly unreached: readonly NodeId[];
-  /** Rounds by which reads were confirmed since the moment before. */
+  /** Read confirmation rounds since the previous view. */
   readonly readRounds: number;
-  /** Who votes, as this member has it in its log. */
+  /** The voters, according to this member's log. */
   readonly voters: readonly NodeId[];
-  /** Who votes as well, while the cluster goes from those to `voters`; mostly nobody. */
+  /** The old voters during a joint configuration; otherwise empty. */
   readonly outgoing: readonly NodeId[];
-  /** Snapshots that it sends. */
+  /** Snapshots that the member is sending. */
   readonly snapshots: readonly RaftSnapshotView[];
 };
 
-/** An entry of a log. */
+/** A summary of a log entry. */
 export type RaftEntryView = {
   readonly index: number;
   readonly term: number;
-  /** The key that it writes, or such as `(members)`. */
+  /** The key that the entry writes, or a description such as `(members)`. */
   readonly text: string;
 };
 
-/** A snapshot on its way. */
+/** A snapshot being sent. */
 export type RaftSnapshotView = {
   readonly to: NodeId;
-  /** Of its bytes, from 0 to 1. */
+  /** The fraction of bytes sent, from 0 to 1. */
   readonly share: number;
 };
 
-/** Messages of a kind from one member to another. */
+/** Messages of one kind from one member to another. */
 export type RaftMessageView = {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly kind: RaftMessageKind;
-  /** Whether it answers one. */
+  /** True if the messages are replies. */
   readonly isReply: boolean;
-  /** Whether it says no. */
+  /** True if the messages are rejections. */
   readonly isRefusal: boolean;
-  /** How many it stands for. */
+  /** The number of messages. */
   readonly count: number;
 };
 
-/** What a message is about. */
+/** The category of a Raft message. */
 export type RaftMessageKind = 'vote' | 'entries' | 'heartbeat' | 'read' | 'hand-over';
 
-/** What is broken on purpose. */
+/** The currently injected faults. */
 export type FaultsView = {
   readonly frozen: readonly NodeId[];
   readonly killed: readonly NodeId[];
-  /** Links that are cut, the lower id first. */
+  /** Partitioned links, each with the lower id first. */
   readonly cut: readonly (readonly [NodeId, NodeId])[];
 };
 
 /**
- * Something to be broken, or mended, in a development cluster: `PUT /ui/faults?do=[...]`, a list as
- * JSON, which is done in its order and at once.
+ * A fault to inject or repair in a development cluster. `PUT /ui/faults?do=[...]` takes a JSON list
+ * of these and applies them immediately, in order.
  */
 export type Fault =
-  /** A frozen member does nothing at all; one that was killed can be restarted. */
+  /** `freeze` pauses a member until `thaw`; `kill` stops it until `restart`. */
   | { readonly kind: 'freeze' | 'thaw' | 'kill' | 'restart'; readonly member: NodeId }
   | { readonly kind: 'cut' | 'mend'; readonly between: readonly [NodeId, NodeId] }
-  /** Has this member write a key, if it leads; nobody tries again elsewhere if it cannot. */
+  /** Makes this member write a key if it is the leader. The write is not retried elsewhere. */
   | { readonly kind: 'write'; readonly member: NodeId; readonly key: string };
 
-/** Most of them at once. */
+/** Maximum faults per request. */
 export const FAULTS_MAX = 100;

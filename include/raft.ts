@@ -1,9 +1,9 @@
 /**
- * The Raft core's contract: what goes in, what comes out, and the limits in between.
+ * The Raft core's interface: its inputs, outputs and limits.
  *
- * The core (src/node/raft) is a pure state machine. Input: step, tick, propose, readIndex,
- * persisted and the connection hints. Output: one Ready. It does no I/O and knows no clock, so the
- * same core runs in production and in the simulator.
+ * The core (src/node/raft) is a pure state machine. Its inputs are step, tick, propose, readIndex,
+ * persisted and the connection hints. Its output is a Ready. It does no I/O and reads no clock, so
+ * the same core runs in production and in the simulator.
  *
  * Sources: Ongaro, "Consensus: Bridging Theory and Practice" (2014), called "thesis" below;
  * Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014).
@@ -17,34 +17,31 @@ export * from './configuration.ts';
 export * from './incarnation.ts';
 export * from './read-lease.ts';
 
-/** A place in the replicated log, from 1; 0 is the place before the first entry. */
+/** An index in the replicated log, from 1; 0 is the position before the first entry. */
 export type LogIndex = number;
 
 /** An election term, from 1; 0 is the term before the first election. */
 export type Term = number;
 
-/** What an entry's data means. The number is what log and wire carry. */
+/** The type of a log entry. The values are used in the log and on the wire. */
 export const EntryType = {
-  /**
-   * Nothing to apply: a new leader's first entry, which commits what earlier terms left (thesis
-   * 6.4).
-   */
+  /** A no-op: a new leader's first entry, which commits entries of earlier terms (thesis 6.4). */
   Empty: 0,
   /**
-   * A write for the key-value store; the data is a request body of docs/PROTOCOL.md after its type
-   * byte.
+   * A write to the key-value store. The data is a type byte followed by a request body
+   * (docs/PROTOCOL.md).
    */
   Command: 1,
   /**
-   * A new configuration of the cluster, in force from where it is appended (thesis 4.1); the data
-   * is the encoded Configuration (src/configuration.ts).
+   * A new cluster configuration, which takes effect as soon as it is appended (thesis 4.1). The
+   * data is the encoded Configuration (src/configuration.ts).
    */
   Configuration: 2,
 } as const;
 /** One of the values of EntryType. */
 export type EntryType = (typeof EntryType)[keyof typeof EntryType];
 
-/** One entry of the replicated log. Immutable once made; `data` is never written to again. */
+/** One entry of the replicated log. Entries are immutable, including `data`. */
 export type Entry = {
   readonly index: LogIndex;
   readonly term: Term;
@@ -54,31 +51,30 @@ export type Entry = {
 };
 
 /**
- * Bytes an entry takes in logs and frames besides its data: length u32, term u64, index u64, type
- * u8.
+ * Bytes per entry in logs and frames besides its data: length u32, term u64, index u64, type u8.
  */
 export const ENTRY_OVERHEAD_BYTES = 21;
 
 /**
- * What a member must never forget (thesis 3.8): on disk before any message that rests on it is
- * sent.
+ * A member's persistent state (thesis 3.8). It must be on disk before any message that depends on
+ * it is sent.
  */
 export type HardState = {
   readonly term: Term;
-  /** Whom this member voted for in `term`, or NO_NODE. */
+  /** The candidate that this member voted for in `term`, or NO_NODE. */
   readonly vote: NodeId;
-  /** A commit index known; need not be synced, it only shortens a restart. May lag behind. */
+  /** A known commit index, possibly stale. It need not be synced; it only speeds up a restart. */
   readonly commit: LogIndex;
 };
 
-/** What a snapshot stands for: all entries up to `index`. */
+/** The metadata of a snapshot, which replaces all entries up to `index`. */
 export type SnapshotMeta = {
   readonly index: LogIndex;
   readonly term: Term;
   readonly configuration: Configuration;
 };
 
-/** The part a member plays. */
+/** A member's Raft role. */
 export const Role = {
   Follower: 0,
   PreCandidate: 1,
@@ -90,7 +86,7 @@ export type Role = (typeof Role)[keyof typeof Role];
 
 /** The messages between two cores. The number is the frame type on the wire (docs/PROTOCOL.md). */
 export const MessageType = {
-  /** Would you vote for me in term+1? Changes nobody's term (thesis 9.6). */
+  /** Asks whether the receiver would grant a vote in term+1. Changes no term (thesis 9.6). */
   PreVote: 0x20,
   PreVoteReply: 0x21,
   /** RequestVote (thesis figure 3.1). */
@@ -99,7 +95,7 @@ export const MessageType = {
   /** AppendEntries with at least one entry, or an empty probe (thesis figure 3.1). */
   Append: 0x24,
   AppendReply: 0x25,
-  /** Leader's sign of life; carries `commit` and the newest read sequence (thesis 6.4). */
+  /** The leader's heartbeat. Carries `commit` and the newest read sequence number (thesis 6.4). */
   Heartbeat: 0x26,
   HeartbeatReply: 0x27,
   /** A follower asks its leader for a read index (thesis 6.4). */
@@ -107,47 +103,50 @@ export const MessageType = {
   ReadIndexReply: 0x29,
   /** The leader tells its successor to campaign at once (thesis 3.10). */
   TimeoutNow: 0x2a,
-  /** A snapshot has arrived whole; delivered locally by the loop, never sent as a single frame. */
+  /**
+   * A complete snapshot has arrived. The member loop delivers this locally; it is never a frame.
+   */
   Snapshot: 0x2b,
 } as const;
 /** One of the values of MessageType. */
 export type MessageType = (typeof MessageType)[keyof typeof MessageType];
 
-/** No entries: shared by all messages that carry none. */
+/** An empty entry list, shared by all messages that carry no entries. */
 export const NO_ENTRIES: readonly Entry[] = Object.freeze([]);
 
 /**
- * A message between two cores. One shape for all types, so that the code that handles them stays
- * monomorphic; a field that a type does not use is 0, false or NO_ENTRIES.
+ * A message between two cores. All types share one shape, so that the code that handles them stays
+ * monomorphic. Unused fields are 0, false or NO_ENTRIES.
  *
- * - PreVote, Vote: `index` and `logTerm` of the last entry; `context` 1 asks for a leader transfer.
- * - PreVoteReply, VoteReply: `reject` is a refusal.
- * - Append: `index` and `logTerm` of the entry before `entries`; `commit` is the leader's.
- *   `context` is 1 more than the sum of the hashes of the entries behind `hint` up to `index`.
- *   `reject` says that the receiver has acknowledged the entry at `index`.
- * - AppendReply: `index` is the last one matched, `hint` the place before the sender's first entry
- *   in memory. With `reject`, `index` is the refused one, `hint` the highest index that may match,
- *   and `logTerm` the term there; `context` 1 says that the sender holds other entries.
- * - Heartbeat: `commit` is the leader's, at most what the receiver is known to match; `context` the
- *   newest read sequence. With `reject` no answer is needed. `hint` asks for a promise of so many
- *   milliseconds, `index` is what the leader's clock shows (src/node/raft/read-lease.ts).
- *   `logTerm` is the term of the entry at `commit`, or 0 if that is not known.
- * - HeartbeatReply: `context` and `index` echo it; `hint` is how long is promised.
- * - ReadIndex: `context` is the asker's read sequence.
- * - ReadIndexReply: `context` echoes it; `index` is the read index, `reject` means ask again.
- * - TimeoutNow: nothing else.
- * - Snapshot: `index` and `logTerm` of the snapshot.
+ * - PreVote, Vote: `index` and `logTerm` identify the candidate's last entry. `context` 1 marks a
+ *   leadership transfer.
+ * - PreVoteReply, VoteReply: `reject` means that the vote is denied.
+ * - Append: `index` and `logTerm` identify the entry before `entries`; `commit` is the leader's
+ *   commit index. `context` is 1 plus the sum of the entry hashes in (`hint`, `index`]. `reject`
+ *   means that the receiver has previously acknowledged the entry at `index`.
+ * - AppendReply: `index` is the last matching index, and `hint` the index before the sender's first
+ *   in-memory entry. With `reject`, `index` is the rejected index, `hint` the highest index that
+ *   may match, and `logTerm` the term at `hint`; `context` 1 means that the entry hashes differ.
+ * - Heartbeat: `commit` is the leader's commit index, capped at the receiver's match index, and
+ *   `logTerm` is the term of that entry, or 0 if unknown. `context` is the newest read sequence
+ *   number. `reject` means that no reply is needed. `hint` requests a read lease promise of that
+ *   many milliseconds, and `index` is the leader's clock reading (src/node/raft/read-lease.ts).
+ * - HeartbeatReply: `context` and `index` echo the heartbeat; `hint` is the promised duration.
+ * - ReadIndex: `context` is the sender's read sequence number.
+ * - ReadIndexReply: `context` echoes the request; `index` is the read index; `reject` means retry.
+ * - TimeoutNow: no other fields.
+ * - Snapshot: `index` and `logTerm` identify the snapshot's last entry.
  *
- * A granted PreVoteReply carries the term asked about; every other message the sender's own term.
- * Index, term, commit and hint fit 48 bits (TERM_MAX), context 53: what step gets must be safe
- * integers of at least 0, entries without a gap in types that cannot be wrong. Beyond that a
- * message may be as old, doubled, reordered or senseless as a network makes it.
+ * A granted PreVoteReply carries the term of the request; every other reply carries the sender's
+ * own term. Index, term, commit and hint fit in 48 bits (TERM_MAX), and context in 53. Messages
+ * passed to step must have non-negative safe integers, and contiguous entries of valid types.
+ * Otherwise, the core tolerates stale, duplicated, reordered and nonsensical messages.
  */
 export type Message = {
   readonly type: MessageType;
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's term; of a pre-vote, the term it would campaign in. */
+  /** The sender's term. In a pre-vote, the term in which the sender would campaign. */
   readonly term: Term;
   readonly index: LogIndex;
   readonly logTerm: Term;
@@ -158,89 +157,88 @@ export type Message = {
   readonly entries: readonly Entry[];
 };
 
-/** The largest term and log index that is ever written down: counting on stays exact. */
+/** The largest term or log index that is ever stored. Incrementing it is still exact. */
 export const TERM_MAX = 2 ** 48 - 1;
 
-/** How far a term may grow within an election timeout: beyond it, no elections can have led. */
+/** Maximum term increase per election timeout. Real elections cannot cause a larger jump. */
 export const TERM_JUMP_MAX: number = 2 ** 20;
 
-/** The largest term that may be worked in: beyond, too few are left to go on counting. */
+/** The largest term in which a member operates. Above it, too few terms remain to continue. */
 export const TERM_USABLE_MAX: number = TERM_MAX - TERM_JUMP_MAX;
 
 /**
- * Election timeouts without a leader from which on whoever is not known to be a member is heard:
- * longer than the members that are known need to elect one, even if their votes split once.
+ * Election timeouts without a leader after which a member accepts messages from unknown members.
+ * This is longer than the known members need to elect a leader, even with one split vote.
  */
 export const NEWCOMER_PATIENCE = 4;
 
-/** What a core is made from. Ticks are the loop's unit of time. */
+/** Options for creating a Raft core. Durations are in ticks of the member loop. */
 export type RaftOptions = {
   readonly id: NodeId;
-  /** The configuration as of `snapshot`, or of the start for a new cluster. */
+  /**
+   * The snapshot that the log starts after. For a new cluster, it has the initial configuration.
+   */
   readonly snapshot: SnapshotMeta;
   readonly hardState: HardState;
-  /**
-   * The entries after the snapshot that the log holds, without a gap. May be long. Copied, not
-   * kept.
-   */
+  /** The contiguous log entries after the snapshot. The array may be long; the core copies it. */
   readonly entries: readonly Entry[];
   /**
-   * Entries up to here are applied in the store already: never handed out again. May lie beyond the
-   * log's end: a leader may apply what a majority holds before its own write, then be killed.
+   * The store has already applied entries up to this index, so the core never returns them again.
+   * It may exceed the last log index: a leader can apply entries that a majority holds before its
+   * own write completes, and then crash.
    */
   readonly applied: LogIndex;
   /** Ticks between two heartbeats of a leader. */
   readonly heartbeatTicks: number;
-  /** Least ticks without a leader before a campaign; the timeout is drawn from [n, 2n). */
+  /** Minimum election timeout n in ticks. The actual timeout is random in [n, 2n). */
   readonly electionTicks: number;
-  /** Ticks between two followers' reactions to a lost leader, by rank among the voters. */
+  /** Ticks between the campaigns of successive voters, by rank, after the leader is lost. */
   readonly lostLeaderStaggerTicks: number;
-  /** Most bytes of entries in one Append; one larger entry still travels alone. */
+  /** Maximum bytes of entries per Append. A single larger entry is sent on its own. */
   readonly appendBytesMax: number;
-  /** Most Appends in flight to one follower. */
+  /** Maximum Appends in flight per follower. */
   readonly inflightMessagesMax: number;
-  /** Most bytes of entries in flight to one follower. */
+  /** Maximum bytes of entries in flight per follower. */
   readonly inflightBytesMax: number;
-  /** Most bytes of entries proposed and not yet committed; beyond, propose refuses. */
+  /** Maximum bytes of proposed but uncommitted entries; beyond it, propose returns Full. */
   readonly uncommittedBytesMax: number;
   /**
-   * The CRC-32 of bytes, begun with `seed`, as zlib has it. Members compare their logs by it; one
-   * without does not.
+   * Computes a zlib-compatible CRC-32, starting from `seed`. Members use it to compare their logs.
+   * If omitted, this member does not compare logs.
    */
   readonly checksum?: (data: Buffer, seed: number) => number;
   /** The data directory that this member runs on. Without it, incarnations are not used. */
   readonly claim?: DirectoryClaim;
-  /** Without them every read asks a majority. */
+  /** Read lease settings. If omitted, a majority confirms every read. */
   readonly readLease?: ReadLeaseOptions;
-  /** Seeded chance: returns an integer in [0, bound). */
+  /** A seeded random number generator. Returns an integer in [0, bound). */
   readonly randomBelow: (bound: number) => number;
 };
 
-/** A read that may be answered once the applied index has reached `index`. */
+/** A read that may be served once the applied index has reached `index`. */
 export type ReadGrant = {
-  /** The number readIndex was called with. */
+  /** The id that was passed to readIndex. */
   readonly id: number;
   readonly index: LogIndex;
 };
 
-/** A follower that needs more than the log holds: the loop streams it a snapshot. */
+/** A follower needs entries that the log no longer holds. The caller must send it a snapshot. */
 export type SnapshotWanted = { readonly to: NodeId };
 
 /**
- * What the loop must do next. Order matters only where said:
- * 1. `messages` may be sent at once, in parallel with the disk write.
- * 2. `hardState` and `entries` go to the log. Entries may overwrite a suffix: the first one's index
- *    then is not above the log's last.
- *    Their order within one write is free: a crash may keep any part, but no later write without
- *    it.
- * 3. `messagesAfterSync` rest on what 2 and all earlier Readys wrote: sent once that is synced; at
- *    once when no sync is owed.
- * 4. `committed` is applied in order; it may be applied before it is synced here, since a majority
- * has it.
- * 5. once the write of 2 is synced the loop calls persisted(raft, writeNumber), before or after 3.
- *    One call with the newest number stands for all earlier ones, as one sync does.
+ * The work that the caller must do next. Order matters only where stated:
+ * 1. Send `messages`. This may happen immediately, in parallel with the disk write.
+ * 2. Write `hardState` and `entries` to the log. If the first entry's index is not above the log's
+ *    last index, the entries overwrite a suffix. Order within one write does not matter: a crash
+ *    may keep any part of a write, but must not keep a later write without all of this one.
+ * 3. Send `messagesAfterSync` once the writes of this and all earlier Readys are synced, or
+ *    immediately if no sync is pending.
+ * 4. Apply `committed` in order. This may happen before the local sync, because a majority has the
+ *    entries.
+ * 5. Once the write of step 2 is synced, call persisted(raft, writeNumber), before or after step 3.
+ *    A call with the newest number covers all earlier ones, as one sync does.
  *
- * The arrays belong to whoever got them; the core neither changes nor reads them again.
+ * The caller owns the arrays; the core never reads or modifies them again.
  */
 export type Ready = {
   readonly messages: readonly Message[];
@@ -248,22 +246,22 @@ export type Ready = {
   /** False when only `commit` changed, which needs no sync of its own. */
   readonly mustSync: boolean;
   /**
-   * Names the write of 2 in persisted: ascending from 1, 0 while mustSync is false. A number and
-   * not an (index, term): an entry may be overwritten and come back while writes are under way, and
-   * a vote is no entry. The core remembers what each number covers and forgets what was
-   * overwritten.
+   * Identifies this Ready's write in the call to persisted. It increases from 1, and is 0 if
+   * mustSync is false. An (index, term) pair would not do: an entry can be overwritten and reappear
+   * while writes are in flight, and a vote is not an entry. The core tracks what each number covers
+   * and discards the parts that were overwritten.
    */
   readonly writeNumber: number;
   /**
-   * A snapshot accepted by step: the log starts anew behind it, the store is swapped. Before
-   * `entries`.
+   * A snapshot that step accepted. Before writing `entries`, the caller restarts the log after the
+   * snapshot and swaps in the new store.
    */
   readonly snapshot: SnapshotMeta | undefined;
   readonly entries: readonly Entry[];
   readonly messagesAfterSync: readonly Message[];
   readonly committed: readonly Entry[];
   readonly reads: readonly ReadGrant[];
-  /** Ids given to readIndex that will not be answered (leadership lost, no leader): ask again. */
+  /** Ids passed to readIndex that failed (leadership lost, or no leader). Retry these reads. */
   readonly readsRefused: readonly number[];
   readonly snapshotsWanted: readonly SnapshotWanted[];
   /** Transitions since the last Ready, for logs and waiting clients; usually empty. */
@@ -271,12 +269,13 @@ export type Ready = {
 };
 
 /**
- * A log has other entries than the leader's under the same index and term: hashes of the entry
- * at `index`, or sums of those up to it; of this member, and of the leader `from`.
+ * A member's log differs from the leader's at the same index and term. `hash` is the member's and
+ * `otherHash` is that of the leader `from`. Each is either the hash of the entry at `index` or the
+ * sum of the hashes up to it.
  */
 export type LogDifference = Record<'from' | 'index' | 'term' | 'hash' | 'otherHash', number>;
 
-/** A change of state worth telling an operator. */
+/** A state change that is worth logging for an operator. */
 export type RaftEvent =
   | { readonly kind: 'role'; readonly role: Role; readonly term: Term; readonly reason: string }
   | { readonly kind: 'leader'; readonly leader: NodeId; readonly term: Term }
@@ -288,12 +287,12 @@ export type RaftEvent =
       readonly pre: boolean;
     }
   | ({ readonly kind: 'log-differs' } & LogDifference)
-  /** A term was not adopted: no elections could have led there. At most one a timeout. */
+  /** A term was rejected as implausibly high. Reported at most once per election timeout. */
   | { readonly kind: 'term-refused'; readonly from: NodeId; readonly term: Term }
   | { readonly kind: 'transfer-aborted'; readonly target: NodeId; readonly reason: string }
   /**
-   * Another configuration is in force: appended, or back in force since the entry that replaced it
-   * was overwritten, or of a snapshot.
+   * The active configuration changed: a new one was appended, an earlier one was restored because
+   * its successor's entry was overwritten, or a snapshot supplied one.
    */
   | { readonly kind: 'configuration'; readonly index: LogIndex; readonly of: Configuration }
   /**
@@ -313,14 +312,14 @@ export type RaftEvent =
   | { readonly kind: 'committed-conflict'; readonly from: NodeId; readonly index: LogIndex };
 
 /**
- * Why a proposal was not taken. A return value, not a throw: it can happen thousands of times a
- * second.
+ * The outcome of a proposal. Rejections are returned, not thrown, because they can occur thousands
+ * of times per second.
  */
 export const ProposeResult = {
   Accepted: 0,
-  /** Ask the leader. */
+  /** This member is not the leader; send the request to the leader. */
   NotLeader: 1,
-  /** Leadership is being handed over: wait for the next leader. */
+  /** A leadership transfer is in progress; wait for the next leader. */
   Transferring: 2,
   /** uncommittedBytesMax is reached: try again later. */
   Full: 3,
@@ -328,43 +327,43 @@ export const ProposeResult = {
 /** One of the values of ProposeResult. */
 export type ProposeResult = (typeof ProposeResult)[keyof typeof ProposeResult];
 
-/** What became of a request for another configuration. */
+/** The outcome of proposing a configuration change. */
 export const ChangeResult = {
-  /** In force, to be committed. A joint one is left by the core once it is committed. */
+  /** In effect, but not yet committed. The core leaves a joint configuration once it commits. */
   Accepted: 0,
-  /** Ask the leader. */
+  /** This member is not the leader; send the request to the leader. */
   NotLeader: 1,
-  /** Leadership is being handed over: wait for the next leader. */
+  /** A leadership transfer is in progress; wait for the next leader. */
   Transferring: 2,
-  /** Another change is under way, or the leader has not committed anything yet: try again. */
+  /** Another change is in progress, or the leader has not committed an entry yet. Retry later. */
   Pending: 3,
 } as const;
 /** One of the values of ChangeResult. */
 export type ChangeResult = (typeof ChangeResult)[keyof typeof ChangeResult];
 
-/** What became of a request to hand leadership over. */
+/** The outcome of requesting a leadership transfer. */
 export const TransferResult = {
-  /** Under way: ends with a new leader or a transfer-aborted event. */
+  /** The transfer has started. It ends with a new leader or a transfer-aborted event. */
   Accepted: 0,
-  /** Ask the leader. */
+  /** This member is not the leader; send the request to the leader. */
   NotLeader: 1,
-  /** The target is no member. */
+  /** The target is not a member. */
   UnknownTarget: 2,
   /** The target is a learner: it cannot lead. */
   LearnerTarget: 3,
-  /** The target leads already. */
+  /** The target is already the leader. */
   AlreadyLeader: 4,
 } as const;
 /** One of the values of TransferResult. */
 export type TransferResult = (typeof TransferResult)[keyof typeof TransferResult];
 
-/** How a leader feeds one peer. */
+/** The leader's replication mode for one peer. */
 export const ProgressState = {
-  /** Where the peer's log agrees is unknown: one Append at a time. */
+  /** The peer's match index is unknown, so the leader sends one Append at a time. */
   Probe: 0,
-  /** Known: Appends are pipelined. */
+  /** The match index is known, so the leader pipelines Appends. */
   Replicate: 1,
-  /** The peer needs entries that are gone: it waits for a snapshot. */
+  /** The peer needs entries that the log no longer holds, and waits for a snapshot. */
   Snapshot: 2,
 } as const;
 /** One of the values of ProgressState. */
@@ -379,13 +378,13 @@ export type PeerProgress = {
   readonly match: LogIndex;
   /** The next index to be sent. */
   readonly next: LogIndex;
-  /** Heard from since the last check of the quorum. */
+  /** True if the peer has responded since the last check-quorum. */
   readonly isActive: boolean;
-  /** Appends on the way. */
+  /** Appends in flight. */
   readonly inflightCount: number;
 };
 
-/** What a core knows, copied out. */
+/** A copy of a core's state. */
 export type RaftStatus = {
   readonly id: NodeId;
   readonly role: Role;
@@ -393,7 +392,7 @@ export type RaftStatus = {
   readonly term: Term;
   readonly vote: NodeId;
   readonly leader: NodeId;
-  /** The place before the first entry in memory. */
+  /** The index before the first in-memory entry. */
   readonly startIndex: LogIndex;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
@@ -402,14 +401,14 @@ export type RaftStatus = {
   readonly handedOutIndex: LogIndex;
   /** The last entry known to be on this member's disk. */
   readonly persistedIndex: LogIndex;
-  /** Entries in memory and their bytes, ENTRY_OVERHEAD_BYTES each included. */
+  /** The number and size of in-memory entries. The size includes ENTRY_OVERHEAD_BYTES per entry. */
   readonly logEntries: number;
   readonly logBytes: number;
   readonly uncommittedBytes: number;
   /** NO_NODE outside a transfer. */
   readonly transferTarget: NodeId;
   readonly configuration: Configuration;
-  /** The place in the log that the configuration in force came from. */
+  /** The log index of the active configuration. */
   readonly configurationIndex: LogIndex;
   /** Ascending by id; empty unless leader. */
   readonly progress: readonly PeerProgress[];

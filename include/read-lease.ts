@@ -1,45 +1,49 @@
 /**
- * How a leader makes sure that it still leads before it answers a linearizable read. What makes it
- * safe to do so by the clock: docs/CORRECTNESS.md, Reads by lease.
+ * How a leader confirms its leadership before it serves a linearizable read. See "Reads by lease"
+ * in docs/CORRECTNESS.md for why the clock-based mode is safe.
  */
 
 /** The ways to confirm a read. */
 export const READ_MODES = [
-  /** A majority is asked each time (Raft thesis 6.4). */
+  /** ReadIndex: the leader contacts a majority each time (Raft thesis 6.4). */
   'quorum',
-  /** By the clock, while a majority has promised to elect nobody else (6.4.1). */
+  /** Leader lease: a majority has promised not to elect another leader for a time (6.4.1). */
   'lease',
 ] as const;
 /** One of READ_MODES. */
 export type ReadMode = (typeof READ_MODES)[number];
 
 /**
- * How many times as fast as another's the clock of a member may run. Clocks of sound machines
- * differ by less than a thousandth; the rest costs nothing but a few milliseconds of an election.
+ * Maximum ratio between the clock rates of two members. Healthy clocks differ by less than 0.1 %;
+ * the margin only delays an election by a few milliseconds.
  */
 export const CLOCK_RATIO_MAX = 1.25;
 
-/** Heartbeats that a lease lasts: the next one renews it, even if it is late by as much again. */
+/** Read lease duration in heartbeat intervals. A heartbeat one interval late still renews it. */
 export const LEASE_HEARTBEATS = 2;
 
-/** Milliseconds of the longest promise: that of the longest heartbeat, a fifth of an election. */
+/**
+ * The longest possible promise not to vote, in milliseconds. It follows from the longest heartbeat
+ * interval, which is a fifth of the election timeout.
+ */
 export const PROMISE_MS_MAX = 25_000;
 
 /**
- * Milliseconds after the last read for which its lease is renewed. Beyond, members owe nobody
- * anything: they need not answer heartbeats, and elect at once when their leader dies.
+ * Milliseconds after the last read for which the leader keeps renewing its lease. After that,
+ * followers are not bound: they need not reply to heartbeats, and can hold an election as soon as
+ * the leader dies.
  */
 export const LEASE_KEPT_MS = 2_000;
 
-/** What a core is told of read leases. */
+/** Read lease settings for the Raft core. */
 export type ReadLeaseOptions = {
   /**
-   * Milliseconds for which this member promises its leader, when asked, to elect nobody else; a
-   * leader asks for as many. 0 for neither.
+   * Milliseconds for which this member promises, on its leader's request, not to elect another
+   * leader. As leader, it requests the same duration. 0 disables both.
    */
   readonly promiseMs: number;
-  /** What the clock shows, in milliseconds. */
+  /** The current clock reading, in milliseconds. */
   readonly nowMs: number;
-  /** For how many from then on a promise of an earlier life may still hold. */
+  /** Milliseconds from `nowMs` for which a promise made before a restart may still be in force. */
   readonly boundMs: number;
 };

@@ -1,6 +1,6 @@
 /**
- * Recipes: what programs build from keys, transactions, watches and leases (etcd's concurrency
- * package and contrib/recipes; the layout of keys is etcd's where etcd has the recipe).
+ * Recipes: coordination primitives built on keys, transactions, watches and leases (etcd's
+ * concurrency package and contrib/recipes). Recipes that etcd also has use etcd's key layout.
  *
  *   import { connect, createElection, createLock, transact } from 'kvorum';
  *
@@ -12,125 +12,125 @@
  *     await held.release();
  *   }
  *
- * What is held hangs on a lease: it ends when its holder crashes, or is cut off for the lease's
- * time. So a holder must stop working when `lost` aborts. Since no clock can be trusted for that
- * alone, what it works on should refuse an older token than the highest it has seen (fencing).
+ * Locks, leaderships and registrations are attached to a lease. They end when the holder crashes or
+ * is disconnected for the lease's TTL, so a holder must stop working when `lost` aborts. Clocks
+ * alone cannot guarantee this, so the protected resource should also reject any fencing token lower
+ * than the highest it has seen.
  *
- * Waiting ends with the reason of `signal` when that aborts, and whoever waited is no longer in the
- * queue. Everything else fails with KvorumError; besides what the client says:
- * - NotHeld: what is held, or was waited with, is gone: its lease was lost or its key deleted.
+ * If `signal` aborts, a waiting call rejects with the signal's reason and leaves the queue. All
+ * other failures are KvorumErrors: those of the client, and
+ * - NotHeld: the holder's or waiter's lease was lost, or its key was deleted.
  */
 
 import type { Bytes, HeldLease } from './client-data.ts';
 import type { KeyValue } from './key-values.ts';
 
-/** Default seconds of the lease that a recipe asks for: how long a crashed holder is waited for. */
+/** Default TTL of a recipe's lease, in seconds: how long others wait for a crashed holder. */
 export const RECIPE_TTL_SECONDS = 10;
 
 /**
- * Services that `kvorum service` registers and lists, and that DNS has names for, lie below this:
- * `registerService(client, 'services/web', ...)` is `web.service.kvorum.`
+ * The key prefix of services that `kvorum service` manages and DNS resolves. For example,
+ * `registerService(client, 'services/web', ...)` resolves as `web.service.kvorum.`
  */
 export const SERVICES_PREFIX = 'services/';
 
-/** On which lease something is held. */
+/** Selects the lease that a recipe uses. */
 export type HoldOptions = {
   /**
-   * The lease to hang on. It stays the caller's, who renews and releases it; several recipes may
-   * share it. Left out, each thing held gets a lease of its own, which ends with it.
+   * An existing lease to use. The caller keeps it alive and releases it; several recipes may share
+   * it. By default, each acquisition gets its own lease, which is revoked on release.
    */
   readonly lease?: HeldLease;
-  /** Seconds of the own lease; RECIPE_TTL_SECONDS when left out. */
+  /** The TTL of the recipe's own lease, if `lease` is omitted. Default: RECIPE_TTL_SECONDS. */
   readonly ttlSeconds?: number;
 };
 
-/** How to wait. */
+/** Options for a call that waits. */
 export type WaitOptions = {
-  /** Gives up waiting. */
+  /** Cancels the wait. */
   readonly signal?: AbortSignal;
 };
 
 // ---- lock ----
 
 /**
- * A lock that one holder has at a time, given in the order of asking. `kvorum lock` and etcd's
- * locks of the same name exclude each other: who holds it has the oldest key below `name/`.
+ * A distributed mutex, granted in request order. It is compatible with `kvorum lock` and etcd's
+ * locks of the same name: the holder is the owner of the oldest key under `name/`.
  */
 export type Lock = {
   /**
-   * Waits for the lock.
+   * Waits until the lock is acquired.
    *
-   * With a given lease it is re-entrant, as etcd's: all who ask with one lease hold it together,
-   * and the first to release it releases it for all. When the request itself fails with an unknown
-   * outcome, asking again with that lease takes the same place in the queue.
+   * With an explicit lease, the lock is re-entrant, as in etcd: all callers that use the lease hold
+   * the lock together, and the first release frees it for all. If the request fails with an unknown
+   * outcome, retrying with the same lease keeps the place in the queue.
    */
   readonly acquire: (options?: WaitOptions) => Promise<HeldLock>;
-  /** Takes the lock if it is free; undefined when it is held. */
+  /** Acquires the lock if it is free. Resolves with undefined if it is held. */
   readonly tryAcquire: () => Promise<HeldLock | undefined>;
 };
 
-/** A lock held. */
+/** An acquired lock. */
 export type HeldLock = {
   /** The holder's key: `name/lease in hex`. Its createRevision is `token`. */
   readonly key: Buffer;
-  /** The fencing token: higher than that of every holder before. */
+  /** The fencing token, which is higher than that of every earlier holder. */
   readonly token: number;
   /** A revision at which the lock was held. */
   readonly revision: number;
-  /** Aborted when the lock is not held any more, or may not be; not by `release`. */
+  /** Aborted when the lock is or may be lost. `release` does not abort it. */
   readonly lost: AbortSignal;
-  /** Lets the next one have it. Also after it was lost, and more than once. */
+  /** Releases the lock. Safe to call more than once, and after the lock was lost. */
   readonly release: () => Promise<void>;
 };
 
 // ---- election ----
 
-/** An election: candidates lead one after the other, in the order of their campaigns. */
+/** A leader election. Candidates become leader in the order in which they campaigned. */
 export type Election = {
   /**
-   * Waits to lead. With a given lease that campaigns or leads already, takes its place and
-   * proclaims `value`.
-   * @param value what observers are told of this leader
+   * Waits until this candidate is the leader. If the given lease is already campaigning or leading,
+   * takes over its position and proclaims `value`.
+   * @param value the value that observers see for this leader
    */
   readonly campaign: (value: Bytes, options?: WaitOptions) => Promise<Leadership>;
-  /** The leader's pair, its value what it proclaimed; undefined while nobody leads. */
+  /** Returns the leader's key and proclaimed value, or undefined if there is no leader. */
   readonly leader: () => Promise<KeyValue | undefined>;
   /**
-   * The current leader, then each new leader and each new value, for as long as it is iterated. A
-   * value or leader that was soon followed by another may be left out. With `signal`, ends quietly
-   * when that aborts.
+   * Yields the current leader, then each new leader and each newly proclaimed value. A leader or
+   * value that is quickly replaced may be skipped. Ends without an error when `signal` aborts.
    */
   readonly observe: (options?: WaitOptions) => AsyncIterable<KeyValue>;
 };
 
-/** A candidate that leads. */
+/** The leadership that an elected candidate holds. */
 export type Leadership = {
   /** The leader's key: `name/lease in hex`. */
   readonly key: Buffer;
-  /** The fencing token: higher than that of every leader before. */
+  /** The fencing token, which is higher than that of every earlier leader. */
   readonly token: number;
-  /** A revision at which it led. */
+  /** A revision at which this candidate was the leader. */
   readonly revision: number;
-  /** Aborted when it leads no more, or may not; not by `resign`. */
+  /** Aborted when leadership is or may be lost. `resign` does not abort it. */
   readonly lost: AbortSignal;
-  /** Announces another value. @throws KvorumError NotHeld when it leads no more */
+  /** Announces a new value. @throws KvorumError NotHeld if leadership was lost */
   readonly proclaim: (value: Bytes) => Promise<void>;
-  /** Lets the next candidate lead. Also after it was lost, and more than once. */
+  /** Gives up leadership. Safe to call more than once, and after leadership was lost. */
   readonly resign: () => Promise<void>;
 };
 
 // ---- software transactional memory ----
 
 /**
- * What a transaction can rely on (etcd's concurrency package).
+ * Isolation levels of software transactional memory (STM), as in etcd's concurrency package.
  *
- * - SerializableSnapshot: all reads are of one revision, and at the commit nothing that was read or
- *   is written has changed since.
- * - Serializable: all reads are of one revision, and at the commit nothing that was read has
+ * - SerializableSnapshot: all reads see one revision. The commit succeeds only if no key that was
+ *   read or is written has changed since.
+ * - Serializable: all reads see one revision. The commit succeeds only if no key that was read has
  *   changed.
- * - RepeatableReads: each key reads the same throughout; at the commit nothing that was read has
- *   changed, but while it runs two keys may be seen from different revisions.
- * - ReadCommitted: reads see what is committed; nothing is checked at the commit.
+ * - RepeatableReads: each key keeps the value first read, but two keys may be read at different
+ *   revisions. The commit succeeds only if no key that was read has changed.
+ * - ReadCommitted: reads see committed data. The commit checks nothing.
  */
 export const Isolation = {
   SerializableSnapshot: 0,
@@ -141,97 +141,98 @@ export const Isolation = {
 /** One of the values of Isolation. */
 export type Isolation = (typeof Isolation)[keyof typeof Isolation];
 
-/** How to run a transaction. */
+/** Options for `transact`. */
 export type TransactOptions = WaitOptions & {
-  /** SerializableSnapshot when left out. */
+  /** Default: SerializableSnapshot. */
   readonly isolation?: Isolation;
 };
 
 /**
- * What a transaction sees: reads come from the cluster, or from its own writes; writes are kept
- * until it commits. At most TXN_OPS_MAX keys read, and as many written.
+ * An STM transaction's view of the store. Reads return the transaction's own writes or else the
+ * cluster's data. Writes are buffered until the commit. A transaction can read up to TXN_OPS_MAX
+ * keys and write as many.
  */
 export type Memory = {
-  /** The value of a key; undefined when it is absent. */
+  /** Returns a key's value, or undefined if the key does not exist. */
   readonly get: (key: Bytes) => Promise<Buffer | undefined>;
-  /** The modRevision of a key as it is in the cluster; 0 when it is absent. */
+  /** Returns a key's modRevision in the cluster, or 0 if the key does not exist. */
   readonly revision: (key: Bytes) => Promise<number>;
-  /** Writes a key at the commit. @param lease the lease to hang it on */
+  /** Writes a key on commit. @param lease the lease to attach the key to */
   readonly put: (key: Bytes, value: Bytes, lease?: bigint) => void;
-  /** Deletes a key at the commit. */
+  /** Deletes a key on commit. */
   readonly delete: (key: Bytes) => void;
 };
 
-/** What a transaction came to. */
+/** The result of `transact`. */
 export type TransactResult<T> = {
-  /** What its function returned. */
+  /** The return value of the transaction function. */
   readonly result: T;
-  /** The revision made, or the one that was read at when nothing was written. */
+  /** The new revision, or the revision that was read if nothing was written. */
   readonly revision: number;
-  /** How often the function ran: once, and again for each conflict. */
+  /** How many times the function ran: once, plus once per conflict. */
   readonly attemptCount: number;
 };
 
 // ---- barriers ----
 
-/** A barrier: who waits, waits for as long as it is up. Its key is the barrier's name. */
+/** A barrier, which blocks waiters while it is raised. Its key is the barrier's name. */
 export type Barrier = {
-  /** Raises it; false when it was up already. Stays up when whoever raised it is gone. */
+  /** Raises the barrier; false if it was already raised. It stays raised if the caller exits. */
   readonly raise: () => Promise<boolean>;
-  /** Lets all pass; false when it was not up. */
+  /** Releases the barrier and unblocks all waiters; false if it was not raised. */
   readonly release: () => Promise<boolean>;
-  /** Waits until it is down; at once if it is. */
+  /** Waits until the barrier is released. Resolves immediately if it is not raised. */
   readonly wait: (options?: WaitOptions) => Promise<void>;
 };
 
 /**
- * A double barrier: a number of parties begin a round together and end it together, again and
- * again. A party that crashes counts as having left when its lease runs out. Keys lie below
- * `name/`.
+ * A reusable double barrier: a fixed number of parties enter each round together and leave it
+ * together. A party that crashes counts as having left once its lease expires. Keys are stored
+ * under `name/`.
  */
 export type DoubleBarrier = {
   /**
-   * Waits until all parties have entered. A party too many waits for the next round. Parties need
-   * leases of their own.
+   * Waits until all parties have entered. An extra party waits for the next round. Each party needs
+   * its own lease.
    */
   readonly enter: (options?: WaitOptions) => Promise<BarrierRound>;
 };
 
-/** A round of a double barrier, entered by all. */
+/** A round of a double barrier that all parties have entered. */
 export type BarrierRound = {
-  /** Aborted when this party counts as gone, or may. */
+  /** Aborted when this party has or may have dropped out of the round. */
   readonly lost: AbortSignal;
-  /** Leaves, and waits until all have left. When that is given up, it has left all the same. */
+  /** Leaves and waits until all parties have left. Cancelling the wait does not undo leaving. */
   readonly leave: (options?: WaitOptions) => Promise<void>;
 };
 
 // ---- queue ----
 
-/** The least urgent priority of a queue's item. */
+/** The priority value of the least urgent queue items. */
 export const PRIORITY_MAX = 0xffff;
 
-/** An item of a queue, taken out of it. */
+/** An item taken from a queue. */
 export type QueueItem = {
   readonly value: Buffer;
-  /** As given when it was added. */
+  /** The priority with which the item was added. */
   readonly priority: number;
-  /** Where it was: below `name/`. */
+  /** The key under `name/` that held the item. */
   readonly key: Buffer;
 };
 
 /**
- * A queue in the cluster: any number of producers and consumers; each item is taken exactly once,
- * also when requests are repeated. What a consumer took and did not finish is not given again.
+ * A distributed priority queue for any number of producers and consumers. Each item is taken
+ * exactly once, even if requests are retried. An item is not redelivered if its consumer fails.
  *
- * Items come by priority, and first in, first out among those of the same: an item that was added
- * before another one's adding began comes before it.
+ * Items are ordered by priority, and FIFO within a priority: if one `add` completes before another
+ * starts, its item comes first.
  */
 export type Queue = {
   /** Adds an item. @param priority 0, the most urgent and the default, to PRIORITY_MAX */
   readonly add: (value: Bytes, priority?: number) => Promise<void>;
-  /** Takes the first item; waits for one while there is none. */
+  /** Removes and returns the first item, waiting for one if the queue is empty. */
   readonly take: (options?: WaitOptions) => Promise<QueueItem>;
-  /** Takes the first item; undefined when there is none. */
+  /** Removes and returns the first item, or undefined if the queue is empty. */
   readonly tryTake: () => Promise<QueueItem | undefined>;
 };
 
@@ -239,23 +240,26 @@ export type Queue = {
 
 /** An instance of a service. */
 export type ServiceEndpoint = {
-  /** Where it is: `host:port`, or whatever its clients understand. */
+  /** The instance's address: `host:port`, or any format that its clients understand. */
   readonly address: string;
-  /** What else they should know: anything that JSON can hold; undefined for nothing. */
+  /** Optional JSON-serializable data for clients. */
   readonly metadata?: unknown;
 };
 
 /**
- * An instance that others find, for as long as it lives. Its key is `name/address`, its value what
- * etcd's gRPC naming reads: `{"Op":0,"Addr":address,"Metadata":metadata}`.
+ * A service instance's registration, which lasts while the instance is alive. The key is
+ * `name/address`, and the value has the format of etcd's gRPC naming:
+ * `{"Op":0,"Addr":address,"Metadata":metadata}`.
  */
 export type Registration = {
   readonly key: Buffer;
-  /** Aborted when it is not found any more, or may not be: register anew. Not by `deregister`. */
+  /**
+   * Aborted when the registration is or may be lost; register again. Not aborted by `deregister`.
+   */
   readonly lost: AbortSignal;
-  /** Replaces the metadata. @throws KvorumError NotHeld when it is not registered any more */
+  /** Replaces the metadata. @throws KvorumError NotHeld if the registration was lost */
   readonly update: (metadata: unknown) => Promise<void>;
-  /** Takes it out, unless another one has registered the same address since. */
+  /** Removes the registration, unless another instance has since registered the same address. */
   readonly deregister: () => Promise<void>;
 };
 

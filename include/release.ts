@@ -1,4 +1,4 @@
-/** What this code is a release of, and which there were before. */
+/** The current release, and the protocol versions of all minor releases. */
 
 import { PROTOCOL_VERSION } from './rpc.ts';
 
@@ -8,10 +8,10 @@ import { PROTOCOL_VERSION } from './rpc.ts';
  */
 export const RELEASE = '0.3.0';
 
-/** A minor release, and the version of the protocol that its members speak. */
+/** A minor release and its protocol version. */
 export type MinorRelease = { readonly name: string; readonly protocolVersion: number };
 
-/** All minor releases, oldest first; the last is that which this code is, or becomes. */
+/** All minor releases, oldest first. The last one is the current or upcoming release. */
 export const MINOR_RELEASES: readonly MinorRelease[] = [
   { name: '0.1', protocolVersion: 2 },
   { name: '0.2', protocolVersion: 5 },
@@ -19,9 +19,9 @@ export const MINOR_RELEASES: readonly MinorRelease[] = [
 ];
 
 /**
- * The version of the protocol that a release speaks, by a name such as 0.1 or 0.1.3.
+ * Returns the protocol version of a release, given a name such as 0.1 or 0.1.3.
  *
- * @returns 0 when there is none of the name
+ * @returns 0 if there is no such release
  */
 export function protocolVersionOf(name: string): number {
   const known = MINOR_RELEASES.find(
@@ -37,12 +37,12 @@ export function isDowngradeTarget(version: number, clusterVersion: number): bool
   );
 }
 
-/** The newest release that a cluster of some version can be downgraded to; undefined for none. */
+/** Returns the newest release that a cluster of this version can be downgraded to, if any. */
 export function releaseBefore(clusterVersion: number): MinorRelease | undefined {
   return MINOR_RELEASES.findLast(({ protocolVersion }) => protocolVersion < clusterVersion);
 }
 
-/** The newest release whose members a cluster of some version can have. */
+/** Returns the oldest release that supports this cluster version, or else the current release. */
 export function releaseOf(clusterVersion: number): MinorRelease {
   return (
     MINOR_RELEASES.find(({ protocolVersion }) => protocolVersion >= clusterVersion) ??

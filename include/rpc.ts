@@ -1,11 +1,11 @@
 /**
- * The wire: frames, limits, error codes; the shapes of requests and replies are in messages.ts.
- * docs/PROTOCOL.md specifies the same to the byte.
+ * The native wire protocol: frames, limits and error codes. Request and reply types are in
+ * messages.ts. docs/PROTOCOL.md is the byte-level specification.
  *
- * A frame is `length u32 | type u8 | flags u8 | id u32 | body`, big-endian; `length` counts what
- * follows it. A connection opens with HELLO on both sides. Requests are multiplexed and pipelined:
- * `id` is chosen by the asker, unique among its requests in flight, and comes back in the reply;
- * replies may come in any order. What a node tells its watches unasked carries the watch's id.
+ * A frame is `length u32 | type u8 | flags u8 | id u32 | body`, big-endian; `length` counts the
+ * bytes after it. Both sides open a connection with HELLO. Requests are multiplexed and pipelined:
+ * the sender chooses an `id` that is unique among its requests in flight, and the reply echoes it.
+ * Replies may arrive in any order. Frames that a node pushes for a watch carry the watch's id.
  */
 
 import type { Introduction } from './incarnation.ts';
@@ -22,12 +22,13 @@ export * from './observation.ts';
 export const HELLO_MAGIC = 0x4b56_524d;
 
 /**
- * The version of this protocol. Two sides speak the lower of theirs, so that members of adjacent
- * releases work together; frame-types.ts says since when a frame is there.
+ * The current protocol version. A connection uses the lower of its two sides' versions, which
+ * allows rolling upgrades between adjacent releases. frame-types.ts lists the version that
+ * introduced each frame.
  */
 export const PROTOCOL_VERSION = 6;
 
-/** The lowest version that is still spoken. */
+/** The oldest supported protocol version. */
 export const PROTOCOL_VERSION_MIN = 1;
 
 /** Bytes of the length field. */
@@ -36,129 +37,125 @@ export const FRAME_LENGTH_BYTES = 4;
 /** Bytes of a frame before its body: length, type, flags, id. */
 export const FRAME_HEADER_BYTES = 10;
 
-/** Least value of a length field: type, flags and id. */
+/** Minimum value of the length field: type, flags and id. */
 export const FRAME_LENGTH_MIN = 6;
 
-/** Largest length a client's frame may announce: a request of 1.5 MiB and its envelope. */
+/** Maximum length of a frame from a client: a 1.5 MiB request plus its envelope. */
 export const CLIENT_FRAME_LENGTH_MAX = 2 * 1024 * 1024;
 
-/** Largest length a peer's frame may announce: an Append of many entries. */
+/** Maximum length of a frame from a peer, sized for an Append with many entries. */
 export const PEER_FRAME_LENGTH_MAX = 16 * 1024 * 1024;
 
-/** Largest length a frame of a node to a client may announce: a range's answer. */
+/** Maximum length of a frame from a node to a client, sized for a range response. */
 export const REPLY_FRAME_LENGTH_MAX = 1024 * 1024 * 1024;
 
 /**
- * Bytes of a reply for which a client takes memory when it begins: a list is then copied once. For
- * more, and for what a node reads, memory grows with the bytes that have come.
+ * Maximum bytes that a client preallocates from a reply's announced length, so that a range result
+ * is copied only once. For larger replies, and on nodes, the buffer grows as data arrives.
  */
 export const REPLY_BELIEVED_BYTES = 8 * 1024 * 1024;
 
-/** Largest length of a connection's first frame: a HELLO, or an ERROR with its text. */
+/** Maximum length of a connection's first frame: a HELLO, or an ERROR with its message. */
 export const HELLO_LENGTH_MAX = 2_048;
 
-/** Most bytes of an ERROR frame's text; longer texts are cut. */
+/** Maximum bytes of an ERROR frame's message; longer messages are truncated. */
 export const ERROR_TEXT_BYTES_MAX = 1_024;
 
-/** Milliseconds a new connection has to say HELLO before it is closed. */
+/** Milliseconds within which a new connection must send HELLO, or it is closed. */
 export const HELLO_TIMEOUT_MS = 5_000;
 
 /** Milliseconds between PINGs on a link. */
 export const PING_INTERVAL_MS = 500;
 
-/**
- * Milliseconds without any byte from a peer after which its link is cut and it counts as offline.
- */
+/** Milliseconds of silence after which a peer is disconnected and considered offline. */
 export const PEER_SILENCE_MAX_MS = 2_000;
 
-/** Milliseconds a closing connection waits for the other side to have read why. */
+/** Milliseconds that a closing connection waits for the other side to read the reason. */
 export const CLOSE_LINGER_MS = 1_000;
 
-/** Least milliseconds between attempts to connect to a peer; doubled each time, jittered. */
+/** Initial backoff for reconnecting to a peer, in milliseconds. Doubles each time, with jitter. */
 export const RECONNECT_MIN_MS = 20;
 
-/** Most milliseconds between attempts to connect to a peer. */
+/** Maximum backoff for reconnecting to a peer, in milliseconds. */
 export const RECONNECT_MAX_MS = 1_000;
 
 /**
- * Milliseconds that a peer has to come: from the start of this member, and from when it went
- * offline (which is said). Members are started one by one, by hand or in turn: only who is missed
- * for longer is warned of.
+ * Milliseconds before a member warns about a missing peer, counted from its own start or from when
+ * the peer went offline (which is logged separately). Members are started one by one, manually or
+ * in a rolling restart, so a shorter absence is normal.
  */
 export const PEER_ARRIVAL_MAX_MS = 10_000;
 
-/**
- * Milliseconds without progress of a snapshot stream, or without its answer, after which it is
- * given up.
- */
+/** Milliseconds without progress or a response after which a snapshot stream is aborted. */
 export const SNAPSHOT_SILENCE_MAX_MS = 60_000;
 
-/** Bytes of a snapshot waiting to be sent at which no further chunk is asked for. */
+/** Queued snapshot bytes at which the sender stops reading further chunks. */
 export const SNAPSHOT_QUEUED_BYTES = 1024 * 1024;
 
-/** Most snapshots that a node streams to clients at once; each pins space in its store's file. */
+/** Maximum concurrent snapshot streams to clients. Each pins space in the store's file. */
 export const SNAPSHOT_STREAMS_MAX = 4;
 
-/** Bytes that may wait for a peer that does not read before its link is cut. */
+/** Maximum bytes queued for a peer that is not reading; beyond it, the peer is disconnected. */
 export const PEER_QUEUED_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Bytes of replies waiting for a client at which its connection is no longer read from. */
+/** Bytes of queued replies at which the node stops reading from a client (backpressure). */
 export const CLIENT_QUEUED_BYTES_PAUSE = 4 * 1024 * 1024;
 
 /**
- * Bytes of replies waiting for a client that does not read at which it is cut. Covers one largest
- * reply.
+ * Bytes of queued replies at which a client that is not reading is disconnected. The largest reply
+ * fits.
  */
 export const CLIENT_QUEUED_BYTES_MAX = REPLY_FRAME_LENGTH_MAX + CLIENT_QUEUED_BYTES_PAUSE;
 
 /**
- * Most bytes of replies that all clients of a node leave unread, besides what the largest leaves:
- * beyond, who has read nothing for the longest is cut. Looked at every PING_INTERVAL_MS.
+ * Maximum bytes of unread replies across a node's clients, excluding the largest backlog. Beyond
+ * it, the node disconnects the client that has gone longest without reading. Checked every
+ * PING_INTERVAL_MS.
  */
 export const CLIENTS_QUEUED_BYTES_MAX = 512 * 1024 * 1024;
 
-/** Milliseconds a client may leave replies unread before it is cut. */
+/** Milliseconds for which a client may leave replies unread before it is disconnected. */
 export const CLIENT_STALL_MAX_MS = 30_000;
 
 /**
- * The same of a client that watches: it may read slowly for as long as it likes, since what waits
- * for it is bounded (WATCH_QUEUED_BYTES_MAX). A kernel takes more only once a good part of its
- * buffer was read, a MiB maybe.
+ * Replaces CLIENT_STALL_MAX_MS for a client with watches. Such a client may read slowly
+ * indefinitely, because its queue is bounded (WATCH_QUEUED_BYTES_MAX). The kernel accepts more data
+ * only after much of its buffer, perhaps 1 MiB, has been read.
  */
 export const WATCHER_STALL_MAX_MS = 600_000;
 
 /**
- * Bytes given to a socket at once; the next ones follow when these are written, which shows
- * progress.
+ * Bytes passed to a socket per write. The next batch follows when the write completes, which lets
+ * the sender detect progress.
  */
 export const WRITE_BATCH_BYTES = 256 * 1024;
 
-/** Requests of one connection in flight beyond which it is no longer read from. */
+/** Requests in flight on one connection beyond which the node stops reading from it. */
 export const CLIENT_INFLIGHT_MAX = 4_096;
 
 /**
- * Most clients a node holds at once unless it is told otherwise; further ones are refused with an
- * ERROR frame. With the reserve and the gateway's own (GATEWAY_CONNECTIONS_MAX) below the open
- * files of its unit, 65,536.
+ * Default maximum of native client connections per node; further ones get an ERROR frame. Together
+ * with CONNECTIONS_RESERVED and GATEWAY_CONNECTIONS_MAX, it stays below the service unit's limit of
+ * 65,536 open files.
  */
 export const CONNECTIONS_MAX = 50_000;
 
-/** Most clients from one address: what runs away there must leave room for the others. */
+/** Maximum client connections from one address, so that a runaway host cannot lock out others. */
 export const CONNECTIONS_PER_ADDRESS_MAX = 20_000;
 
-/** Places beyond, for members and for those that have not said HELLO yet. */
+/** Extra connection slots for peers and for connections that have not sent HELLO yet. */
 export const CONNECTIONS_RESERVED = 1_000;
 
 /**
- * Most connections of peers that are no members as far as a node knows: whoever joins, or did by
- * entries that the node lacks. As many as a cluster may have members.
+ * Maximum connections from peers that this node does not know as members: they are joining, or were
+ * added by entries that this node lacks. Equals the maximum cluster size.
  */
 export const NEWCOMER_CONNECTIONS_MAX = 64;
 
-/** Default milliseconds a client waits for an answer (etcdctl --command-timeout). */
+/** Default client request timeout in milliseconds (etcdctl --command-timeout). */
 export const REQUEST_TIMEOUT_MS = 5_000;
 
-/** Who opens a connection, in its HELLO. */
+/** The role that the initiator of a connection declares in its HELLO. */
 export const ConnectionRole = {
   Client: 0,
   /** A member's link: liveness, Raft messages. */
@@ -173,39 +170,39 @@ export type ConnectionRole = (typeof ConnectionRole)[keyof typeof ConnectionRole
 export const CloseReason = {
   /** This side closed it. */
   Local: 0,
-  /** The other side closed it in order. */
+  /** The other side closed it cleanly. */
   Remote: 1,
-  /** It broke: reset, unreachable, the other process died. */
+  /** It broke: a reset, a network failure, or a crash of the other process. */
   Lost: 2,
-  /** It was never made: nobody listens, no such host, no answer in time. */
+  /** It was never established: connection refused, unknown host, or timeout. */
   Unreachable: 3,
   /** The other side refused this one with an ERROR frame. */
   Refused: 4,
-  /** This side refused the other one: its HELLO or a frame was wrong. */
+  /** This side rejected the other for an invalid HELLO or frame. */
   Protocol: 5,
   /** The other side did not read what it was sent. */
   SlowReader: 6,
-  /** Nothing came for too long. */
+  /** Nothing was received for too long. */
   Silence: 7,
 } as const;
 /** One of the values of CloseReason. */
 export type CloseReason = (typeof CloseReason)[keyof typeof CloseReason];
 
-/** What each side says first. */
+/** The handshake message that each side sends first. */
 export type Hello = {
   readonly version: number;
   readonly role: ConnectionRole;
-  /** 0n from a client that will talk to any cluster. */
+  /** 0n from a client that accepts any cluster. */
   readonly clusterId: bigint;
   /** The sender; NO_NODE for a client. */
   readonly nodeId: NodeId;
-  /** The node meant; NO_NODE for any. */
+  /** The intended receiver; NO_NODE for any node. */
   readonly targetId: NodeId;
   /** Only in the response to a peer that speaks INCARNATIONS_VERSION. */
   readonly introduction?: Introduction;
 };
 
-/** Where a REDIRECT points. */
+/** The target of a REDIRECT frame. */
 export type Redirect = {
   readonly leaderId: NodeId;
   readonly address: string;

@@ -1,73 +1,72 @@
 /**
- * Sessions: writes that take effect once however often they are sent (Raft thesis 6.3). Part of
- * include/kvstore.ts, which exports it.
+ * Client sessions, which make a write take effect only once however often it is retried (Raft
+ * thesis 6.3). Re-exported by include/kvstore.ts.
  *
- * A client opens a session, which is an entry of the log, and numbers its writes. The state machine
- * remembers the answer to each write until the client says that it has it; a write that comes again
- * gets the answer of the first time. Writes of one session may be in flight together and may be
- * applied in any order.
+ * A client opens a session through a log entry and numbers its writes. The state machine caches
+ * each write's response until the client acknowledges it, and returns that response for a
+ * duplicate. A session's writes may be in flight concurrently and may be applied in any order.
  *
- * A session that was not used for its time ends (ExpireRequest in include/lease.ts); writes of it
- * are then refused with SessionExpired, since nobody knows any more what they did.
+ * A session expires if it is unused for its TTL (ExpireRequest in include/lease.ts). Its writes
+ * then fail with SessionExpired, because duplicates can no longer be detected.
  */
 
 import type { LogIndex } from './raft.ts';
 
-/** Default seconds without a write after which a session ends. */
+/** Default session TTL: seconds without a write after which a session expires. */
 export const SESSION_TTL_SECONDS = 60;
 
 /**
- * Most seconds of a session's time: ten times the default. Whoever was away for longer asks what
- * became of a write by reading.
+ * Maximum session TTL in seconds: ten times the default. A client that was away for longer must
+ * read to find out whether a write took effect.
  */
 export const SESSION_TTL_SECONDS_MAX = 600;
 
-/** Most sessions of a store, about 500 bytes each; further ones are refused (TooManySessions). */
+/** Maximum sessions per store, about 500 bytes each; further ones fail with TooManySessions. */
 export const SESSIONS_MAX = 1_000_000;
 
 /**
- * Most answers a session remembers: a write further ahead of what is acknowledged is refused with
- * SessionFull. As many as a client may have requests under way.
+ * Maximum cached responses per session. A write that is further ahead of the acknowledged sequence
+ * number fails with SessionFull. Equals a client's limit of requests in flight.
  */
 export const SESSION_ANSWERS_MAX = 65_536;
 
 /**
- * Most bytes of an answer that is remembered. Of a larger one only the fact is: the write sent
- * again is told AnswerForgotten, it took effect.
+ * Maximum bytes of a cached response. For a larger one, the session records only that the write
+ * took effect, and a retry returns AnswerForgotten.
  */
 export const SESSION_ANSWER_BYTES_MAX = 64 * 1024;
 
 /**
- * Most bytes of all answers that a session remembers: of what comes beyond only the fact is, as of
- * one that is too large.
+ * Maximum bytes of cached responses per session. Beyond it, the session records only that a write
+ * took effect, as it does for an oversized response.
  */
 export const SESSION_ANSWERS_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Most bytes of the answers that all sessions of a store remember: beyond, the oldest are forgotten
- * in the order in which the log has their writes, and of those only the fact remains.
+ * Maximum bytes of cached responses across all sessions. Beyond it, the oldest responses are
+ * evicted in log order, leaving only the record that their writes took effect.
  */
 export const ALL_ANSWERS_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * Most answers, facts too, that all sessions of a store remember, about 250 bytes each: eight full
- * sessions. Beyond, the session with the oldest ends.
+ * Maximum cached responses across all sessions, counting evicted ones, at about 250 bytes each.
+ * This is eight full sessions. Beyond it, the session with the oldest response is ended.
  */
 export const ALL_ANSWERS_MAX = 524_288;
 
 /**
- * The version of the protocol from which on what all sessions remember is bounded. It is the log's
- * order that decides what is forgotten, so all members begin at the same entry.
+ * The first protocol version that enforces the limits across all sessions. Eviction follows log
+ * order, so all members must start at the same entry.
  */
 export const ANSWERS_BOUND_VERSION = 3;
 
-/** Most sessions in the answer to a SessionListRequest: a millisecond of work. */
+/** Maximum sessions returned per SessionListRequest, which takes about 1 ms. */
 export const SESSION_LIST_MAX = 1_000;
 
 /** Opens a session. */
 export type SessionOpenRequest = { readonly ttlSeconds: number };
 
-/** The answer to an opening. It makes no revision. */
+/** The result of opening a session, which creates no revision. */
 export type SessionOpenResult = {
   readonly revision: number;
   /** The session's id: the index of the entry that opened it. */
@@ -75,54 +74,56 @@ export type SessionOpenResult = {
   readonly ttlSeconds: number;
 };
 
-/** What a write of a session carries. */
+/** Identifies a write within its session. */
 export type SessionMark = {
   readonly session: number;
-  /** The write's number, from 1, never used twice in a session. */
+  /** The write's sequence number, from 1. Never reused within a session. */
   readonly sequence: number;
   /**
-   * The client has the answers to all writes up to this number, or has given them up: they are
-   * forgotten, and what still comes of them is refused. Below `sequence`.
+   * The client has received or abandoned the responses to all writes up to this sequence number.
+   * The store discards them and rejects late duplicates. Must be less than `sequence`.
    */
   readonly acknowledged: number;
 };
 
-/** Ends a session: what it remembers is forgotten, and its writes are refused (SessionExpired). */
+/** Ends a session. Its cached responses are discarded, and its writes fail with SessionExpired. */
 export type SessionEndRequest = { readonly session: number };
 
-/** The answer to that. It makes no revision. */
+/** The result of ending a session, which creates no revision. */
 export type SessionEndResult = {
   readonly revision: number;
   readonly session: number;
-  /** Whether there was such a session. */
+  /** True if the session existed. */
   readonly ended: boolean;
 };
 
-/** Asks for the sessions of ids from `from` on, at most SESSION_LIST_MAX of them. */
+/** Lists up to SESSION_LIST_MAX sessions, starting at id `from`. */
 export type SessionListRequest = { readonly from: number };
 
-/** Sessions as a member knows them. */
+/** One page of the sessions in a member's local state. */
 export type SessionListResult = {
-  /** How many there are, listed or not. */
+  /** The total number of sessions, including those not listed. */
   readonly count: number;
-  /** What all of them remember. */
+  /** The number and size of the cached responses of all sessions. */
   readonly answers: number;
   readonly answerBytes: number;
-  /** Ids ascending. Whether more follow, `count` does not say: ask from behind the last one. */
+  /**
+   * Ascending by id. `count` does not show whether more follow; request again after the last id.
+   */
   readonly sessions: readonly SessionFacts[];
 };
 
-/** What a store tells of a session to who counts its time. */
+/** The state of a session that expiry tracking needs. */
 export type Session = {
   readonly session: number;
   readonly ttlSeconds: number;
-  /** The last entry that used it. */
+  /** The index of the last log entry that used the session. */
   readonly lastIndex: LogIndex;
 };
 
-/** What a store tells of a session to people. */
+/** A session with statistics, as listed for operators. */
 export type SessionFacts = Session & {
-  /** Answers that it remembers, and their bytes. */
+  /** The number and size of the session's cached responses. */
   readonly answers: number;
   readonly answerBytes: number;
 };

@@ -1,17 +1,17 @@
-/** Damage in a store's file. Part of include/kvstore.ts, which exports it. */
+/** The error for corruption in a store's file. Re-exported by include/kvstore.ts. */
 
 import { ErrorCode, KvorumError } from './errors.ts';
 
 /**
- * The store's file holds something else than was written there. Nothing that rests on it may be
- * told: whoever reads is refused with DataLoss; whoever was applying an entry stops
+ * The store's file is corrupt: it differs from what was written. No result that depends on the
+ * corrupt data may be returned. Reads fail with DataLoss, and an apply in progress halts the store
  * (Store.isHalted).
  */
 export class StoreDamage extends KvorumError {
-  /** The file concerned. */
+  /** The corrupt file. */
   readonly path: string;
 
-  /** @param what is damaged, in a few words */
+  /** @param what a short description of the corruption */
   constructor(path: string, what: string, options?: ErrorOptions) {
     super(ErrorCode.DataLoss, `kvorum: the store ${path} is damaged: ${what}`, options);
     this.path = path;

@@ -1,121 +1,121 @@
 /**
- * TLS on every port: settings, limits, and what a connection knows of the other side's certificate.
+ * TLS and mTLS for all ports: settings, limits, and the names in a verified certificate.
  *
- * A port wraps what it accepts, a client what it opens; what travels inside is the same with and
- * without. Files are PEM. They are read again when they change: a new certificate, CA or revocation
- * list serves the next handshake, and a broken one is refused while the old one goes on.
+ * TLS wraps accepted and outgoing connections; the protocol inside is the same as in plaintext.
+ * Files are PEM and are reloaded when they change. A new certificate, CA or revocation list (CRL)
+ * applies from the next handshake. An invalid file is rejected and the previous one stays in use.
  *
- * Native clients and peers arrive at one port. A peer says so by the server name that it asks for,
- * PEER_SERVER_NAME, and gets the settings, certificate and CA of peers.
+ * Native clients and peers share one port. A peer identifies itself by sending PEER_SERVER_NAME as
+ * the server name (SNI), which selects the peer settings, certificate and CA.
  */
 
-/** Milliseconds that a handshake may take, from the first byte that is waited for. */
+/** TLS handshake timeout in milliseconds, including the wait for the first byte. */
 export const TLS_HANDSHAKE_TIMEOUT_MS = 10_000;
 
 /**
- * Most handshakes under way at a port; with a further one the oldest is cut. An honest one is done
- * in milliseconds, so that a flood of silent ones drives out its own.
+ * Maximum concurrent handshakes per port; a further one evicts the oldest. A legitimate handshake
+ * completes in milliseconds, so a flood of idle connections evicts only its own.
  */
 export const TLS_HANDSHAKES_MAX = 1_000;
 
-/** Milliseconds between two looks at whether a file has changed. */
+/** Milliseconds between checks for changed TLS files. */
 export const TLS_RELOAD_MS = 1_000;
 
-/** Most bytes of a file with certificates, a key or a revocation list. */
+/** Maximum bytes of a certificate, key or CRL file. */
 export const TLS_FILE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The server name by which a peer asks for the settings of peers. */
+/** The server name (SNI) that a peer sends to select the peer TLS settings. */
 export const PEER_SERVER_NAME = 'peer.kvorum.internal';
 
-/** Versions of TLS, by etcd's names; older ones are not spoken. */
+/** The supported TLS versions, by etcd's names. */
 export const TLS_VERSIONS = ['TLS1.2', 'TLS1.3'] as const;
 /** One of TLS_VERSIONS. */
 export type TlsVersion = (typeof TLS_VERSIONS)[number];
 
-/** What a port wants of its clients' certificates. */
+/** A port's policy for client certificates. */
 export const ClientCertificates = {
-  /** They are not asked for. */
+  /** Client certificates are not requested. */
   Ignored: 'ignored',
-  /** Who has one shows it; one that does not hold is refused. */
+  /** A client certificate is optional, but an invalid one is rejected. */
   Asked: 'asked',
-  /** Nobody comes in without. */
+  /** A valid client certificate is required (mTLS). */
   Demanded: 'demanded',
 } as const;
 /** One of the values of ClientCertificates. */
 export type ClientCertificates = (typeof ClientCertificates)[keyof typeof ClientCertificates];
 
-/** What is spoken; the same at a port and on the way out. */
+/** TLS versions and cipher suites, for both accepted and outgoing connections. */
 export type TlsProtocol = {
-  /** TLS1.2 when left out; whoever knows TLS 1.3 gets it. */
+  /** Default: TLS1.2. TLS 1.3 is used if the other side supports it. */
   readonly minVersion?: TlsVersion | undefined;
-  /** TLS1.3 when left out. */
+  /** Default: TLS1.3. */
   readonly maxVersion?: TlsVersion | undefined;
   /**
-   * By the names that etcd and Go have for them, `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`; those of
-   * TLS 1.3 are always there. A safe choice when empty or left out.
+   * Cipher suites by their etcd and Go names, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. The
+   * TLS 1.3 suites are always enabled. If empty or omitted, secure defaults are used.
    */
   readonly cipherSuites?: readonly string[] | undefined;
 };
 
-/** A port with TLS. */
+/** TLS settings of a listening port. */
 export type TlsServerSettings = TlsProtocol & {
-  /** The certificate shown, and those between it and its CA. */
+  /** The server certificate, followed by any intermediate certificates. */
   readonly certFile: string;
   readonly keyFile: string;
-  /** Shown to members that are dialled; certFile and keyFile when left out. */
+  /** The certificate presented when dialing other members. Default: certFile and keyFile. */
   readonly clientCertFile?: string | undefined;
   readonly clientKeyFile?: string | undefined;
-  /** Who may have signed certificates of the other side; the system's list when left out. */
+  /** CA bundle used to verify the other side's certificate. Default: the system's CAs. */
   readonly trustedCaFile?: string | undefined;
-  /** Revocation lists, of any CAs: who is on one is refused, and cut when it is put there. */
+  /** CRLs of any CAs. Listed certificates are rejected, and their open connections are closed. */
   readonly crlFile?: string | undefined;
-  /** Ignored when left out. */
+  /** The client certificate policy. Default: Ignored. */
   readonly clientCertificates?: ClientCertificates | undefined;
-  /** If any, a client's common name is one of them. */
+  /** If not empty, a client certificate's common name must be one of these. */
   readonly allowedCommonNames?: readonly string[] | undefined;
-  /** If any, a client's certificate is valid for one of them. */
+  /** If not empty, a client certificate must be valid for one of these host names. */
   readonly allowedHostnames?: readonly string[] | undefined;
 };
 
-/** The way out with TLS: what the client library takes as `tls`. */
+/** TLS settings for outgoing connections: the client library's `tls` option. */
 export type TlsClientSettings = TlsProtocol & {
-  /** Who may have signed the server's certificate; the system's list when left out. */
+  /** CA bundle used to verify the server's certificate. Default: the system's CAs. */
   readonly trustedCaFile?: string | undefined;
-  /** The certificate shown when one is asked for; with its key. */
+  /** The client certificate, presented if the server requests one. Requires `keyFile`. */
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
   readonly crlFile?: string | undefined;
-  /** The name that the server's certificate must be valid for; the one dialled when left out. */
+  /** The name that the server's certificate must be valid for. Default: the dialed host. */
   readonly serverName?: string | undefined;
-  /** Believes any certificate: what is sent is secret to listeners only. */
+  /** Accept any server certificate. This protects only against passive eavesdropping. */
   readonly skipVerify?: boolean | undefined;
 };
 
 /** TLS between members. The allowed names apply to accepted and to dialled peers. */
 export type TlsPeerSettings = TlsServerSettings & {
-  /** A member's certificate need not be valid for the address it is known at. */
+  /** Do not check that a member's certificate is valid for its address. */
   readonly skipNameCheck?: boolean | undefined;
-  /** Nobody is verified: certificates that each member made for itself (--peer-auto-tls). */
+  /** Do not verify peer certificates. For self-signed certificates (--peer-auto-tls). */
   readonly skipVerify?: boolean | undefined;
 };
 
-/** TLS of a node: what is left out is plain. */
+/** A node's TLS settings. Connections whose settings are omitted use plaintext. */
 export type TlsNodeSettings = {
-  /** For clients, native and the gateway's. */
+  /** Settings for native and gateway clients. */
   readonly client?: TlsServerSettings | undefined;
   readonly peer?: TlsPeerSettings | undefined;
   /**
-   * Ports take plain connections too, and peers are dialled by TLS first, then plain: for the time
-   * in which a cluster changes from one to the other, node by node.
+   * Also accept plaintext connections, and fall back to plaintext when dialing peers. Use this
+   * while migrating a cluster to or from TLS, node by node.
    */
   readonly isPlainAllowed?: boolean | undefined;
 };
 
-/** Whom a certificate names that was verified. */
+/** The names in a verified certificate. */
 export type CertificateNames = {
   /** CN of the subject; empty for none. */
   readonly commonName: string;
-  /** Subject alternative names: host names, `*.` in front of some, and IP addresses. */
+  /** Subject alternative names: host names, which may start with `*.`, and IP addresses. */
   readonly hostnames: readonly string[];
   readonly addresses: readonly string[];
   /** Hexadecimal, upper case. */

@@ -1,31 +1,31 @@
 /**
- * Requests followed through several programs, by OpenTelemetry: where a node tells of those that
- * clients of its gateway make, and of which. What is told is etcd's: docs/OPERATIONS.md.
+ * OpenTelemetry distributed tracing of gateway requests: the collector and sampling settings. The
+ * spans match etcd's; see docs/OPERATIONS.md.
  */
 
-/** Where spans go, and how many. */
+/** Tracing settings. */
 export type Tracing = {
-  /** Of the collector, which takes OTLP by gRPC: `host:port`. */
+  /** The `host:port` of the collector, which must accept OTLP over gRPC. */
   readonly address: string;
-  /** What all members are called. */
+  /** The service name, shared by all members. */
   readonly serviceName: string;
-  /** What this one is called; empty for nothing. */
+  /** This member's service instance id; empty for none. */
   readonly instanceId: string;
   /**
-   * How many of a million requests are told of whose clients say nothing about it. Of the others
-   * each client decides.
+   * Spans sampled per million requests that have no parent trace. Other requests follow the
+   * client's sampling decision.
    */
   readonly samplesPerMillion: number;
 };
 
-/** The most that `samplesPerMillion` may be: all. */
+/** The maximum for `samplesPerMillion`, which samples every request. */
 export const SAMPLES_MAX = 1_000_000;
 
-/** Where a collector listens that nobody said anything about. */
+/** The default collector address. */
 export const COLLECTOR_ADDRESS = 'localhost:4317';
 
-/** Milliseconds that a collector has to take what it is sent. */
+/** Timeout for sending spans to the collector, in milliseconds. */
 export const COLLECTOR_TIMEOUT_MS = 10_000;
 
-/** Milliseconds between two lines of the log about a collector that takes nothing. */
+/** Minimum milliseconds between log lines about failed exports to the collector. */
 export const COLLECTOR_LOG_MS = 60_000;

@@ -1,140 +1,142 @@
 /**
- * The tree of etcd's v2 API: directories and files by path, apart from the keys of v3. Part of
- * include/kvstore.ts, which exports it.
+ * The key space of etcd's v2 API: a tree of directories and files, separate from the v3 keys.
+ * Re-exported by include/kvstore.ts.
  *
- * What is asked is decided where the entry is applied, by the rules of etcd 3.4: which action a
- * write is, whether its conditions hold, what it is refused with. Each change makes one index, and
- * so does each file or directory that runs out; a refusal makes none. Index, tree and history are
- * the same on all members at the same place of the log.
+ * A write is evaluated when its entry is applied, by the rules of etcd 3.4, which determine its
+ * action, its conditions and its errors. Each change advances the v2 index by one, as does each
+ * file or directory that expires; a rejected write does not. The index, tree and event history are
+ * identical on all members at the same log position.
  *
- * A refusal by those rules is an answer (V2Refusal), not an error. Errors are what all requests
- * have in common, such as PermissionDenied, NoSpace and ClusterTooOld, and KeyTooLong for a path
- * beyond its limits.
+ * A violation of those rules is returned as a result (V2Refusal), not as an ErrorCode. ErrorCodes
+ * cover failures common to all requests, such as PermissionDenied, NoSpace and ClusterTooOld, plus
+ * KeyTooLong for a path that exceeds its limits.
  *
- * A path is clean: `/` is the root, `/a/b` a name in the directory `/a`. No name is empty, `.` or
- * `..`; it is UTF-8 otherwise of any kind. What begins with `_` is hidden: it is not listed, and
- * not told to waits that are about a directory above it.
+ * Paths are normalized: `/` is the root, and `/a/b` is a name in the directory `/a`. A name is any
+ * UTF-8 string except the empty string, `.` and `..`. Names that start with `_` are hidden: they
+ * are omitted from listings and from waits on a directory above them.
  *
- * Who may do what: a right to the key `/a/b` is one to the path `/a/b`. What concerns a directory
- * needs the right to all that is in it as well, the prefix `/a/b/`. Who may write and not read is
- * not told what was there, and may not compare values.
+ * Permissions: a permission on the key `/a/b` covers the path `/a/b`. An operation on a directory
+ * also needs permission on its contents, the prefix `/a/b/`. A user with write-only access does not
+ * receive previous values and may not compare values.
  */
 
 import type { ErrorCode } from './error-codes.ts';
 
-/** Most bytes of a path: bound by what a B+tree page holds. */
+/** Maximum bytes of a v2 path, limited by the size of a B+tree page. */
 export const V2_PATH_BYTES_MAX = 1_800;
 
-/** Most names of a path. A write makes all directories that are not there. */
+/** Maximum components of a v2 path. A write creates all missing parent directories. */
 export const V2_PATH_NAMES_MAX = 128;
 
 /**
- * Most files and directories in one answer: it is made in one turn of the event loop, some 3 µs for
- * each.
+ * Maximum files and directories per v2 response. The response is built in one event-loop iteration,
+ * at about 3 µs each.
  */
 export const V2_ANSWER_NODES_MAX = 100_000;
 
-/** Most bytes of them. */
+/** Maximum bytes of the files and directories in one v2 response. */
 export const V2_ANSWER_BYTES_MAX: number = 32 * 1024 * 1024;
 
-/** Most events that are kept for who comes late (etcd: 1,000). */
+/** Maximum events in the v2 history, which serves waits on past indexes (etcd: 1,000). */
 export const V2_HISTORY_EVENTS_MAX = 10_000;
 
-/** Most bytes of those events: beyond, the oldest go, but never the last one. */
+/**
+ * Maximum bytes of the v2 history. The oldest events are dropped first; the newest always stays.
+ */
 export const V2_HISTORY_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** Most waits of all clients of a node together, some 500 bytes each (TooManyWatches). */
+/** Maximum v2 waits per node, about 500 bytes each; further ones fail with TooManyWatches. */
 export const V2_WAITS_MAX = 100_000;
 
-/** Most events that one wait is answered with. */
+/** Maximum events returned per v2 wait. */
 export const V2_WAIT_EVENTS_MAX = 100;
 
-/** Most files and directories that one entry ends for their time: the next one follows at once. */
+/** Maximum files and directories expired per log entry. If more are due, another entry follows. */
 export const V2_EXPIRE_NODES_MAX = 1_000;
 
 /** From this cluster version on, large directories are removed in steps, with stored progress. */
 export const V2_STEPPED_REMOVAL_VERSION = 6;
 
-/** How a write came: the method of its request. */
+/** The HTTP method of a v2 write. */
 export const V2Method = { Put: 1, Post: 2, Delete: 3 } as const;
 /** One of the values of V2Method. */
 export type V2Method = (typeof V2Method)[keyof typeof V2Method];
 
 /**
- * What time it is for the tree: the leader says it with each write, and with each expiry.
+ * The v2 tree's time, which the leader includes in each write and each expiry.
  *
- * What runs out is judged by `clockMs`, which goes on from the last that the log says, with the
- * monotonic clock of whoever leads. So nothing ends early, whatever the clocks of machines show,
- * and what the cluster as a whole was not running does not count.
+ * Expiry uses `clockMs`, which continues from the last value in the log at the rate of the current
+ * leader's monotonic clock. Nothing expires early, whatever the wall clocks show, and time during
+ * which the whole cluster was down does not count.
  */
 export type V2Time = {
-  /** Milliseconds: the first leader's wall clock, and what went by since. */
+  /** The first leader's wall clock plus the time elapsed since, in milliseconds. */
   readonly clockMs: number;
-  /** Milliseconds since 1970, for people. */
+  /** Milliseconds since the Unix epoch, for display. */
   readonly wallMs: number;
 };
 
-/** None. */
+/** An unset V2Time. */
 export const NO_V2_TIME: V2Time = { clockMs: 0, wallMs: 0 };
 
-/** A write, with what a request of etcd's can say. What does not concern its method is ignored. */
+/** A v2 write, with etcd's request parameters. Fields that the method does not use are ignored. */
 export type V2WriteRequest = {
   readonly method: V2Method;
-  /** Of a Post the directory: the name is the index of the change, of 20 digits. */
+  /** For Post, the parent directory. The new name is the change's index, padded to 20 digits. */
   readonly path: string;
   /** Empty for a directory. */
   readonly value: Buffer;
-  /** Makes, or deletes, a directory. */
+  /** Creates or deletes a directory. */
   readonly isDirectory: boolean;
-  /** Deletes a directory with all that is in it. */
+  /** Deletes a directory together with its contents. */
   readonly isRecursive: boolean;
-  /** Only gives more time: the value stays, and nobody who waits is told. */
+  /** Only refreshes the TTL: the value is kept and waiters are not notified. */
   readonly isRefresh: boolean;
-  /** Whether there must be something at the path; undefined when that does not matter. */
+  /** Requires that the path exists (true) or does not (false); undefined for no condition. */
   readonly prevExist: boolean | undefined;
-  /** The value that must be there; empty for any. */
+  /** The required current value; empty for no condition. */
   readonly prevValue: Buffer;
-  /** The modifiedIndex that must be there; 0 for any. */
+  /** The required current modifiedIndex; 0 for no condition. */
   readonly prevIndex: number;
-  /** Seconds until it runs out, at most V2_TTL_SECONDS_MAX; undefined: never. */
+  /** Seconds until expiry, at most V2_TTL_SECONDS_MAX; undefined for no expiry. */
   readonly ttlSeconds: number | undefined;
-  /** When it was proposed. The leader says it: NO_V2_TIME from clients. */
+  /** The time of the proposal, set by the leader. Clients send NO_V2_TIME. */
   readonly time: V2Time;
 };
 
-/** Most seconds of a time to live: some 31,000 years. */
+/** Maximum v2 TTL in seconds: about 31,000 years. */
 export const V2_TTL_SECONDS_MAX = 1_000_000_000_000;
 
-/** Asks for what is at a path. Any member answers. */
+/** Reads a v2 path. Any member can serve it. */
 export type V2ReadRequest = {
   readonly path: string;
-  /** All that is below; else the names in a directory, and not what is in those. */
+  /** If true, returns all descendants of a directory; otherwise only its direct children. */
   readonly isRecursive: boolean;
-  /** Whether all is in it that was changed before (etcd quorum=true); else it may be stale. */
+  /** If true, the read is linearizable (etcd quorum=true); otherwise it may be stale. */
   readonly isLinearizable: boolean;
 };
 
 /**
- * Asks for the next event that concerns a path: its node's own, and when a directory above it goes.
- * The member that is asked answers from its own state.
+ * Waits for the next event at a path, including the removal of a directory above it. The member
+ * serves the wait from its local state.
  */
 export type V2WaitRequest = {
   readonly path: string;
-  /** Also what concerns anything below it, but for hidden names. */
+  /** Also match events of descendants, except hidden ones. */
   readonly isRecursive: boolean;
-  /** The least index of an event that counts; 0: the next one. */
+  /** The lowest event index to match; 0 for the next index. */
   readonly fromIndex: number;
-  /** Most events to be answered with, those that are there already; 1 to V2_WAIT_EVENTS_MAX. */
+  /** Maximum events to return from the history, 1 to V2_WAIT_EVENTS_MAX. */
   readonly eventsMax: number;
 };
 
 /**
- * Ends what has run out by then, V2_EXPIRE_NODES_MAX at most. Proposed by the leader, on its own
- * account.
+ * Removes up to V2_EXPIRE_NODES_MAX files and directories that have expired by `time`. Only the
+ * leader proposes it.
  */
 export type V2ExpireRequest = { readonly time: V2Time };
 
-/** What an event did, in etcd's words. A read is answered as one: `get`. */
+/** The v2 event actions, by etcd's names. A read returns an event with the action `get`. */
 export const V2_ACTIONS = [
   ...(['get', 'set', 'create', 'update', 'compareAndSwap', 'delete'] as const),
   ...(['compareAndDelete', 'expire'] as const),
@@ -144,14 +146,14 @@ export type V2Action = (typeof V2_ACTIONS)[number];
 
 /** A file or directory, as of one event or read. */
 export type V2Node = {
-  /** Its whole path. */
+  /** The full path. */
   readonly key: string;
   readonly isDirectory: boolean;
-  /** Undefined for a directory, and for what an event removed. */
+  /** Undefined for a directory, and for a node that the event removed. */
   readonly value: Buffer | undefined;
-  /** What is in a directory, by the bytes of its names; undefined where that is not told. */
+  /** A directory's children, in byte order of their names; undefined if they are not included. */
   readonly nodes: readonly V2Node[] | undefined;
-  /** When it runs out, in milliseconds since 1970; undefined: never. */
+  /** The expiry time in milliseconds since the Unix epoch; undefined for no expiry. */
   readonly expirationMs: number | undefined;
   /** 0 for the root. */
   readonly modifiedIndex: number;
@@ -159,19 +161,19 @@ export type V2Node = {
   readonly createdIndex: number;
 };
 
-/** A change, or what a read found. */
+/** A change, or the result of a read. */
 export type V2Event = {
   readonly action: V2Action;
-  /** Milliseconds since 1970: what a node has left to live is what its expiration is above that. */
+  /** Milliseconds since the Unix epoch. A node's remaining TTL is its `expirationMs` minus this. */
   readonly timeMs: number;
   readonly node: V2Node;
-  /** What was there before; undefined for nothing. */
+  /** The previous node; undefined if there was none. */
   readonly prevNode: V2Node | undefined;
-  /** It was a refresh: waits are not told of it. */
+  /** True for a TTL refresh, which is not delivered to waiters. */
   readonly isRefresh: boolean;
 };
 
-/** Why something is refused, by etcd's numbers. */
+/** v2 error codes, with etcd's numbers. */
 export const V2ErrorCode = {
   KeyNotFound: 100,
   CompareFailed: 101,
@@ -180,79 +182,79 @@ export const V2ErrorCode = {
   KeyExists: 105,
   RootReadOnly: 107,
   DirectoryNotEmpty: 108,
-  /** The state was replaced while somebody waited. */
+  /** The state was replaced during the wait. */
   WatcherCleared: 400,
-  /** The events that were asked for are not kept any more. */
+  /** The requested events are no longer in the history. */
   EventIndexCleared: 401,
 } as const;
 /** One of the values of V2ErrorCode. */
 export type V2ErrorCode = (typeof V2ErrorCode)[keyof typeof V2ErrorCode];
 
-/** A refusal: its index is that of the answer. */
+/** A v2 error. Its index is that of the enclosing V2Answer. */
 export type V2Refusal = {
   readonly errorCode: V2ErrorCode;
-  /** The path it is about, or what did not compare, as etcd says it. */
+  /** The affected path or the failed comparison, in etcd's format. */
   readonly cause: string;
 };
 
-/** What a write, a read or a wait came to. */
+/** The result of a v2 write, read or wait. */
 export type V2Answer = {
-  /** How many changes there were (X-Etcd-Index). */
+  /** The current v2 index, which counts changes (X-Etcd-Index). */
   readonly index: number;
-  /** The entry of the log that the state is as of (X-Raft-Index). */
+  /** The log index that the state reflects (X-Raft-Index). */
   readonly logIndex: number;
-  /** Undefined where it was done. */
+  /** The v2 error; undefined on success. */
   readonly refusal: V2Refusal | undefined;
-  /** The change, or what was read, or what was waited for: one; of a wait maybe more, or none. */
+  /** One event for a successful write or read; zero or more for a wait. */
   readonly events: readonly V2Event[];
 };
 
-/**
- * What applying a write came to; `revision` is that of the keys of v3, which it does not change.
- */
+/** The result of applying a v2 write. `revision` is the v3 revision, which does not change. */
 export type V2Result = { readonly revision: number; readonly v2: V2Answer };
 
-/** Somebody who waits. */
+/** The receiver of a pending v2 wait. */
 export type V2Waiter = {
-  /** There is something for him, or the events are gone: he waits no more. */
+  /** Called when an event matches or the events are no longer available. This ends the wait. */
   readonly onAnswer: (answer: V2Answer) => void;
 };
 
-/** The tree of one store. */
+/** The v2 tree of one store. */
 export type V2Tree = {
   /**
    * Whether a delete or expiry is still removing nodes. `write`, `expire` and `read` must not be
    * called until Deletions.step has finished it. It is included in Deletions.count.
    */
   readonly isRemoving: () => boolean;
-  /** Applies a write: stamped, its path clean. */
+  /** Applies a write. Its `time` must be set and its path normalized. */
   readonly write: (request: V2WriteRequest) => V2Result;
-  /** Applies an expiry: one index for each file and directory, by their times, then paths. */
+  /**
+   * Applies an expiry. Each removed node gets its own index, in order of expiry time, then path.
+   */
   readonly expire: (request: V2ExpireRequest) => void;
   /**
-   * Reads, at once.
-   * @param clockMs what time it is (V2Time)
+   * Reads a path synchronously.
+   * @param clockMs the current time (see V2Time)
    * @returns ReplyTooLarge beyond V2_ANSWER_NODES_MAX or V2_ANSWER_BYTES_MAX, or beyond the
    *   member's response limits (MemoryBudget); DataLoss
    */
   readonly read: (request: V2ReadRequest, clockMs: number) => V2Answer | ErrorCode;
   /**
-   * Answers with what is there already. If that is nothing, and no refusal, the waiter is kept and
-   * told when there is something.
-   * @param waiter undefined: nobody waits
+   * Returns the matching events in the history. If there are none and no error, registers the
+   * waiter, which is notified of the next match.
+   * @param waiter undefined to check only the history
    * @returns TooManyWatches beyond V2_WAITS_MAX, DataLoss
    */
   readonly wait: (request: V2WaitRequest, waiter: V2Waiter | undefined) => V2Answer | ErrorCode;
-  /** Somebody waits no more, whether he did or not. */
+  /** Removes a waiter if it is registered. */
   readonly endWait: (waiter: V2Waiter) => void;
-  /** How many wait. */
+  /** Returns the number of pending waits. */
   readonly waitsCount: () => number;
-  /** When the next file or directory runs out, by `clockMs`; infinite for never. */
+  /** Returns the `clockMs` at which the next file or directory expires, or Infinity. */
   readonly nextExpirationMs: () => number;
-  /** The last time that an entry said; NO_V2_TIME for none. */
+  /** Returns the last time recorded by a log entry, or NO_V2_TIME. */
   readonly time: () => V2Time;
-  /** Whether there is a directory at a path. @throws StoreDamage */
+  /** Returns true if the path is a directory. @throws StoreDamage */
   readonly isDirectory: (path: string) => boolean;
-  /** How many changes there were. */
+  /** Returns the current v2 index, which counts changes. */
   readonly index: () => number;
 };

@@ -1,23 +1,23 @@
 /**
- * Watches: every change of a key or range, in order, from any revision that is not compacted (etcd
- * v3 Watch). Part of include/kvstore.ts, which exports it.
+ * Watches: every change to a key or range, in order, from any uncompacted revision (etcd v3 Watch).
+ * Re-exported by include/kvstore.ts.
  *
- * All watches of one client connection form a stream. A watch is *in sync* when it has been told
- * all up to the newest revision applied here; it is then told of each batch of entries as it is
- * applied. One that starts in the past, or whose client does not read, *lags*: it is told from the
- * store's history, in steps, until it is in sync again. So a slow client costs neither memory nor
- * anybody else's time.
+ * All watches of one client connection form a stream. A watch is *in sync* (etcd: synced) once it
+ * has received all events up to this member's latest revision; it is then notified as each batch of
+ * entries is applied. A watch that starts in the past, or whose client is not reading, *lags*: it
+ * catches up from the store's history in steps. A slow client therefore uses no extra memory and
+ * does not delay others.
  *
- * Guarantees (etcd's): events come in the order of revisions, and within one in the order of the
- * transaction's operations; all events of a revision that match come together; none is left out
- * and none comes twice.
+ * Guarantees, as in etcd: events arrive in revision order, and within a revision in the order of
+ * the transaction's operations. All matching events of a revision arrive together. No event is
+ * skipped or duplicated.
  */
 
 import type { KeySpan } from './auth.ts';
 import type { ErrorCode } from './errors.ts';
 import type { KeyValue } from './key-values.ts';
 
-/** What happened to a key (etcd Event.EventType). */
+/** The type of a watch event (etcd Event.EventType). */
 export const EventKind = { Put: 0, Delete: 1 } as const;
 /** One of the values of EventKind. */
 export type EventKind = (typeof EventKind)[keyof typeof EventKind];
@@ -25,56 +25,57 @@ export type EventKind = (typeof EventKind)[keyof typeof EventKind];
 /** One change of one key (etcd Event). */
 export type WatchEvent = {
   readonly kind: EventKind;
-  /** The pair as it is now; of a deletion only key and modRevision, the rest is empty. */
+  /** The new pair. For a deletion, only key and modRevision are set. */
   readonly kv: KeyValue;
   /**
-   * The pair as it was before, if asked for; undefined for a creation, and when the revision before
-   * this one is compacted.
+   * The previous pair, if requested. Undefined if the key was created or the preceding revision is
+   * compacted.
    */
   readonly prevKv: KeyValue | undefined;
 };
 
-/** Asks for a watch (etcd WatchCreateRequest). */
+/** Creates a watch (etcd WatchCreateRequest). */
 export type WatchRequest = {
-  /** Empty: the key of one zero byte, the smallest there is. */
+  /** An empty key means the smallest possible key, a single zero byte. */
   readonly key: Buffer;
   readonly rangeEnd: Buffer;
-  /** The first revision to tell of, maybe a future one; 0 for what comes after the current one. */
+  /** The first revision to deliver, which may be in the future; 0 for the next revision. */
   readonly startRevision: number;
   readonly prevKv: boolean;
-  /** Leave out puts. */
+  /** Omit put events. */
   readonly noPut: boolean;
-  /** Leave out deletions. */
+  /** Omit delete events. */
   readonly noDelete: boolean;
-  /** Tell the current revision now and then while nothing happens. */
+  /** Periodically send the current revision while there are no events. */
   readonly progressNotify: boolean;
 };
 
-/** Events for a watch. The same object may be given to many: encode it once. */
+/** A batch of events. Many watches may share the same object, so encode it only once. */
 export type WatchBatch = {
   /**
-   * The store's revision: all events of the watch up to the last one's revision have been told,
-   * this batch included (unless isFragment).
+   * The store's revision. With this batch, the watch has received all its events up to the revision
+   * of the batch's last event, unless isFragment is set.
    */
   readonly revision: number;
   readonly events: readonly WatchEvent[];
   /**
-   * The last revision in it is not whole: the rest follows in the next batch of the watch, which
-   * has no events when it turns out that there is no rest.
+   * True if the batch's last revision is incomplete. The rest follows in the watch's next batch,
+   * which is empty if no events turn out to remain.
    */
   readonly isFragment: boolean;
 };
 
-/** Whom a stream of watches tells. Nothing here may throw or call back into the hub. */
+/** The receiver of a watch stream's output. Its callbacks must not throw or call into the hub. */
 export type WatchSink = {
-  /** Whether so much waits to be read that no more should come: the hub goes on after `drained`. */
+  /** Returns true to apply backpressure. The hub resumes after WatchStream.drained. */
   readonly isFull: () => boolean;
   readonly events: (watchId: number, batch: WatchBatch) => void;
-  /** All events up to `revision` have been told. */
+  /** Reports that all events up to `revision` have been delivered. */
   readonly progress: (watchId: number, revision: number) => void;
   /**
-   * The watch has ended, by no wish of the client: Compacted, or what `endAll` was given.
-   * @param compactRevision the oldest revision that can be watched from; 0 unless it is Compacted
+   * Reports that the server cancelled the watch, with Compacted or the code passed to `endAll`.
+   * @param compactRevision the oldest revision from which a watch can start; 0 unless the code is
+   *   Compacted
    */
   readonly cancelled: (watchId: number, code: ErrorCode, compactRevision: number) => void;
 };
@@ -82,99 +83,101 @@ export type WatchSink = {
 /** The watches of one connection. */
 export type WatchStream = {
   /**
-   * Starts a watch. Events come later, never from within this call.
+   * Creates a watch. Events are never delivered from within this call.
    * @param watchId chosen by the client, unique in the stream
-   * @returns why it is refused (WatchExists, WatchRangeEmpty, TooManyWatches), or 0
+   * @returns an error code (WatchExists, WatchRangeEmpty, TooManyWatches), or 0
    */
   readonly create: (watchId: number, request: WatchRequest) => ErrorCode | 0;
-  /** Ends a watch; returns whether there was one. */
+  /** Cancels a watch. Returns true if it existed. */
   readonly cancel: (watchId: number) => boolean;
   /**
-   * Calls back once every watch of the stream that can be is in sync, maybe at once: all events up
-   * to `revision` have then been told. A watch that starts in the future does not hold it up.
+   * Calls `callback`, possibly immediately, once all of the stream's watches are in sync. All
+   * events up to `revision` have then been delivered. Watches that start in the future are ignored.
    */
   readonly whenInSync: (callback: (revision: number) => void) => void;
-  /** The sink has room again. */
+  /** Signals that the sink can accept events again. */
   readonly drained: () => void;
-  /** How many watches it has. */
+  /** Returns the number of watches in the stream. */
   readonly count: () => number;
-  /** Names them all. Some may come and go before it has. */
+  /** Iterates over the watch ids. Watches may be added or removed during the iteration. */
   readonly ids: () => IterableIterator<number>;
-  /** What a watch is about; undefined if there is none. */
+  /** Returns a watch's key range, or undefined if there is no such watch. */
   readonly keysOf: (watchId: number) => KeySpan | undefined;
-  /** Ends all of them, without a word. */
+  /** Cancels all of the stream's watches without notifying the sink. */
   readonly close: () => void;
 };
 
-/** How many watches a member has. */
+/** A member's watch counts. */
 export type WatchCounts = {
   readonly streams: number;
   readonly watches: number;
-  /** Those that have not been told all that was applied. */
+  /** Watches that have not yet received all applied events. */
   readonly lagging: number;
 };
 
 /** All watches of one member. */
 export type WatchHub = {
   readonly open: (sink: WatchSink) => WatchStream;
-  /** Tells what was applied since the last call: after each batch. */
+  /** Delivers the events applied since the last call. Call it after each batch. */
   readonly notify: () => void;
   /**
-   * Goes on with the watches that lag, a millisecond or two.
-   * @returns whether there is more to do at once
+   * Advances lagging watches for 1 to 2 ms.
+   * @returns true if more work is ready
    */
   readonly catchUp: () => boolean;
   /**
-   * Tells the current revision to those who asked for progress and were told nothing since. Where
-   * they are many, catchUp goes on with it.
+   * Sends a progress notification to each watch that requested them and has received nothing since
+   * the last one. If there are many, catchUp sends the rest.
    */
   readonly tellProgress: () => void;
   /**
-   * Ends watches, some a call: what the store holds must not be told to anybody.
-   * @returns whether there are more
+   * Cancels watches with `code`, a batch per call. Used when the store's data must not be served.
+   * @returns true if watches remain
    */
   readonly endAll: (code: ErrorCode) => boolean;
-  /** How many there are now. */
+  /** Returns the current watch counts. */
   readonly counts: () => WatchCounts;
-  /** The store was replaced by a snapshot: what was told stays told, the rest is looked up. */
+  /**
+   * Signals that a snapshot replaced the store. Watches resume from its history, without repeats.
+   */
   readonly storeReplaced: () => void;
 };
 
-/** Most watches of one connection; further ones are refused with TooManyWatches. */
+/** Maximum watches per connection; further ones fail with TooManyWatches. */
 export const STREAM_WATCHES_MAX = 1_000_000;
 
-/** What a watch is counted as, in bytes, besides its key and range end: about what it takes. */
+/** The estimated memory of a watch in bytes, excluding its key and range end. */
 export const WATCH_BYTES = 384;
 
 /**
- * Bytes of all watches of a member, whoever has them; further ones are refused with TooManyWatches.
- * A connection alone could have a million of 4 kB each.
+ * Maximum bytes of all watches on a member; further ones fail with TooManyWatches. Without it, one
+ * connection could hold a million watches of 4 kB each.
  */
 export const WATCHES_BYTES_MAX = 512 * 1024 * 1024;
 
-/** Most events of one batch, unless a single revision has more. */
+/** Maximum events per batch, unless a single revision has more. */
 export const WATCH_BATCH_EVENTS_MAX = 1_000;
 
 /**
- * Bytes of keys and values at which a batch ends. A revision with more is cut into fragments, which
- * the client puts together.
+ * Bytes of keys and values at which a batch ends. A larger revision is split into fragments, which
+ * the client reassembles.
  */
 export const WATCH_BATCH_BYTES = 512 * 1024;
 
-/** Most revisions of history that one step of catching up visits. */
+/** Maximum revisions of history visited per catch-up step. */
 export const CATCH_UP_STEP_REVISIONS_MAX = 1_000;
 
-/** Bytes of revisions after which such a step stops early: values may be large. */
+/** Bytes of revisions after which a catch-up step stops early, because values may be large. */
 export const CATCH_UP_STEP_BYTES_MAX = 1024 * 1024;
 
 /**
- * How many places of history are read from at once for watches of ranges that lag. Another one
- * joins the nearest behind it, or waits.
+ * Maximum cohorts: groups of lagging range watches that share one position in the history. A
+ * further watch joins the nearest cohort at an earlier position, or waits.
  */
 export const CATCH_UP_COHORTS_MAX = 8;
 
-/** Bytes of events waiting for a client at which its watches are held back. */
+/** Bytes of events queued for a client at which its watches are paused. */
 export const WATCH_QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Milliseconds between two notes of progress of a quiet watch (etcd: 10 minutes). */
+/** Milliseconds between progress notifications on an idle watch (etcd: 10 minutes). */
 export const WATCH_PROGRESS_MS = 600_000;
