@@ -1,6 +1,6 @@
 /**
- * Assertions that stay on in production: a broken invariant ends the node before it can spread.
- * Never for outside input, which is refused with a typed error where it enters.
+ * Assertions that stay enabled in production: a broken invariant stops the node before the error
+ * can spread. Never use them for external input, which is rejected with a typed error at the edge.
  */
 
 /** A bug in kvorum itself: an invariant did not hold. */
@@ -9,11 +9,11 @@ export class AssertionError extends Error {
 }
 
 /**
- * Ends the caller when `ok` is false.
+ * Throws if `ok` is false.
  *
- * @param ok what must hold
- * @param sentence what it means, constant: values go into `a` and `b`, so that a call that passes
- *   costs nothing
+ * @param ok the condition that must hold
+ * @param sentence a constant description of the invariant. Pass values in `a` and `b`, so that a
+ *   passing call builds no string
  * @throws AssertionError
  */
 export function assert(ok: boolean, sentence: string, a?: unknown, b?: unknown): asserts ok {

@@ -1,24 +1,24 @@
 /**
- * What comes and goes often, in no order: calls under way, a request's reads.
+ * An unordered collection for high-churn items, such as calls in flight or a request's reads.
  *
- * In place of a Set, which V8 keeps in a table that is made anew every so many additions, and each
- * table leads to the next. Once an old one has been moved to where the collector seldom looks, all
- * that were made since, and what was in them, live on until it looks there. With 100 calls under
- * way that was most of what the collector of a gateway's thread had to do.
+ * It replaces Set to reduce garbage collection. V8 periodically reallocates a Set's backing table,
+ * and each old table points to its successor. Once one table is promoted to the old generation, all
+ * later tables and their contents survive until the next major collection. With 100 calls in
+ * flight, this accounts for most of the GC work in a gateway thread.
  */
 
 import { assert } from './assert.ts';
 
-/** Something that can be in one bag at a time. */
+/** An item that can be in one bag at a time. */
 export type Bagged = {
-  /** Its place there; NOWHERE as long as it is in none. The bag's own. */
+  /** The item's index in its bag, or NOWHERE. Only the bag may modify it. */
   place: number;
 };
 
-/** Where something is that is in no bag. */
+/** The `place` of an item that is not in a bag. */
 export const NOWHERE = -1;
 
-/** Some things, in no order. */
+/** An unordered collection with constant-time add and delete. */
 export class Bag<T extends Bagged> {
   readonly #things: T[] = [];
 
@@ -32,7 +32,7 @@ export class Bag<T extends Bagged> {
     this.#things.push(thing);
   }
 
-  /** Returns whether it was there. */
+  /** Removes an item. Returns true if it was in the bag. */
   delete(thing: T): boolean {
     const { place } = thing;
     if (this.#things[place] !== thing) return false;
@@ -44,7 +44,7 @@ export class Bag<T extends Bagged> {
     return true;
   }
 
-  /** All of them as they are now: the bag may change meanwhile. */
+  /** Returns a copy of the items, so the bag may change while the caller iterates. */
   all(): T[] {
     return [...this.#things];
   }

@@ -1,26 +1,26 @@
-/** Time, injected: src/commands makes the real clock, tests and the simulator make their own. */
+/** The injected clock. src/commands creates the real one; tests and the simulator use their own. */
 
 /** A handle to a timer that can be stopped. */
 export type Timer = { readonly cancel: () => void };
 
-/** What the modules know of time. */
+/** The time source and timers that modules use. */
 export type Clock = {
   /** Monotonic milliseconds from an arbitrary start, with a fraction. */
   readonly nowMs: () => number;
-  /** Wall-clock milliseconds since 1970, for people only. */
+  /** Wall-clock milliseconds since the Unix epoch. It can jump; use `nowMs` for durations. */
   readonly wallMs: () => number;
-  /** Calls `run` in a turn of the event loop of its own, behind what is under way. */
+  /** Calls `run` from the event loop after the current work is done, like setImmediate. */
   readonly soon: (run: () => void) => Timer;
   /** Calls `run` once after `delayMs`. Does not keep the process alive by itself. */
   readonly after: (delayMs: number, run: () => void) => Timer;
   /**
-   * Calls `run` every `periodMs` until cancelled. Does not keep the process alive by itself. What
-   * has the same period is called at the same time, so that a process at rest wakes once for all.
+   * Calls `run` every `periodMs` until cancelled. Does not keep the process alive by itself. Timers
+   * with the same period fire together, so an idle process wakes once for all of them.
    */
   readonly every: (periodMs: number, run: () => void) => Timer;
 };
 
-/** Makes the clock of the machine. */
+/** Creates a Clock backed by the system's clock and timers. */
 export function createSystemClock(): Clock {
   return {
     nowMs: () => performance.now(),
@@ -32,13 +32,13 @@ export function createSystemClock(): Clock {
     after: (delayMs, run) => {
       const timer = setTimeout(run, delayMs);
       timer.unref();
-      // Node wakes for a cancelled timer all the same, unless it would keep the process alive.
+      // Node.js still wakes up for a cancelled timer if it is unref'd, so ref it first.
       return { cancel: () => clearTimeout(timer.ref()) };
     },
     every: (periodMs, run) => {
       let timer: NodeJS.Timeout;
       const plan = (): void => {
-        // The clock of the machine, not of the thread.
+        // hrtime is system-wide, so all threads align to the same period boundaries.
         const nowMs = Number(process.hrtime.bigint()) / 1_000_000;
         timer = setTimeout(ring, untilNextPeriod(nowMs, periodMs)).unref();
       };
@@ -53,8 +53,9 @@ export function createSystemClock(): Clock {
 }
 
 /**
- * Milliseconds until a whole number of periods has gone by on a clock: for all alike, whenever they
- * began. A timer that rang a little early has rung for the one that it was set for.
+ * Returns the milliseconds until the next multiple of `periodMs`, which aligns timers whenever they
+ * started. A multiple at most half a period away is skipped, so that a timer that fired slightly
+ * early does not fire twice.
  */
 export function untilNextPeriod(nowMs: number, periodMs: number): number {
   const half = periodMs / 2;

@@ -1,6 +1,7 @@
 /**
- * A configuration in bytes: one form for entries of the log, snapshots, the write-ahead log's
- * markers and the store. A leaf, since the core, the log, the store and the wire all need it.
+ * The binary encoding of a Configuration, shared by log entries, snapshots, WAL markers and the
+ * store. This is a leaf module because the Raft core, the WAL, the store and the protocol all use
+ * it.
  *
  * Layout, big-endian: voters, outgoing, learners, each as count u32 | ids u32. Then, if there is a
  * roster: next id u32 | count u32 | members, each as id u32 | goal u8 | port u16 | client port u16
@@ -29,10 +30,10 @@ const INCARNATION_BYTES = 6;
 /** Bytes of the incarnations' header, and of each record. */
 const INCARNATION_ROW_BYTES = 4 + INCARNATION_BYTES + 1;
 
-/** Most bytes of an address: longer than any host name. */
+/** Maximum bytes of an address, which is longer than any host name. */
 const ADDRESS_BYTES_MAX = 255;
 
-/** Bytes that are read from front to back; `isShort` once something was not there. */
+/** A sequential reader. `isShort` is set once the input is found truncated or invalid. */
 type Cursor = { readonly bytes: Buffer; offset: number; isShort: boolean };
 
 /** Encodes a configuration. */
@@ -64,8 +65,8 @@ export function withoutIncarnations(configuration: Configuration): Configuration
 /**
  * Decodes a configuration.
  *
- * @param bytes all of it and nothing else; borrowed
- * @returns undefined when it is none
+ * @param bytes exactly one encoded configuration; borrowed
+ * @returns undefined if the encoding is invalid
  */
 export function decodeConfiguration(bytes: Buffer): Configuration | undefined {
   const cursor: Cursor = { bytes, offset: 0, isShort: false };
@@ -98,7 +99,7 @@ function encodeIncarnations({ cluster, isUpgraded, members }: Incarnations): Buf
   return bytes;
 }
 
-/** Takes the incarnations, which must fill the rest of the bytes. */
+/** Reads the incarnations, which must fill the rest of the input. */
 function takeIncarnations(cursor: Cursor): Incarnations | undefined {
   const cluster = take(cursor, INCARNATION_BYTES);
   const isUpgraded = takeFlag(cursor);
@@ -114,7 +115,7 @@ function takeIncarnations(cursor: Cursor): Incarnations | undefined {
   return { cluster, isUpgraded, members };
 }
 
-/** Takes a byte that is 0 or 1. Any other value counts as missing. */
+/** Reads a byte that must be 0 or 1. Any other value sets `isShort`. */
 function takeFlag(cursor: Cursor): boolean {
   const value = take(cursor, 1);
   if (value > 1) cursor.isShort = true;
@@ -171,7 +172,7 @@ function takeRecord(cursor: Cursor): MemberRecord | undefined {
   return { id, name, address, port, clientPort: clientPort === 0 ? undefined : clientPort, goal };
 }
 
-/** Takes a text. One that is no UTF-8 counts as missing: it would not come back as it was. */
+/** Reads a length-prefixed string. Sets `isShort` if it is too long or changes size as UTF-8. */
 function takeText(cursor: Cursor, bytesMax: number): string {
   const sizeBytes = take(cursor, 2);
   const start = cursor.offset;
@@ -181,7 +182,7 @@ function takeText(cursor: Cursor, bytesMax: number): string {
   return text;
 }
 
-/** Takes a number of 1 to 6 bytes; 0 when it is not there. */
+/** Reads an unsigned integer of 1 to 6 bytes. Returns 0 if the input is truncated. */
 function take(cursor: Cursor, sizeBytes: number): number {
   const { bytes, offset } = cursor;
   if (cursor.isShort || offset + sizeBytes > bytes.length) {
@@ -196,7 +197,7 @@ function isAscending(ids: readonly NodeId[]): boolean {
   return ids.every((id, slot) => id <= NODE_ID_MAX && (slot === 0 || id > ids[slot - 1]!));
 }
 
-/** Whether a member is of a configuration, or was of that which it replaces. */
+/** Returns true if the node is a voter, an outgoing voter or a learner. */
 export function isMember({ voters, outgoing, learners }: Configuration, nodeId: NodeId): boolean {
   return [voters, outgoing, learners].some((ids) => ids.includes(nodeId));
 }

@@ -1,8 +1,8 @@
 /**
- * The library, what `import … from 'kvorum'` gives: the client with its recipes, and a node to
- * embed.
+ * The library entry point (`import … from 'kvorum'`): the client, its recipes, and an embeddable
+ * node.
  *
- * Who only uses the client loads nothing of a node: that comes with the first createNode.
+ * The node's code is loaded by the first createNode call, so client-only programs never load it.
  */
 
 import type { CreateNodeOptions, EmbeddedNode } from '../include/embed.ts';
@@ -27,13 +27,14 @@ export { createQueue } from './client/recipes/queue.ts';
 export { registerService, resolveService, watchService } from './client/recipes/services.ts';
 export { transact } from './client/recipes/transact.ts';
 
-/** The cluster of a node that is alone. Part of its directory's identity: never changed. */
+/** The nodes.conf of a standalone node. Never change it: it is part of the directory's identity. */
 const ALONE = '0 embedded 1';
 
 /**
  * Starts a node in this process.
  *
- * @throws NodeFault, StoreError, KvorumError (as rejection): what was wrong, where, and what to do
+ * @throws NodeFault, StoreError, KvorumError (as a rejection); the message says what failed, where,
+ *   and how to fix it
  */
 export async function createNode(options: CreateNodeOptions): Promise<EmbeddedNode> {
   const { startNode } = await import('./node/node.ts');
@@ -70,7 +71,9 @@ export async function createNode(options: CreateNodeOptions): Promise<EmbeddedNo
   };
 }
 
-/** The cluster as a nodes.conf would say it, so that one parser judges all. */
+/**
+ * Formats the cluster as nodes.conf text, so that one parser validates every form of the option.
+ */
 function clusterText({ cluster = ALONE }: CreateNodeOptions): string {
   if (typeof cluster === 'string') return cluster;
   return cluster

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The program: a command line in, an exit code out. */
+/** The entry point of the `kvorum` executable. */
 
 import { runProcess } from './commands/run.ts';
 

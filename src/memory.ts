@@ -26,7 +26,7 @@ export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): M
     responseBytesMax: upTo(RANGE_BYTES_MAX),
     responsePairsMax: Math.floor(upTo(Number.POSITIVE_INFINITY) / MEMORY_PAIR_BYTES),
     gatheredBytesMax: upTo(READS_GATHERED_BYTES_MAX),
-    // Exceeding these two disconnects a client, so they leave room for several large responses.
+    // Exceeding these two disconnects a client, so they allow for several large responses.
     clientsQueuedBytesMax: upTo(CLIENTS_QUEUED_BYTES_MAX, 2),
     unreadBytesMax: upTo(UNREAD_BYTES_MAX, 2),
     unfinishedBytesMax: upTo(UNFINISHED_BYTES_MAX),

@@ -1,6 +1,6 @@
 /**
- * Counting: a histogram with fixed buckets for the hot path (preallocated, an observation is a few
- * compares and two additions), and the families that counts become when somebody asks.
+ * Metric primitives: a preallocated, fixed-bucket histogram for the hot path (an observation costs
+ * a few comparisons and two additions), and constructors for the metric families of a scrape.
  */
 
 import {
@@ -17,7 +17,7 @@ export class Histogram {
   readonly #counts: Float64Array;
   #sum = 0;
 
-  /** @param bounds the largest value of each bucket but the last, ascending */
+  /** @param bounds the inclusive upper bound of each bucket except the last, ascending */
   constructor(bounds: readonly number[]) {
     this.bounds = bounds;
     this.#counts = new Float64Array(bounds.length + 1);
@@ -32,33 +32,33 @@ export class Histogram {
     this.#sum += value * times;
   }
 
-  /** How many values were counted. */
+  /** The number of observed values. */
   get count(): number {
     let count = 0;
     for (const each of this.#counts) count += each;
     return count;
   }
 
-  /** What was counted so far, as it travels. */
+  /** Returns a copy of the current counts as a HistogramSample. */
   sample(labels: readonly MetricLabel[] = []): HistogramSample {
     return { labels, counts: [...this.#counts], sum: this.#sum };
   }
 }
 
-/** A number or several of them, as samples. */
+/** A single unlabelled value, or a list of samples. */
 type Value = number | boolean | readonly MetricSample[];
 
-/** Makes the family of a counter. */
+/** Creates a counter family. */
 export function counter(name: string, help: string, value: Value): MetricFamily {
   return { kind: MetricKind.Counter, name, help, samples: samplesOf(value) };
 }
 
-/** Makes the family of a gauge. */
+/** Creates a gauge family. */
 export function gauge(name: string, help: string, value: Value): MetricFamily {
   return { kind: MetricKind.Gauge, name, help, samples: samplesOf(value) };
 }
 
-/** Makes the family of histograms with the same bounds. */
+/** Creates a family of histograms that share the same bounds. */
 export function histogram(
   name: string,
   help: string,

@@ -1,27 +1,27 @@
 /**
- * What comes and goes often, by a number that counts up: streams of a connection, answers that a
- * session remembers. In place of a Map, since the collector is spared: src/bag.ts says why.
+ * A hash table for high-churn entries with increasing integer keys, such as a connection's streams
+ * or a session's cached responses. It replaces Map to reduce garbage collection; see src/bag.ts.
  *
- * An open table: an element lies at the place of its number, or behind it where that is taken,
- * which it hardly ever is as long as numbers follow each other.
+ * It uses open addressing with linear probing. A key's home slot is the key modulo the capacity, so
+ * consecutive keys rarely collide.
  *
- * Invariants: the count of places is a power of two, and half of them are free at least.
+ * Invariants: the capacity is a power of two, and at least half of the slots are free.
  */
 
 const PLACES_MIN = 4;
 
-/** More are given back when nothing is left. */
+/** A table with more slots than this shrinks when it becomes empty. */
 const PLACES_KEPT = 256;
 
-/** No number: the place is free. */
+/** Marks a free slot. */
 const FREE = -1;
 
-/** Elements by whole numbers from 0 on. */
+/** A map with non-negative integer keys. */
 export class NumberTable<T> {
   #numbers: number[] = new Array(PLACES_MIN).fill(FREE);
   #elements: (T | undefined)[] = new Array(PLACES_MIN).fill(undefined);
   #size = 0;
-  /** No element lies further behind the place of its number. */
+  /** An upper bound on any element's distance from its home slot. */
   #wayMax = 0;
 
   get size(): number {
@@ -48,7 +48,7 @@ export class NumberTable<T> {
     this.#lay(place, number, element);
   }
 
-  /** Returns whether it was there. */
+  /** Removes a key. Returns true if it was present. */
   delete(number: number): boolean {
     const numbers = this.#numbers;
     const free = this.#placeOf(number);
@@ -67,17 +67,17 @@ export class NumberTable<T> {
     this.#wayMax = 0;
   }
 
-  /** All numbers as they are now, in no order. */
+  /** Returns a copy of the keys, in unspecified order. */
   keys(): number[] {
     return this.#numbers.filter((number) => number !== FREE);
   }
 
-  /** All elements as they are now, in no order. */
+  /** Returns a copy of the values, in unspecified order. */
   values(): T[] {
     return this.keys().map((number) => this.get(number)!);
   }
 
-  /** Where a number lies, or would. */
+  /** Returns the slot that holds a key, or the free slot where it would be inserted. */
   #placeOf(number: number): number {
     const numbers = this.#numbers;
     const mask = numbers.length - 1;
@@ -92,7 +92,7 @@ export class NumberTable<T> {
     this.#wayMax = Math.max(this.#wayMax, (place - number) & (this.#numbers.length - 1));
   }
 
-  /** Frees a place. What lies behind may have had to go past it: it moves up, and so on. */
+  /** Frees a slot by backward-shift deletion: elements that probed past it move back. */
   #free(from: number): void {
     const numbers = this.#numbers;
     const elements = this.#elements;

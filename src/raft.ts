@@ -1,6 +1,6 @@
 /**
- * The Raft core by itself, what `import … from 'kvorum/raft'` gives. Its contract is in
- * include/raft.ts, its surface in node/raft/raft.ts; docs/EMBEDDING.md shows a cluster on it.
+ * The standalone Raft core (`import … from 'kvorum/raft'`). Its types are in include/raft.ts and
+ * its functions in node/raft/raft.ts. docs/EMBEDDING.md shows how to build a cluster with it.
  */
 
 export * from '../include/raft.ts';

@@ -1,13 +1,13 @@
-/** Chance, injected: a seeded generator everywhere, so that a run can be repeated from its seed. */
+/** Injected randomness. All modules use a seeded generator, so a seed reproduces a run. */
 
 /** A seeded generator of pseudo-random numbers; not for secrets. */
 export type Random = {
-  /** An integer in [0, bound); bound is 1 to 2^32. */
+  /** Returns an integer in [0, bound), where bound is 1 to 2^32. */
   readonly below: (bound: number) => number;
 };
 
 /**
- * Makes a generator that gives the same numbers for the same seed (splitmix32, after Steele,
+ * Creates a generator that returns the same numbers for the same seed (splitmix32, after Steele,
  * Lea and Flood, "Fast splittable pseudorandom number generators", 2014).
  */
 export function createRandom(seed: number): Random {
@@ -23,7 +23,7 @@ export function createRandom(seed: number): Random {
   return { below: (bound) => Math.floor((next() / 0x1_0000_0000) * bound) };
 }
 
-/** Draws a seed for a generator from the machine. */
+/** Returns a nondeterministic 32-bit seed. */
 export function drawSeed(): number {
   return Math.floor(Math.random() * 0x1_0000_0000);
 }

@@ -15,7 +15,7 @@ export class Ring<T> {
   #head = 0;
   #count = 0;
 
-  /** How many elements wait. */
+  /** The number of queued elements. */
   get count(): number {
     return this.#count;
   }
@@ -27,24 +27,24 @@ export class Ring<T> {
     this.#count += 1;
   }
 
-  /** The oldest element, or undefined when none waits. */
+  /** Returns the oldest element, or undefined if the queue is empty. */
   peek(): T | undefined {
     return this.#slots[this.#head];
   }
 
-  /** The newest element, or undefined when none waits. */
+  /** Returns the newest element, or undefined if the queue is empty. */
   peekLast(): T | undefined {
     return this.#slots[(this.#head + this.#count - 1) & (this.#slots.length - 1)];
   }
 
-  /** The element `offset` places behind the oldest. */
+  /** Returns the element `offset` positions after the oldest, or undefined if there is none. */
   at(offset: number): T | undefined {
     assert(offset >= 0, 'a place in a ring counts from 0', offset);
     if (offset >= this.#count) return undefined;
     return this.#slots[(this.#head + offset) & (this.#slots.length - 1)];
   }
 
-  /** Takes the oldest element out; undefined when none waits. */
+  /** Removes and returns the oldest element, or undefined if the queue is empty. */
   shift(): T | undefined {
     if (this.#count === 0) return undefined;
     const element = this.#slots[this.#head];

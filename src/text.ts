@@ -1,31 +1,31 @@
 /**
- * Short texts, such as paths, as UTF-8. Nearly all are ASCII, and for those a loop takes a fraction
- * of the time that a call into Node does.
+ * UTF-8 encoding and decoding of short strings, such as paths. Nearly all are ASCII, for which a
+ * JavaScript loop is much faster than a native Node.js call.
  */
 
 import { isUtf8 } from 'node:buffer';
 
-/** Characters beyond which the call is the faster one. */
+/** The string length above which the native call is faster. */
 const LOOP_LENGTH_MAX = 64;
 
 const ASCII_MAX = 0x7f;
 
-/** How many bytes a text takes. */
+/** Returns the length of a string in UTF-8 bytes. */
 export function bytesOfText(text: string): number {
   return isShortAscii(text) ? text.length : Buffer.byteLength(text);
 }
 
-/** Writes a text where there is room for it; returns how many bytes it took. */
+/** Writes a string as UTF-8 and returns the bytes written. The buffer must have enough space. */
 export function writeText(bytes: Buffer, offset: number, text: string): number {
   if (!isShortAscii(text)) return bytes.write(text, offset);
   for (let at = 0; at < text.length; at += 1) bytes[offset + at] = text.charCodeAt(at);
   return text.length;
 }
 
-/** The text of bytes[start, end); undefined when they are not UTF-8. */
+/** Decodes bytes[start, end). Returns undefined if they are not valid UTF-8. */
 export function readText(bytes: Buffer, start: number, end: number): string | undefined {
   const text = bytes.toString(undefined, start, end);
-  // What is not UTF-8 is decoded to that, but so is the character itself.
+  // Invalid UTF-8 decodes to U+FFFD, but valid input can contain that character too.
   return !text.includes('\ufffd') || isUtf8(bytes.subarray(start, end)) ? text : undefined;
 }
 

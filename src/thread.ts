@@ -1,7 +1,7 @@
 /**
- * Starts worker threads. Each has a file of its own for its body, which loads what the thread needs
- * and no more. The packaged binary has another module in place of this one
- * (scripts/package-thread.ts): its files are inside of it.
+ * Starts worker threads. Each thread has its own entry file, which imports only what the thread
+ * needs. The packaged binary embeds those files, so it replaces this module with
+ * scripts/package-thread.ts.
  */
 
 import { extname } from 'node:path';
@@ -9,12 +9,12 @@ import { fileURLToPath } from 'node:url';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 
 /**
- * Starts a thread.
+ * Starts a worker thread.
  *
- * @param body its file: `new URL('./x-thread.ts', import.meta.url)`
+ * @param body the entry file: `new URL('./x-thread.ts', import.meta.url)`
  */
 export function startThread(body: URL, options: WorkerOptions): Worker {
-  // Compiled, the body is JavaScript as this file is.
+  // In a compiled build, the entry file has the same JavaScript extension as this file.
   const path = fileURLToPath(body).replace(/\.ts$/, extname(import.meta.filename));
   return new Worker(path, options);
 }

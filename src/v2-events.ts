@@ -1,11 +1,11 @@
 /**
- * Events of the v2 tree in bytes: one form for the history that a store keeps, the answers that
- * sessions remember, and the wire. A leaf, since all of them need it.
+ * The binary encoding of v2 events, shared by the store's event history, the sessions' cached
+ * responses and the wire protocol. This is a leaf module because all three use it.
  *
- *   event   action u8 | flags u8 | time u64 | node | node before, if there was one
+ *   event   action u8 | flags u8 | time u64 | node | previous node, if any
  *   node    flags u8 | modified u64 | created u64 | key bytes u16 | key
- *           | runs out at u64, if it does | value bytes u32, value, if there is one
- *           | count u32, nodes, if they are told
+ *           | expiration u64, if any | value bytes u32, value, if any
+ *           | count u32, child nodes, if included
  *
  * Byte table: docs/PROTOCOL.md 6.
  */
@@ -22,16 +22,16 @@ const NODE_HEAD_BYTES = 19;
 const HIGH = 0x1_0000_0000;
 const HIGH_MAX = 0x1f_ffff;
 
-/** The root, the names of a longest path, and the one that a Post adds. */
+/** Maximum nesting: the root, the components of the longest path, and the one that a Post adds. */
 const DEPTH_MAX = V2_PATH_NAMES_MAX + 2;
 
-/** Bytes that are filled, or read, from front to back; `isBad` once something was not there. */
+/** A sequential reader or writer. `isBad` is set once the input is found truncated or invalid. */
 type Cursor = { readonly bytes: Buffer; offset: number; isBad: boolean };
 
-/** The event encoded last: history, answer of a session and reply need the same one in turn. */
+/** Caches the last encoding: history, session cache and reply encode the same event in a row. */
 let last: { readonly event: V2Event; readonly bytes: Buffer } | undefined;
 
-/** Encodes an event: bytes to be read only. */
+/** Encodes an event. The returned buffer is shared and must not be modified. */
 export function encodeV2Event(event: V2Event): Buffer {
   if (last?.event !== event) last = { event, bytes: encode(event) };
   return last.bytes;
@@ -54,8 +54,8 @@ function encode(event: V2Event): Buffer {
 /**
  * Decodes an event.
  *
- * @param bytes all of it and nothing else; values are views of it
- * @returns undefined when it is none
+ * @param bytes exactly one encoded event; the decoded values are views of this buffer
+ * @returns undefined if the encoding is invalid
  */
 export function decodeV2Event(bytes: Buffer): V2Event | undefined {
   const cursor: Cursor = { bytes, offset: 0, isBad: false };
@@ -64,10 +64,10 @@ export function decodeV2Event(bytes: Buffer): V2Event | undefined {
 }
 
 /**
- * Decodes events that lie one behind the other.
+ * Decodes a sequence of concatenated events.
  *
- * @param visit gets each, and the bytes that it is of; values are views of them
- * @returns whether that was all there is, and one at least
+ * @param visit receives each event and its encoded bytes; the values are views of those bytes
+ * @returns true if the input is one or more valid events and nothing else
  */
 export function visitV2Events(
   bytes: Buffer,
@@ -93,7 +93,7 @@ function takeEvent(cursor: Cursor): V2Event | undefined {
   return { action, timeMs, node, prevNode, isRefresh: (flags & EventFlag.isRefresh) !== 0 };
 }
 
-/** About how many bytes a node takes, without what is in it. */
+/** Estimates the encoded size of a node, excluding its children. */
 export function bytesOfV2Node(keyBytes: number, valueBytes: number): number {
   return NODE_HEAD_BYTES + 8 + 4 + keyBytes + valueBytes;
 }
@@ -182,7 +182,7 @@ function takeByte(cursor: Cursor): number {
   return takeNumber(cursor, 1);
 }
 
-/** Takes a number of 1, 2 or 4 bytes; 0 when it is not there. */
+/** Reads an unsigned integer of 1, 2 or 4 bytes. Returns 0 if the input is truncated. */
 function takeNumber(cursor: Cursor, sizeBytes: number): number {
   let number = 0;
   for (let at = advance(cursor, sizeBytes); at < cursor.offset; at += 1) {
@@ -207,7 +207,7 @@ function takeText(cursor: Cursor, sizeBytes: number): string {
   return text ?? '';
 }
 
-/** Goes past so many bytes, if they are there; returns where it was. */
+/** Advances by `sizeBytes`, or sets `isBad` if too few bytes remain. Returns the old offset. */
 function advance(cursor: Cursor, sizeBytes: number): number {
   const { bytes, offset } = cursor;
   if (offset + sizeBytes > bytes.length) cursor.isBad = true;
