@@ -9,7 +9,7 @@
  * - NoSpace, on any member: all members reject writes that would grow the store.
  * - Corrupt: the named member stops serving requests; the others continue.
  *
- * Disk alarms are the exception (src/node/upkeep/fitness.ts). Stalled, and NoSpace for lack of free
+ * Disk alarms are the exception (src/node/upkeep/fitness.ts). STALLED, and NoSpace for lack of free
  * disk space, are reported while their cause lasts. They are not replicated and need no disarming.
  */
 
@@ -21,20 +21,34 @@ export const AlarmKind = {
   NoSpace: 1,
   /** The member's store differs from the majority's. */
   Corrupt: 2,
-  /** The member's disk does not complete writes. Not an etcd alarm; never enters the log. */
-  Stalled: 3,
 } as const;
 /** One of the values of AlarmKind. */
 export type AlarmKind = (typeof AlarmKind)[keyof typeof AlarmKind];
 
-/** The name of each alarm in logs, metrics and command output. */
-export const ALARM_KIND_NAMES: Readonly<Record<AlarmKind, string>> = {
-  [AlarmKind.NoSpace]: 'NOSPACE',
-  [AlarmKind.Corrupt]: 'CORRUPT',
-  [AlarmKind.Stalled]: 'STALLED',
+/**
+ * The kind under which a member is reported whose disk does not complete writes. It is not an
+ * AlarmKind, because etcd and earlier releases have no such alarm and it never enters the log.
+ */
+export const STALLED = 3;
+
+/** An alarm, or a stalled disk. */
+export type ReportedAlarm = { readonly nodeId: NodeId; readonly kind: AlarmKind | typeof STALLED };
+
+/** The alarms in a response. */
+export type AlarmReport = {
+  readonly alarms: readonly Alarm[];
+  /** The members whose disk does not complete writes. Omitted if there is none. */
+  readonly stalled?: readonly NodeId[];
 };
 
-/** The first protocol version whose clients can decode AlarmKind.Stalled. */
+/** The name of each alarm in logs, metrics and command output. */
+export const ALARM_KIND_NAMES: Readonly<Record<ReportedAlarm['kind'], string>> = {
+  [AlarmKind.NoSpace]: 'NOSPACE',
+  [AlarmKind.Corrupt]: 'CORRUPT',
+  [STALLED]: 'STALLED',
+};
+
+/** The first protocol version whose clients can decode STALLED. */
 export const STALLED_ALARM_VERSION = 6;
 
 /** An alarm. A member has at most one of each kind. */

@@ -1,10 +1,10 @@
 /** The request and reply types of the native protocol. Re-exported by include/rpc.ts. */
 
+import type { AlarmReport } from './alarms.ts';
 import type { ErrorCode } from './errors.ts';
 import type { FrameType } from './frame-types.ts';
 import type {
   AlarmRequest,
-  AlarmResult,
   AuthAnswer,
   AuthQuery,
   AuthRequest,
@@ -286,7 +286,7 @@ export type LoginReply = ReplyHeader & LoginResult;
 export type V2Reply = ReplyHeader & V2Answer;
 
 /** All active alarms, or the one that was raised or disarmed. */
-export type AlarmsReply = ReplyHeader & Omit<AlarmResult, 'revision'>;
+export type AlarmsReply = ReplyHeader & AlarmReport;
 /** The reply to a downgrade request, with the cluster version before the request. */
 export type DowngradeReply = ReplyHeader & Omit<DowngradeResult, 'revision'>;
 /**

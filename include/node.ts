@@ -64,6 +64,8 @@ export type NodeStatus = {
   readonly quotaBytes: number;
   /** The alarms of all members, as known to this one. */
   readonly alarms: readonly Alarm[];
+  /** The members whose disk does not complete writes. Omitted if there is none. */
+  readonly stalled?: readonly NodeId[];
   readonly peers: readonly PeerStatus[];
 };
 

@@ -15,7 +15,7 @@ import {
   ENDPOINTS_MAX,
   type WatchOptions,
 } from '../../include/client.ts';
-import { AlarmAction, AlarmKind, OpKind, type TxnRequest } from '../../include/kvstore.ts';
+import { AlarmAction, OpKind, type TxnRequest } from '../../include/kvstore.ts';
 import {
   ErrorCode,
   FrameType,
@@ -315,11 +315,6 @@ function clusterRequests({ ask }: Parts): ClusterRequests {
     },
     alarms: (how = {}) => ask(how, () => ({ type: FrameType.AlarmList }), pickAlarms),
     disarmAlarm: (alarm, how = {}) => {
-      if (alarm.kind === AlarmKind.Stalled) {
-        // This alarm clears itself, so there is nothing to disarm.
-        const listed = ask(how, () => ({ type: FrameType.AlarmList }), pickAlarms);
-        return listed.then((reply) => ({ ...reply, alarms: [] }));
-      }
       const body = { ...alarm, action: AlarmAction.Disarm };
       return ask(how, () => ({ type: FrameType.AlarmSet, body }), pickAlarms);
     },

@@ -43,7 +43,7 @@ function alarmDisarmCommand(context: CommandContext): CommandModule {
       const { client, printer } = await openInvocation(context, argv, 'alarms');
       const raised = await client.alarms();
       const disarmed = await Promise.all(raised.alarms.map((alarm) => client.disarmAlarm(alarm)));
-      printer.alarms({ ...raised, alarms: disarmed.flatMap(({ alarms }) => alarms) });
+      printer.alarms({ ...raised, stalled: [], alarms: disarmed.flatMap(({ alarms }) => alarms) });
     },
   };
 }

@@ -3,7 +3,7 @@
  * limits are exact, and each comes with a mutation that breaks the rule.
  */
 
-import { AlarmAction, AlarmKind } from '../../include/kvstore.ts';
+import { AlarmAction, AlarmKind, type ReportedAlarm, STALLED } from '../../include/kvstore.ts';
 import { Role } from '../../include/node.ts';
 import { ErrorCode, FrameType } from '../../include/rpc.ts';
 import type { Member } from '../../src/node/member/member.ts';
@@ -46,7 +46,7 @@ const NEVER_ASSESSED: NodeSabotage = {
 export const TRIALS: readonly Trial[] = [
   {
     rule: 'a leader whose disk hangs is replaced, and reports STALLED until the disk recovers',
-    strike: (victims, leader) => expectReplaced(victims, leader, 'isHung', AlarmKind.Stalled),
+    strike: (victims, leader) => expectReplaced(victims, leader, 'isHung', STALLED),
     mutation: 'a leader whose disk hangs keeps leading',
     sabotage: NEVER_ASSESSED,
   },
@@ -209,7 +209,12 @@ export const FITNESS_MUTATIONS: ReadonlyMap<
   ]),
 );
 
-function expectReplaced(victims: Victims, old: SimNode, what: DiskTrouble, kind: AlarmKind): void {
+function expectReplaced(
+  victims: Victims,
+  old: SimNode,
+  what: DiskTrouble,
+  kind: ReportedAlarm['kind'],
+): void {
   const hasAlarm = (node: SimNode): boolean =>
     memberOf(node).serving.alarms.some((alarm) => alarm.nodeId === old.id && alarm.kind === kind);
   trouble(victims, old, what, LASTS_MS);

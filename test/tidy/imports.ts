@@ -15,7 +15,7 @@ export interface Import {
  * and BELOW_LEAVES.
  */
 const LEAVES = [
-  ...['assert', 'bag', 'clock', 'configuration', 'memory', 'metrics', 'number-table'],
+  ...['alarms', 'assert', 'bag', 'clock', 'configuration', 'memory', 'metrics', 'number-table'],
   ...['random', 'ring'],
   ...['text', 'thread', 'v2-events'],
 ];

@@ -1,22 +1,17 @@
 /** Prints alarm responses. Source: etcdctl 3.4 alarm, which prints member IDs in decimal. */
 
-import { type Alarm, AlarmKind } from '../../../include/kvstore.ts';
+import { ALARM_KIND_NAMES, type ReportedAlarm } from '../../../include/kvstore.ts';
+import { listAlarms } from '../../alarms.ts';
 import { printField, printHeaderFields } from './field-lines.ts';
 import { type Json, unlessEmpty } from './json.ts';
 import { headerJson } from './json-parts.ts';
 import type { AlarmPrinter, Output } from './printer.ts';
 
-const KIND_NAMES: ReadonlyMap<AlarmKind, string> = new Map([
-  [AlarmKind.NoSpace, 'NOSPACE'],
-  [AlarmKind.Corrupt, 'CORRUPT'],
-  [AlarmKind.Stalled, 'STALLED'],
-]);
-
 /** Creates the alarm printer for the simple format. */
 export function createSimpleAlarmPrinter(output: Output): AlarmPrinter {
   return {
-    alarms: ({ alarms }) => {
-      for (const alarm of alarms) output(`${alarmText(alarm)}\n`);
+    alarms: (reply) => {
+      for (const alarm of listAlarms(reply)) output(`${alarmText(alarm)}\n`);
     },
   };
 }
@@ -25,7 +20,7 @@ export function createSimpleAlarmPrinter(output: Output): AlarmPrinter {
 export function createJsonAlarmPrinter(print: (value: Json) => void): AlarmPrinter {
   return {
     alarms: (reply) => {
-      const alarms = reply.alarms.map(({ nodeId, kind }) => ({
+      const alarms = listAlarms(reply).map(({ nodeId, kind }) => ({
         memberID: unlessEmpty(nodeId),
         alarm: kind,
       }));
@@ -39,9 +34,9 @@ export function createFieldsAlarmPrinter(output: Output): AlarmPrinter {
   return {
     alarms: (reply) => {
       printHeaderFields(output, reply);
-      for (const { nodeId, kind } of reply.alarms) {
+      for (const { nodeId, kind } of listAlarms(reply)) {
         printField(output, 'MemberID', nodeId);
-        printField(output, 'AlarmType', KIND_NAMES.get(kind) ?? kind);
+        printField(output, 'AlarmType', ALARM_KIND_NAMES[kind]);
         output('\n');
       }
     },
@@ -49,6 +44,6 @@ export function createFieldsAlarmPrinter(output: Output): AlarmPrinter {
 }
 
 /** Formats an alarm as etcd does, including the trailing space. */
-export function alarmText({ nodeId, kind }: Alarm): string {
-  return `memberID:${nodeId} alarm:${KIND_NAMES.get(kind) ?? kind} `;
+export function alarmText({ nodeId, kind }: ReportedAlarm): string {
+  return `memberID:${nodeId} alarm:${ALARM_KIND_NAMES[kind]} `;
 }

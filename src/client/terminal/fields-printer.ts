@@ -1,6 +1,7 @@
 /** `-w fields`: one `"Name" : value` per line, with byte strings quoted as in Go. */
 
 import { NO_NODE } from '../../../include/node.ts';
+import { listAlarms } from '../../alarms.ts';
 import { assert } from '../../assert.ts';
 import { alarmText, createFieldsAlarmPrinter } from './alarm-printer.ts';
 import { createFieldsAuthPrinter } from './auth-printer.ts';
@@ -72,7 +73,7 @@ function createClusterPrinter(output: Output): ClusterPrinter {
         field('RaftIndex', status.lastIndex);
         field('RaftTerm', status.term);
         field('RaftAppliedIndex', status.appliedIndex);
-        field('Errors', `[${status.alarms.map(alarmText).join(' ')}]`);
+        field('Errors', `[${listAlarms(status).map(alarmText).join(' ')}]`);
         field('Endpoint', goQuote(Buffer.from(endpoint)));
         output('\n');
       }

@@ -4,6 +4,7 @@
  */
 
 import { NO_NODE } from '../../../include/node.ts';
+import { listAlarms } from '../../alarms.ts';
 import { alarmText, createJsonAlarmPrinter } from './alarm-printer.ts';
 import { createJsonAuthPrinter } from './auth-printer.ts';
 import { formatGoDuration } from './go-duration.ts';
@@ -75,7 +76,7 @@ function createClusterPrinter(print: (value: Json) => void): ClusterPrinter {
             raftIndex: unlessEmpty(status.lastIndex),
             raftTerm: unlessEmpty(status.term),
             raftAppliedIndex: unlessEmpty(status.appliedIndex),
-            errors: unlessEmpty(status.alarms.map(alarmText)),
+            errors: unlessEmpty(listAlarms(status).map(alarmText)),
             dbSizeInUse: unlessEmpty(status.dbSizeInUseBytes),
             dbSizeQuota: unlessEmpty(status.quotaBytes),
             isLearner: unlessEmpty(status.isLearner),

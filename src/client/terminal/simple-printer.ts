@@ -1,5 +1,6 @@
 /** `-w simple`: plain output for people and shell scripts. */
 
+import { listAlarms } from '../../alarms.ts';
 import { alarmText, createSimpleAlarmPrinter } from './alarm-printer.ts';
 import { createSimpleAuthPrinter } from './auth-printer.ts';
 import { formatByteSize } from './byte-size.ts';
@@ -98,6 +99,6 @@ export function statusCells({ endpoint, status }: EndpointStatus): string[] {
     String(status.term),
     String(status.lastIndex),
     String(status.appliedIndex),
-    status.alarms.map(alarmText).join(', '),
+    listAlarms(status).map(alarmText).join(', '),
   ];
 }

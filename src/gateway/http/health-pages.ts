@@ -15,6 +15,7 @@ import { LIVE_TIMEOUT_MS, READY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { listAlarms } from '../../alarms.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { isReadable, isStalled } from '../v3/probe.ts';
 import { answerText, answerWith, type Exchange, TEXT_TYPE } from './exchange.ts';
@@ -124,7 +125,7 @@ async function whyUnhealthy(
 ): Promise<string> {
   try {
     const status = await node.askOwn({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
-    const names = status.alarms.map(({ kind }) => ALARM_KIND_NAMES[kind]);
+    const names = listAlarms(status).map(({ kind }) => ALARM_KIND_NAMES[kind]);
     const alarm = names.find((name) => !excluded.includes(name));
     if (alarm !== undefined) return `ALARM ${alarm}`;
     if (status.leader === NO_NODE && !isSerializable) return 'RAFT NO LEADER';

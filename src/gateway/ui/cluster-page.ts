@@ -8,6 +8,7 @@ import type { ClusterView, MemberLog, MemberView } from '../../../include/dashbo
 import { LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { listAlarms } from '../../alarms.ts';
 import { Lookout, type WorkingNode } from '../../client/operations/lookout.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { statusRows } from '../../client/terminal/cluster-status.ts';
@@ -129,7 +130,7 @@ function memberView(
     version: status.version,
     inUseBytes: status.dbSizeInUseBytes,
     quotaBytes: status.quotaBytes,
-    alarms: status.alarms
+    alarms: listAlarms(status)
       .filter(({ nodeId }) => nodeId === status.nodeId)
       .map(({ kind }) => ALARM_KIND_NAMES[kind]),
     ...(work === undefined ? {} : { work, requests }),

@@ -4,6 +4,7 @@ import { GrpcCode } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES, type Alarm, AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE, type NodeStatus } from '../../../include/node.ts';
 import { type AlarmsReply, ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
+import { listAlarms } from '../../alarms.ts';
 import type { Behalf } from '../calls/asker.ts';
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
@@ -37,8 +38,7 @@ export async function answerAlarm(
   }
   if (!isChange) {
     const reply = await node.request({ type: FrameType.AlarmList }, call);
-    const isMeant = (each: Alarm): boolean =>
-      ALARM_NAMES.has(each.kind) && (alarm === ANY_KIND || each.kind === alarm);
+    const isMeant = (each: Alarm): boolean => alarm === ANY_KIND || each.kind === alarm;
     return alarmResponse(node, { ...reply, alarms: reply.alarms.filter(isMeant) });
   }
   await checkRoot(node, call);
@@ -66,7 +66,9 @@ function alarmResponse(
 }
 
 /** Returns the `errors` of a Status response in etcd's format: no leader, and active alarms. */
-export function errorsOf(node: NodeClient, { leader, alarms }: NodeStatus): string[] {
+export function errorsOf(node: NodeClient, status: NodeStatus): string[] {
+  const { leader } = status;
+  const alarms = listAlarms(status);
   const noLeader = leader === NO_NODE ? [new KvorumError(ErrorCode.NoLeader).message] : [];
   const raised = alarms.map(
     ({ nodeId, kind }) =>

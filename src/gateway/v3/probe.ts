@@ -1,6 +1,6 @@
 /** Health probes of the local node's reads and disk writes. */
 
-import { AlarmKind, NO_RANGE_END, SortOrder, SortTarget } from '../../../include/kvstore.ts';
+import { NO_RANGE_END, SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import type { NodeStatus } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -25,6 +25,6 @@ export async function isReadable(
 }
 
 /** Returns true if the node's own disk does not complete writes, because it hangs or is full. */
-export function isStalled({ nodeId, alarms }: NodeStatus): boolean {
-  return alarms.some((alarm) => alarm.nodeId === nodeId && alarm.kind === AlarmKind.Stalled);
+export function isStalled({ nodeId, stalled = [] }: NodeStatus): boolean {
+  return stalled.includes(nodeId);
 }

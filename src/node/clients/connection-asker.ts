@@ -6,7 +6,6 @@
  */
 
 import {
-  AlarmKind,
   type Identity,
   STALLED_ALARM_VERSION,
   type Asker as Who,
@@ -137,6 +136,5 @@ export class ClientAsker implements Asker {
 function decodableBy({ hello }: Connection, reply: Reply): Reply {
   if (reply.type !== FrameType.Status && reply.type !== FrameType.AlarmList) return reply;
   if ((hello?.version ?? 0) >= STALLED_ALARM_VERSION) return reply;
-  const alarms = reply.body.alarms.filter(({ kind }) => kind !== AlarmKind.Stalled);
-  return { ...reply, body: { ...reply.body, alarms } } as Reply;
+  return { ...reply, body: { ...reply.body, stalled: [] } } as Reply;
 }

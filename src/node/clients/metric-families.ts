@@ -13,6 +13,7 @@ import {
 } from '../../../include/metrics.ts';
 import { NO_NODE, type NodeStatus, Role } from '../../../include/node.ts';
 import { ERRORS, FrameType } from '../../../include/rpc.ts';
+import { listAlarms } from '../../alarms.ts';
 import { counter, gauge, histogram } from '../../metrics.ts';
 import type { Member } from '../member/member.ts';
 import { REQUEST_NAMES } from '../metrics/node-metrics.ts';
@@ -34,7 +35,8 @@ export function memberFamilies(member: Member, status: NodeStatus): MetricFamily
   ];
 }
 
-function membershipFamilies({ metrics }: Member, { alarms }: NodeStatus): MetricFamily[] {
+function membershipFamilies({ metrics }: Member, status: NodeStatus): MetricFamily[] {
+  const alarms = listAlarms(status);
   const refused = [...metrics.promotionsRefused].map(([code, value]) => ({
     labels: [['Reason', ERRORS.get(code)!.text] as const],
     value,

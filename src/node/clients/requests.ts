@@ -24,6 +24,7 @@ import {
   type OnceCommand,
   type Request,
 } from '../../../include/rpc.ts';
+import { reportAlarms } from '../../alarms.ts';
 import { checkAccess } from '../../kvstore/auth/check-access.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
 import type { Member } from '../member/member.ts';
@@ -247,7 +248,7 @@ export function statusOf(member: Member): NodeStatus {
     compactRevision: Math.max(0, store.compactRevision()),
     ...store.size(),
     quotaBytes: options.upkeep.quotaBytes,
-    alarms: member.serving.alarms,
+    ...reportAlarms(member.serving.alarms),
     peers: options.transport.peers(),
   };
 }

@@ -4,12 +4,12 @@
  */
 
 import {
-  type Alarm,
   type KeySpan,
   type LongRead,
   PermissionType,
   type RangeRequest,
   type RangeResult,
+  type ReportedAlarm,
   StoreDamage,
   type TxnRequest,
   type TxnResult,
@@ -23,6 +23,7 @@ import {
   type InternalCommand,
   type ReplyHeader,
 } from '../../../include/rpc.ts';
+import { reportAlarms } from '../../alarms.ts';
 import { answeredParts, checkAccess, checkV2Path } from '../../kvstore/auth/check-access.ts';
 import { hasKeyRange, isSingleKey } from '../../kvstore/reads/key-range.ts';
 import { PAIR_BYTES } from '../../kvstore/reads/pair-list.ts';
@@ -47,7 +48,7 @@ export type AnswerOptions = {
   /** Returns whether this member's data is known to be corrupt. */
   readonly isCorrupt: () => boolean;
   /** Returns the raised alarms, including those known only to this member. */
-  readonly alarms: () => readonly Alarm[];
+  readonly alarms: () => readonly ReportedAlarm[];
   /** Responds with the member list. */
   readonly answerMembers: (asker: Asker, id: number) => void;
   /** Redirects a client to the leader. */
@@ -263,7 +264,7 @@ export function answerHash(
 }
 
 function answerAlarms({ store, header, alarms }: AnswerOptions, asker: Asker, id: number): void {
-  const body = { ...header(store.revision()), alarms: alarms() };
+  const body = { ...header(store.revision()), ...reportAlarms(alarms()) };
   asker.answer(id, { type: FrameType.AlarmList, body });
 }
 

@@ -5,7 +5,7 @@
  * Runs in every pump (pass of the member loop), except while a snapshot is being installed.
  */
 
-import { type Alarm, type AuthStatus, StoreDamage } from '../../../include/kvstore.ts';
+import { type AuthStatus, type ReportedAlarm, StoreDamage } from '../../../include/kvstore.ts';
 import type { Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import {
@@ -145,7 +145,7 @@ export class Serving {
     this.#lessor = lessor;
     this.versions = new Versions({ ...options, propose: (command) => proposer.propose(command) });
     const { answerMembers } = options;
-    const alarms = (): readonly Alarm[] => this.#upkeep.clusterAlarms;
+    const alarms = (): readonly ReportedAlarm[] => this.#upkeep.clusterAlarms;
     const propose = (asker: Asker, id: number, command: InternalCommand): boolean =>
       proposer.proposeFor(asker, id, encodeCommand(command), command);
     const memory = memoryBudget(options.limits);
@@ -267,7 +267,7 @@ export class Serving {
   }
 
   /** The raised alarms, including those known only to this member. */
-  get alarms(): readonly Alarm[] {
+  get alarms(): readonly ReportedAlarm[] {
     return this.#upkeep.alarms;
   }
 

@@ -18,7 +18,7 @@
  * them, and a replicated NOSPACE would stop a healthy majority. They end when their cause does.
  */
 
-import { type Alarm, AlarmKind, type Store } from '../../../include/kvstore.ts';
+import { AlarmKind, type ReportedAlarm, STALLED, type Store } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
   DEADLINE_CHECK_MS,
@@ -118,7 +118,7 @@ export class Fitness {
   }
 
   /** The disk alarms that affect this member: its own, and those that make it reject writes. */
-  get alarms(): readonly Alarm[] {
+  get alarms(): readonly ReportedAlarm[] {
     const { raft } = this.#options;
     const isShort = this.#isShortOfSpace();
     return this.clusterAlarms.filter(
@@ -127,12 +127,12 @@ export class Fitness {
   }
 
   /** The disk alarms of all members that this member hears from. */
-  get clusterAlarms(): readonly Alarm[] {
+  get clusterAlarms(): readonly ReportedAlarm[] {
     return [this.#options.raft.id, ...this.#peers.keys()].flatMap((nodeId) => {
       const report = this.#reportOf(nodeId);
       return [
         ...(lacksSpace(report) ? [{ nodeId, kind: AlarmKind.NoSpace }] : []),
-        ...(report.isStalled ? [{ nodeId, kind: AlarmKind.Stalled }] : []),
+        ...(report.isStalled ? [{ nodeId, kind: STALLED } as const] : []),
       ];
     });
   }

@@ -16,7 +16,12 @@
  * never repaired, because it has no other copy.
  */
 
-import { type Alarm, AlarmAction, AlarmKind, type HashResult } from '../../../include/kvstore.ts';
+import {
+  AlarmAction,
+  AlarmKind,
+  type HashResult,
+  type ReportedAlarm,
+} from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
   DEADLINE_CHECK_MS,
@@ -50,7 +55,7 @@ export type HealingOptions = {
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly check: Pick<HashCheck, 'ask'>;
   /** Returns the raised alarms, including those known only to this member. */
-  readonly alarms: () => readonly Alarm[];
+  readonly alarms: () => readonly ReportedAlarm[];
 };
 
 /** The member that is being repaired. */

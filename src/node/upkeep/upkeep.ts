@@ -4,7 +4,7 @@
  * the member is fit to lead.
  */
 
-import { type Alarm, AlarmAction } from '../../../include/kvstore.ts';
+import { AlarmAction, type ReportedAlarm } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import { type LogIndex, type NodeId, Role, type Upkeep } from '../../../include/node.ts';
 import { FrameType, type MemberReport } from '../../../include/rpc.ts';
@@ -85,12 +85,12 @@ export class MemberUpkeep {
   }
 
   /** The raised alarms, including those known only to this member. */
-  get alarms(): readonly Alarm[] {
+  get alarms(): readonly ReportedAlarm[] {
     return union(this.#alarms.known, this.fitness.alarms);
   }
 
   /** Like `alarms`, plus the disk alarms of peers that do not affect this member. */
-  get clusterAlarms(): readonly Alarm[] {
+  get clusterAlarms(): readonly ReportedAlarm[] {
     return union(this.#alarms.known, this.fitness.clusterAlarms);
   }
 
@@ -129,8 +129,11 @@ export class MemberUpkeep {
   }
 }
 
-function union(alarms: readonly Alarm[], more: readonly Alarm[]): readonly Alarm[] {
-  const isNew = ({ nodeId, kind }: Alarm): boolean =>
+function union(
+  alarms: readonly ReportedAlarm[],
+  more: readonly ReportedAlarm[],
+): readonly ReportedAlarm[] {
+  const isNew = ({ nodeId, kind }: ReportedAlarm): boolean =>
     !alarms.some((alarm) => alarm.nodeId === nodeId && alarm.kind === kind);
   return [...alarms, ...more.filter(isNew)];
 }

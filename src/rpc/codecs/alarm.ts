@@ -1,7 +1,15 @@
 /** Codecs for alarms and alarm requests. Byte tables: docs/PROTOCOL.md 5 and 6. */
 
-import { type Alarm, AlarmAction, AlarmKind, type AlarmRequest } from '../../../include/kvstore.ts';
+import {
+  AlarmAction,
+  AlarmKind,
+  type AlarmReport,
+  type AlarmRequest,
+  type ReportedAlarm,
+  STALLED,
+} from '../../../include/kvstore.ts';
 import type { AlarmsReply, ReplyHeader } from '../../../include/rpc.ts';
+import { listAlarms, reportAlarms } from '../../alarms.ts';
 import { type BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
@@ -20,40 +28,41 @@ export function readAlarmRequest(body: BodyReader): AlarmRequest {
   if (action !== AlarmAction.Raise && action !== AlarmAction.Disarm) {
     throw malformed('action', `${action} is unknown`);
   }
-  const alarm = readAlarm(body);
+  const { nodeId, kind } = readAlarm(body);
   // Only replicated alarms can be raised or disarmed.
-  if (alarm.kind === AlarmKind.Stalled) throw malformed('kind', `${alarm.kind} is unknown`);
-  return { action, ...alarm };
+  if (kind === STALLED) throw malformed('kind', `${kind} is unknown`);
+  return { action, nodeId, kind };
 }
 
 /** Encodes a list of alarms, such as the reply to an ALARM_LIST or ALARM_SET after its header. */
-export function putAlarms(writer: FrameWriter, alarms: readonly Alarm[]): void {
+export function putAlarms(writer: FrameWriter, report: AlarmReport): void {
+  const alarms = listAlarms(report);
   writer.u32(alarms.length);
   for (const alarm of alarms) putAlarm(writer, alarm);
 }
 
 /** Reads alarms. @throws KvorumError FrameMalformed */
-export function readAlarms(body: BodyReader): Alarm[] {
+export function readAlarms(body: BodyReader): AlarmReport {
   const count = body.count('alarms', ALARM_BYTES);
-  const alarms: Alarm[] = [];
+  const alarms: ReportedAlarm[] = [];
   for (let slot = 0; slot < count; slot += 1) alarms.push(readAlarm(body));
-  return alarms;
+  return reportAlarms(alarms);
 }
 
 /** Reads a reply to an ALARM_LIST or ALARM_SET after its header. @throws KvorumError */
 export function readAlarmsReply(body: BodyReader, header: ReplyHeader): AlarmsReply {
-  return { ...header, alarms: readAlarms(body) };
+  return { ...header, ...readAlarms(body) };
 }
 
-function putAlarm(writer: FrameWriter, { nodeId, kind }: Alarm): void {
+function putAlarm(writer: FrameWriter, { nodeId, kind }: ReportedAlarm): void {
   writer.node(nodeId);
   writer.u8(kind);
 }
 
-function readAlarm(body: BodyReader): Alarm {
+function readAlarm(body: BodyReader): ReportedAlarm {
   const nodeId = body.node('node id');
   const kind = body.u8('kind');
-  if (kind !== AlarmKind.NoSpace && kind !== AlarmKind.Corrupt && kind !== AlarmKind.Stalled) {
+  if (kind !== AlarmKind.NoSpace && kind !== AlarmKind.Corrupt && kind !== STALLED) {
     throw malformed('kind', `${kind} is unknown`);
   }
   return { nodeId, kind };

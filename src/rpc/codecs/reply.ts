@@ -151,7 +151,7 @@ function putBody(
       return putMemberChangeReply(writer, reply.body);
     case FrameType.AlarmList:
     case FrameType.AlarmSet:
-      return putAlarms(writer, reply.body.alarms);
+      return putAlarms(writer, reply.body);
     case FrameType.Downgrade:
       return putDowngradeReply(writer, reply.body);
     case FrameType.Metrics:

@@ -32,7 +32,7 @@ export function putStatus(writer: FrameWriter, status: NodeStatus): void {
   writer.u64(status.dbSizeBytes);
   writer.u64(status.dbSizeInUseBytes);
   writer.u64(status.quotaBytes);
-  putAlarms(writer, status.alarms);
+  putAlarms(writer, status);
   writer.u32(status.peers.length);
   for (const peer of status.peers) putPeer(writer, peer);
 }
@@ -57,7 +57,7 @@ export function readStatus(body: BodyReader): NodeStatus {
     dbSizeBytes: body.u64('database size'),
     dbSizeInUseBytes: body.u64('database size in use'),
     quotaBytes: body.u64('quota'),
-    alarms: readAlarms(body),
+    ...readAlarms(body),
     peers: readPeers(body),
   };
 }

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
-import { AlarmKind, STALLED_ALARM_VERSION } from '../../../include/kvstore.ts';
+import { STALLED_ALARM_VERSION } from '../../../include/kvstore.ts';
 import { NO_LOG } from '../../../include/log.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { decode } from '../../../src/gateway/protobuf/decode.ts';
@@ -18,7 +18,6 @@ import { CLIENT_HELLO, RawClient } from '../../rpc/raw-client.ts';
 import { startInProcess } from '../in-process.ts';
 
 const [SERVING, NOT_SERVING] = [1, 2];
-const STALLED = { nodeId: 0, kind: AlarmKind.Stalled };
 
 t.setTimeout(120_000);
 
@@ -69,16 +68,15 @@ t.test('a stalled disk fails the health checks until it recovers', async (t) => 
   t.match(await page('/metrics'), 'alarm_type="STALLED"');
   t.match(await grpc.call(MaintenanceService.Status, {}), { errors: [/alarm:STALLED/] });
   t.strictSame((await grpc.call(MaintenanceService.Alarm, {})).alarms, [], 'etcd lacks the type');
-  t.strictSame((await client.alarms()).alarms, [STALLED]);
-  t.strictSame((await client.disarmAlarm(STALLED)).alarms, []);
+  t.strictSame((await client.alarms()).stalled, [0]);
 
   const hello = { ...CLIENT_HELLO, version: STALLED_ALARM_VERSION - 1 };
   const older = await RawClient.greet(Number(endpoint.split(':')[1]), hello);
   older.write((writer) => writeStatus(writer, 1));
   await older.heard(2);
   const { body } = older.frames[1]!;
-  const { alarms } = decodeReply(FrameType.Status, body, 0, body.length).body;
-  t.strictSame(alarms, [], 'a client of an older release could not decode the alarm');
+  const { stalled } = decodeReply(FrameType.Status, body, 0, body.length).body;
+  t.equal(stalled, undefined, 'a client of an older release could not decode the alarm');
   await older.close();
 
   while (!warnings.includes('disk stalled')) await nextTick();
