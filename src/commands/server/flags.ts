@@ -278,13 +278,23 @@ export function readUiPlace(
   return { host, port };
 }
 
-/** Returns true if a boolean flag or its environment variable is true. */
+/**
+ * Returns the value of a boolean flag, or else of its environment variable. Accepts the same words
+ * as etcd.
+ *
+ * @throws CommandError for any other word, which may be meant to enable a security setting
+ */
 export function readSwitch(
   argv: Readonly<Record<string, unknown>>,
   flag: FlagReader,
   name: string,
 ): boolean {
-  return argv[name] === true || flag(name) === 'true';
+  if (typeof argv[name] === 'boolean') return argv[name];
+  const text = flag(name) ?? 'false';
+  if (/^(1|t|true)$/i.test(text)) return true;
+  if (/^(0|f|false)$/i.test(text)) return false;
+  const what = `${environmentName(name)} is ${JSON.stringify(text)}`;
+  throw new CommandError(ExitCode.Error, `${what}: set it to true or false`);
 }
 
 /** Returns the data directory, which holds the WAL and the store. */

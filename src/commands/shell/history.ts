@@ -25,9 +25,9 @@ export function loadHistory(path: string): string[] {
   }
 }
 
-/** Returns true if a line appears to contain a password. Such lines are not saved. */
+/** Returns true if a line appears to contain a password or a token. Such lines are not saved. */
 export function isSecret(line: string): boolean {
-  return /--(new-user-)?password\b|--user[= ]+\S*:|\buser +add +\S*:/.test(line);
+  return /--[\w-]*(password|jwt-token)\b|--(\w+-)?user[= ]+\S*:|\buser +add +\S*:/.test(line);
 }
 
 /** Writes the history, given newest first, readable by its owner only: values may be secret. */
