@@ -33,6 +33,7 @@ import type { GateOptions } from '../../node/clients/gate.ts';
 import type { LogKept } from '../../node/member/log-trim.ts';
 import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
+import { parseBoolean } from '../line/flag-values.ts';
 import { environmentName, type Flags } from '../line/settings.ts';
 import { ACCESS_FLAGS, readAccess } from './access-flags.ts';
 import { AUDIT_FLAGS, readAudit } from './audit-flags.ts';
@@ -291,10 +292,12 @@ export function readSwitch(
 ): boolean {
   if (typeof argv[name] === 'boolean') return argv[name];
   const text = flag(name) ?? 'false';
-  if (/^(1|t|true)$/i.test(text)) return true;
-  if (/^(0|f|false)$/i.test(text)) return false;
-  const what = `${environmentName(name)} is ${JSON.stringify(text)}`;
-  throw new CommandError(ExitCode.Error, `${what}: set it to true or false`);
+  try {
+    return parseBoolean(text);
+  } catch {
+    const what = `${environmentName(name)} is ${JSON.stringify(text)}`;
+    throw new CommandError(ExitCode.Error, `${what}: set it to true or false`);
+  }
 }
 
 /** Returns the data directory, which holds the WAL and the store. */

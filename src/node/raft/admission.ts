@@ -31,9 +31,7 @@ export function isHeard(raft: Raft, message: Message): boolean {
   if (isMember(raft, message.from) || raft.progress.size === 0) return true;
   const { roster } = raft.configuration;
   if (roster !== undefined && message.from < roster.nextId) return false; // A removed member.
-  // A rejoining member starts from nodes.conf, which may list none of today's members.
-  const isPatient = raft.claim?.isRejoining !== true;
-  if (isPatient && raft.silentTicks < NEWCOMER_PATIENCE * raft.settings.electionTicks) return false;
+  if (raft.silentTicks < NEWCOMER_PATIENCE * raft.settings.electionTicks) return false;
   switch (message.type) {
     case MessageType.PreVote:
     case MessageType.Vote:

@@ -21,6 +21,7 @@ import {
   ConnectionRole,
   ErrorCode,
   FrameType,
+  type Hello,
   KvorumError,
   type MemberReport,
   PEER_ARRIVAL_MAX_MS,
@@ -272,13 +273,25 @@ export class PeerLink {
         ...{ clock, flushQueue, openStream },
       },
       {
-        onHello: ({ introduction }) => this.#options.introducer?.hear(peerId, introduction, true),
+        onHello: (heard) => this.#hear(connection, heard),
         onRestored: this.#options.onRestored,
         onReady: () => this.#goOnline(connection),
         onFailed: (reason, error) => this.#onFailed(connection, reason, error),
       },
     );
     this.#connection = connection;
+  }
+
+  #hear(connection: Connection, { introduction }: Hello): void {
+    const { introducer, peerId } = this.#options;
+    if (introducer === undefined) return;
+    try {
+      introducer.hear(peerId, introduction, true);
+    } catch (cause) {
+      // The peer may not know this member's address, and would never learn why it is refused.
+      if (introduction) writeIntroduction(connection.writer, introducer.introduce(peerId));
+      throw cause;
+    }
   }
 
   #goOnline(connection: Connection): void {
