@@ -65,7 +65,7 @@ export async function openParts(
     const forced = await startForced(options, agreed, wal, store);
     if (forced !== undefined) return { directory, room, wal, recovered: forced, store };
   } catch (cause) {
-    if (store === undefined || isForced || !isReplaceable(cause, store, nodeId)) {
+    if (store === undefined || isForced || !isReplaceable(cause, options, directory, store)) {
       await store?.close();
       await directory.close();
       throw cause;

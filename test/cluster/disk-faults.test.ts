@@ -204,11 +204,12 @@ t.test(
   },
 );
 
-t.test('a bit flipped in what was acknowledged last keeps a node from starting', async (t) => {
+t.test('a bit flipped in what was acknowledged last does not lose that write', async (t) => {
   const { cluster, start } = await createSpoilt(t, 3);
   await Promise.all([start(0), start(1), start(2)]);
   const { nodeId: leader } = await cluster.leader();
   const [behind = 0, spoilt = 0] = [0, 1, 2].filter((id) => id !== leader);
+  await cluster.node(spoilt).waitFor(({ admitted }) => admitted !== undefined);
   await cluster.kill(behind);
   await cluster.client([leader]).put('x', 'acknowledged last');
   await Promise.all([cluster.kill(leader), cluster.kill(spoilt)]);
@@ -221,22 +222,18 @@ t.test('a bit flipped in what was acknowledged last keeps a node from starting',
   await writeFile(join(directory, name), bytes);
 
   await start(behind);
-  const error = await start(spoilt).then(
-    () => 'it started',
-    ({ message }) => String(message),
-  );
+  const node = await start(spoilt);
+  const { reason: error } = await node.waitFor(({ event }) => event === 'data moved aside');
   t.match(error, `node-${spoilt}/wal/${name} at offset `);
   // Something may follow it: what is committed, or a vote of the moment before the end.
   t.match(error, /was written to its end, and its checksum does not match|is not whole, though/);
-  t.match(error, /add it again as a new member, which takes a snapshot from the others/);
+  await node.waitFor(({ event }) => event === 'waiting for readmission');
 
   await start(leader);
   const client = cluster.client([leader, behind]);
   t.equal((await client.get('x'))?.value.toString(), 'acknowledged last');
-  const { id, port } = await cluster.choosePlace();
-  const changes = [{ remove: spoilt }, { add: { address: '127.0.0.1', port } }];
-  await Promise.all([client.changeMembers(changes), cluster.start(id)]);
-  t.equal((await cluster.client([id]).get('x'))?.value.toString(), 'acknowledged last');
+  await node.waitFor(({ event }) => event === 'readmitted to the cluster');
+  t.equal((await cluster.client([spoilt]).get('x'))?.value.toString(), 'acknowledged last');
 });
 
 /** The next byte that is not one of the zeros between groups. */

@@ -99,8 +99,8 @@ t.test('two wiped members do not form a new cluster beside the survivor', async 
   for (const id of [0, 1]) wipe(cluster, id);
   await Promise.all([cluster.start(0), cluster.start(1)]);
   for (const id of [0, 1]) await untilLogged(cluster, id, 'waiting for readmission');
-  const elected = [0, 1].flatMap((id) => cluster.node(id).lines.filter(({ leader }) => leader));
-  t.strictSame(elected, []);
+  const events = [0, 1].flatMap((id) => cluster.node(id).lines.map(({ event }) => event));
+  t.notOk(events.includes('leader elected'));
   t.equal((await cluster.client([0]).status({ endpoint: cluster.endpoints[0]! })).lastIndex, 0);
 });
 

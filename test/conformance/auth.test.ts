@@ -101,6 +101,9 @@ function comparable({ code, output, errorOutput }: Outcome): object {
   return { code, output: alike(output), errors: errors.map(alike) };
 }
 
+/** etcdctl logs in within its dial timeout, and hashing a password is slow on a busy machine. */
+const PATIENT = ['--dial-timeout=60s', '--command-timeout=60s'];
+
 t.test(
   'etcdctl prints with users what it prints against etcd',
   needs('etcdctl', 'etcd'),
@@ -108,7 +111,9 @@ t.test(
     const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
     for (const [command, input] of SESSION) {
       const [ours, theirs] = await Promise.all(
-        [clientEndpoints[0]!, etcd].map((each) => etcdctl(each, command.split(' '), input)),
+        [clientEndpoints[0]!, etcd].map((each) =>
+          etcdctl(each, [...PATIENT, ...command.split(' ')], input),
+        ),
       );
       t.strictSame(comparable(ours!), comparable(theirs!), command);
     }

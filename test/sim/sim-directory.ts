@@ -67,6 +67,7 @@ export class SimDirectory {
       storePath: `${path}/store`,
       isNew: !small.hasIdentity,
       isOpenToOthers: false,
+      holdsIncarnations: false,
       promisedMs: small.promisedMs,
       notePromise: (ms) => {
         small.promisedMs = ms;

@@ -6,7 +6,6 @@
 import type { Log } from '../../../include/log.ts';
 import {
   ChangeResult,
-  type Configuration,
   INCARNATIONS_VERSION,
   type IncarnationRecord,
   type Incarnations,
@@ -100,12 +99,6 @@ export class Admission {
       else if (before !== undefined) log.info('readmitting member', { peer: id });
     }
   }
-}
-
-/** Returns whether the other voters of a configuration could readmit a member. */
-export function canReadmit({ voters, incarnations }: Configuration, id: NodeId): boolean {
-  const others = voters.filter((voter) => voter !== id);
-  return incarnations !== undefined && 2 * others.length > voters.length;
 }
 
 /** Returns the record that a member should get now, or undefined if it keeps its current one. */

@@ -63,6 +63,8 @@ export type DataDirectory = IncarnationKeeper & {
   readonly isNew: boolean;
   /** Other OS users can list the directory. They see file names and sizes, but no content. */
   readonly isOpenToOthers: boolean;
+  /** Whether the directory had format 3 when it was opened. */
+  readonly holdsIncarnations: boolean;
   /** For how long an earlier run may have promised not to elect another leader, or 0. */
   readonly promisedMs: number;
   /** Persists that duration; 0 removes it. Synchronous. Does nothing after `close`. */
@@ -140,6 +142,7 @@ function openLocked(
     walPath,
     storePath,
     isNew: file?.moving !== undefined || (known === undefined && !hasFiles(storePath)),
+    holdsIncarnations,
     promisedMs: readPromise(path),
     notePromise: (promisedMs) => {
       if (!isFree) writePromise(path, promisedMs);

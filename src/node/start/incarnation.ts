@@ -1,10 +1,16 @@
 /** The steps of a node's start and stop that concern its incarnation. */
 
-import { FaultKind, INCARNATIONS_VERSION, NodeFault, type NodeId } from '../../../include/node.ts';
+import {
+  type ClusterConfig,
+  FaultKind,
+  INCARNATIONS_VERSION,
+  NodeFault,
+  type NodeId,
+} from '../../../include/node.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Random } from '../../random.ts';
-import { canReadmit } from '../incarnation/admission.ts';
 import { drawIncarnation } from '../incarnation/own-incarnation.ts';
+import { firstConfiguration } from '../peers/roster.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { DataDirectory } from './data-directory.ts';
@@ -47,9 +53,18 @@ export function forgetEmptyUpgrade(directory: DataDirectory, wal: Wal): void {
 }
 
 /** Returns whether a start failed on a corrupt or missing WAL that other members can replace. */
-export function isReplaceable(cause: unknown, store: Store, id: NodeId): cause is NodeFault {
+export function isReplaceable(
+  cause: unknown,
+  { id, cluster }: { readonly id: NodeId; readonly cluster: ClusterConfig },
+  directory: DataDirectory,
+  store: Store,
+): cause is NodeFault {
   if (!(cause instanceof NodeFault) || !LOST_LOG.includes(cause.kind)) return false;
-  return canReadmit(store.applied().configuration, id);
+  // The store is flushed after the WAL, so in a young cluster it may not know the members yet.
+  const { index, configuration } = store.applied();
+  const { voters } = index > 0 ? configuration : firstConfiguration(cluster.nodes);
+  const hasMajority = 2 * voters.filter((voter) => voter !== id).length > voters.length;
+  return hasMajority && (directory.holdsIncarnations || configuration.incarnations !== undefined);
 }
 
 /**

@@ -136,8 +136,7 @@ export function damaged(path: string, offset: number | undefined, what: string):
     path,
     ...(offset === undefined ? {} : { offset }),
     remedy:
-      'restore the file. If a majority of the members is running without this one, move its ' +
-      'data directory away and start it with the same flags',
+      'restore the file, or move the data directory away to rejoin a majority of other members',
   });
 }
 
