@@ -3,7 +3,7 @@
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { AlarmKind } from '../../include/kvstore.ts';
+import { type Alarm, AlarmKind } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import {
   createCluster,
@@ -141,7 +141,8 @@ t.test('a member with a corrupt WAL moves it aside and is readmitted', async (t)
 });
 
 t.test('a contradicted member stops serving, logs once and repairs itself', async (t) => {
-  const { cluster, leader, victim, other } = await start(t);
+  // It stays contradicted for three election timeouts, in which the test must see that.
+  const { cluster, leader, victim, other } = await start(t, ['--election-timeout', '3000']);
   const rollBack = await takeCopy(cluster, victim);
   await cluster.kill(other);
   const first = cluster.client([leader], REQUEST_MS);
@@ -154,21 +155,21 @@ t.test('a contradicted member stops serving, logs once and repairs itself', asyn
   await rest.put('k', 'new');
 
   const node = await cluster.start(leader);
-  const answers = new Set<unknown>();
-  const alarms = new Set<string>();
-  while (!answers.has('new')) {
-    answers.add(await read(cluster, leader, 'k').catch(({ code }) => code));
-    for (const { nodeId, kind } of (await rest.alarms()).alarms) alarms.add(`${nodeId} ${kind}`);
-    await nextTick();
-  }
-  t.notOk(answers.has('lost'), 'no linearizable read sees the old history');
-  t.ok(answers.has(ErrorCode.CorruptCluster), 'reads are rejected meanwhile');
-  t.strictSame([...alarms], [`${leader} ${AlarmKind.Corrupt}`]);
+  const early = read(cluster, leader, 'k').catch(({ code }) => code);
+  await untilLogged(cluster, leader, 'committed entries contradicted');
+  await t.rejects(read(cluster, leader, 'k'), { code: ErrorCode.CorruptCluster });
+  let alarms: readonly Alarm[] = [];
+  while (alarms.length === 0) ({ alarms } = await rest.alarms());
+  t.strictSame(alarms, [{ nodeId: leader, kind: AlarmKind.Corrupt }]);
+  t.not(await early, 'lost', 'no linearizable read sees the old history');
   t.equal(node.lines.filter(({ event }) => event === 'committed entries contradicted').length, 1);
   const { path } = await untilLogged(cluster, leader, 'data moved aside');
   t.strictSame(readdirSync(String(path)).sort(), ['identity', 'store', 'wal']);
   await untilLogged(cluster, leader, 'readmitted to the cluster');
-  while ((await rest.alarms()).alarms.length > 0) await nextTick();
+  await untilLogged(cluster, leader, 'snapshot installed');
+  const own = cluster.client([leader], REQUEST_MS);
+  while ((await own.alarms()).alarms.length > 0) await nextTick();
+  t.equal(await read(cluster, leader, 'k'), 'new');
   await checkVotes(t, cluster, leader);
 });
 
