@@ -67,7 +67,9 @@ export function moveAside(path: string, name: string): void {
   try {
     makeDirectory(target);
     const identity = join(path, 'identity');
-    if (fs.existsSync(identity)) writeWhole(target, 'identity', fs.readFileSync(identity, 'utf8'));
+    if (fs.existsSync(identity) && !fs.existsSync(join(target, 'identity'))) {
+      writeWhole(target, 'identity', fs.readFileSync(identity, 'utf8'));
+    }
     for (const part of ['store', 'wal']) {
       const isDue = hasFiles(join(path, part)) && !fs.existsSync(join(target, part));
       if (isDue) fs.renameSync(join(path, part), join(target, part));
