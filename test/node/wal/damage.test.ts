@@ -178,7 +178,7 @@ t.test('a fault names file, offset and remedy', async (t) => {
   const message = faultOf(() => openLog(disk))?.message ?? '';
   t.ok(message.includes(first.path));
   t.match(message, /at offset 8192: the log is damaged: group 2 is not whole/);
-  t.match(message, /restore the file, or remove this member/);
+  t.match(message, /restore the file, or move the data directory away/);
 });
 
 t.test('an unreadable directory is a fault with its cause', async (t) => {

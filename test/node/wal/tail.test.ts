@@ -113,7 +113,7 @@ t.test('a vote that lost a bit is refused, though nothing else stands in its gro
   disk.replace(path, spoilt);
   const fault = faultOf(() => openLog(disk));
   t.match(fault, { kind: FaultKind.LogCorrupt, path, offset, message: /header of group 2/ });
-  t.match(fault?.message, /add it again as a new member, which takes a snapshot/);
+  t.match(fault?.message, /move the data directory away to rejoin a majority/);
 });
 
 t.test('a group of an older release, which did not count its blank sectors', async (t) => {
