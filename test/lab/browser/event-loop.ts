@@ -24,6 +24,7 @@ const listeners: Map<StrayEvent, Set<(cause: unknown) => void>> = new Map([
 /** What of Node's `process` is used. */
 export const process = {
   env: {},
+  constrainedMemory: (): number => 0,
   nextTick: (run: (...args: unknown[]) => void, ...args: unknown[]): void => {
     ticks.push(() => run(...args));
     askForTurn();
