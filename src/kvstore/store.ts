@@ -170,6 +170,7 @@ class OpenStore {
   /** The map of a snapshot being received, or received and waiting to be installed. */
   #incoming: MapFill | undefined;
   #isIncomingComplete = false;
+  #importSteps: Promise<unknown> = Promise.resolve();
 
   constructor(home: StoreHome, state: StoreState) {
     this.#home = home;
@@ -295,7 +296,18 @@ class OpenStore {
     };
   }
 
-  async importSnapshot(): Promise<SnapshotWriter> {
+  importSnapshot(): Promise<SnapshotWriter> {
+    return this.#inTurn(() => this.#beginImport());
+  }
+
+  /** Imports share one directory, so discarding one must end before the next one is created. */
+  #inTurn<T>(step: () => Promise<T>): Promise<T> {
+    const result = this.#importSteps.then(step);
+    this.#importSteps = result.catch(() => {});
+    return result;
+  }
+
+  async #beginImport(): Promise<SnapshotWriter> {
     await this.#dropIncoming();
     const fill = await this.#home.createIncoming();
     this.#incoming = fill;
@@ -308,9 +320,10 @@ class OpenStore {
         this.#isIncomingComplete = true;
         return state.applied;
       },
-      abort: async () => {
-        if (this.#incoming === fill) await this.#dropIncoming();
-      },
+      abort: () =>
+        this.#inTurn(async () => {
+          if (this.#incoming === fill) await this.#dropIncoming();
+        }),
     };
   }
 

@@ -1,0 +1,28 @@
+/** A snapshot that is being discarded while the next one arrives. */
+
+import t from 'tap';
+import type { StoreHome } from '../../../include/kvstore.ts';
+import { openStore } from '../../../src/kvstore/store.ts';
+import { createMemoryHome } from '../memory-base.ts';
+
+t.test('the next import is created only after the previous one is discarded', async (t) => {
+  const home = createMemoryHome();
+  const steps: string[] = [];
+  const slow: StoreHome = {
+    ...home,
+    createIncoming: () => {
+      steps.push('create');
+      return home.createIncoming();
+    },
+    discardIncoming: async () => {
+      await new Promise(setImmediate);
+      steps.push('discard');
+      await home.discardIncoming();
+    },
+  };
+  const store = await openStore(slow);
+  t.teardown(() => store.close());
+  const first = await store.importSnapshot();
+  await Promise.all([first.abort(), store.importSnapshot()]);
+  t.strictSame(steps, ['create', 'discard', 'create']);
+});
