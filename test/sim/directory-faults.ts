@@ -91,6 +91,9 @@ function isBearable(cluster: SimCluster): boolean {
   const { nodes } = cluster;
   if (!cluster.isFixed || nodes.length < 3 || busy.has(cluster)) return false;
   if (!nodes.every((node) => cluster.isAdmitted(node) && !node.isCorrupt)) return false;
+  // An uncommitted entry may still exclude a member whose old directory has returned.
+  const records = nodes.flatMap(({ configuration }) => configuration?.incarnations?.members ?? []);
+  if (records.some(({ isAdmitted }) => !isAdmitted)) return false;
   if (nodes.every((node) => hasStoredAll(node, nodes.length))) acquainted.add(cluster);
   return acquainted.has(cluster);
 }

@@ -7,6 +7,7 @@ import { StoreDamage, type StoreHome } from '../../include/kvstore.ts';
 import type { Log, LogFields } from '../../include/log.ts';
 import {
   type ClusterConfig,
+  type Configuration,
   FaultKind,
   NodeFault,
   type NodeId,
@@ -121,6 +122,7 @@ export class SimNode {
   readonly directory: SimDirectory;
   #watched: Watched | undefined;
   #room: DiskRoom | undefined;
+  #lastConfiguration: Configuration | undefined;
   #isRotten = false;
   #watchOn: () => void = () => {};
   /** A bit of its store has flipped. */
@@ -144,6 +146,11 @@ export class SimNode {
   /** The process that takes connections; undefined when none does. */
   get listening(): Process | undefined {
     return this.node === undefined ? undefined : this.process;
+  }
+
+  /** The configuration in force, or the one that was when it last ran. */
+  get configuration(): Configuration | undefined {
+    return this.node?.member.raft.configuration ?? this.#lastConfiguration;
   }
 
   get id(): NodeId {
@@ -181,6 +188,7 @@ export class SimNode {
     if (death === 'kill') this.disk.crashProcess();
     else this.disk.crashPower();
     this.#home.crash();
+    this.#lastConfiguration = this.configuration;
     this.node = undefined;
     this.process = undefined;
     this.#watched = undefined;
