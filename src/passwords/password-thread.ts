@@ -1,7 +1,7 @@
 /** The worker thread that hashes and verifies passwords for passwords.ts. */
 
 import { readlinkSync } from 'node:fs';
-import { setPriority } from 'node:os';
+import { getPriority, setPriority } from 'node:os';
 import { basename } from 'node:path';
 import { parentPort } from 'node:worker_threads';
 import { compareSync, genSaltSync, hashSync } from 'bcryptjs';
@@ -17,11 +17,24 @@ export type PasswordAnswer = { readonly number: number; readonly answer: string 
 /** The thread's nice value. It leaves the thread about a tenth of a busy CPU. */
 const LOW_PRIORITY = 10;
 
+/**
+ * The thread lowers its priority only under sustained load: after a burst of BURST_JOBS, at more
+ * than one job per JOB_INTERVAL_MS. At low priority, even one login can outlast its client's
+ * timeout on a busy machine. An unprivileged thread cannot raise its priority again, but it exits
+ * when it is idle.
+ */
+const BURST_JOBS = 16;
+const JOB_INTERVAL_MS = 1_000;
+
 /** The bcrypt variant that etcd writes. All variants agree on the passwords hashed here. */
 const PREFIX = '$2a$';
 
-stepBack();
+/** The time at which the jobs so far would be done at the sustainable rate. */
+let drainedMs = 0;
+let isLowPriority = false;
+
 parentPort?.on('message', ({ number, order }: { number: number; order: PasswordOrder }) => {
+  countJob(performance.now());
   const answer: PasswordAnswer = { number, answer: carryOut(order) };
   parentPort?.postMessage(answer);
 });
@@ -38,10 +51,18 @@ function carryOut(order: PasswordOrder): string | boolean {
   }
 }
 
+function countJob(nowMs: number): void {
+  drainedMs = Math.max(drainedMs, nowMs) + JOB_INTERVAL_MS;
+  if (isLowPriority || drainedMs - nowMs <= BURST_JOBS * JOB_INTERVAL_MS) return;
+  isLowPriority = true;
+  stepBack();
+}
+
 /** Lowers this thread's priority. Linux accepts a thread ID in place of a process ID. */
 function stepBack(): void {
   try {
-    setPriority(Number(basename(readlinkSync('/proc/thread-self'))), LOW_PRIORITY);
+    const threadId = Number(basename(readlinkSync('/proc/thread-self')));
+    setPriority(threadId, Math.max(getPriority(threadId), LOW_PRIORITY));
   } catch {
     // Hashing still works at normal priority.
   }

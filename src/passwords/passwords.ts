@@ -2,8 +2,8 @@
  * Creates and verifies etcd-compatible password hashes (bcrypt, `$2a$`) in a worker thread, because
  * each deliberately takes about 60 ms of CPU time.
  *
- * The thread starts on first use, runs at low priority, and does not keep the process alive while
- * idle. It exits after IDLE_MS without a job.
+ * The thread starts on first use, lowers its priority under sustained load, and does not keep the
+ * process alive while idle. It exits after IDLE_MS without a job.
  */
 
 import type { Worker } from 'node:worker_threads';

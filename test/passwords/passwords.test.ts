@@ -8,7 +8,7 @@ const COST = 4;
 /** Made by etcd 3.4 of `geheim`. */
 const OF_ETCD = '$2a$10$9J6uy//UNeOvKGVHTIQ/JOb67cGc/av76G64BlePwtN8hBmvtY1f2';
 
-t.test('a hash is of its password, and of no other', async (t) => {
+t.test('a hash matches only its own password', async (t) => {
   const passwords = new Passwords();
   t.teardown(() => passwords.close());
   const hash = await passwords.hash('geheim', COST);
@@ -20,14 +20,14 @@ t.test('a hash is of its password, and of no other', async (t) => {
   t.notOk(await passwords.isRight('geheim', ''));
 });
 
-t.test('a hash that etcd made is checked as its own', async (t) => {
+t.test('a hash made by etcd is verified', async (t) => {
   const passwords = new Passwords();
   t.teardown(() => passwords.close());
   t.ok(await passwords.isRight('geheim', OF_ETCD));
   t.notOk(await passwords.isRight('geheim ', OF_ETCD));
 });
 
-t.test('a password that bcrypt would cut is refused', async (t) => {
+t.test('a password that bcrypt would truncate is rejected', async (t) => {
   const passwords = new Passwords();
   t.teardown(() => passwords.close());
   const longest = 'é'.repeat(36);
@@ -35,18 +35,26 @@ t.test('a password that bcrypt would cut is refused', async (t) => {
   await t.rejects(passwords.hash(`${longest}x`, COST), { code: ErrorCode.PasswordTooLong });
 });
 
-t.test('the thread steps back behind all others', async (t) => {
-  const passwords = new Passwords();
-  t.teardown(() => passwords.close());
-  await passwords.hash('x', COST);
+function countLowPriorityThreads() {
   const nices = readdirSync('/proc/self/task').map((id) => {
     const fields = readFileSync(`/proc/self/task/${id}/stat`, 'utf8').split(') ')[1]!.split(' ');
     return Number(fields[16]);
   });
-  t.equal(nices.filter((nice) => nice === 10).length, 1, 'and it alone');
+  return nices.filter((nice) => nice === 10).length;
+}
+
+t.test('the thread lowers its priority only under sustained load', async (t) => {
+  const passwords = new Passwords();
+  t.teardown(() => passwords.close());
+  const hash = (count: number) =>
+    Promise.all(Array.from({ length: count }, () => passwords.hash('x', COST)));
+  await hash(16);
+  t.equal(countLowPriorityThreads(), 0, 'a few logins do not queue behind other work');
+  await hash(100);
+  t.equal(countLowPriorityThreads(), 1, 'a flood lowers this thread and no other');
 });
 
-t.test('what waits when it is closed is told so', async (t) => {
+t.test('closing rejects pending jobs', async (t) => {
   const passwords = new Passwords();
   const asked = passwords.hash('x', 14);
   t.equal(passwords.waitingCount, 1);
