@@ -9,6 +9,7 @@ import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
 import { freePorts } from '../test/free-ports.ts';
 
@@ -68,20 +69,29 @@ export async function record(node: string, directory: string): Promise<void> {
     writeFileSync(conf, `0 127.0.0.1 ${peerPort} client=${clientPort}\n`);
     const serve = ['serve', '--id=0', `--conf=${conf}`, `--data-dir=${join(home, 'serve')}`];
     await during(start(serve), async () => undefined);
-    checkCompiled(directory);
+    convertCaches(directory);
   } finally {
     rmSync(main);
     rmSync(home, { recursive: true, force: true });
   }
 }
 
-/** Looks whether V8 takes what was recorded: if not, the binary works, and starts slowly. */
-function checkCompiled(directory: string): void {
+/** Rewrites each recorded cache for the binary's V8 flags, and checks that V8 accepts it. */
+function convertCaches(directory: string): void {
   for (const name of globSync('*/*.js', { cwd: directory })) {
+    const path = join(directory, name);
     const source = readFileSync(join(directory, basename(name)), 'latin1');
-    const cachedData = readFileSync(join(directory, name));
-    const { cachedDataRejected } = new Script(source, { filename: name, cachedData });
-    if (cachedDataRejected !== false) throw new Error(`V8 refuses what it compiled of ${name}`);
+    // V8 reuses a script of the same name and source without reading the cache.
+    const load = (filename: string): Script => {
+      const script = new Script(source, { filename, cachedData: readFileSync(path) });
+      if (script.cachedDataRejected === false) return script;
+      throw new Error(`V8 rejects the code cache ${filename}`);
+    };
+    setFlagsFromString('--no-flush-bytecode');
+    const recorded = load(`${name} (recorded)`);
+    setFlagsFromString('--flush-bytecode');
+    writeFileSync(path, recorded.createCachedData());
+    load(name);
   }
 }
 

@@ -1,35 +1,31 @@
 /**
- * Records what V8 compiles of the chunks while the program is used, when the binary is built. This
- * text stands before the loader's: assets are files of the working directory, and a thread that
- * ends writes what was compiled of the scripts that it ran.
- *
- * What an earlier run has written is loaded, and written again with what came to it.
+ * Records the code that V8 compiles while package-record.ts runs the program. This script runs
+ * before the loader in every thread. It reads assets from the working directory, and writes the
+ * code cache of each script when the thread exits. The cache of an earlier run is extended.
  */
 
-import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import sea from 'node:sea';
 import v8 from 'node:v8';
 import vm, { type ScriptOptions } from 'node:vm';
+import { isMainThread, threadId } from 'node:worker_threads';
 
-const { setFlagsFromString } = v8;
-
-/** V8 takes compiled code under the flags only that it was compiled under: here, the binary's. */
-const asInBinary = (): void => setFlagsFromString('--flush-bytecode');
-
-/** What ran once, V8 would forget. */
-const keepCompiled = (): void => setFlagsFromString('--no-flush-bytecode');
+// V8's flags are shared by all threads, and a cache is valid only under the flags that it was
+// written with. So this is the only change of a flag. Without it, V8 discards code that ran once.
+if (isMainThread) v8.setFlagsFromString('--no-flush-bytecode');
 
 class RecordedScript extends vm.Script {
   constructor(source: string, options: ScriptOptions & { readonly filename: string }) {
-    asInBinary();
     super(source, options);
-    keepCompiled();
+    const { filename } = options;
     process.setMaxListeners(0);
     process.once('exit', () => {
-      asInBinary();
-      mkdirSync(dirname(options.filename), { recursive: true });
-      writeFileSync(options.filename, this.createCachedData());
+      // Several threads can write the same cache, and a thread can be terminated while it writes.
+      const temporary = `${filename}.${process.pid}.${threadId}`;
+      mkdirSync(dirname(filename), { recursive: true });
+      writeFileSync(temporary, this.createCachedData());
+      renameSync(temporary, filename);
     });
   }
 }
