@@ -22,6 +22,7 @@ import { requestLeaseList, requestRead, requestWrite } from '../../src/node/clie
 import { ClientWatches, type WatchOperation } from '../../src/node/clients/watches.ts';
 import type { Member } from '../../src/node/member/member.ts';
 import { type Node, type NodeOptions, startNode } from '../../src/node/node.ts';
+import type { NodeMachine } from '../../src/node/options.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 import { type Asker, PATIENT } from '../../src/node/requests/asker.ts';
 import type { ReadRequest } from '../../src/node/requests/reads.ts';
@@ -111,7 +112,11 @@ export class LoneMember {
   }
 
   /** Starts one; removed with the test. */
-  static async start(t: Test, more: Partial<NodeOptions> = {}): Promise<LoneMember> {
+  static async start(
+    t: Test,
+    more: Partial<NodeOptions> = {},
+    machine: Partial<NodeMachine> = {},
+  ): Promise<LoneMember> {
     const directory = await mkdtemp(join(tmpdir(), 'kvorum-lone-'));
     const [port] = await freePorts(1);
     const options: NodeOptions = {
@@ -124,7 +129,7 @@ export class LoneMember {
       onFatal: (cause) => t.fail(`the node failed: ${cause}`),
       ...more,
     };
-    const lone = new LoneMember(options, await startNode(options));
+    const lone = new LoneMember(options, await startNode(options, machine));
     t.teardown(async () => {
       await lone.stop();
       await rm(directory, { recursive: true, force: true });

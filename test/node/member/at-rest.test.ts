@@ -1,12 +1,13 @@
-/** A member that has nothing to do does next to nothing. */
+/** An idle member does almost no work. */
 
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { DEADLINE_CHECK_MS, HEARTBEAT_MS, TICK_MS } from '../../../include/node.ts';
 import { createSystemClock } from '../../../src/clock.ts';
+import { createSystemDisk } from '../../../src/node/disk/disk.ts';
 import { LoneMember } from '../lone-member.ts';
 
-t.test('ticks of a member at rest ask for no pump', async (t) => {
+t.test('ticks of an idle member schedule no work', async (t) => {
   const clock = createSystemClock();
   let turns = 0;
   let stoppedMs: number | undefined;
@@ -34,7 +35,7 @@ t.test('ticks of a member at rest ask for no pump', async (t) => {
   stoppedMs = undefined;
 });
 
-t.test('a member at rest sleeps through the ticks that only count', async (t) => {
+t.test('an idle member sleeps through ticks at which nothing is due', async (t) => {
   const clock = createSystemClock();
   const delays: number[] = [];
   let stoppedMs: number | undefined;
@@ -66,11 +67,13 @@ t.test('a member at rest sleeps through the ticks that only count', async (t) =>
   stoppedMs = undefined;
 });
 
-t.test('a store at rest is not measured again and again', async (t) => {
+t.test('the quota check does not measure an idle store', async (t) => {
   const clock = createSystemClock();
   let skippedMs = 0;
   const skipping = { ...clock, nowMs: () => clock.nowMs() + skippedMs };
-  const { member } = await LoneMember.start(t, { clock: skipping });
+  // The free-space check reads the size on a schedule of its own. This tests the quota check.
+  const { measureSpace: _, ...disk } = createSystemDisk();
+  const { member } = await LoneMember.start(t, { clock: skipping }, { disk });
   const { store } = member;
   const { size } = store;
   let measured = 0;
@@ -88,6 +91,6 @@ t.test('a store at rest is not measured again and again', async (t) => {
   while (store.durableApplied() < store.applied().index || store.unflushedBytes() > 0) await pass();
   await pass();
   measured = 0;
-  for (let turn = 0; turn < 20; turn += 1) await pass();
+  for (let turn = 0; turn < 200; turn += 1) await pass();
   t.equal(measured, 0);
 });
