@@ -26,6 +26,7 @@ import {
   STATE_TIMEOUT_MS,
   type System,
 } from './system.ts';
+import type { SystemName } from './wires.ts';
 
 const MAIN = new URL('../../src/main.ts', import.meta.url).pathname;
 
@@ -33,6 +34,7 @@ const TYPE_OFFSET = 4;
 
 /** How the nodes are started. */
 export type KvorumOptions = {
+  readonly name: SystemName;
   /** The packaged binary; undefined: node on src/main.ts. */
   readonly binary: string | undefined;
   /** Where each node leaves a CPU profile when it stops; undefined: none is taken. */
@@ -50,7 +52,7 @@ export function createKvorum(options: KvorumOptions): System {
   const { certificates } = options;
   const caFile = certificates?.caFile;
   return {
-    name: 'kvorum',
+    name: options.name,
     caFile,
 
     prepare: (layout) => {

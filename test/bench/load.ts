@@ -16,7 +16,7 @@ import { createHistogram, type Histogram, percentileMicros, record } from './his
 import { cpuMicros } from './proc.ts';
 import { Ticker } from './ticker.ts';
 import { Operation, type Wire } from './wire.ts';
-import { createWire, type SystemName } from './wires.ts';
+import { createWire, isKvorum, type SystemName } from './wires.ts';
 
 /** Milliseconds between two looks at how the load gets on. */
 const TICK_MS = 250;
@@ -250,7 +250,7 @@ function openConnection(
         return true;
       },
     };
-    const protocol = job.system === 'kvorum' ? undefined : 'h2';
+    const protocol = isKvorum(job.system) ? undefined : 'h2';
     const socket = openSocket(port, job.caFile, protocol, onread, () => {
       socket.write(wire.opening);
       resolve(connection);

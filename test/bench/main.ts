@@ -94,6 +94,8 @@ async function run(options: Options): Promise<void> {
           ? createEtcd(etcd, shown)
           : createKvorum({
               ...options,
+              name,
+              binary: name === 'baseline' ? options.baseline : options.binary,
               hasGateways: extra === 'gateways' || extra === 'alone',
               isAudited: extra === 'audit',
               certificates: shown,

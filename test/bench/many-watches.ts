@@ -7,6 +7,7 @@ import { type Bench, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import type { FanOutResult } from './fan-out.ts';
 import { gatewayServes } from './gateways.ts';
+import { isKvorum } from './wires.ts';
 
 /** Of a connection: their creation fits the window that etcd opens at first. */
 const WATCHES_PER_CONNECTION = 1_000;
@@ -23,7 +24,7 @@ export type ManyWatches = { readonly own: FanOutResult; readonly byEtcdsApi: Fan
 /** Watches a key of a fresh cluster. */
 export async function measureManyWatches(bench: Bench, cluster: Cluster): Promise<ManyWatches> {
   const own = await measure(bench, cluster, cluster.system.name, cluster.ports);
-  if (cluster.system.name !== 'kvorum') return { own, byEtcdsApi: own };
+  if (!isKvorum(cluster.system.name)) return { own, byEtcdsApi: own };
   // What the first watches took and left would hide what the next take.
   await cluster.stopAll();
   cluster.startAll();

@@ -51,6 +51,7 @@ export const USAGE = `usage: node test/bench/main.ts [options]
   --record              note the ratios there, of the lines that are measured
   --keys=COUNT          keys of the part large (default 10000000): 2.5 kB of the disk each
   --binary=PATH         measure the packaged binary, not node on src/main.ts
+  --baseline=PATH       another kvorum binary to measure, interleaved, in a column of its own
   --dir=PATH            where data directories are made (default ${tmpdir()})
   --windows=COUNT       measured windows a line, of which the median is shown
   --profile=DIR         kvorum's nodes leave CPU profiles there
@@ -65,6 +66,7 @@ export type Options = {
   /** What becomes of the ratios: compared with those of expected.json, or noted there. */
   readonly ratios: 'shown' | 'checked' | 'recorded';
   readonly binary: string | undefined;
+  readonly baseline: string | undefined;
   readonly directory: string;
   readonly profileDirectory: string | undefined;
   readonly keyCount: number;
@@ -105,6 +107,7 @@ export function readOptions(args: string[]): Options | undefined {
       check: { type: 'boolean', default: false },
       record: { type: 'boolean', default: false },
       binary: { type: 'string' },
+      baseline: { type: 'string' },
       dir: { type: 'string', default: tmpdir() },
       windows: { type: 'string' },
       profile: { type: 'string' },
@@ -116,10 +119,15 @@ export function readOptions(args: string[]): Options | undefined {
   const etcds = asked.includes('etcd') ? findEtcds(values.etcd.split(',')) : [];
   const options: Options = {
     parts: new Set(values.only.split(',').map(readPart)),
-    systems: [...asked.filter((name) => name !== 'etcd'), ...etcds.map(({ name }) => name)],
+    systems: [
+      ...asked.filter((name) => name !== 'etcd'),
+      ...(values.baseline === undefined ? [] : ['baseline' as const]),
+      ...etcds.map(({ name }) => name),
+    ],
     etcds,
     ratios: check ? 'checked' : record ? 'recorded' : 'shown',
     binary: values.binary,
+    baseline: values.baseline,
     directory: values.dir,
     profileDirectory: values.profile,
     keyCount: 100_000,

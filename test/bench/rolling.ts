@@ -14,6 +14,7 @@ import type { Cluster } from './cluster.ts';
 import { EtcdWriter } from './etcd-writer.ts';
 import { Ticker } from './ticker.ts';
 import { keyOf } from './wire.ts';
+import { isKvorum } from './wires.ts';
 
 /** Writers of one client. */
 export const WRITERS = 10;
@@ -134,6 +135,6 @@ function startWriting(writer: Writer, value: Buffer, round: Round): { stop: () =
 }
 
 function openWriter({ system, ports }: Cluster): Writer {
-  if (system.name !== 'kvorum') return new EtcdWriter(ports);
+  if (!isKvorum(system.name)) return new EtcdWriter(ports);
   return connect({ endpoints: ports.map((port) => `127.0.0.1:${port}`) });
 }

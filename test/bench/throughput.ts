@@ -22,6 +22,7 @@ import { cpuMicros, type Memory, memoryOfLargest } from './proc.ts';
 import type { Window } from './ratios.ts';
 import { Operation } from './wire.ts';
 import type { SystemName } from './wires.ts';
+import { isKvorum } from './wires.ts';
 
 /** Where clients connect. */
 export type Placement = 'leader' | 'spread';
@@ -219,7 +220,7 @@ async function choosePlacement(
   workload: Workload,
 ): Promise<Placement> {
   const isLeaders = LEADERS_OPERATIONS.has(workload.operation);
-  if (cluster.system.name === 'kvorum' && isLeaders) return 'leader';
+  if (isKvorum(cluster.system.name) && isLeaders) return 'leader';
   const times = {
     warmupMs: bench.options.warmupMs / 2,
     windowMs: bench.options.windowMs / 2,

@@ -10,6 +10,7 @@ import { EtcdStream, messageFrame } from './etcd-stream.ts';
 import { framesOf, helloFrame } from './kvorum-frames.ts';
 import { findField } from './protobuf.ts';
 import type { SystemName } from './wires.ts';
+import { isKvorum } from './wires.ts';
 
 const TYPE_OFFSET = 4;
 const ID_OFFSET = 6;
@@ -41,7 +42,7 @@ export function createWatchWire(
   count: number,
   authority: string,
 ): WatchWire {
-  return system === 'kvorum' ? createKvorum(key, count) : createEtcd(key, count, authority);
+  return isKvorum(system) ? createKvorum(key, count) : createEtcd(key, count, authority);
 }
 
 function createEtcd(key: Buffer, count: number, authority: string): WatchWire {

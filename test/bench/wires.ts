@@ -5,8 +5,13 @@ import { createEtcdWire } from './etcd-wire.ts';
 import { createKvorumWire } from './kvorum-wire.ts';
 import { Operation, type Wire } from './wire.ts';
 
-/** The systems compared: kvorum, and each etcd by its release. */
-export type SystemName = 'kvorum' | `etcd${string}`;
+/** The systems compared: kvorum, another build of kvorum, and each etcd by its release. */
+export type SystemName = 'kvorum' | 'baseline' | `etcd${string}`;
+
+/** Returns true if the system speaks kvorum's native protocol. */
+export function isKvorum(system: SystemName): boolean {
+  return system === 'kvorum' || system === 'baseline';
+}
 
 /** Makes one connection's side of a system's protocol. */
 export function createWire(
@@ -15,7 +20,7 @@ export function createWire(
   value: Buffer,
   authority: string,
 ): Wire {
-  if (system === 'kvorum') return createKvorumWire(operation, value);
+  if (isKvorum(system)) return createKvorumWire(operation, value);
   return operation === Operation.KeepAlive
     ? createEtcdKeepAliveWire(authority)
     : createEtcdWire(operation, value, authority);
