@@ -1,6 +1,6 @@
 /**
- * Accidents to a node's data directory. kvorum survives them one at a time, so a round heals all
- * other faults first and strikes again only when the member votes again.
+ * Faults that hit a node's data directory. kvorum tolerates one at a time, so a round first heals
+ * all other faults, and injects the next one only when the member votes again.
  */
 
 import { rmSync } from 'node:fs';

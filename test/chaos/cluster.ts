@@ -1,4 +1,4 @@
-/** The nodes of a run and what lies between them: what faults strike at. */
+/** The nodes and the network of a chaos run: the targets of its faults. */
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * What befalls the nodes of a run, drawn from its seed: which faults, when, to whom and for how
- * long. Who leads at that moment is up to the nodes, so a seed repeats the plan and not the run.
+ * The fault schedule of a run, generated from its seed: which faults, when, on which node and for
+ * how long. Leadership is not deterministic, so a seed reproduces the schedule but not the run.
  */
 
 import { DISK_STALL_MS_MIN } from '../../include/node.ts';

@@ -1,8 +1,8 @@
 /**
- * Hostile connections, one behind the other: garbage, frames that are damaged behind a good
- * greeting, greetings cut short, connections that say nothing. No request that would change data:
- * that is no attack but a client. At a port with TLS it is handshakes, whole ones and begun ones;
- * where users count, wrong passwords.
+ * A stream of hostile connections: garbage, corrupt frames after a valid handshake, truncated
+ * handshakes and silent connections. It sends no valid write, which would be ordinary client
+ * traffic. A TLS port gets complete and partial TLS handshakes. With authentication enabled, it
+ * sends wrong passwords.
  */
 
 import { connect, type Socket } from 'node:net';

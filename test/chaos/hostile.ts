@@ -1,13 +1,13 @@
 /**
- * How fast a node serves a well-behaved client under a stream of hostile connections, as a part of
- * how fast it does without: windows by turns, the medians compared.
+ * Measures the throughput of a well-behaved client under a stream of hostile connections, as a
+ * fraction of its throughput without them. It interleaves the windows and compares the medians.
  *
- *   make hostile                  packaged binary, hostile connections 8 at once
+ *   make hostile                  packaged binary, 8 concurrent hostile connections
  *
- * Among damaged frames, then by TLS among handshakes, then as a user among wrong passwords.
+ * It runs with corrupt frames, then with TLS handshakes, then with wrong passwords.
  *
- * The hostile ones come from a process of their own. On a machine of few cores they take time from
- * node and client as well, so the true part is above what is shown.
+ * The hostile connections come from a separate process. With few cores, that process takes CPU time
+ * from the node and the client, so the true fraction is higher than reported.
  */
 
 import { execFileSync, spawn } from 'node:child_process';

@@ -1,4 +1,4 @@
-/** A run that is interrupted leaves nothing behind. */
+/** An interrupted chaos run cleans up after itself. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -27,7 +27,7 @@ function processesOf(name: string): number[] {
     });
 }
 
-t.test('an interrupt puts processes, namespaces, mounts and files away', async (t) => {
+t.test('SIGINT removes the processes, namespaces, mounts and files of a run', async (t) => {
   const mark = `KVORUM_CHAOS_TEST=${process.pid}`;
   const binary = join(t.testdir(), 'kvorum');
   writeFileSync(binary, `#!/bin/sh\nexec '${process.execPath}' '${SERVER}' "$@"\n`);

@@ -1,7 +1,7 @@
 /**
- * What a run leaves on the machine while it goes on (processes, namespaces, mounts, directories),
- * and how each is put away: in the opposite order, however the run ends. Only SIGKILL keeps it from
- * doing so; what is left then bears the number of the process, and the next run sweeps it.
+ * Tracks the resources of a run (processes, namespaces, mounts, directories) and releases them in
+ * reverse order, however the run ends. Only SIGKILL prevents that. Leftovers then have the process
+ * ID in their names, and the next run removes them.
  */
 
 /** Puts one thing away. Runs while the process ends: synchronous, and must not throw. */

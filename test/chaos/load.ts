@@ -1,6 +1,6 @@
 /**
- * The clients of a run: workers in a closed loop, watches and leases, each through a client library
- * of its own. Everything is kept in one history.
+ * The clients of a run: closed-loop workers, watches and leases, each with its own client instance.
+ * All operations are recorded in one history.
  */
 
 import type { Client, Watcher } from '../../include/client.ts';

@@ -1,4 +1,4 @@
-/** What this machine allows a run to break: found out by trying. */
+/** Probes which kinds of fault injection this machine permits. */
 
 import { mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,12 +1,12 @@
 /**
- * Real nodes, as processes on real disks, through misfortune: rounds of three and five nodes by
- * turns, for so many minutes.
+ * Chaos test: injects faults into node processes on real disks for a given time. Rounds alternate
+ * between three and five nodes.
  *
  *   make chaos                    five minutes
- *   make chaos MINUTES=30         so many
- *   make chaos SEED=123           the plan of that seed
+ *   make chaos MINUTES=30         30 minutes
+ *   make chaos SEED=123           the fault schedule of that seed
  *
- * The last line counts rounds. A round that fails leaves its history and the logs of its nodes.
+ * The last line reports the number of rounds. A failed round keeps its history and node logs.
  */
 
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** A network of namespaces loses what it is told to lose, and nothing else. */
+/** The namespace network drops packets on partitioned paths only. */
 
 import { spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -26,7 +26,7 @@ const ECHO = `
 `;
 
 t.test(
-  'a path that is cut loses what goes one way, until it is joined',
+  'a one-way partition drops packets in that direction only, until it is healed',
   needsNamespaces,
   async (t) => {
     const leavings = new Leavings();
@@ -67,7 +67,7 @@ t.test(
   },
 );
 
-t.test('what was made is put away', needsNamespaces, async (t) => {
+t.test('cleanup removes the links and namespaces', needsNamespaces, async (t) => {
   const leavings = new Leavings();
   new NamespaceNetwork(2, machine, leavings);
   const ours = (text: string): boolean => text.includes(`kv${process.pid}`);
@@ -79,7 +79,7 @@ t.test('what was made is put away', needsNamespaces, async (t) => {
 });
 
 t.test(
-  'one network after the other can be made, whatever still runs in the last',
+  'a new network can be created while processes of the previous one still run',
   needsNamespaces,
   async (t) => {
     for (let round = 0; round < 3; round += 1) {

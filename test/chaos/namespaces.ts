@@ -1,10 +1,10 @@
 /**
- * A network of namespaces: every node in one of its own, a veth pair each into one bridge, whose
- * own address is the clients'.
+ * A network of Linux namespaces. Each node has its own namespace, with a veth pair to one bridge.
+ * Clients use the address of the bridge.
  *
- * A path is cut at its beginning: the sender is told, for good, a hardware address of the receiver
- * that nobody has. What it sends from then on is lost without a word, as on a broken wire, while
- * the other direction works on.
+ * A path is partitioned at the sender, with a permanent neighbour entry that maps the receiver to
+ * an unused MAC address. Its packets are then dropped silently, while the other direction still
+ * works.
  */
 
 import type { Leavings } from './leavings.ts';

@@ -1,6 +1,6 @@
 /**
- * What lies between the nodes of a run, and between them and their clients: cut, mended and made
- * bad while packets flow. A host is a node's slot, or `clients`: all clients are one host.
+ * The network between the nodes and clients of a run, which can be partitioned, healed and degraded
+ * under traffic. A host is a node's slot or `clients`: all clients share one host.
  */
 
 /** The network of one cluster. */

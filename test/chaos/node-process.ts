@@ -1,4 +1,4 @@
-/** One node of a run: the packaged binary as a process, killed, frozen and started again. */
+/** One node of a run: a process of the packaged binary that can be killed, paused and restarted. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Learns the history of the data from the nodes themselves: watches everything at each of them, all
- * the time, so that each tells every revision as it applied it.
+ * Records the history of the data by watching all keys on every node, so that each node reports
+ * every revision as it applied it.
  */
 
 import { type Client, WatchError } from '../../include/client.ts';

@@ -1,6 +1,6 @@
 /**
- * One round: a new cluster and its clients, through misfortune and then in peace, with everything
- * checked against the history that the nodes themselves tell.
+ * One round: a new cluster and its clients run with faults and then without. All results are
+ * checked against the history that the nodes report.
  */
 
 import { createRandom, type Random } from '../../src/random.ts';

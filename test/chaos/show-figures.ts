@@ -1,4 +1,4 @@
-/** The figures of a run as text. */
+/** Formats the statistics of a run. */
 
 import type { Figures } from './round.ts';
 

@@ -1,4 +1,4 @@
-/** A small file system, filled up and cleared while a node lives on it. */
+/** A small file system that can be filled and cleared while a node runs on it. */
 
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';

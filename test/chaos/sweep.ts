@@ -1,4 +1,4 @@
-/** Puts away what runs have left that were killed: namespaces with processes, mounts, files. */
+/** Removes the leftovers of killed runs: namespaces and their processes, mounts and files. */
 
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

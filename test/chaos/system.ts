@@ -1,4 +1,4 @@
-/** Runs the programs by which a machine is changed: ip, tc, mount. */
+/** Runs the system tools that configure the machine: ip, tc and mount. */
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';

@@ -6,7 +6,7 @@ t.setTimeout(290_000);
 
 const NO_SPACE = 'memberID:0 alarm:NOSPACE \n';
 
-t.test('a full store: the alarm is listed, told in the status, and disarmed', async (t) => {
+t.test('a NOSPACE alarm is listed, shown in the status, and can be disarmed', async (t) => {
   const cluster = await startCluster(t, { size: 1, flags: ['--quota-bytes=1000000'] });
   const run = (...args: readonly string[]) =>
     runCommand(['--endpoints', cluster.endpoints[0] ?? '', ...args]);
@@ -46,7 +46,7 @@ const quotas = [
   ['549755813889', 'expected bytes, at most 549755813888'],
 ] as const;
 for (const [given, text] of quotas) {
-  t.test(`a quota of ${given} is refused`, async (t) => {
+  t.test(`a quota of ${given} is rejected`, async (t) => {
     const serve = await runCommand(['serve', '--id', '0', '--quota-bytes', given]);
     t.equal(serve.errorOutput, `Error: --quota-bytes "${given}": ${text}\n`);
     t.equal(serve.code, 1);

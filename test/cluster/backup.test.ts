@@ -1,4 +1,4 @@
-/** Backups of a cluster that serves on, and clusters made from them. */
+/** Online backups, and clusters restored from them. */
 
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ async function restoreAll(cluster: ProcessCluster, file: string, ...flags: reado
   }
 }
 
-t.test('a cluster restored from a backup under load has a state of one revision', async (t) => {
+t.test('a backup taken under load restores the state of a single revision', async (t) => {
   const cluster = await startCluster(t);
   const leader = await cluster.leader();
   const load = startLoad([cluster.client()], 8);
@@ -67,7 +67,7 @@ t.test('a cluster restored from a backup under load has a state of one revision'
   t.equal((await alone.get('after', { serializable: true }))?.value, undefined);
 });
 
-t.test('a backup of three nodes becomes a cluster of one', async (t) => {
+t.test('a backup of a three-node cluster can be restored to a single node', async (t) => {
   const cluster = await startCluster(t);
   await cluster.client().put('a', '10');
   const file = join(cluster.directory, 'backup');

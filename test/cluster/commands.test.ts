@@ -1,4 +1,4 @@
-/** Commands that run on, as processes: what signals do to them, and what outlives a lost node. */
+/** Long-running commands as processes: signal handling, and recovery after the loss of a node. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,13 +33,13 @@ function startProcess(args: readonly string[], endpoint: string) {
 
 t.setTimeout(240_000);
 
-t.test('signals', async (t) => {
+t.test('long-running commands handle SIGINT and SIGTERM', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const [endpoint = ''] = cluster.endpoints;
   const client = cluster.client();
   const { revision } = await client.put('k', '1');
 
-  await t.test('end a watch as they end any program', async (t) => {
+  await t.test('a signal terminates watch', async (t) => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
       const watch = startProcess(['watch', 'k', '--rev', `${revision}`], endpoint);
       await watch.printed('PUT\nk\n1\n');
@@ -48,7 +48,7 @@ t.test('signals', async (t) => {
     }
   });
 
-  await t.test('release a lock, and lock exits with 0', async (t) => {
+  await t.test('a signal makes lock release the lock and exit with 0', async (t) => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
       const lock = startProcess(['lock', 'L'], endpoint);
       await lock.printed('L/');
@@ -58,7 +58,7 @@ t.test('signals', async (t) => {
     }
   });
 
-  await t.test('resign a leader, and elect exits with 0', async (t) => {
+  await t.test('SIGTERM makes elect resign and exit with 0', async (t) => {
     const elect = startProcess(['elect', 'E', 'me'], endpoint);
     await elect.printed('\nme\n');
     elect.child.kill('SIGTERM');
@@ -66,7 +66,7 @@ t.test('signals', async (t) => {
     t.equal((await client.range('E/', { prefix: true })).count, 0);
   });
 
-  await t.test('SIGTERM ends the command of a lock, and the lock is released', async (t) => {
+  await t.test('SIGTERM ends the child command of lock and releases the lock', async (t) => {
     const script = 'echo up; exec sleep 60';
     const lock = startProcess(['lock', 'C', '--', 'sh', '-c', script], endpoint);
     await lock.printed('up\n');
@@ -75,7 +75,7 @@ t.test('signals', async (t) => {
     t.equal((await client.range('C/', { prefix: true })).count, 0);
   });
 
-  await t.test('SIGINT leaves the command of a lock to itself', async (t) => {
+  await t.test('lock does not forward SIGINT to its child command', async (t) => {
     const script = 'echo up; read line; echo "$line"';
     const lock = startProcess(['lock', 'D', '--', 'sh', '-c', script], endpoint);
     await lock.printed('up\n');
@@ -85,7 +85,7 @@ t.test('signals', async (t) => {
   });
 });
 
-t.test('a mirror waits out its destination, and loses nothing', async (t) => {
+t.test('make-mirror loses no change while its destination is down', async (t) => {
   const source = await startCluster(t, { size: 1 });
   const target = await startCluster(t, { size: 1 });
   const [endpoint = ''] = source.endpoints;

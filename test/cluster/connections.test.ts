@@ -1,4 +1,4 @@
-/** The limits on connections that a node was started with hold in its process. */
+/** A node process enforces the connection limits that its flags set. */
 
 import { connect } from 'node:net';
 import t from 'tap';
@@ -9,7 +9,7 @@ import { runCommand, startCluster } from './processes.ts';
 
 t.setTimeout(290_000);
 
-t.test('a client above the limit of the flag is refused', async (t) => {
+t.test('a connection beyond --connections-max is refused', async (t) => {
   const cluster = await startCluster(t, { size: 1, flags: ['--connections-max=2'] });
   const port = Number(cluster.endpoints[0]?.split(':')[1]);
   const taken = [await RawClient.greet(port), await RawClient.greet(port)];
@@ -19,7 +19,7 @@ t.test('a client above the limit of the flag is refused', async (t) => {
   await Promise.all(taken.map((client) => client.close()));
 });
 
-t.test('a limit of the client port is that of all its threads, which end as one', async (t) => {
+t.test('gateway threads share one connection limit and stop together', async (t) => {
   const [clientPort = 0] = await freePorts(1);
   const cluster = await startCluster(t, {
     size: 1,
@@ -41,7 +41,7 @@ t.test('a limit of the client port is that of all its threads, which end as one'
   t.equal((await node.ended).code, 0);
 });
 
-t.test('a limit that makes no sense ends the start with what is expected', async (t) => {
+t.test('an invalid limit fails start-up and names the expected value', async (t) => {
   const { code, errorOutput } = await runCommand(['serve', '--id', '0', '--connections-max', 'x']);
   t.match(errorOutput, /^Error: --connections-max "x": expected a number of connections/);
   t.equal(code, 1);

@@ -18,12 +18,12 @@ async function increment(client: Client, key: string): Promise<void> {
   }
 }
 
-t.test('three nodes serve transactions, leases and watches on each of them', async (t) => {
+t.test('each of three nodes serves transactions, leases and watches', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
   const follower = cluster.client([(leader + 1) % 3]);
 
-  await t.test('a transaction at a follower follows the redirect', async (t) => {
+  await t.test('a transaction sent to a follower is redirected to the leader', async (t) => {
     const created = await follower.txn({
       when: [{ key: 'a', version: 0 }],
       then: [{ put: 'a', value: '1' }, { get: 'a' }],
@@ -34,7 +34,7 @@ t.test('three nodes serve transactions, leases and watches on each of them', asy
     t.equal(read.revision, created.revision);
   });
 
-  await t.test('a lease is granted, renewed and asked about through a follower', async (t) => {
+  await t.test('a lease is granted, renewed, queried and revoked via a follower', async (t) => {
     const { id } = await follower.grantLease(60);
     await follower.put('leased', 'x', { lease: id });
     t.equal((await follower.keepAliveLease(id)).ttlSeconds, 60);
@@ -47,7 +47,7 @@ t.test('three nodes serve transactions, leases and watches on each of them', asy
   });
 
   await t.test(
-    'a lease that runs out deletes its keys, and watches on all nodes tell',
+    'an expired lease deletes its keys, and watches on all nodes report the deletion',
     async (t) => {
       const watchers = cluster.endpoints.map((endpoint) => follower.watch('brief', { endpoint }));
       await Promise.all(watchers.map((watcher) => watcher.created));
@@ -67,7 +67,7 @@ t.test('three nodes serve transactions, leases and watches on each of them', asy
   );
 });
 
-t.test('a lease lives through the death of the leader, then ends all the same', async (t) => {
+t.test('a lease survives the loss of the leader and still expires', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
   const client = cluster.client();
@@ -89,7 +89,7 @@ t.test('a lease lives through the death of the leader, then ends all the same', 
   t.equal((await client.keepAliveLease(id)).ttlSeconds, 0);
 });
 
-t.test('increments take effect once each, and a watch tells each once, over kill -9', async (t) => {
+t.test('increments are applied and watched exactly once across kill -9', async (t) => {
   const cluster = await startCluster(t);
   const clients = [cluster.client(), cluster.client()];
   const [first] = clients;
@@ -126,7 +126,7 @@ t.test('increments take effect once each, and a watch tells each once, over kill
   t.equal(told, acknowledged);
 });
 
-t.test('a watch on a node that took a snapshot goes on without a gap or a repeat', async (t) => {
+t.test('a watch has no gap or duplicate after its node installs a snapshot', async (t) => {
   const cluster = await startCluster(t, { flags: ['--log-entries-kept', '20'] });
   const { nodeId: leader } = await cluster.leader();
   const away = (leader + 1) % 3;

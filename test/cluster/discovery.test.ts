@@ -1,4 +1,4 @@
-/** Clusters whose members find each other: by DNS, and in a registry. */
+/** Cluster bootstrap through DNS SRV records and through a discovery service. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -54,7 +54,7 @@ async function putAndGet(t: Test, endpoints: readonly string[]): Promise<void> {
   await client.close();
 }
 
-t.test('SRV records name the members, and a restart asks nobody', async (t) => {
+t.test('SRV records bootstrap a cluster, and a restart does not need DNS', async (t) => {
   const { ports, endpoints, start } = await createNodes(t, 3);
   const records = ports.map((port) => ({ host: '127.0.0.1', port }));
   const dns = await startDns(t, '_kvorum._tcp.example.test', records);
@@ -70,7 +70,7 @@ t.test('SRV records name the members, and a restart asks nobody', async (t) => {
   await putAndGet(t, endpoints);
 });
 
-t.test('what SRV records do not say is refused', async (t) => {
+t.test('start-up fails if SRV records are missing or omit this node', async (t) => {
   const { ports, refused } = await createNodes(t, 2);
   const dns = await startDns(t, '_kvorum._tcp.example.test', [
     { host: '127.0.0.1', port: ports[1]! },
@@ -112,18 +112,18 @@ async function collect(t: Test, url: string, putSize: () => Promise<unknown>): P
   t.match(await refused(3, '--discovery', 'ftp://x/y'), /expected kvorum:\/\/host:port\/TOKEN/);
 }
 
-t.test('a kvorum cluster collects the members of a new one', async (t) => {
+t.test('a kvorum cluster works as a discovery service', async (t) => {
   const registry = await startOneNode(t);
   await collect(t, `kvorum://${registry.endpoint}/abc`, () => registry.client.put(SIZE_KEY, '3'));
 });
 
-t.test('the JSON gateway of a kvorum cluster does so too', async (t) => {
+t.test('the JSON gateway of a kvorum cluster works as a discovery service', async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t);
   const url = `http://${clientEndpoints[0]}/abc`;
   await collect(t, url, () => cluster.client().put(SIZE_KEY, '3'));
 });
 
-t.test('and so does an etcd', needs('etcd'), async (t) => {
+t.test('etcd works as a discovery service', needs('etcd'), async (t) => {
   const etcd = await startEtcd(t);
   const base64 = (text: string): string => Buffer.from(text).toString('base64');
   const put = {

@@ -1,4 +1,4 @@
-/** Nodes as processes, and a disk under their log that fails, is slow to take, is full, or rots. */
+/** Node processes whose WAL meets I/O errors, short writes, a full disk or bit rot. */
 
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -75,7 +75,7 @@ async function assertFailed(t: Test, node: NodeProcess): Promise<void> {
 }
 
 for (const fault of [DiskFault.Torn, DiskFault.Unsynced]) {
-  t.test(`a node alone ends when a write of its log fails (${fault}), and has all`, async (t) => {
+  t.test(`a single node exits on a WAL error (${fault}) and loses no data`, async (t) => {
     const { cluster, spoil, start } = await createSpoilt(t, 1);
     const node = await start(0);
     await cluster.leader();
@@ -96,7 +96,7 @@ for (const fault of [DiskFault.Torn, DiskFault.Unsynced]) {
 }
 
 t.test(
-  'a leader whose log fails ends, and the others go on with all it acknowledged',
+  'a leader exits on a WAL write error, and the others keep all acknowledged writes',
   async (t) => {
     const { cluster, spoil, start } = await createSpoilt(t, 3);
     await Promise.all([start(0), start(1), start(2)]);
@@ -120,7 +120,7 @@ t.test(
   },
 );
 
-t.test('writes that the kernel takes in parts are whole', async (t) => {
+t.test('short writes to the WAL lose no data', async (t) => {
   const { cluster, spoil, start } = await createSpoilt(t, 1);
   await spoil(0, DiskFault.Short);
   await start(0);
@@ -134,7 +134,7 @@ t.test('writes that the kernel takes in parts are whole', async (t) => {
   t.strictSame(await valuesOf(cluster.client([0]), 'key', 10), valuesPut(10));
 });
 
-t.test('a log without room refuses writes, serves reads, and goes on when there is', async (t) => {
+t.test('on a full disk, writes fail and reads work until space is freed', async (t) => {
   const { cluster, spoil, start } = await createSpoilt(t, 1);
   const node = await start(0);
   await cluster.leader();
@@ -169,7 +169,7 @@ async function isRefused(client: Client): Promise<boolean> {
 }
 
 t.test(
-  'a bit of the log that flipped at rest is refused at start, by file and place',
+  'a flipped bit in the WAL fails start-up with the file name and offset',
   async (t) => {
     const { cluster, start } = await createSpoilt(t, 1);
     await start(0);
@@ -204,7 +204,7 @@ t.test(
   },
 );
 
-t.test('a bit flipped in what was acknowledged last does not lose that write', async (t) => {
+t.test('a flipped bit in the last acknowledged write does not lose it', async (t) => {
   const { cluster, start } = await createSpoilt(t, 3);
   await Promise.all([start(0), start(1), start(2)]);
   const { nodeId: leader } = await cluster.leader();

@@ -1,4 +1,4 @@
-/** `kvorum etcd` whose members are told where to find each other, by etcd's flags. */
+/** `kvorum etcd` bootstraps a cluster with etcd's discovery flags. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -48,7 +48,7 @@ async function ask(port: number, path: string, body: object): Promise<unknown> {
 const isServing = ({ event }: { readonly event: string }): boolean => event === 'gateway started';
 
 t.test(
-  'three are born from one URL, and a fourth is told that they are',
+  'three members bootstrap from a v2 discovery URL, and a fourth is rejected',
   needs('etcd'),
   async (t) => {
     const etcd = await startEtcd(t, ['--enable-v2=true']);
@@ -77,7 +77,7 @@ t.test(
   },
 );
 
-t.test('v3 keys collect members too, for a user who may write them', needs('etcd'), async (t) => {
+t.test('v3 discovery works only with a valid password', needs('etcd'), async (t) => {
   const etcd = await startEtcd(t);
   const port = Number(etcd.split(':')[1]);
   const key = Buffer.from('/_etcd/registry/abc/_config/size').toString('base64');
@@ -93,7 +93,7 @@ t.test('v3 keys collect members too, for a user who may write them', needs('etcd
   await member.node.waitFor(isServing);
 });
 
-t.test('SRV records name the members, by the service of their scheme', async (t) => {
+t.test('SRV discovery uses the service name for the scheme and suffix', async (t) => {
   const [port = 0] = await freePorts(1);
   const dns = await startDns(t, '_etcd-server-x._tcp.example.test', [{ host: 'localhost', port }]);
   const flags = ['--discovery-srv=example.test', '--discovery-srv-name=x'];

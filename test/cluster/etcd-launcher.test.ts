@@ -1,4 +1,4 @@
-/** `kvorum etcd`: nodes started by etcd's flags, as processes. */
+/** `kvorum etcd`: node processes started with etcd's flags. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { request } from 'node:http';
@@ -79,7 +79,7 @@ async function members(port: number, isDone: (names: string) => boolean): Promis
   }
 }
 
-t.test('one node alone needs no cluster, and finds itself again in its directory', async (t) => {
+t.test('a single node needs no --initial-cluster, and ignores it on restart', async (t) => {
   const directory = await directoryOf(t);
   const [place] = await choosePlaces(['one']);
   const node = await start(t, directory, place!, [], { ETCD_INITIAL_CLUSTER_TOKEN: 'mine' });
@@ -94,7 +94,7 @@ t.test('one node alone needs no cluster, and finds itself again in its directory
   t.match(await ask(place!.client, 'kv/range', { key: 'YQ==' }), { kvs: [{ value: 'MQ==' }] });
 });
 
-t.test('three make a cluster; one that was added by etcd joins it', async (t) => {
+t.test('three members bootstrap, and a fourth joins only after member add', async (t) => {
   const directory = await directoryOf(t);
   const places = await choosePlaces(['b', 'a', 'c', 'd']);
   const born = places.slice(0, 3);
@@ -132,7 +132,7 @@ t.test('three make a cluster; one that was added by etcd joins it', async (t) =>
   t.match(await ask(joiner.client, 'kv/range', { key: 'YQ==' }), { kvs: [{ value: 'Mg==' }] });
 });
 
-t.test('a snapshot is restored to members that etcd flags name', async (t) => {
+t.test('snapshot restore accepts the cluster flags of etcd', async (t) => {
   const directory = await directoryOf(t);
   const [old, ...places] = await choosePlaces(['old', 'y', 'x']);
   const node = await start(t, directory, old!);
@@ -176,7 +176,7 @@ async function healthAt(socketPath: string): Promise<string> {
   return promise;
 }
 
-t.test('it listens at sockets in the file system, and at ports of its choice', async (t) => {
+t.test('a node listens on Unix sockets and on ephemeral ports', async (t) => {
   const directory = await directoryOf(t);
   const [clients, peers] = [join(directory, 'clients'), join(directory, 'peers')];
   const advertised = '--advertise-client-urls=http://127.0.0.1:2379';

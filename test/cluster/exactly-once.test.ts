@@ -1,6 +1,6 @@
 /**
- * Writes take effect once, whatever is killed meanwhile: many workers write without a pause while
- * leaders are killed and stopped, and every effect is counted.
+ * Writes take effect exactly once. Many workers write continuously while leaders are killed and
+ * paused, and every effect is counted.
  */
 
 import t from 'tap';
@@ -79,7 +79,7 @@ async function harass(cluster: ProcessCluster, workers: Workers): Promise<void> 
   await workers.untilMore(WRITES_BETWEEN);
 }
 
-t.test('puts in flight when leaders die take effect once, and all are answered', async (t) => {
+t.test('puts in flight when leaders die all succeed and apply exactly once', async (t) => {
   const cluster = await startCluster(t);
   const workers = startWorkers(
     cluster.client(undefined, TIMEOUT_MS),
@@ -96,7 +96,7 @@ t.test('puts in flight when leaders die take effect once, and all are answered',
   t.ok(kvs.every(({ key, value }) => Number(value) === (workers.counts.get(`${key}`) ?? 0) - 1));
 });
 
-t.test('a compare-and-swap that is sent again tells what it did the first time', async (t) => {
+t.test('a retried compare-and-swap returns its original result', async (t) => {
   // So little is kept of the log that who was away gets a snapshot: sessions travel with it.
   const cluster = await startCluster(t, { flags: ['--log-entries-kept', '20'] });
   let failedCount = 0;

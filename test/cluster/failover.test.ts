@@ -2,7 +2,7 @@ import t from 'tap';
 import { findLost, startLoad } from './load.ts';
 import { startCluster } from './processes.ts';
 
-t.test('after kill -9 of all nodes under load nothing acknowledged is missing', async (t) => {
+t.test('kill -9 of all nodes under load loses no acknowledged write', async (t) => {
   const cluster = await startCluster(t);
   await cluster.leader();
   const clients = [cluster.client(undefined, 1_000), cluster.client(undefined, 1_000)];
@@ -17,7 +17,7 @@ t.test('after kill -9 of all nodes under load nothing acknowledged is missing', 
   t.ok(load.acknowledged.size >= 500);
 });
 
-t.test('a follower that was away catches up from the log', async (t) => {
+t.test('a restarted follower catches up from the log without a snapshot', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
   const away = (leader + 1) % 3;
@@ -30,7 +30,7 @@ t.test('a follower that was away catches up from the log', async (t) => {
   t.notOk(node.lines.some((line) => line.event === 'snapshot installed'));
 });
 
-t.test('a follower that missed more than the log keeps gets a snapshot', async (t) => {
+t.test('a follower that needs compacted entries receives a snapshot', async (t) => {
   const cluster = await startCluster(t, { flags: ['--log-entries-kept', '20'] });
   const { nodeId: leader } = await cluster.leader();
   const away = (leader + 1) % 3;

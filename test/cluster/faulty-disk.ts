@@ -1,7 +1,7 @@
 /**
- * Loaded into a node's process before it starts (`node --import`): the disk under its log then does
- * wrong whenever the file that KVORUM_TEST_FAULT names says so. Nothing else of the node is
- * touched: its writes come through node:fs as ever, and only those into the log are spoilt.
+ * Preloaded into a node process (`node --import`) to inject the disk fault that is written in the
+ * file named by KVORUM_TEST_FAULT. The node still writes through node:fs, and only its WAL writes
+ * are affected.
  */
 
 import fs from 'node:fs';

@@ -1,4 +1,4 @@
-/** A node whose disk is full, on a small file system of its own, really full. */
+/** A node on a small file system that really runs out of space. */
 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -58,7 +58,7 @@ async function putUntilTaken(client: Client, key: string): Promise<void> {
 }
 
 t.test(
-  'a full disk refuses writes, serves reads, and is done with when there is room',
+  'a node with a full disk rejects writes, serves reads, and recovers when space is freed',
   needsMounts,
   async (t) => {
     const cluster = await createCluster(t, { size: 1 });

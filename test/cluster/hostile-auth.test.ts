@@ -1,7 +1,6 @@
 /**
- * A stranger at each port of a cluster with TLS, certificates of clients and users: he learns
- * nothing and changes nothing, without a certificate, with one of another CA, and with that of a
- * client but without a login.
+ * An unauthenticated client can read and change nothing on any port of a cluster with mTLS and
+ * authentication. It tries no certificate, one from another CA, and a valid one without a login.
  */
 
 import { readFileSync } from 'node:fs';
@@ -122,7 +121,7 @@ function forgedAppend(from: number): Message {
   };
 }
 
-t.test('who has no certificate of the cluster is told why, on the native port', async (t) => {
+t.test('the native port sends only errors without a trusted certificate', async (t) => {
   for (const [name, stranger] of Object.entries(STRANGERS)) {
     for (const hello of [CLIENT_HELLO, helloOf(ConnectionRole.Peer, 1)]) {
       const client = new RawClient(knock(nativePorts[0]!, stranger));
@@ -139,7 +138,7 @@ t.test('who has no certificate of the cluster is told why, on the native port', 
   }
 });
 
-t.test('a certificate of a client makes no peer', async (t) => {
+t.test('a client certificate is rejected for peer connections', async (t) => {
   const { Peer, Snapshot } = ConnectionRole;
   for (const serverName of ['', PEER_SERVER_NAME]) {
     for (const role of [Peer, Snapshot]) {
@@ -155,7 +154,7 @@ t.test('a certificate of a client makes no peer', async (t) => {
   }
 });
 
-t.test('no frame is of use without a login', async (t) => {
+t.test('no frame type succeeds or leaks data without a login', async (t) => {
   const harmless: readonly number[] = [FrameType.Error, FrameType.Pong];
   const unanswered: readonly number[] = [FrameType.Cancel, FrameType.Ping, FrameType.Pong];
   const random = createRandom(1);
@@ -178,7 +177,7 @@ t.test('no frame is of use without a login', async (t) => {
   }
 });
 
-t.test('who only says that he is a gateway speaks for nobody', async (t) => {
+t.test('a client without the cluster secret cannot act as a gateway', async (t) => {
   const client = new RawClient(knock(nativePorts[0]!, { own: alice }));
   client.write((writer) => writeHello(writer, CLIENT_HELLO));
   const range = { type: FrameType.MemberList, body: { serializable: true } } as const;
@@ -196,7 +195,7 @@ t.test('who only says that he is a gateway speaks for nobody', async (t) => {
   await client.close();
 });
 
-t.test('a certificate names a user to clients’ rules, not to those of members', async (t) => {
+t.test('a certificate identifies a user on client connections only', async (t) => {
   await addUser(root, 'server', KEY);
   for (const serverName of ['', PEER_SERVER_NAME]) {
     const client = new RawClient(knock(nativePorts[0]!, { own: server, serverName }));
@@ -239,7 +238,7 @@ const PATHS = [
   ...['/v3/maintenance/alarm', '/v3/maintenance/defragment', '/v3/auth/disable'],
 ];
 
-t.test('the port of etcd’s clients answers nobody', async (t) => {
+t.test('the etcd client port rejects unauthenticated requests', async (t) => {
   const port = clientPorts[0]!;
   for (const path of [...PATHS, '/metrics', '/health', '/version']) {
     for (const own of [undefined, forged]) {
@@ -261,7 +260,7 @@ t.test('the port of etcd’s clients answers nobody', async (t) => {
   }
 });
 
-t.test('a port for metrics tells how the node is, and nothing of what it keeps', async (t) => {
+t.test('the metrics port serves only metrics and health, and leaks no data', async (t) => {
   for (const path of ['/metrics', '/health', '/v3/kv/range', '/config/local/log', '/version']) {
     const answer = await fetch(`http://127.0.0.1:${metricsPort}${path}`);
     t.strictSame(heardIn(Buffer.from(await answer.text())), [], path);
@@ -269,7 +268,7 @@ t.test('a port for metrics tells how the node is, and nothing of what it keeps',
   }
 });
 
-t.test('nobody was harmed', async (t) => {
+t.test('the term, leader, alarms and data are unchanged afterwards', async (t) => {
   for (const [id, endpoint] of endpoints.entries()) {
     const { term, leader, alarms } = await root.status({ endpoint });
     const { term: termBefore, leader: leaderBefore } = before[id]!;

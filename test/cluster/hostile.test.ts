@@ -86,7 +86,7 @@ function closed(socket: Socket): Promise<void> {
   return new Promise((done) => socket.once('close', () => done()));
 }
 
-t.test('garbage ends its own connection, and the node goes on serving others', async (t) => {
+t.test('malformed input closes only its own connection', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   await cluster.leader();
   const client = cluster.client();
@@ -102,7 +102,7 @@ t.test('garbage ends its own connection, and the node goes on serving others', a
   }
 });
 
-t.test('a transaction that is too deep is refused, and its connection serves on', async (t) => {
+t.test('an over-nested transaction is rejected, and the connection survives', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   await cluster.leader();
   const socket = await open(cluster.endpoints[0] ?? '');
@@ -125,7 +125,7 @@ t.test('a transaction that is too deep is refused, and its connection serves on'
   ]);
 });
 
-t.test('the same cause a thousand times is not a thousand log lines', async (t) => {
+t.test('a thousand identical protocol errors log fewer than 20 lines', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   await cluster.leader();
   const before = cluster.node(0).lines.length;
@@ -139,7 +139,7 @@ t.test('the same cause a thousand times is not a thousand log lines', async (t) 
   t.equal((await cluster.client().put('a', '1')).revision, 2);
 });
 
-t.test('a node with ten thousand idle connections serves others', async (t) => {
+t.test('a node with ten thousand idle connections still serves clients', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   await cluster.leader();
   const sockets: Socket[] = [];
@@ -158,7 +158,7 @@ t.test('a node with ten thousand idle connections serves others', async (t) => {
   t.notOk(sockets.some((socket) => socket.destroyed));
 });
 
-t.test('under a stream of hostile connections every request is answered', async (t) => {
+t.test('every request succeeds during a stream of hostile connections', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   await cluster.leader();
   const [host = '', port = ''] = (cluster.endpoints[0] ?? '').split(':');

@@ -1,4 +1,4 @@
-/** A deletion of many keys while leaders die: one revision, once, on every node. */
+/** A large range deletion applies once, as one revision, on every node despite leader loss. */
 
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
@@ -24,7 +24,7 @@ async function fill(client: Client): Promise<void> {
   }
 }
 
-t.test('a large deletion whose leader dies in its midst is one revision, once', async (t) => {
+t.test('a large deletion is a single revision even if the leader dies', async (t) => {
   // So little is kept of the log that who was away gets a snapshot.
   const cluster = await startCluster(t, { flags: ['--log-entries-kept', '20'] });
   const client = cluster.client(undefined, TIMEOUT_MS);

@@ -1,4 +1,4 @@
-/** `serve --force-new-cluster`: what one node has left goes on without the others. */
+/** `serve --force-new-cluster` turns the last surviving member into a new cluster. */
 
 import t from 'tap';
 import { Role } from '../../include/node.ts';
@@ -7,7 +7,7 @@ import { nextTick, startCluster } from './processes.ts';
 
 t.setTimeout(300_000);
 
-t.test('the last survivor keeps what its log has, and others join it', async (t) => {
+t.test('--force-new-cluster keeps the data, and new members can join', async (t) => {
   const cluster = await startCluster(t);
   await cluster.leader();
   const load = startLoad([cluster.client()], 8);

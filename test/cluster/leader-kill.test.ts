@@ -1,10 +1,10 @@
-/** Three real processes lose their leader. Part of the quick suite. */
+/** Leader failover with three processes. Part of the quick suite. */
 
 import t from 'tap';
 import { findLost, startLoad } from './load.ts';
 import { startCluster } from './processes.ts';
 
-t.test('writes go on after kill -9 of the leader, and nothing acknowledged is lost', async (t) => {
+t.test('kill -9 of the leader loses no acknowledged write, and writes continue', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
   const load = startLoad([cluster.client(), cluster.client()], 4);

@@ -1,4 +1,4 @@
-/** What clients of etcd notice of a leader that dies, over all endpoints. ROUNDS=n kills n. */
+/** etcd clients that use all endpoints survive leader loss. ROUNDS=n kills n leaders. */
 
 import t from 'tap';
 import { etcdctl, type Running, startEtcdctl } from '../conformance/etcdctl.ts';
@@ -14,7 +14,7 @@ const LATE_WATCHERS = 3;
 
 t.setTimeout(120_000 + ROUNDS * 30_000);
 
-t.test('no watch and no request ends when the leader is killed', needs('etcdctl'), async (t) => {
+t.test('watches and puts survive kill -9 of the leader', needs('etcdctl'), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 3);
   for (let round = 0; round < ROUNDS; round += 1) {
     const { nodeId } = await cluster.leader();

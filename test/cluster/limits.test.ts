@@ -1,4 +1,4 @@
-/** What a node takes when flags of etcd say so, as its clients see it. */
+/** etcd's limit and keepalive flags, as clients observe them. */
 
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -16,7 +16,7 @@ t.setTimeout(120_000);
 const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 const SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
 
-t.test('flags say how much a node takes, and how long it waits for whom', async (t) => {
+t.test('the limit and keepalive flags of etcd take effect', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-limits-'));
   t.teardown(() => rm(directory, { recursive: true, force: true }));
   const [peer = 0, client = 0, ...others] = await freePorts(4);

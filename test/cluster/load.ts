@@ -1,7 +1,4 @@
-/**
- * Clients that write without a pause and remember what was acknowledged, for tests that break
- * things meanwhile.
- */
+/** Clients that write continuously and record acknowledged writes, for fault tests. */
 
 import type { Client } from '../../include/client.ts';
 import { KvorumError, Retry } from '../../include/rpc.ts';

@@ -1,4 +1,4 @@
-/** Members whose data directory is wiped, rolled back, damaged or from an earlier cluster. */
+/** Members whose data directory is wiped, rolled back, corrupt or from an earlier cluster. */
 
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -140,7 +140,7 @@ t.test('a member with a corrupt WAL moves it aside and is readmitted', async (t)
   await checkVotes(t, cluster, victim);
 });
 
-t.test('a contradicted member stops serving, logs once and repairs itself', async (t) => {
+t.test('a diverged member stops serving, logs once and repairs itself', async (t) => {
   // It stays contradicted for three election timeouts, in which the test must see that.
   const { cluster, leader, victim, other } = await start(t, ['--election-timeout', '3000']);
   const rollBack = await takeCopy(cluster, victim);
@@ -177,7 +177,7 @@ for (const [earlier, version] of [
   ['this release', undefined],
   ['a release without incarnations', 5],
 ] as const) {
-  t.test(`a forgotten member of an earlier cluster of ${earlier} is refused`, async (t) => {
+  t.test(`a member of an earlier cluster of ${earlier} is rejected`, async (t) => {
     const cluster = await createCluster(t);
     if (version === undefined) await startAll(cluster);
     else await Promise.all(ALL.map((id) => cluster.startOlder(id, version)));
@@ -227,7 +227,7 @@ t.test('a wiped member of a restored cluster rejoins with the same flags', async
   t.equal(await read(cluster, 0, 'started'), 'yes');
 });
 
-t.test('the first and a later member of a cluster that grew from one node rejoin', async (t) => {
+t.test('wiped members of a cluster that grew from one node can rejoin', async (t) => {
   const cluster = await createCluster(t, { size: 1 });
   await startAll(cluster, [0]);
   const client = cluster.client([0], REQUEST_MS);

@@ -1,4 +1,4 @@
-/** Members come and go under load: real processes join, are replaced, removed and killed. */
+/** Membership changes under load: processes join, and are replaced, removed and killed. */
 
 import t from 'tap';
 import type { Client, MembersReply } from '../../include/client.ts';
@@ -21,7 +21,7 @@ async function until(
 const voters = ({ members }: MembersReply): number[] =>
   members.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
 
-t.test('1 -> 3 -> 5 -> 3 under load without a failed write', async (t) => {
+t.test('no write fails while a cluster goes from 1 to 5 to 3 members', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const operator = cluster.client();
   const client = cluster.client();
@@ -49,7 +49,7 @@ t.test('1 -> 3 -> 5 -> 3 under load without a failed write', async (t) => {
   t.strictSame(load.failures, [], 'the session of a client carries each write through');
   for (const id of left) t.strictSame(await findLost(cluster.client([id]), load), []);
 
-  await t.test('a removed node that comes back is refused, and says why', async (t) => {
+  await t.test('a removed node that restarts exits and reports its removal', async (t) => {
     const [id = -1] = leaving;
     const again = cluster.start(id);
     await again.catch(() => {});
@@ -85,7 +85,7 @@ t.test('a dead node is replaced in one step, under load', async (t) => {
   t.strictSame(await findLost(cluster.client([id]), load), []);
 });
 
-t.test('a change outlives the leader that began it', async (t) => {
+t.test('a membership change completes after its leader is killed', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
   const others = [0, 1, 2].filter((id) => id !== leader);
@@ -103,7 +103,7 @@ t.test('a change outlives the leader that began it', async (t) => {
   t.strictSame(await findLost(cluster.client([leader]), load), [], 'the old leader goes on');
 });
 
-t.test('a node killed while it joins goes on joining when it is started again', async (t) => {
+t.test('a node killed while it joins resumes joining after a restart', async (t) => {
   const cluster = await startCluster(t, { size: 1, flags: ['--log-entries-kept', '20'] });
   const client = cluster.client();
   const value = 'v'.repeat(10_000);
@@ -116,7 +116,7 @@ t.test('a node killed while it joins goes on joining when it is started again', 
   const { count } = await cluster.client([1]).range('k', { prefix: true, countOnly: true });
   t.equal(count, 2_000);
 
-  await t.test('and votes on after both were started again', async (t) => {
+  await t.test('the new member still votes after both nodes restart', async (t) => {
     await Promise.all([cluster.kill(0), cluster.kill(1)]);
     await Promise.all([cluster.start(0), cluster.start(1)]);
     await cluster.leader([0, 1]);
@@ -124,7 +124,7 @@ t.test('a node killed while it joins goes on joining when it is started again', 
   });
 });
 
-t.test('the member commands say what etcdctl says', async (t) => {
+t.test('the member commands print output in the format of etcdctl', async (t) => {
   const [clientPort] = await freePorts(1);
   const cluster = await startCluster(t, { size: 1, attributes: { 0: `client=${clientPort}` } });
   const [endpoint = ''] = cluster.endpoints;
@@ -160,7 +160,7 @@ t.test('the member commands say what etcdctl says', async (t) => {
   t.match(await run('remove', '0'), 'not enough started members');
 });
 
-t.test('no force adds a voter that does not run to a node alone', async (t) => {
+t.test('--force cannot add an unstarted voter to a single-node cluster', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const [endpoint = ''] = cluster.endpoints;
   const { port } = await cluster.choosePlace();
@@ -179,7 +179,7 @@ t.test('no force adds a voter that does not run to a node alone', async (t) => {
   t.strictSame(voters(await until(client, (reply) => voters(reply).length === 2)), [0, 1]);
 });
 
-t.test('a node that cannot join says why', async (t) => {
+t.test('a node that cannot join reports the reason', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const [endpoint = ''] = cluster.endpoints;
   const serve = (...flags: string[]) => {

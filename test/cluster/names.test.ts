@@ -1,4 +1,4 @@
-/** DNS of a cluster of processes: names end with their lease, and are told without a majority. */
+/** DNS on a cluster of processes: records expire with their lease, and survive quorum loss. */
 
 import { Resolver } from 'node:dns/promises';
 import t from 'tap';
@@ -7,7 +7,7 @@ import { freePorts } from '../free-ports.ts';
 import { createCluster } from './processes.ts';
 
 t.setTimeout(60_000);
-t.test('names end with their lease, and are told for a while without a majority', async (t) => {
+t.test('DNS records expire with a lease, and without quorum at --dns-stale', async (t) => {
   const cluster = await createCluster(t, { size: 4 });
   const ports = await freePorts(2);
   // The second one is not to tell what is old.

@@ -1,6 +1,6 @@
 /**
- * The process of a node that speaks an older version of the protocol, as a release before this one
- * does. Arguments: id, nodes.conf, data directory, version. SIGTERM stops it in order.
+ * A node process that speaks an older protocol version, like a previous release. Arguments: id,
+ * nodes.conf, data directory, version. SIGTERM shuts it down gracefully.
  */
 
 import { readFileSync } from 'node:fs';

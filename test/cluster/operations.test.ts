@@ -1,12 +1,12 @@
 /**
- * docs/OPERATIONS.md cannot lie: what stands behind `$ ` in its blocks is run, in order, on a
- * cluster of three nodes that each chapter starts anew.
+ * Runs the commands in docs/OPERATIONS.md: every line that starts with `$ ` in a code block, in
+ * order, on a new three-node cluster for each chapter.
  *
- * A block says what it is: `console` is run; `console stopped` too, after all nodes were killed;
- * `console differing` after the disk of each node had garbled a value in its own way;
- * `root` needs root, systemd or a container and is not run; others are no commands. Addresses,
- * ports and directories are mapped to free ones: node 0 has the client port of 127.0.0.1. A server
- * runs on in the background once it has started.
+ * A block's tag selects how it runs. `console` runs as is, `console stopped` after all nodes are
+ * killed, and `console differing` after a value is corrupted differently on each node. `root` needs
+ * root, systemd or a container and is skipped. Other blocks hold no commands. Addresses, ports and
+ * directories are mapped to free ones; node 0 has the client port of 127.0.0.1. A server keeps
+ * running in the background once it has started.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -201,7 +201,7 @@ async function createStage(t: Test, commands: readonly string[]): Promise<Stage>
 const document = await readFile(join(ROOT, 'docs/OPERATIONS.md'), 'utf8');
 const chapters = readChapters(document);
 
-t.test('every block says what it is, and few are not run', async (t) => {
+t.test('every code block has a known tag, and few are skipped', async (t) => {
   const blocks = chapters.flatMap((chapter) => chapter.blocks);
   const known = ['console', 'console stopped', 'console differing', 'root', 'ini', 'yaml', 'json'];
   t.strictSame(
@@ -217,7 +217,7 @@ t.test('every block says what it is, and few are not run', async (t) => {
 for (const { title, blocks } of chapters) {
   const commands = blocks.flatMap((block) => block.commands);
   if (commands.length === 0) continue;
-  t.test(`the commands of "${title}" are as they are said to be`, async (t) => {
+  t.test(`the commands in "${title}" succeed`, async (t) => {
     const stage = await createStage(t, commands);
     await stage.startNodes();
     t.equal(await stage.run('kvorum put /old/key value'), undefined);

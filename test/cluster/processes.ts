@@ -1,6 +1,6 @@
 /**
- * Real nodes as processes, on free ports, in a directory of their own: what the process tests
- * drive. Only processes started here are ever signalled, by id.
+ * The harness of the process tests: runs nodes as processes on free ports in a temporary directory.
+ * It signals only processes that it started, by process ID.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';

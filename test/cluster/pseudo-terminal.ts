@@ -1,6 +1,6 @@
 /**
- * Commands on a terminal, as a person runs them: `script` of Debian's bsdutils makes one, of the
- * size that is asked for. Only processes started here are ended.
+ * Runs commands on a pseudo-terminal of a given size, using `script` from Debian's bsdutils. It
+ * terminates only processes that it started.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';

@@ -1,4 +1,4 @@
-/** Nodes as processes that read by lease: how many must be started so. */
+/** Lease-based reads with node processes: a majority of the members must enable them. */
 
 import t from 'tap';
 import { MetricKind } from '../../include/metrics.ts';
@@ -13,7 +13,7 @@ async function leasedRounds(cluster: ProcessCluster, id: number): Promise<number
   return family?.kind === MetricKind.Counter ? (family.samples[0]?.value ?? 0) : Number.NaN;
 }
 
-t.test('a majority that promises makes a lease, a minority makes none', async (t) => {
+t.test('a leader has a read lease only if a majority enables lease reads', async (t) => {
   const cluster = await createCluster(t);
   const ids = [0, 1, 2];
   await Promise.all(ids.map((id) => cluster.start(id, [], { KVORUM_READS: 'lease' })));
@@ -34,7 +34,7 @@ t.test('a majority that promises makes a lease, a minority makes none', async (t
   t.equal(await leasedRounds(cluster, leased), 0);
 });
 
-t.test('another way to read is refused', async (t) => {
+t.test('an unknown --reads mode is rejected', async (t) => {
   const { code, errorOutput } = await runCommand(['serve', '--id', '0', '--reads=fast']);
   t.equal(errorOutput, 'Error: --reads "fast": expected quorum or lease\n');
   t.equal(code, 1);

@@ -2,12 +2,12 @@ import t from 'tap';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { createCluster, runCommand, startCluster } from './processes.ts';
 
-t.test('three nodes serve the terminal client on each of them', async (t) => {
+t.test('each of three nodes serves the CLI', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
   const follower = cluster.endpoints[(leader + 1) % 3] ?? '';
 
-  await t.test('a put at a follower follows the redirect, and -v shows it', async (t) => {
+  await t.test('a put sent to a follower is redirected, and -v shows the redirect', async (t) => {
     const put = await runCommand(['--endpoints', follower, '-v', 'put', 'a', '10']);
     t.equal(put.output, 'OK\n');
     t.equal(put.code, 0);
@@ -30,7 +30,7 @@ t.test('three nodes serve the terminal client on each of them', async (t) => {
     }
   });
 
-  await t.test('move-leader hands leadership to the node named', async (t) => {
+  await t.test('move-leader transfers leadership to the given node', async (t) => {
     const { nodeId: from } = await cluster.leader();
     const target = (from + 1) % 3;
     const moved = await runCommand(['--endpoints', follower, 'move-leader', String(target)]);
@@ -38,7 +38,7 @@ t.test('three nodes serve the terminal client on each of them', async (t) => {
     t.equal((await cluster.leader()).nodeId, target);
   });
 
-  await t.test('move-leader to a node that does not exist is refused', async (t) => {
+  await t.test('move-leader to an unknown node is rejected', async (t) => {
     const moved = await runCommand(['--endpoints', follower, 'move-leader', '9']);
     t.equal(moved.errorOutput, 'Error: etcdserver: bad leader transferee\n');
     t.equal(moved.code, 1);
@@ -50,7 +50,7 @@ t.test('three nodes serve the terminal client on each of them', async (t) => {
     t.equal(status.output.match(/\bleader\b/g)?.length, 1);
   });
 
-  await t.test('SIGTERM to the leader hands over and exits 0', async (t) => {
+  await t.test('on SIGTERM the leader transfers leadership and exits with 0', async (t) => {
     const { nodeId: old } = await cluster.leader();
     const node = cluster.node(old);
     node.kill('SIGTERM');
@@ -62,7 +62,7 @@ t.test('three nodes serve the terminal client on each of them', async (t) => {
   });
 });
 
-t.test('without a majority writes and linearizable reads name who is missing', async (t) => {
+t.test('without quorum, write and read errors name the missing members', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
   await cluster.client([leader]).put('a', '1');
@@ -100,7 +100,7 @@ t.test('a learner receives the log, serves reads and never leads', async (t) => 
   t.equal(refused.errorOutput, 'Error: etcdserver: bad leader transferee\n');
 });
 
-t.test('one node alone is a cluster', async (t) => {
+t.test('a single node serves writes and keeps them across a restart', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   await cluster.leader();
   const client = cluster.client();
@@ -110,7 +110,7 @@ t.test('one node alone is a cluster', async (t) => {
   t.equal((await client.get('a'))?.value.toString(), '1');
 });
 
-t.test('a cluster that is not started yet is waited for', async (t) => {
+t.test('a client waits for a cluster that has not started yet', async (t) => {
   const cluster = await createCluster(t);
   const put = cluster.client(undefined, 20_000).put('a', '1');
   await Promise.all([0, 1, 2].map((id) => cluster.start(id)));

@@ -34,7 +34,7 @@ function squat(endpoint: string): Promise<Server> {
   return new Promise((resolve) => server.listen(Number(port), host, () => resolve(server)));
 }
 
-t.test('what a node cannot start with is said in a line, with exit code 1', async (t) => {
+t.test('invalid settings fail start-up with a one-line error and exit code 1', async (t) => {
   const { directory } = await createCluster(t, { size: 1 });
   await writeFile(join(directory, 'bad.conf'), '0 127.0.0.1 7001\n1 127.0.0.1\n');
   for (const [name, args, message] of refused) {
@@ -45,7 +45,7 @@ t.test('what a node cannot start with is said in a line, with exit code 1', asyn
   }
 });
 
-t.test('a port in use is named, and the directory stays usable', async (t) => {
+t.test('a port in use is reported, and the data directory stays usable', async (t) => {
   const cluster = await createCluster(t, { size: 1 });
   const endpoint = cluster.endpoints[0] ?? '';
   const squatter = await squat(endpoint);
@@ -58,7 +58,7 @@ t.test('a port in use is named, and the directory stays usable', async (t) => {
   t.equal((await cluster.client().put('a', '1')).revision, 2);
 });
 
-t.test('a data directory in use is refused, and free again once its node is killed', async (t) => {
+t.test('a data directory is locked until its node is killed', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const args = ['serve', '--id', '0', '--data-dir', 'node-0'];
   const second = await runCommand(args, { cwd: cluster.directory });
@@ -69,7 +69,7 @@ t.test('a data directory in use is refused, and free again once its node is kill
   await cluster.start(0);
 });
 
-t.test('a data directory of another node or cluster is refused', async (t) => {
+t.test('a data directory of another node or cluster is rejected', async (t) => {
   const cluster = await startCluster(t);
   await cluster.kill(1);
   const directory = ['--data-dir', 'node-1'];
@@ -86,7 +86,7 @@ t.test('a data directory of another node or cluster is refused', async (t) => {
   t.match(ofOther.errorOutput, /cluster/);
 });
 
-t.test('dev runs all nodes in one process, and stops in order', async (t) => {
+t.test('dev runs all nodes in one process and shuts down gracefully', async (t) => {
   const cluster = await createCluster(t);
   const dev = new NodeProcess(-1, '', ['dev', '--data-dir', 'data'], cluster.directory);
   t.teardown(() => dev.kill('SIGKILL'));
@@ -98,7 +98,7 @@ t.test('dev runs all nodes in one process, and stops in order', async (t) => {
   t.strictSame(await dev.ended, { code: 0, signal: null });
 });
 
-t.test('dev goes on without a node that cannot start, and says which', async (t) => {
+t.test('dev reports a node that cannot start and continues without it', async (t) => {
   const cluster = await createCluster(t);
   const squatter = await squat(cluster.endpoints[2] ?? '');
   t.teardown(() => squatter.close());

@@ -1,6 +1,6 @@
 /**
- * Whoever reaches a node's port and knows its cluster's id may claim to be anybody. Real nodes, and
- * a stranger that speaks the protocol.
+ * A non-member that can reach a node's port and knows the cluster ID can claim any identity. These
+ * tests send such peer messages to real nodes.
  */
 
 import t, { type Test } from 'tap';
@@ -94,7 +94,7 @@ async function isUnmoved(t: Test, cluster: ProcessCluster, before: StatusReply):
   }
 }
 
-t.test('no message of a stranger brings a term, a vote or an entry', async (t) => {
+t.test('no message from a non-member changes the term, leader or data', async (t) => {
   const cluster = await startCluster(t);
   const before = await cluster.leader();
   await cluster.client().put('a', 'true');
@@ -127,7 +127,7 @@ t.test('no message of a stranger brings a term, a vote or an entry', async (t) =
   }
 });
 
-t.test('a claim to be a member does not push out the member', async (t) => {
+t.test('a connection that claims a member ID does not displace the member', async (t) => {
   const cluster = await startCluster(t);
   const before = await cluster.leader();
   const ids = [0, 1, 2];
@@ -150,7 +150,7 @@ t.test('a claim to be a member does not push out the member', async (t) => {
   }
 });
 
-t.test('a stranger raises no alarm', async (t) => {
+t.test('a non-member cannot raise an alarm', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
   // Before, no alarm can be in the log.
@@ -164,7 +164,7 @@ t.test('a stranger raises no alarm', async (t) => {
   stranger.socket.destroy();
 });
 
-t.test('strangers take no place from members', async (t) => {
+t.test('the number of non-member peer connections is limited', async (t) => {
   const cluster = await startCluster(t);
   await cluster.leader();
   const strangers: RawClient[] = [];
@@ -176,7 +176,7 @@ t.test('strangers take no place from members', async (t) => {
   for (const { socket } of strangers) socket.destroy();
 });
 
-t.test('HELLO tells a stranger no more than it has to know', async (t) => {
+t.test('HELLO reveals neither the cluster ID nor the node ID to non-members', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const { clusterId } = await cluster.leader();
   const port = portOf(cluster, 0);

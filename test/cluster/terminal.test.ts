@@ -1,4 +1,4 @@
-/** What a person sees on a terminal of 80 columns: `make run`, servers, `status`, `top`. */
+/** Output on an 80-column terminal: `make run`, servers, `status` and `top`. */
 
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -37,7 +37,7 @@ function coloursByNode(output: string): Map<string, Set<string>> {
   return colours;
 }
 
-t.test('make run tells the story of three nodes in short lines, a colour a node', async (t) => {
+t.test('make run logs an election in short lines, with a colour per node', async (t) => {
   const { directory, ports } = await prepare(t, 3);
   const run = `${MAKE} run CONF='${directory}/nodes.conf' DATA='${directory}/data'`;
   // No part of the story: how slow the machine is, and who else on it has the usual port for DNS.
@@ -96,7 +96,7 @@ t.test('make run tells the story of three nodes in short lines, a colour a node'
   t.notMatch(terminal.output, '{');
 });
 
-t.test('make run TLS=1 makes certificates, and says how a client comes in', async (t) => {
+t.test('make run TLS=1 creates certificates and prints working client flags', async (t) => {
   const { directory, ports } = await prepare(t, 2);
   const run = `${MAKE} run TLS=1 CONF='${directory}/nodes.conf' DATA='${directory}/data'`;
   const environment = { KVORUM_CLIENT_CERT_AUTH: 'true' };
@@ -115,7 +115,7 @@ t.test('make run TLS=1 makes certificates, and says how a client comes in', asyn
   await terminal.shown('node stopped');
 });
 
-t.test('with NO_COLOR the same lines have no colours', async (t) => {
+t.test('NO_COLOR disables colours in the log', async (t) => {
   const { directory } = await prepare(t, 1);
   const dev = new PseudoTerminal(t, kvorum('dev'), {
     cwd: directory,
@@ -133,7 +133,7 @@ for (const [command, redirection] of [
   ['etcd', '2>&1 >/dev/null'],
 ] as const) {
   const name = command.split(' ')[0];
-  t.test(`${name} has lines on a terminal, and JSON in a pipe`, async (t) => {
+  t.test(`${name} logs text to a terminal and JSON to a pipe`, async (t) => {
     const { directory, ports } = await prepare(t, 1);
     const [peer, client] = ports;
     const urls = `--listen-peer-urls http://127.0.0.1:${peer}`;
@@ -159,7 +159,7 @@ for (const [command, redirection] of [
   });
 }
 
-t.test('on a terminal, with one node', async (t) => {
+t.test('client commands work on a terminal against a single node', async (t) => {
   const { directory, ports } = await prepare(t, 1);
   const [port, clientPort] = ports;
   const node = new PseudoTerminal(t, kvorum('serve --id 0'), { cwd: directory });
@@ -170,7 +170,7 @@ t.test('on a terminal, with one node', async (t) => {
   };
   const options = { cwd: directory, environment };
 
-  await t.test('status fits, and top folds what does not', async (t) => {
+  await t.test('status and top fit in 80 columns', async (t) => {
     const status = new PseudoTerminal(t, kvorum('status'), options);
     t.equal(await status.ended(), 0);
     const top = new PseudoTerminal(t, kvorum('top'), options);
@@ -188,7 +188,7 @@ t.test('on a terminal, with one node', async (t) => {
     t.match(top.output, /\| KEYS \|/, 'the last column is there');
   });
 
-  await t.test('a bar is drawn where it is seen, whatever becomes of the output', async (t) => {
+  await t.test('a progress bar appears only if stderr is a terminal', async (t) => {
     const saved = new PseudoTerminal(t, kvorum('snapshot save a.snapshot > log'), options);
     t.equal(await saved.ended(), 0);
     t.match(saved.output, /\[#+ *\] \d+ %/);
@@ -197,7 +197,7 @@ t.test('on a terminal, with one node', async (t) => {
     t.notMatch(hidden.output, '%');
   });
 
-  await t.test('export and import show rate and time left where they are seen', async (t) => {
+  await t.test('export and import show rate and time left on a terminal', async (t) => {
     const look = async (command: string): Promise<string> => {
       const terminal = new PseudoTerminal(t, command, options);
       t.equal(await terminal.ended(), 0);
@@ -219,7 +219,7 @@ t.test('on a terminal, with one node', async (t) => {
     t.equal((await readFile(join(directory, 'exported'), 'utf8')).split('\n').length, 301);
   });
 
-  await t.test('a shell starts no server, and keeps its lines when it is closed', async (t) => {
+  await t.test('the shell rejects server commands and saves history when closed', async (t) => {
     const shell = new PseudoTerminal(t, kvorum('shell'), options);
     await shell.shown('kvorum> ');
     shell.type('etcd\r');
@@ -234,7 +234,7 @@ t.test('on a terminal, with one node', async (t) => {
     t.match(await readFile(join(directory, 'history'), 'utf8'), 'put kept 1\n');
   });
 
-  await t.test('a client at the port of etcd finds the port of the node', async (t) => {
+  await t.test('the CLI finds the native port from the etcd client port', async (t) => {
     const put = new PseudoTerminal(
       t,
       kvorum(`--endpoints 127.0.0.1:${clientPort} put a 1`),

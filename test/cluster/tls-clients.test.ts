@@ -1,6 +1,6 @@
 /**
- * A cluster made as the handbook says, by `kvorum cert` and `kvorum serve`, which demands
- * certificates of its clients: who has one does everything, who has none nothing, at any port.
+ * An mTLS cluster set up as documented, with `kvorum cert` and `kvorum serve`. Every port serves
+ * clients that have a trusted certificate and rejects all others.
  */
 
 import { once } from 'node:events';
@@ -56,13 +56,13 @@ const alice = proofOf('alice');
 const native = ['--endpoints', endpoints.join(), ...alice];
 await run('put', 'mine', '1', ...native);
 
-t.test('kvorum does everything with a certificate', async (t) => {
+t.test('the kvorum CLI works with a client certificate', async (t) => {
   t.equal(await run('get', 'mine', ...native), 'mine\n1\n');
   const members = await run('member', 'list', ...native);
   t.match(members, `, https://${endpoints[0]}, https://127.0.0.1:${ports[0]}`);
 });
 
-t.test('and so does etcdctl', needs('etcdctl'), async (t) => {
+t.test('etcdctl works only with a trusted certificate', needs('etcdctl'), async (t) => {
   const secure = clientEndpoints.map((endpoint) => `https://${endpoint}`).join();
   const ask = (...args: string[]) => etcdctl(secure, [...alice, ...args]);
   t.match(await ask('put', 'a', '10'), { code: 0, output: 'OK\n' });
@@ -99,7 +99,7 @@ async function ask(port: number, path: string, proof: object, body = '') {
 
 for (const [name, proof] of guests) {
   const status = name === 'alice' ? 200 : 403;
-  t.test(`the ports of etcd's clients and of metrics answer ${name}: ${status}`, async (t) => {
+  t.test(`the client and metrics ports return ${status} to ${name}`, async (t) => {
     const key = Buffer.from(status === 200 ? 'good' : 'evil').toString('base64');
     const [client = 0, , , metrics = 0] = ports;
     t.match(await ask(client, '/v3/kv/put', proof, JSON.stringify({ key })), { status });
@@ -112,7 +112,7 @@ for (const [name, proof] of guests) {
   });
 }
 
-t.test('the native port refuses strangers, and nothing of theirs was written', async (t) => {
+t.test('the native port rejects untrusted clients, and none wrote a key', async (t) => {
   const trustedCaFile = join(cwd, 'certs/ca.crt');
   const certFile = join(cwd, 'other/alice.crt');
   const keyFile = join(cwd, 'other/alice.key');
@@ -124,7 +124,7 @@ t.test('the native port refuses strangers, and nothing of theirs was written', a
   t.equal(await run('get', 'evil', ...native), '');
 });
 
-t.test('make-mirror shows its destination the certificate meant for that', async (t) => {
+t.test('make-mirror presents the --dest-cert certificate to its destination', async (t) => {
   const source = await startOneNode(t);
   await source.client.put('mirrored', '1');
   const flags = alice.map((word) => word.replace(/^--/, '--dest-'));
@@ -137,7 +137,7 @@ t.test('make-mirror shows its destination the certificate meant for that', async
   t.match(await mirror.ended, { exitCode: 130, err: '' });
 });
 
-t.test('migrate shows etcd the certificate meant for that', async (t) => {
+t.test('migrate presents the --etcd-cert certificate to etcd', async (t) => {
   const flags = alice.map((word) => word.replace(/^--/, '--etcd-'));
   const words = ['migrate', '--from', `${clientEndpoints[0]}`, '--verify', ...flags];
   t.match(await run(...words, ...native), /^equal at revision \d+: \d+ keys\n$/);
@@ -147,7 +147,7 @@ for (const [slot, origin] of [
   `https://${clientEndpoints[0]}`,
   `kvorum://${endpoints[0]}`,
 ].entries()) {
-  t.test(`a registry with TLS collects the members of a new cluster: ${origin}`, async (t) => {
+  t.test(`discovery over TLS bootstraps a new cluster: ${origin}`, async (t) => {
     await run('put', `/_etcd/registry/${slot}/_config/size`, '1', ...native);
     const own = ['--cert-file', 'certs/node-0.crt', '--key-file', 'certs/node-0.key'];
     const flags = [...own, '--trusted-ca-file', 'certs/ca.crt', '--data-dir', `new-${slot}`];

@@ -1,4 +1,4 @@
-/** TLS between processes: a cluster changes to it, renews certificates, and keeps strangers out. */
+/** TLS with node processes: enabling it, rotating certificates, rejecting untrusted clients. */
 
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { request } from 'node:http';
@@ -71,7 +71,7 @@ async function restartAll(
   }
 }
 
-t.test('a running cluster changes from plain to TLS, node by node', async (t) => {
+t.test('a rolling restart from plaintext to TLS fails no write', async (t) => {
   const cluster = await startCluster(t);
   const { endpoints } = cluster;
   const plain = new Writer(connect({ endpoints, requestTimeoutMs: 20_000 }));
@@ -89,7 +89,7 @@ t.test('a running cluster changes from plain to TLS, node by node', async (t) =>
   await late.close();
 });
 
-t.test('certificates are renewed under load, and strangers stay out', async (t) => {
+t.test('certificates rotate under load, and untrusted clients are rejected', async (t) => {
   const live = { certFile: join(home, 'live/cert.pem'), keyFile: join(home, 'live/key.pem') };
   const install = ({ certFile, keyFile }: typeof server): void => {
     copyFileSync(certFile, live.certFile);

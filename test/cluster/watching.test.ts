@@ -1,4 +1,4 @@
-/** Watches at real nodes, while nodes die. */
+/** Watches on node processes, across node failures and compaction. */
 
 import t from 'tap';
 import { WatchError, type WatchEvents } from '../../include/client.ts';
@@ -65,7 +65,7 @@ t.test('a watch sees every write once and in order, whichever node is killed', a
   t.strictSame(wrong, [], 'values, and what was before them');
 });
 
-t.test('a watch from what is compacted ends, and says from where on there is more', async (t) => {
+t.test('a watch from a compacted revision fails with the compact revision', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const client = cluster.client();
   for (let count = 0; count < 10; count += 1) await client.put('a', `${count}`);
@@ -81,7 +81,7 @@ t.test('a watch from what is compacted ends, and says from where on there is mor
   t.equal(events[0]?.kv.modRevision, 6);
 });
 
-t.test('the history of a key spans a compaction', async (t) => {
+t.test('the history of a key omits compacted revisions', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const client = cluster.client();
   for (const value of ['1', '2', '3']) await client.put('a', value);

@@ -1,4 +1,4 @@
-/** Databases of bbolt: what is written is read, and what is damaged is refused. */
+/** bbolt databases round-trip through the writer and reader, and corrupt ones are rejected. */
 
 import t from 'tap';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
@@ -36,7 +36,7 @@ function read(bytes: Buffer): Buckets {
 }
 
 const CONTENTS: readonly (readonly [string, Buckets])[] = [
-  ['nothing', {}],
+  ['no buckets', {}],
   ['an empty bucket', { a: [] }],
   ['a pair', { a: pairs(1, 3) }],
   ['buckets out of order', { b: pairs(2, 0), a: pairs(1, 9), c: [] }],
@@ -45,7 +45,7 @@ const CONTENTS: readonly (readonly [string, Buckets])[] = [
   ['three levels', { a: pairs(5_000, 70_000 / 4) }],
 ];
 for (const [name, buckets] of CONTENTS) {
-  t.test(`a database of ${name} is read as it was written`, async (t) => {
+  t.test(`a database with ${name} round-trips`, async (t) => {
     const sorted = Object.fromEntries(Object.entries(buckets).sort());
     for (const morePages of [0, 1, 70_000]) {
       const bytes = databaseOf(buckets, morePages);
@@ -77,7 +77,7 @@ function refusal(bytes: Buffer): string {
   }
 }
 
-t.test('a database cut anywhere is refused, and one with a changed page head', async (t) => {
+t.test('a database that is truncated or has a corrupt page is rejected', async (t) => {
   const whole = databaseOf({ a: pairs(3_000, 100) });
   for (let length = 0; length < whole.length; length += 1_000) {
     t.match(refusal(whole.subarray(0, length)), /^not a whole file of etcd: /);
@@ -89,7 +89,7 @@ t.test('a database cut anywhere is refused, and one with a changed page head', a
   }
 });
 
-t.test('one of the two first pages is enough, the newer one if both are whole', async (t) => {
+t.test('one valid meta page is enough, and the newer of two is used', async (t) => {
   const whole = databaseOf({ a: pairs(3, 1) });
   for (const page of [0, 1]) {
     const damaged = Buffer.from(whole);
@@ -143,41 +143,41 @@ function leaf(...elements: readonly (readonly number[])[]): MakePage {
 
 const hostile: readonly (readonly [string, Buffer, RegExp])[] = [
   ['a page that is its own child', withPages(branch(2), free()), /page 2 is in use twice/],
-  ['two children that are one', withPages(branch(4, 4), free(), leaf()), /page 4 is in use twice/],
+  ['the same child twice', withPages(branch(4, 4), free(), leaf()), /page 4 is in use twice/],
   [
     'a child that is free',
     withPages(branch(4), free(4), leaf()),
     /page 4 is in use twice, or free/,
   ],
-  ['a child that is nowhere', withPages(branch(2 ** 40), free()), /there is no page 1099511627776/],
-  ['a branch over nothing', withPages(branch(), free()), /page 2 is neither leaf nor branch/],
-  ['another page in its place', withPages(branch(4), free(), (page) => leaf()(page, 5)), /another/],
+  ['a child out of range', withPages(branch(2 ** 40), free()), /there is no page 1099511627776/],
+  ['a branch without children', withPages(branch(), free()), /page 2 is neither leaf nor branch/],
+  ['a page with the wrong ID', withPages(branch(4), free(), (page) => leaf()(page, 5)), /another/],
   ['a pair beyond its page', withPages(leaf([1, 16, 1, 5_000]), free()), /page 2 is cut short/],
   [
-    'pairs that share their bytes',
+    'overlapping pairs',
     withPages(leaf([1, 48, 1, 40], [1, 32, 2, 40]), free()),
     /pairs of page 2 overlap/,
   ],
   ['a bucket without a root', withPages(leaf([1, 16, 1, 4]), free()), /has no root/],
   ['a pair among the buckets', withPages(leaf([0, 16, 1, 4]), free()), /what etcd does not put/],
   [
-    'a page that goes on beyond the end',
+    'overflow pages past the end',
     withPages(
       (page, id) => writePageHeader(page, { id, kind: PageKind.Leaf, count: 0 }, 9),
       free(),
     ),
     /page 2 is cut short/,
   ],
-  ['a freelist that is none', withPages(leaf(), leaf()), /page 3 is no freelist/],
-  ['free pages that are twice free', withPages(leaf(), free(4, 4), leaf()), /page 4 is in use/],
+  ['a freelist of the wrong type', withPages(leaf(), leaf()), /page 3 is no freelist/],
+  ['a duplicate freelist entry', withPages(leaf(), free(4, 4), leaf()), /page 4 is in use/],
   [
-    'levels without end',
+    'too many levels',
     withPages(branch(4), free(), ...Array.from({ length: 60 }, (_, slot) => branch(slot + 5))),
     /more than 40 levels/,
   ],
 ];
 for (const [name, bytes, why] of hostile) {
-  t.test(`a database with ${name} is refused`, async (t) => {
+  t.test(`a database with ${name} is rejected`, async (t) => {
     t.match(refusal(bytes), why);
   });
 }

@@ -1,4 +1,4 @@
-/** Segments of etcd's log, as etcd writes them. */
+/** Builds WAL segments in etcd's format. */
 
 import { crc32c } from '../../src/etcd-files/castagnoli.ts';
 

@@ -1,4 +1,4 @@
-/** The log of an etcd member: what it says, and that nothing damaged is believed. */
+/** Reading an etcd member's WAL, including overwritten entries and corruption. */
 
 import t from 'tap';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
@@ -15,7 +15,7 @@ function entriesOf({ entries }: EtcdLog): string[] {
   return [...entries.values()].map(({ index, term, data }) => `${index} ${term} ${data}`);
 }
 
-t.test('entries are read from one on, over segments', async (t) => {
+t.test('entries after a given index are read across segments', async (t) => {
   const log = read(
     segmentOf(
       [
@@ -33,7 +33,7 @@ t.test('entries are read from one on, over segments', async (t) => {
   t.match(log, { lastIndex: 4, term: 3, commit: 4 });
 });
 
-t.test('what a new leader overwrote is gone, and all behind it', async (t) => {
+t.test('an overwritten entry is dropped with all entries after it', async (t) => {
   const log = read(
     segmentOf(
       [
@@ -49,7 +49,7 @@ t.test('what a new leader overwrote is gone, and all behind it', async (t) => {
   t.equal(log.lastIndex, 2);
 });
 
-t.test('a segment with a changed byte says something else nowhere', async (t) => {
+t.test('a corrupt or truncated segment never yields a wrong entry', async (t) => {
   const whole = segmentOf(
     [
       [1, 1, 'first'],

@@ -1,4 +1,4 @@
-/** Files of etcd in memory: read from a buffer, made of pairs, made of a store. */
+/** In-memory etcd files: a source over a buffer, and databases built from pairs or a store. */
 
 import type { ByteSource } from '../../include/etcd-files.ts';
 import type { Store } from '../../include/kvstore.ts';

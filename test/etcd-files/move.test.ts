@@ -1,4 +1,4 @@
-/** A store that goes out as etcd's database, and a store that is made of one. */
+/** Exporting a store as an etcd database, and importing an etcd database into a store. */
 
 import t from 'tap';
 import {
@@ -53,7 +53,7 @@ function show(store: Store): object {
   return { past, leases, keys, hashes, roles, status: store.auth.status() };
 }
 
-t.test("a store comes back from etcd's database as it was", async (t) => {
+t.test('a store is unchanged by an export to etcd and an import', async (t) => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const source = await openStore(createMemoryHome());
     applyRandomCommands(source, createRandom(seed), 20 * seed);
@@ -72,7 +72,7 @@ t.test("a store comes back from etcd's database as it was", async (t) => {
   }
 });
 
-t.test('keys of any length go out and come back, on a lease and deleted too', async (t) => {
+t.test('long keys survive export and import, even if leased or deleted', async (t) => {
   const source = await openStore(createMemoryHome());
   source.leaseGrant({ id: 5n, ttlSeconds: 60 });
   const lengths = [1_901, 2_000, 70_000, 1_500_000];
@@ -115,7 +115,7 @@ function keysHash(database: Buffer): number {
   return hash;
 }
 
-t.test('the end of a large deletion is waited for', async (t) => {
+t.test('an export waits for a large range deletion to finish', async (t) => {
   const limits = { ...STORE_LIMITS, deleteAtOnceKeysMax: 2, deleteStepKeysMax: 1 };
   const store = await openStore(createMemoryHome(), limits);
   for (const key of KEYS) store.put(putOf(key, 'x'));
@@ -133,7 +133,7 @@ t.test('the end of a large deletion is waited for', async (t) => {
   });
 });
 
-t.test('what a role denies no role permits in etcd', async (t) => {
+t.test('keys that any role denies are removed from every exported role', async (t) => {
   const store = await openStore(createMemoryHome());
   const { ReadWrite, Read } = PermissionType;
   const grant = (
@@ -171,21 +171,21 @@ function revisionKey(main: number, sub = 0, mark = ''): Buffer {
 const KV = Buffer.from('\n\u0001k\u0010\u0002\u0018\u0002 \u0001', 'latin1');
 
 const wrong: readonly (readonly [string, Buffer, RegExp])[] = [
-  ['a revision of no length', withRevisions([Buffer.alloc(5), KV]), /a revision has 5 bytes/],
-  ['a revision of nothing', withRevisions([revisionKey(2), Buffer.alloc(0)]), /names no key/],
-  ['a field cut short', withRevisions([revisionKey(2), KV.subarray(0, 2)]), /is cut short/],
+  ['a short revision key', withRevisions([Buffer.alloc(5), KV]), /a revision has 5 bytes/],
+  ['an empty revision', withRevisions([revisionKey(2), Buffer.alloc(0)]), /names no key/],
+  ['a truncated field', withRevisions([revisionKey(2), KV.subarray(0, 2)]), /is cut short/],
   [
     'a key that is created twice',
     withRevisions([revisionKey(2), KV], [revisionKey(3), KV]),
     /creates a key that is there/,
   ],
   [
-    'a put that is a deletion too',
+    'a put and a tombstone at one revision',
     withRevisions([revisionKey(2), KV], [revisionKey(2, 0, 't'), KV]),
     /revision 2 is there twice/,
   ],
   [
-    'a key of no revision before it',
+    'a create revision in the future',
     withRevisions([revisionKey(1), KV]),
     /revision 1 was made by revision 2/,
   ],
@@ -199,7 +199,7 @@ const wrong: readonly (readonly [string, Buffer, RegExp])[] = [
   ],
 ];
 for (const [name, database, why] of wrong) {
-  t.test(`a database with ${name} is refused`, async (t) => {
+  t.test(`a database with ${name} is rejected`, async (t) => {
     await t.rejects(adopt(database), { code: ErrorCode.FrameMalformed, message: why });
   });
 }

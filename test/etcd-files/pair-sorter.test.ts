@@ -1,4 +1,4 @@
-/** Pairs come back in order, whether they had room or not. */
+/** The external merge sort yields pairs in order, whether or not it spills to disk. */
 
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { createRandom } from '../../src/random.ts';
 const directory = mkdtempSync(join(tmpdir(), 'kvorum-'));
 t.teardown(() => rmSync(directory, { recursive: true, force: true }));
 
-t.test('pairs are in the order of their keys, then of what they have besides', async (t) => {
+t.test('pairs are sorted by key, then by their remaining bytes', async (t) => {
   const random = createRandom(7);
   for (const [runBytes, count] of [
     [64 * 1024, 20_000],
@@ -37,7 +37,7 @@ t.test('pairs are in the order of their keys, then of what they have besides', a
   }
 });
 
-t.test('one that is larger than the room has its place too', async (t) => {
+t.test('pairs larger than the sort buffer are sorted too', async (t) => {
   const sorter = new PairSorter(join(directory, 'run'), 64 * 1024);
   for (const key of ['c', 'a', 'b']) sorter.put(Buffer.from(key), Buffer.alloc(3_000_000, key));
   t.strictSame(

@@ -1,6 +1,6 @@
 /**
- * Clusters in a hostile world, from seeds 1 to CHAOS_SEEDS (200 unless the environment says
- * otherwise). CHAOS_SEED=n runs one.
+ * Randomized fault tests of the Raft core, for seeds 1 to CHAOS_SEEDS (default 200). CHAOS_SEED=n
+ * runs a single seed.
  */
 
 import t from 'tap';
@@ -17,7 +17,7 @@ const first = only > 0 ? only : 1;
 const last = only > 0 ? only : Number(process.env.CHAOS_SEEDS ?? 200);
 
 t.test(
-  'no seed breaks a rule, and every cluster agrees again when it is left in peace',
+  'no seed violates safety, and every cluster converges once the faults stop',
   async (t) => {
     const outcomes: Outcome[] = [];
     for (let seed = first; seed <= last; seed += 1) {
@@ -44,7 +44,7 @@ t.test(
   },
 );
 
-t.test('a run repeats from its seed', async (t) => {
+t.test('the same seed produces the same run', async (t) => {
   t.strictSame(runChaos(7, {}), runChaos(7, {}));
 });
 

@@ -1,10 +1,10 @@
 /**
- * One run of a cluster in a hostile world, drawn from a seed: messages are lost, doubled and
- * reordered, disks sync late, members crash and come back with half of what they wrote, hints are
- * false, and in half of the runs members come and go. Every step is watched (safety.ts, checkRaft).
- * Then the world calms down, and the cluster must agree on something new.
+ * One seeded run of a cluster under faults. Messages are dropped, duplicated and reordered, disks
+ * sync late, members crash with partial writes, hints are wrong, and half of the runs change
+ * membership. Every step is checked (safety.ts, checkRaft). The faults then stop, and the cluster
+ * must commit a new entry.
  *
- * A run repeats exactly from its seed: runChaos(seed, {}).
+ * runChaos(seed, {}) reproduces a run exactly.
  */
 
 import type { Entry, Message, NodeId, Ready } from '../../../include/node.ts';

@@ -1,9 +1,9 @@
 /**
- * A cluster of cores in memory, with a network that is a list and disks that are objects. Nothing
- * happens by itself: whoever uses it decides what is delivered, synced, crashed and when.
+ * An in-memory cluster of Raft cores with a simulated network and disks. Nothing happens by itself:
+ * the test decides when to deliver, sync and crash.
  *
- * A disk keeps what was synced. A Ready is queued until then, as a real loop would have it: its
- * messages leave at once, its messagesAfterSync and the call of persisted wait.
+ * A disk keeps only synced data. A Ready is queued until its sync, as in the real member loop: its
+ * messages are sent at once, while messagesAfterSync and the call to persisted wait.
  */
 
 import { crc32 } from 'node:zlib';

@@ -1,29 +1,29 @@
 /**
- * The commands of the interaction scripts. Each takes the cluster and its words, and returns the
- * lines that the script must show.
+ * The commands of the interaction scripts. Each takes the cluster and its arguments, and returns
+ * the lines that the script must show.
  *
  *   nodes 1,2,3 learners=4 election=10      a new cluster; every setting is optional; promise=50:
- *                                           reads by leases, with promises of 50 ms
+ *                                           lease reads, with promises of 50 ms
  *   disk 2 log=1,1,2 term=3 vote=1 commit=2 starts member 2 from a disk: the terms of its entries
  *   tick 1 count=10                         ticks members, and their clocks, one after the other
  *   elect 1                                 member 1 times out and wins; shows nothing
  *   timeout 3                               ticks member 3 until it campaigns
  *   ready 1 / sync 1                        one Ready in full / syncs what waits
- *   deliver / drop / wire [1->2] [type=X]   the messages on their way, all or some
+ *   deliver / drop / wire [1->2] [type=X]   the messages in flight, all or some
  *   settle [quiet]                          Readys, syncs and deliveries until nothing moves
- *   hold 1 / release 1                      the disk of 1 stops or goes on syncing in settle
- *   cut 1,2 / cut 1-2 / heal                no messages of members / between two / all again
- *   crash 1 / start 1                       unsynced writes are lost / starts again from the disk
+ *   hold 1 / release 1                      pauses or resumes the syncs of disk 1 in settle
+ *   cut 1,2 / cut 1-2 / heal                isolates members / partitions two / heals all
+ *   crash 1 / start 1                       unsynced writes are lost / restarts from the disk
  *   propose 1 a b / read 1 7 8 / transfer 1 2 / compact 1 5
- *   trim 1 entries=2 catch-up=5000          member 1 keeps so much of its log, or for a snapshot
- *   lost 2 1 / unreachable 1 2              member 2 hears that the connection to 1 broke
- *   send-snapshot 1 2                       member 1 sends 2 what it has applied, asked or not
- *   soon 2                                  member 2 hears that it can reach a majority
- *   change 1 1,2,3 learners=4               member 1 is asked for a new configuration
+ *   trim 1 entries=2 catch-up=5000          compacts the log of member 1 to these limits
+ *   lost 2 1 / unreachable 1 2              tells member 2 that its connection to 1 broke
+ *   send-snapshot 1 2                       member 1 sends 2 a snapshot, requested or not
+ *   soon 2                                  tells member 2 that it can reach a majority
+ *   change 1 1,2,3 learners=4               proposes a new configuration on member 1
  *   join 4                                  member 4 starts with nothing, not even a configuration
- *   snapshot-lost 1 2                       member 1 hears that its snapshot did not arrive at 2
- *   step 1 Append from=2 term=3 ...         a message out of nowhere
- *   status / progress 1 / logs              what members know
+ *   snapshot-lost 1 2                       tells member 1 that its snapshot to 2 failed
+ *   step 1 Append from=2 term=3 ...         injects a message
+ *   status / progress 1 / logs              prints the state of the members
  */
 
 import { crc32 } from 'node:zlib';

@@ -1,4 +1,4 @@
-/** The configurations of a log against a dumb twin that reads the whole log each time. */
+/** Checks the configuration history against a reference model that scans the whole log. */
 
 import t from 'tap';
 import { type Configuration, type Entry, EntryType } from '../../../include/node.ts';
@@ -21,7 +21,7 @@ function entryOf(index: number, id: number | undefined): Entry {
   return { index, term: 1, type: EntryType.Configuration, data: encodeConfiguration(named(id)) };
 }
 
-t.test('what is in force as of each entry is what reading the log finds', async (t) => {
+t.test('the configuration as of each entry matches a scan of the log', async (t) => {
   const random = createRandom(1);
   for (let run = 0; run < 300; run += 1) {
     /** By index: the configuration that an entry carries, if any; all that ever was. */
@@ -59,14 +59,14 @@ t.test('what is in force as of each entry is what reading the log finds', async 
   }
 });
 
-t.test('a log that is read at the start finds the same', async (t) => {
+t.test('configurations are rebuilt from the log entries at start-up', async (t) => {
   const entries = [entryOf(8, undefined), entryOf(9, 4), entryOf(10, undefined), entryOf(11, 5)];
   const configurations = createConfigurations(7, named(3), entries);
   const found = [7, 8, 9, 10, 11, 12].map((index) => configurationAsOf(configurations, index));
   t.strictSame(found, [3, 3, 4, 4, 5, 5].map(named));
 });
 
-t.test('what is forgotten is not guessed', async (t) => {
+t.test('looking up a compacted configuration fails an assertion', async (t) => {
   const configurations = createConfigurations(0, named(3), [entryOf(1, 4), entryOf(2, 5)]);
   forgetBefore(configurations, 1);
   t.throws(() => configurationAsOf(configurations, 0), /what was in force is still known/);

@@ -1,4 +1,4 @@
-/** The surface of the core: what a Ready promises, the limits, and what others may read. */
+/** The API of the Raft core: the guarantees of a Ready, the limits, and the accessors. */
 
 import t from 'tap';
 import {
@@ -70,14 +70,14 @@ function command(sizeBytes: number): Buffer {
   return Buffer.alloc(sizeBytes, 'x');
 }
 
-t.test('a core at rest has no Ready, and an idle Ready is always the same object', async (t) => {
+t.test('an idle core has no Ready, and the empty Ready is a shared object', async (t) => {
   const { raft } = leaderAlone({});
   t.notOk(hasReady(raft));
   t.equal(ready(raft), ready(raft));
   t.equal(ready(raft).writeNumber, 0);
 });
 
-t.test('the arrays of a Ready are not touched by what happens next', async (t) => {
+t.test('the core does not modify the arrays of a Ready that it returned', async (t) => {
   const { raft } = leaderAlone({});
   propose(raft, EntryType.Command, command(1));
   const output = ready(raft);
@@ -87,14 +87,14 @@ t.test('the arrays of a Ready are not touched by what happens next', async (t) =
   t.equal(output.entries.length, 1);
 });
 
-t.test('an entry carries the very buffer that was proposed', async (t) => {
+t.test('a proposal is appended without copying its buffer', async (t) => {
   const { raft } = leaderAlone({});
   const data = command(9);
   propose(raft, EntryType.Command, data);
   t.equal(ready(raft).entries[0]?.data, data);
 });
 
-t.test('a follower keeps the very entries that it was sent', async (t) => {
+t.test('a follower appends received entries without copying them', async (t) => {
   const raft = follower({});
   const entry = { index: 1, term: 1, type: EntryType.Command, data: command(3) };
   step(raft, {
@@ -113,7 +113,7 @@ t.test('a follower keeps the very entries that it was sent', async (t) => {
   t.equal(ready(raft).entries[0], entry);
 });
 
-t.test('committed entries come in bounded batches, in order, each once', async (t) => {
+t.test('committed entries are returned once, in order, in bounded batches', async (t) => {
   const { raft } = leaderAlone({ uncommittedBytesMax: 64 * 1024 * 1024 });
   const sizeBytes = 1024 * 1024;
   for (let i = 0; i < 10; i += 1) propose(raft, EntryType.Command, command(sizeBytes));
@@ -132,14 +132,14 @@ t.test('committed entries come in bounded batches, in order, each once', async (
   t.equal(batches, 4);
 });
 
-t.test('a committed entry larger than a batch comes alone', async (t) => {
+t.test('a committed entry larger than the batch limit is still returned', async (t) => {
   const { raft } = leaderAlone({});
   propose(raft, EntryType.Command, command(COMMITTED_BYTES_MAX + 1));
   persisted(raft, ready(raft).writeNumber);
   t.equal(ready(raft).committed.length, 1);
 });
 
-t.test('proposals are refused at the byte limit, not one byte before', async (t) => {
+t.test('proposals are accepted up to the byte limit and rejected beyond it', async (t) => {
   for (const [slack, expected] of [
     [0, ProposeResult.Accepted],
     [1, ProposeResult.Full],
@@ -159,7 +159,7 @@ t.test('an accepted proposal is at the last index in the current term', async (t
   t.equal(entry?.term, termOf(raft));
 });
 
-t.test('reads are refused at their limit, not one before', async (t) => {
+t.test('reads are accepted up to their limit and rejected beyond it', async (t) => {
   const { raft } = leaderAlone({});
   for (let id = 1; id <= READS_WAITING_MAX; id += 1) readIndex(raft, id);
   readIndex(raft, READS_WAITING_MAX + 1);
@@ -168,7 +168,7 @@ t.test('reads are refused at their limit, not one before', async (t) => {
   t.equal(output.reads.length, READS_WAITING_MAX);
 });
 
-t.test('reads of others are refused at the limit too', async (t) => {
+t.test('a ReadIndex request from a peer is rejected at the read limit', async (t) => {
   const { raft } = leaderAlone({});
   const asked = { index: 0, logTerm: 0, commit: 0, reject: false, hint: 0, entries: NO_ENTRIES };
   // A learner joins, so that somebody else may ask.
@@ -181,7 +181,7 @@ t.test('reads of others are refused at the limit too', async (t) => {
   t.match(reply, { type: MessageType.ReadIndexReply, to: 2, context: 5, reject: true });
 });
 
-t.test('a hinted election is hasty a bounded number of times', async (t) => {
+t.test('fast election retries after leader loss are bounded', async (t) => {
   const raft = follower({ electionTicks: 1_000, lostLeaderStaggerTicks: 2 });
   const heartbeat = {
     type: MessageType.Heartbeat,
@@ -207,7 +207,7 @@ t.test('a hinted election is hasty a bounded number of times', async (t) => {
   t.equal(campaigns, HASTY_CAMPAIGNS_MAX);
 });
 
-t.test('a hint about a stranger or oneself is nothing', async (t) => {
+t.test('a hint about a non-member or the member itself is ignored', async (t) => {
   const { raft } = leaderAlone({});
   peerLost(raft, 1);
   peerLost(raft, 9);
@@ -255,7 +255,7 @@ t.test('compaction to limits drops the oldest entries until both hold', async (t
   }
 });
 
-t.test('a write may be confirmed late, together and twice, but not before it began', async (t) => {
+t.test('persisted accepts stale write numbers but not future ones', async (t) => {
   const { raft } = leaderAlone({});
   propose(raft, EntryType.Command, command(1));
   const first = ready(raft).writeNumber;
@@ -268,7 +268,7 @@ t.test('a write may be confirmed late, together and twice, but not before it beg
   t.throws(() => persisted(raft, second + 1), { name: 'AssertionError' });
 });
 
-t.test('a status tells what the getters tell', async (t) => {
+t.test('raftStatus agrees with the individual accessors', async (t) => {
   const { raft } = leaderAlone({});
   const status = raftStatus(raft);
   t.match(status, {
@@ -286,7 +286,7 @@ t.test('a status tells what the getters tell', async (t) => {
   t.strictSame(raftStatus(follower({})).progress, []);
 });
 
-t.test('options that cannot work are refused', async (t) => {
+t.test('invalid options fail an assertion', async (t) => {
   const options = {
     ...DEFAULT_SETTINGS,
     id: 1,
@@ -315,7 +315,7 @@ t.test('options that cannot work are refused', async (t) => {
   }
 });
 
-t.test('the check of a core finds what is wrong', async (t) => {
+t.test('checkRaft detects violated invariants', async (t) => {
   const faults: readonly ((raft: Raft) => void)[] = [
     (raft) => {
       raft.leader = 2;

@@ -1,4 +1,4 @@
-/** How the interaction scripts show what cores say: one line a thing, the same words everywhere. */
+/** Formats the output of the Raft core for the interaction scripts, one item per line. */
 
 import type {
   Entry,

@@ -1,4 +1,4 @@
-/** The window of Appends on the way: bounded by count and bytes, freed in order. */
+/** The window of in-flight Appends is bounded by count and bytes, and freed in order. */
 
 import t from 'tap';
 import {
@@ -11,7 +11,7 @@ import {
 } from '../../../src/node/raft/inflights.ts';
 import { createRandom } from '../../../src/random.ts';
 
-t.test('a window is full at its count, not one before', async (t) => {
+t.test('a window is full at exactly its message limit', async (t) => {
   const inflights = createInflights(3, 1_000);
   for (const index of [1, 2]) addInflight(inflights, index, 1);
   t.notOk(isFull(inflights));
@@ -20,7 +20,7 @@ t.test('a window is full at its count, not one before', async (t) => {
   t.throws(() => addInflight(inflights, 4, 1), { name: 'AssertionError' });
 });
 
-t.test('a window is full at its bytes, and the last Append may exceed them', async (t) => {
+t.test('a window is full at its byte limit, which the last Append may exceed', async (t) => {
   const inflights = createInflights(10, 100);
   addInflight(inflights, 1, 99);
   t.notOk(isFull(inflights));
@@ -48,7 +48,7 @@ t.test('indexes must ascend', async (t) => {
   t.throws(() => addInflight(inflights, 5, 1), { name: 'AssertionError' });
 });
 
-t.test('a window behaves as a list does, around its end and on seeded input', async (t) => {
+t.test('a window matches a list model on seeded input, with wraparound', async (t) => {
   const random = createRandom(3);
   const inflights = createInflights(5, 60);
   let twin: [number, number][] = [];

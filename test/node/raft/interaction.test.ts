@@ -1,6 +1,6 @@
 /**
- * Runs the scripts of test/interaction. UPDATE=1 writes what was shown instead of comparing it:
- * read the difference before it is committed.
+ * Runs the scripts in test/interaction. UPDATE=1 rewrites their expected output instead of
+ * comparing it; review the diff before you commit.
  */
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ const scripts = readdirSync(folder)
 const isUpdate = process.env.UPDATE === '1';
 
 for (const name of scripts) {
-  t.test(`${name.slice(0, -'.txt'.length)} goes as its script says`, async (t) => {
+  t.test(`${name.slice(0, -'.txt'.length)} produces its expected output`, async (t) => {
     const path = resolve(folder, name);
     const script = readFileSync(path, 'utf8');
     const shown = runScript(script);
@@ -24,13 +24,13 @@ for (const name of scripts) {
   });
 }
 
-t.test('a script has a header that tells what it shows', async (t) => {
+t.test('every script starts with a header comment', async (t) => {
   for (const name of scripts) {
     t.match(readFileSync(resolve(folder, name), 'utf8'), /^# .*\n/, name);
   }
 });
 
-t.test('a script that shows something else is noticed', async (t) => {
+t.test('a script with wrong expected output does not match its result', async (t) => {
   const shown = runScript('nodes 1\n----\nnonsense\n');
   t.equal(shown, 'nodes 1\n----\n');
 });

@@ -1,4 +1,4 @@
-/** The log in memory against a dumb twin, and what it refuses. */
+/** Checks the in-memory log against a reference model, and checks its assertions. */
 
 import t from 'tap';
 import type { Entry } from '../../../include/node.ts';
@@ -44,7 +44,7 @@ t.test('a log without entries ends where it starts', async (t) => {
   t.equal(termAt(log, 8), TERM_UNKNOWN);
 });
 
-t.test('a commit index that the log does not reach is not believed', async (t) => {
+t.test('a stored commit index outside the log is ignored', async (t) => {
   const snapshot = { index: 3, term: 1, configuration };
   const entries = [entryOf(4, 1), entryOf(5, 1)];
   t.equal(createLog(snapshot, entries, 5, 3).commitIndex, 5);
@@ -52,7 +52,7 @@ t.test('a commit index that the log does not reach is not believed', async (t) =
   t.equal(createLog(snapshot, entries, 2, 3).commitIndex, 3);
 });
 
-t.test('what breaks the log is an assertion', async (t) => {
+t.test('operations that would break the log fail an assertion', async (t) => {
   const log = logOf(2, [1, 2, 2]);
   commitTo(log, 4);
   const broken: readonly (readonly [string, () => void])[] = [
@@ -76,7 +76,7 @@ t.test('what breaks the log is an assertion', async (t) => {
   checkLog(log);
 });
 
-t.test('the check finds what is wrong', async (t) => {
+t.test('checkLog detects violated invariants', async (t) => {
   const faults: readonly ((log: Log) => void)[] = [
     (log) => log.entries.splice(1, 1),
     (log) => log.entries.splice(2, 1, entryOf(3, 0)),
@@ -100,7 +100,7 @@ t.test('the check finds what is wrong', async (t) => {
   }
 });
 
-t.test('a slice is bounded by bytes but has one entry at least', async (t) => {
+t.test('a slice is bounded by bytes but has at least one entry', async (t) => {
   const log = logOf(0, []);
   for (let index = 1; index <= 4; index += 1) appendEntry(log, entryOf(index, 1, 79));
   const each = 79 + ENTRY_OVERHEAD_BYTES;
@@ -113,7 +113,7 @@ t.test('a slice is bounded by bytes but has one entry at least', async (t) => {
   t.equal(boundSlice(log, 2, 3, 9_999), 3);
 });
 
-t.test('the last index within a term is what walking back finds', async (t) => {
+t.test('lastIndexWithin matches a linear search', async (t) => {
   const random = createRandom(4);
   for (let i = 0; i < 3_000; i += 1) {
     let term = 1;
@@ -132,7 +132,7 @@ t.test('the last index within a term is what walking back finds', async (t) => {
   }
 });
 
-t.test('a log behaves as a list does, on seeded input', async (t) => {
+t.test('the log matches a list model on seeded input', async (t) => {
   const random = createRandom(5);
   const log = logOf(0, []);
   let twin: Entry[] = [];
@@ -174,7 +174,7 @@ t.test('a log behaves as a list does, on seeded input', async (t) => {
   }
 });
 
-t.test('compacted entries are let go, and the array does not grow for ever', async (t) => {
+t.test('compacted entries are released, and the array stays bounded', async (t) => {
   const log = logOf(0, []);
   for (let index = 1; index <= 10_000; index += 1) {
     appendEntry(log, entryOf(index, 1, 10));

@@ -1,4 +1,4 @@
-/** What a follower concludes when its leader's messages do not fit its own log. */
+/** A follower detects rollback and divergence when the leader's messages contradict its log. */
 
 import t from 'tap';
 import { EntryType, type Message, MessageType, NO_ENTRIES } from '../../../include/node.ts';
@@ -45,7 +45,7 @@ const CASES: readonly (readonly [string, MessageType, Partial<Message>, string[]
   ['a probe beyond the log', Append, { index: 15, logTerm: 2 }, []],
   ['an acknowledged probe', Append, { index: 15, logTerm: 2, reject: true }, ['rolled-back']],
   ['an old probe of compacted entries', Append, { index: 5, logTerm: 1 }, []],
-  ['another committed entry', Append, { index: 12, logTerm: 2 }, ['committed-conflict']],
+  ['a different committed entry', Append, { index: 12, logTerm: 2 }, ['committed-conflict']],
   [
     'a later term among compacted entries',
     Append,
@@ -55,14 +55,14 @@ const CASES: readonly (readonly [string, MessageType, Partial<Message>, string[]
 ];
 
 for (const [name, type, fields, found] of CASES) {
-  t.test(`${name}: ${found[0] ?? 'nothing is wrong'}`, async (t) => {
+  t.test(`${name} is reported as ${found[0] ?? 'no fault'}`, async (t) => {
     const raft = follower();
     t.strictSame(hear(raft, type, fields), { found, isAnswered: found.length === 0 });
     if (found.length > 0) t.equal(core.commitIndex(raft), 12, 'nothing more is committed');
   });
 }
 
-t.test('a read index among entries of an earlier term grants no read', async (t) => {
+t.test('a read index that points at an earlier term grants no read', async (t) => {
   const raft = follower();
   hear(raft, Heartbeat, {});
   core.readIndex(raft, 1);
@@ -71,7 +71,7 @@ t.test('a read index among entries of an earlier term grants no read', async (t)
   t.equal(raft.reads.running.length, 1);
 });
 
-t.test('a diverged member reports once, and neither answers nor campaigns', async (t) => {
+t.test('a diverged member reports once, and neither replies nor campaigns', async (t) => {
   const raft = follower();
   const conflict = { index: 12, logTerm: 2 };
   hear(raft, Append, conflict);

@@ -1,4 +1,7 @@
-/** Majorities: the clever rules against dumb twins, on small inputs all, on larger ones seeded. */
+/**
+ * Checks quorum arithmetic against brute force: exhaustively on small inputs, seeded on larger
+ * ones.
+ */
 
 import t from 'tap';
 import {
@@ -51,7 +54,7 @@ t.test('a majority is more than half', async (t) => {
 });
 
 t.test(
-  'the value of a majority is what trying each value finds, on all small inputs',
+  'majorityValue matches a brute-force search on all inputs of up to five members',
   async (t) => {
     for (let count = 0; count <= 5; count += 1) {
       for (let code = 0; code < 4 ** count; code += 1) {
@@ -63,7 +66,7 @@ t.test(
   },
 );
 
-t.test('the value of a joint majority is the lesser of both lists, on seeded input', async (t) => {
+t.test('a joint quorum reaches the lower of its two majority values', async (t) => {
   const random = createRandom(1);
   const draw = (): number[] => {
     return Array.from({ length: random.below(8) }, () => random.below(1 + random.below(1_000)));

@@ -1,12 +1,12 @@
 /**
- * What must hold of a cluster, watched from outside (thesis figure 3.2):
+ * Checks the Raft safety properties of a cluster from outside (thesis figure 3.2):
  *
- * - Election Safety: at most one leader a term.
- * - Log Matching: an index and a term name one entry, and one predecessor.
+ * - Election Safety: at most one leader per term.
+ * - Log Matching: an index and a term identify one entry, and one predecessor.
  * - Leader Completeness: a new leader has every entry committed before.
  * - State Machine Safety: no two stores apply different entries at an index.
- * - Durability: what is committed is on the disks of a majority, of both in a joint configuration.
- * - Linearizable reads: a read index is not below what was committed when the read was asked.
+ * - Durability: a committed entry is on the disks of a majority (of both voter sets, if joint).
+ * - Linearizable reads: a read index is not below the commit index when the read was requested.
  */
 
 import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../../include/node.ts';

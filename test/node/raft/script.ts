@@ -1,6 +1,6 @@
 /**
- * Scripts that show a cluster of cores at work: blocks of a command, `----` and what the command
- * must show; comments stay where they are. test/interaction has them.
+ * Runs the interaction scripts in test/interaction. Each block is a command, `----` and the
+ * expected output. Comments are preserved.
  *
  * The invariants of every core are checked after every command.
  */

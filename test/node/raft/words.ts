@@ -1,4 +1,4 @@
-/** The words of a command, and what is made of them. */
+/** Parses the arguments of a script command. */
 
 import type { Configuration, Entry } from '../../../include/node.ts';
 import { EntryType } from '../../../include/node.ts';

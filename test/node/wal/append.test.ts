@@ -1,4 +1,4 @@
-/** What is appended comes back; one sync covers all that gathered. */
+/** WAL appends are recovered after a reopen, and group commit batches them into one sync. */
 
 import t from 'tap';
 import { ENTRY_DATA_BYTES_MAX, FaultKind, WAL_GROUP_BYTES_MAX } from '../../../include/node.ts';
@@ -28,12 +28,12 @@ t.test('a new log is empty and starts from the initial marker', async (t) => {
   t.equal(second.recovered.torn, undefined);
 });
 
-t.test('an empty directory of a member that has run is refused', async (t) => {
+t.test('an empty WAL directory is refused if the member has run before', async (t) => {
   const fault = faultOf(() => openLog(createDisk(), { mayCreate: false }));
   t.match(fault, { kind: FaultKind.LogMissing, path: DIRECTORY });
 });
 
-t.test('what was appended comes back after every reopening', async (t) => {
+t.test('appended entries and hard state are recovered after every reopen', async (t) => {
   const disk = createDisk();
   let log = openLog(disk);
   for (let term = 1; term <= 5; term += 1) {
@@ -47,7 +47,7 @@ t.test('what was appended comes back after every reopening', async (t) => {
   t.strictSame(show(log.recovered.entries).slice(2, 4), show(entries(3, 2, 2)));
 });
 
-t.test('entries without data and of every type come back', async (t) => {
+t.test('empty entries and entries of every type are recovered', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
   const list = [0, 1, 2].map((type) => ({
@@ -75,7 +75,7 @@ t.test('a suffix that is overwritten stays overwritten', async (t) => {
   t.strictSame(show(log.recovered.entries), show(entries(1, 1, 3)));
 });
 
-t.test('all that is appended while one sync runs goes into the next one', async (t) => {
+t.test('appends during a sync are batched into the next write', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
   const before = disk.writeCount();
@@ -94,7 +94,7 @@ t.test('all that is appended while one sync runs goes into the next one', async 
   t.equal(log.wal.pendingBytes, 0);
 });
 
-t.test('nothing is told to be synced before its write has ended', async (t) => {
+t.test('onSynced is not called before the write completes', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
   const ticket = log.wal.append(hardState(1), entries(1, 3), true);
@@ -104,7 +104,7 @@ t.test('nothing is told to be synced before its write has ended', async (t) => {
   t.strictSame(log.synced, [ticket]);
 });
 
-t.test('a commit index alone causes no sync and goes along with the next one', async (t) => {
+t.test('a commit index alone causes no sync and is written with the next', async (t) => {
   const disk = createDisk();
   let log = openLog(disk);
   log.wal.append(hardState(1), entries(1, 5), true);
@@ -124,7 +124,7 @@ t.test('a commit index alone causes no sync and goes along with the next one', a
   t.equal(log.recovered.hardState.commit, 4);
 });
 
-t.test('an orderly stop keeps a commit index that no sync has covered', async (t) => {
+t.test('a clean shutdown persists an unsynced commit index', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
   log.wal.append(hardState(1), entries(1, 5), true);
@@ -132,14 +132,14 @@ t.test('an orderly stop keeps a commit index that no sync has covered', async (t
   t.equal(reopen(disk, log).recovered.hardState.commit, 5);
 });
 
-t.test('a commit index beyond the recovered entries is brought back to them', async (t) => {
+t.test('recovery clamps the commit index to the last entry', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
   log.wal.append(hardState(1, 9), entries(1, 3), true);
   t.equal(reopen(disk, log).recovered.hardState.commit, 3);
 });
 
-t.test('large entries are written from where they lie, and come back', async (t) => {
+t.test('large entries, which are written by reference, are recovered', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
   const list = [
@@ -154,14 +154,14 @@ t.test('large entries are written from where they lie, and come back', async (t)
   t.strictSame(reopen(disk, log).recovered.entries, list);
 });
 
-t.test('an entry beyond its limit is a bug of the caller', async (t) => {
+t.test('an oversized entry fails an assertion', async (t) => {
   const log = openLog(createDisk());
   const list = entries(1, 1, 1, ENTRY_DATA_BYTES_MAX + 1);
   t.throws(() => log.wal.append(undefined, list, true), /an entry has its limit/);
 });
 
 t.test(
-  'a batch larger than a group is spread over groups, and its ticket is the last one',
+  'a batch larger than a group is split, and is confirmed after its last group',
   async (t) => {
     const disk = createDisk();
     const log = openLog(disk);
@@ -181,7 +181,7 @@ t.test(
   },
 );
 
-t.test('a gap, an index below the marker and a falling term are bugs of the caller', async (t) => {
+t.test('a gap, an index below the marker or a lower term fails an assertion', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
   log.wal.append(hardState(2), entries(1, 3), true);
@@ -192,7 +192,7 @@ t.test('a gap, an index below the marker and a falling term are bugs of the call
   t.throws(() => log.wal.append(undefined, entries(0, 1), true), /a marker is never overwritten/);
 });
 
-t.test('a closed log takes nothing', async (t) => {
+t.test('using a closed log fails an assertion', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
   let closed = 0;
@@ -207,7 +207,7 @@ t.test('a closed log takes nothing', async (t) => {
   t.equal(closed, 1);
 });
 
-t.test('closing syncs what gathers', async (t) => {
+t.test('closing syncs pending appends', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
   log.wal.append(hardState(1), entries(1, 1), true);
@@ -219,7 +219,7 @@ t.test('closing syncs what gathers', async (t) => {
   t.equal(openLog(disk).recovered.entries.length, 2);
 });
 
-t.test('two logs in two directories of one disk do not meet', async (t) => {
+t.test('two logs in different directories of one disk are independent', async (t) => {
   const disk = createDisk();
   const one = openLog(disk);
   const two = openLog(disk, { directory: '/data/other' });

@@ -1,7 +1,7 @@
 /**
- * What the log costs: CPU an entry without a disk, latency and entries a second with one, and a
- * start. Run it by hand: `node test/node/wal/bench.ts [directory]`. Compare ratios: the machine is
- * noisy.
+ * WAL benchmark: CPU time per entry without a disk, latency and entries per second with one, and
+ * recovery time. Run it with `node test/node/wal/bench.ts [directory]`. Compare ratios, because
+ * absolute figures are noisy.
  */
 
 import * as fs from 'node:fs';

@@ -1,4 +1,4 @@
-/** A log of several segments on a fault disk, for tests that spoil it. */
+/** A multi-segment WAL on a fault-injecting disk, for tests that corrupt it. */
 
 import { type Entry, WAL_BLOCK_BYTES, WAL_EXTEND_BYTES } from '../../../include/node.ts';
 import type { Disk } from '../../../src/node/disk/disk.ts';

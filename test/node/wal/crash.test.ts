@@ -1,10 +1,10 @@
 /**
- * Crashes and faults at every operation of the disk: what was acknowledged survives, and what a
- * start reports survives the next crash.
+ * Injects a crash or an I/O error at every disk operation. Acknowledged data must survive, and the
+ * state that recovery reports must survive the next crash.
  *
- * A run draws its own script from a seed: appends, overwritten suffixes, cuts, snapshots, with
- * segments so small that they roll over. The twin of every ticket is kept; what comes back must be
- * the twin of one ticket, not older than the last acknowledged one.
+ * Each run generates a script from a seed: appends, overwritten suffixes, compactions and
+ * snapshots, with segments small enough to roll over. A model of the log is kept for every ticket.
+ * The recovered log must match the model of the last acknowledged ticket or a later one.
  */
 
 import t, { type Test } from 'tap';
@@ -127,7 +127,7 @@ function runToCrash(t: Test, disk: FaultDisk, random: Random, crash: Crash, befo
 }
 
 for (const crash of ['crashPower', 'crashProcess'] as const) {
-  t.test(`${crash} at the n-th disk operation loses nothing acknowledged, for all n`, async (t) => {
+  t.test(`${crash} at any disk operation loses no acknowledged data`, async (t) => {
     for (let seed = 1; seed <= 4; seed += 1) {
       let stops = true;
       for (let operation = 0; stops; operation += 1) {
@@ -146,7 +146,7 @@ for (const crash of ['crashPower', 'crashProcess'] as const) {
   });
 }
 
-t.test('a log lives through many crashes one after the other', async (t) => {
+t.test('a log survives repeated crashes', async (t) => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const random = createRandom(seed);
     const disk = createDisk(seed);
@@ -160,7 +160,7 @@ t.test('a log lives through many crashes one after the other', async (t) => {
   }
 });
 
-t.test('a start makes room stable that the page cache alone had', async (t) => {
+t.test('recovery syncs preallocated space that was only in the page cache', async (t) => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const disk = createDisk(seed);
     const first = openLog(disk);
@@ -180,7 +180,7 @@ t.test('a start makes room stable that the page cache alone had', async (t) => {
   }
 });
 
-t.test('a crash at the n-th operation of a start loses nothing, for all n', async () => {
+t.test('a crash at any disk operation during recovery loses nothing', async () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     for (let operation = 0, isDone = false; !isDone; operation += 1) {
       const random = createRandom(seed);
@@ -201,7 +201,7 @@ t.test('a crash at the n-th operation of a start loses nothing, for all n', asyn
   }
 });
 
-t.test('a crash while a log is made leaves a log or none', async (t) => {
+t.test('a crash while a log is created recovers to an empty log', async (t) => {
   for (let seed = 1; seed <= 10; seed += 1) {
     for (let operation = 0; operation < 4; operation += 1) {
       const disk = createDisk(seed);
@@ -214,7 +214,7 @@ t.test('a crash while a log is made leaves a log or none', async (t) => {
   }
 });
 
-t.test('a fault of the n-th disk operation is fatal and told once, for all n', async (t) => {
+t.test('an error in any disk operation is fatal and reported once', async (t) => {
   for (let seed = 1; seed <= 4; seed += 1) {
     for (let operation = 0, hasFailed = true; hasFailed; operation += 1) {
       const random = createRandom(seed);
@@ -250,7 +250,7 @@ t.test('a fault of the n-th disk operation is fatal and told once, for all n', a
 });
 
 t.test(
-  'a log that is closing when the disk fails says so, and is closed all the same',
+  'a disk error during close is reported before the close completes',
   async (t) => {
     const disk = createDisk();
     const log = openLog(disk);

@@ -1,6 +1,6 @@
 /**
- * What no crash leaves behind is refused, and never read as something else: cuts, every flipped
- * bit, lost, foreign and exchanged files, holes.
+ * Recovery rejects corruption that a crash cannot explain: truncation, flipped bits, holes, and
+ * missing, foreign or swapped segments.
  */
 
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { segmentName } from '../../../src/node/wal/segment-head.ts';
 import { addGroup, attempt, build, diskOf, recoverFrom, shortened } from './built-log.ts';
 import { createDisk, DIRECTORY, entries, faultOf, INITIAL, openLog } from './log-fixture.ts';
 
-t.test('every flipped bit of what was written is refused, padding and seals too', async (t) => {
+t.test('any flipped bit is detected, including in padding and end records', async (t) => {
   const { files } = build();
   t.equal(files.length, 3);
   let refused = 0;
@@ -36,7 +36,7 @@ t.test('every flipped bit of what was written is refused, padding and seals too'
 });
 
 t.test(
-  'every cut of an older segment that loses a group, or part of its seal, is refused',
+  'truncating an older segment is corruption if it loses a group or part of the end record',
   async () => {
     const { files, all } = build();
     for (const file of files.slice(0, -1)) {
@@ -56,7 +56,7 @@ t.test(
   },
 );
 
-t.test('a missing segment is refused, the oldest, a middle one and the newest', async (t) => {
+t.test('a missing oldest, middle or newest segment is detected', async (t) => {
   const { files } = build();
   for (const file of files) {
     const disk = diskOf(files);
@@ -66,7 +66,7 @@ t.test('a missing segment is refused, the oldest, a middle one and the newest', 
   }
 });
 
-t.test('a hole is refused where a good group follows, and cut where none does', async (t) => {
+t.test('a zeroed block is corruption only if a valid group follows it', async (t) => {
   const { files, disk } = build();
   const last = files.at(-1)!;
   for (const [slot, { offset }] of last.groups.entries()) {
@@ -79,7 +79,7 @@ t.test('a hole is refused where a good group follows, and cut where none does', 
   }
 });
 
-t.test('a good group of a number that cannot be there is refused', async (t) => {
+t.test('a valid group with an out-of-sequence number is rejected', async (t) => {
   const { files, disk } = build();
   const last = files.at(-1)!;
   addGroup(disk, last, createGroup(), 1);
@@ -89,7 +89,7 @@ t.test('a good group of a number that cannot be there is refused', async (t) => 
   );
 });
 
-t.test('a group of another segment or of another place is refused', async (t) => {
+t.test('a group copied from another segment or offset is rejected', async (t) => {
   const { files } = build();
   const last = files.at(-1)!;
   for (const source of files) {
@@ -103,7 +103,7 @@ t.test('a group of another segment or of another place is refused', async (t) =>
   }
 });
 
-t.test('segments that were exchanged or renamed are refused', async (t) => {
+t.test('swapped or renamed segments are rejected', async (t) => {
   const { files } = build();
   const [one, two] = [files[0]!, files[1]!];
   const exchanged = diskOf(files);
@@ -122,7 +122,7 @@ t.test('segments that were exchanged or renamed are refused', async (t) => {
   );
 });
 
-t.test('the log of another cluster, node or format is refused by name', async (t) => {
+t.test('a log of another cluster, node or format fails with a specific error', async (t) => {
   const { files } = build();
   const disk = diskOf(files);
   const cluster = faultOf(() => openLog(disk, { clusterId: 1n }));
@@ -140,7 +140,7 @@ t.test('the log of another cluster, node or format is refused by name', async (t
 });
 
 t.test(
-  'records that cannot stand where they stand are refused, though their checksum is right',
+  'records that are invalid at their position are rejected despite a valid checksum',
   async (t) => {
     const meta = (index: number, term = 1) => ({ ...INITIAL, index, term });
     const wrongs: readonly (readonly [string, (group: Group) => void])[] = [
@@ -169,7 +169,7 @@ t.test(
   },
 );
 
-t.test('a fault names file, offset and remedy', async (t) => {
+t.test('a corruption error names the file, the offset and the remedy', async (t) => {
   const { files, disk } = build();
   const first = files[0]!;
   const spoilt = Buffer.from(first.bytes);
@@ -181,7 +181,7 @@ t.test('a fault names file, offset and remedy', async (t) => {
   t.match(message, /restore the file, or move the data directory away/);
 });
 
-t.test('an unreadable directory is a fault with its cause', async (t) => {
+t.test('an unreadable directory fails with DiskFailed and its cause', async (t) => {
   const disk = createDisk();
   const listNow = () => {
     throw new Error('no such luck');

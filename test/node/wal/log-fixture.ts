@@ -1,4 +1,4 @@
-/** A log on a fault disk, and the dumb twin that says what it must hold. */
+/** A WAL on a fault-injecting disk, and a reference model of its contents. */
 
 import {
   type Entry,

@@ -1,4 +1,4 @@
-/** The decoder of a payload believes nothing. */
+/** The WAL record decoder validates all of its input. */
 
 import t from 'tap';
 import {
@@ -51,7 +51,7 @@ function decode(payload: Buffer) {
   return { found, fault };
 }
 
-t.test('entries and markers come back, with counters of more than 32 bits', async (t) => {
+t.test('entries and markers round-trip with counters above 32 bits', async (t) => {
   const { payload } = payloadOf();
   t.strictSame(decode(payload), {
     found: [ENTRY, [MarkerKind.Anew, META], ENTRY],
@@ -59,7 +59,7 @@ t.test('entries and markers come back, with counters of more than 32 bits', asyn
   });
 });
 
-t.test('a payload cut at any byte gives whole records and a fault', async (t) => {
+t.test('a truncated payload yields only complete records and a fault', async (t) => {
   const { payload, ends } = payloadOf();
   for (let length = 0; length < payload.length; length += 1) {
     const { found, fault } = decode(payload.subarray(0, length));
@@ -70,7 +70,7 @@ t.test('a payload cut at any byte gives whole records and a fault', async (t) =>
   }
 });
 
-t.test('spoilt payloads never throw', async (t) => {
+t.test('decoding a corrupt payload never throws', async (t) => {
   const random = createRandom(5);
   const { payload } = payloadOf();
   let faults = 0;
@@ -84,7 +84,7 @@ t.test('spoilt payloads never throw', async (t) => {
   t.ok(faults > 1000);
 });
 
-t.test('a record that the visitor refuses ends the decoding where it stands', async (t) => {
+t.test('decoding stops at the offset of a record that the visitor rejects', async (t) => {
   const { payload, ends } = payloadOf();
   const accept = () => undefined;
   const refuse = () => 'no';
@@ -93,7 +93,7 @@ t.test('a record that the visitor refuses ends the decoding where it stands', as
   t.strictSame(second, { offset: ends[0], why: 'no' });
 });
 
-t.test('a marker names as many members as its limit, and no more', async (t) => {
+t.test('a marker holds members up to the limit and no more', async (t) => {
   const ids = (count: number) => Array.from({ length: count }, (_, slot) => slot);
   const meta = (count: number) => ({
     ...META,

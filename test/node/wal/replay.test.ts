@@ -1,4 +1,4 @@
-/** Segments that do not follow from each other are not taken for one log. */
+/** Replay rejects a segment that does not continue the previous one. */
 
 import t from 'tap';
 import type { HardState, LogIndex, SnapshotMeta } from '../../../include/node.ts';
@@ -29,17 +29,17 @@ function begun(): Replay {
   return replay;
 }
 
-t.test('the oldest segment says where the log begins', async (t) => {
+t.test('the oldest segment determines where the log starts', async (t) => {
   t.match(begun(), { base: meta(7), firstIndex: 8, lastIndex: 7, entries: [] });
 });
 
-t.test('a segment that repeats what the log says follows on', async (t) => {
+t.test('a segment that repeats the current marker is accepted', async (t) => {
   t.equal(group(begun(), GroupFlag.Opening, opens(meta(7))), undefined);
 });
 
 const wrongs: readonly (readonly [string, (replay: Replay) => string | undefined, RegExp])[] = [
   [
-    'begins elsewhere',
+    'starts at the wrong index',
     (replay) => group(replay, GroupFlag.Opening, opens(meta(7)), { firstIndex: 9 }),
     /from index 9 on, though the log ends at 7/,
   ],
@@ -65,7 +65,7 @@ const wrongs: readonly (readonly [string, (replay: Replay) => string | undefined
   ],
 ];
 for (const [name, run, why] of wrongs) {
-  t.test(`a segment that ${name} does not follow on`, async (t) => {
+  t.test(`a segment that ${name} is rejected`, async (t) => {
     t.match(run(begun()), why);
   });
 }

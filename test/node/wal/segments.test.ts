@@ -1,4 +1,4 @@
-/** Segments roll over, repeat what is needed, and go when nothing in them is. */
+/** WAL segments roll over, repeat the current state, and are deleted once obsolete. */
 
 import { join } from 'node:path';
 import t from 'tap';
@@ -21,7 +21,7 @@ function grow(disk = createDisk()) {
   return { disk, log };
 }
 
-t.test('a log goes on in a new segment when one is full', async (t) => {
+t.test('the log rolls over to a new segment when one is full', async (t) => {
   const { disk, log } = grow();
   t.ok(log.wal.segmentCount >= 4);
   t.equal(disk.paths().length, log.wal.segmentCount);
@@ -30,14 +30,14 @@ t.test('a log goes on in a new segment when one is full', async (t) => {
   t.equal(again.recovered.segmentCount, log.wal.segmentCount);
 });
 
-t.test('the names of the segments tell number and first index', async (t) => {
+t.test('a segment name holds its sequence number and first index', async (t) => {
   const { disk } = grow();
   const names = disk.paths().map((path) => path.slice(DIRECTORY.length + 1));
   t.equal(names[0], '0000000000000001-0000000000000001.wal');
   t.match(names[1], /^0000000000000002-00000000000000(09|13)\.wal$/);
 });
 
-t.test('a cut removes the segments it makes needless, and never the one in use', async (t) => {
+t.test('compaction deletes obsolete segments but never the current one', async (t) => {
   const { disk, log } = grow();
   const before = log.wal.segmentCount;
   const ticket = log.wal.cutBefore(meta(20));
@@ -60,7 +60,7 @@ t.test('a cut removes the segments it makes needless, and never the one in use',
   t.strictSame(show(reopen(disk, again, SMALL).recovered.entries), show(entries(41, 1)));
 });
 
-t.test('a cut at the same place again is answered and changes nothing', async (t) => {
+t.test('repeating a compaction is confirmed and changes nothing', async (t) => {
   const { disk, log } = grow();
   log.wal.cutBefore(meta(20));
   const ticket = log.wal.cutBefore(meta(20));
@@ -89,7 +89,7 @@ t.test('hard state and marker outlive the segments that first held them', async 
   t.equal(recovered.entries[0]?.index, 31);
 });
 
-t.test('a snapshot from the leader voids all entries, before and behind it', async (t) => {
+t.test('a snapshot discards all entries, both before and after its index', async (t) => {
   for (const index of [10, 40, 1000]) {
     const { disk, log } = grow();
     log.wal.saveSnapshot(meta(index, 3));
@@ -127,7 +127,7 @@ t.test('overwriting an old suffix keeps the segments before it', async (t) => {
   t.strictSame(show(recovered.entries), show(entries(15, 10, 2, 2000)));
 });
 
-t.test('segments that a crash kept from removal are removed at the next start', async (t) => {
+t.test('obsolete segments left by a crash are deleted at start-up', async (t) => {
   const { disk, log } = grow();
   log.wal.cutBefore(meta(40));
   disk.finishOne();
@@ -138,7 +138,7 @@ t.test('segments that a crash kept from removal are removed at the next start', 
   t.equal(disk.paths().length, 1);
 });
 
-t.test('closing waits for the removal under way', async (t) => {
+t.test('closing waits for a segment deletion in progress', async (t) => {
   const { disk, log } = grow();
   let isClosed = false;
   log.wal.cutBefore(meta(40));
@@ -151,7 +151,7 @@ t.test('closing waits for the removal under way', async (t) => {
   t.equal(disk.paths().length, 1);
 });
 
-t.test('a draft that a crash left is removed at start', async (t) => {
+t.test('a temporary segment left by a crash is deleted at start-up', async (t) => {
   const { disk, log } = grow();
   const draft = join(DIRECTORY, 'draft.tmp');
   disk.replace(draft, Buffer.from('half a head'));
@@ -169,7 +169,7 @@ t.test('a failed removal is fatal', async (t) => {
   t.equal(log.faults.length, 1);
 });
 
-t.test('a marker finds room in a group that is full, and behind a chunk that is', async (t) => {
+t.test('a marker can be added when the current group or chunk is full', async (t) => {
   const ids = Array.from({ length: 200 }, (_, slot) => slot);
   const large = { ...meta(1), configuration: { voters: ids, outgoing: ids, learners: [] } };
   for (const sizeBytes of [WAL_GROUP_BYTES_MAX / 4, 1024 * 1024 - 200]) {

@@ -1,4 +1,4 @@
-/** What a start reads of a log whose entries the store has applied. */
+/** Start-up reads only a tail of the WAL when the store has applied the earlier entries. */
 
 import t from 'tap';
 import {
@@ -56,7 +56,7 @@ function openWatched(disk: FaultDisk, options: Partial<WalOptions>) {
   return { ...log, readCount: read.size };
 }
 
-t.test('a start reads the segments that hold a tail of what is applied', async (t) => {
+t.test('start-up reads only the tail segments and deletes the older ones', async (t) => {
   const disk = grown();
   const paths = [...disk.paths()];
   t.ok(paths.length >= 4);
@@ -85,7 +85,7 @@ t.test('a start reads the segments that hold a tail of what is applied', async (
   t.strictSame(show(again.recovered.entries), show(recovered.entries));
 });
 
-t.test('a crash before the cut is on disk leaves the log as it was', async (t) => {
+t.test('a crash before the compaction marker is synced keeps the whole log', async (t) => {
   const disk = grown();
   openLog(disk, { ...SMALL, applied: meta(38), readBytesMin: 4_000 });
   disk.crashPower();
@@ -93,7 +93,7 @@ t.test('a crash before the cut is on disk leaves the log as it was', async (t) =
   t.strictSame(show(recovered.entries), show(entries(1, LAST, 1, 2000)));
 });
 
-t.test('the log goes on behind a tail, segment after segment', async (t) => {
+t.test('appends continue across segments after only a tail was read', async (t) => {
   const disk = grown();
   const { wal } = openLog(disk, { ...SMALL, applied: meta(LAST), readBytesMin: 1 });
   for (let index = LAST + 1; index <= 2 * LAST; index += 4) {
@@ -106,7 +106,7 @@ t.test('the log goes on behind a tail, segment after segment', async (t) => {
   t.equal(recovered.snapshot.index + recovered.entries.length, 2 * LAST);
 });
 
-t.test('whatever is applied and kept, a start has the end of the log', async (t) => {
+t.test('recovery reaches the last entry for any applied index and tail size', async (t) => {
   const all = entries(1, LAST, 1, 2000);
   for (let applied = 0; applied <= LAST; applied += 1) {
     for (const readBytesMin of [0, 40_000, LOG_BYTES]) {
@@ -119,7 +119,7 @@ t.test('whatever is applied and kept, a start has the end of the log', async (t)
   }
 });
 
-t.test('of a long segment a start reads a tail', async (t) => {
+t.test('start-up reads only the tail of a long segment', async (t) => {
   const segmentBytes = LOG_BYTES;
   const disk = createDisk();
   const { wal } = openLog(disk, { segmentBytes });
@@ -150,7 +150,7 @@ t.test('of a long segment a start reads a tail', async (t) => {
   t.equal(faultOf(() => openLog(disk, options))?.kind, FaultKind.LogCorrupt, 'what is damaged');
 });
 
-t.test('wherever the part that is read begins, the end of the log is in it', async (t) => {
+t.test('recovery reaches the last entry wherever the tail starts', async (t) => {
   const disk = createDisk();
   const grown = openLog(disk);
   grown.wal.append(hardState(1), entries(1, LAST, 1, 2000), true);
@@ -178,7 +178,7 @@ const whole: readonly (readonly [string, readonly Entry[], SnapshotMeta])[] = [
   ],
 ];
 for (const [name, written, applied] of whole) {
-  t.test(`the log is read whole when ${name}`, async (t) => {
+  t.test(`the whole log is read when ${name}`, async (t) => {
     const { recovered } = openLog(grown(written), { ...SMALL, applied, readBytesMin: 1 });
     t.equal(recovered.snapshot.index, 0);
     t.strictSame(show(recovered.entries), show(written));

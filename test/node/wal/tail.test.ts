@@ -1,6 +1,6 @@
 /**
- * What stands behind the last good group of a log: what a crash tore is cut off, damage is refused,
- * and the two are told apart.
+ * Recovery classifies the bytes after the last valid group: it discards a torn write and rejects
+ * corruption.
  */
 
 import { crc32 } from 'node:zlib';
@@ -28,7 +28,7 @@ import {
 } from './built-log.ts';
 import { createDisk, entries, faultOf, hardState, openLog, reopen, show } from './log-fixture.ts';
 
-t.test('a flipped bit behind the log is refused, or cut off, and loses nothing', async () => {
+t.test('a flipped bit after the log is rejected or discarded without data loss', async () => {
   const { files, all } = build();
   const { path, end, bytes } = files.at(-1)!;
   const contents = shortened(files);
@@ -61,7 +61,7 @@ function drawGroup(random: Random): Group {
   return group;
 }
 
-t.test('a torn group is cut and a spoilt one is refused, values of zeros or not', async (t) => {
+t.test('torn and corrupt groups are distinguished even with zeroed values', async (t) => {
   const { files, all } = build();
   const last = files.at(-1)!;
   const contents = shortened(files);
@@ -100,7 +100,7 @@ t.test('a torn group is cut and a spoilt one is refused, values of zeros or not'
   t.ok(counts.spoilt > 450);
 });
 
-t.test('a vote that lost a bit is refused, though nothing else stands in its group', async (t) => {
+t.test('a flipped bit in a group that holds only a vote is corruption', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
   log.wal.append(hardState(7, 0, 2), [], true);
@@ -116,7 +116,7 @@ t.test('a vote that lost a bit is refused, though nothing else stands in its gro
   t.match(fault?.message, /move the data directory away to rejoin a majority/);
 });
 
-t.test('a group of an older release, which did not count its blank sectors', async (t) => {
+t.test('torn and corrupt groups of an older release are distinguished', async (t) => {
   const { files, all } = build();
   const last = files.at(-1)!;
   for (const isBlank of [false, true]) {
@@ -154,7 +154,7 @@ function buildLong(): { file: File; all: Entry[]; disk: FaultDisk } {
 }
 
 t.test(
-  'a write that made the file longer may end anywhere; a file never gets shorter',
+  'a torn write that extended the file is recovered, but a shrunken file is corruption',
   async (t) => {
     const { file, all } = buildLong();
     const second = file.groups.at(-1)!;
@@ -184,7 +184,7 @@ t.test(
   },
 );
 
-t.test('a log goes on where it was cut', async (t) => {
+t.test('appends continue after a torn tail is discarded', async (t) => {
   const { file } = buildLong();
   const second = file.groups.at(-1)!;
   for (const length of [WAL_EXTEND_BYTES, WAL_EXTEND_BYTES + 512, second.end, file.end]) {
@@ -200,7 +200,7 @@ t.test('a log goes on where it was cut', async (t) => {
   }
 });
 
-t.test('an unfinished group is cut whatever parts of it are there', async (t) => {
+t.test('a torn group is discarded whichever of its blocks were written', async (t) => {
   const { files, all } = build();
   const last = files.at(-1)!;
   const next = entries(17, 3, 1, 5000);
