@@ -1,8 +1,8 @@
 /**
- * A node made of a server and a script: what each request is answered is up to the test.
+ * A fake node: a real server whose responses come from the test's script.
  *
- * Writes of a session are handed to the script as the write itself, with its mark beside it;
- * sessions are opened by `onSession`, which a test may replace.
+ * A write in a session reaches the script unwrapped, with its sequence number in `mark`.
+ * `onSession` opens sessions, and a test may replace it.
  */
 
 import type { SessionMark, WatchBatch } from '../../include/kvstore.ts';

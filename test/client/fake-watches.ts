@@ -1,4 +1,4 @@
-/** Watches at fake nodes: who asked for which, and events to tell them. */
+/** Watches on fake nodes: records create and cancel requests, and sends events. */
 
 import { EventKind, type KeyValue, type WatchEvent } from '../../include/kvstore.ts';
 import { FrameType, type WatchCreateRequest } from '../../include/rpc.ts';

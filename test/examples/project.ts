@@ -1,4 +1,4 @@
-/** An example as a project of its own, with the library of this tree in its place. */
+/** Copies an example into a standalone project that uses the library of this source tree. */
 
 import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

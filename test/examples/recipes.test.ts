@@ -1,4 +1,4 @@
-/** The small programs of examples/recipes on three nodes, of which one fails, as do programs. */
+/** Runs the programs of examples/recipes on three nodes while nodes and programs fail. */
 
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -34,7 +34,7 @@ async function killLeader(t: Test): Promise<void> {
   await cluster.kill(nodeId);
 }
 
-t.test('a proxy asks the instances that are there, and none that has crashed', async (t) => {
+t.test('the proxy routes to registered instances and skips a crashed one', async (t) => {
   const start = await openProject(t);
   const proxy = start('proxy.js', '--port', '0');
   const url = await told(proxy, /proxy at (.*)/);
@@ -66,7 +66,7 @@ t.test('a proxy asks the instances that are there, and none that has crashed', a
   t.equal(await ask(), greet(third));
 });
 
-t.test('programs follow their configuration, also back to an earlier revision', async (t) => {
+t.test('programs follow configuration changes, including a rollback', async (t) => {
   const start = await openProject(t);
   const followers = [start('configuration.js'), start('configuration.js')];
   const run = async (...words: string[]): Promise<string> => {
@@ -94,7 +94,7 @@ t.test('programs follow their configuration, also back to an earlier revision', 
   t.match(refused.errorOutput, 'there was no configuration at revision 1');
 });
 
-t.test('a job is done once each time, though its leader stands still, then dies', async (t) => {
+t.test('a cron job never runs twice when its leader is paused and then killed', async (t) => {
   const start = await openProject(t);
   const candidate = (name: string, takes: string): NodeProcess =>
     start('cron.js', '--every', '0.2', '--takes', takes, '--name', name);
@@ -119,7 +119,7 @@ t.test('a job is done once each time, though its leader stands still, then dies'
   t.strictSame(times, [...new Set(times)].sort(), 'no time came twice, or after a later one');
 });
 
-t.test('servers admit together as many requests as the limit says', async (t) => {
+t.test('the rate limiter enforces one limit across several servers', async (t) => {
   const start = await openProject(t);
   const servers = [0, 1, 2].map(() => start('rate-limiter.js', '--seconds', '600'));
   const urls = await Promise.all(servers.map((server) => told(server, /at (.*)/)));
@@ -140,7 +140,7 @@ t.test('servers admit together as many requests as the limit says', async (t) =>
   t.equal(await ask(1), 200);
 });
 
-t.test('what a worker did not finish is done by the next one', async (t) => {
+t.test('another worker finishes the item of a crashed worker', async (t) => {
   const start = await openProject(t);
   t.match(await start('queue.js', 'add', 'one', 'two', 'three').ended, { code: 0 });
   const doomed = start('queue.js', '--takes', '600');

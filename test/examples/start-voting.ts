@@ -1,4 +1,4 @@
-/** The voting application as a process, for its tests and its picture. */
+/** Starts the voting application as a process, for its tests and its screenshot. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

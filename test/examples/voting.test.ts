@@ -1,4 +1,4 @@
-/** The voting application on three nodes: what it answers, and that it counts right. */
+/** The voting application: its HTTP API, its vote counts and its web page. */
 
 import { get } from 'node:http';
 import { createInterface } from 'node:readline';
@@ -65,7 +65,7 @@ class Follower {
   }
 }
 
-t.test('a session is made, voted on and closed, and its keys can be read', async (t) => {
+t.test('a session is created, voted on and closed, and stored as readable keys', async (t) => {
   const cluster = await startCluster(t);
   const url = await startVoting(t, cluster.endpoints);
   const fruit = { title: 'Meilleur fruit', options: ['Pomme', 'Orange', 'Fraise'] };
@@ -152,7 +152,7 @@ t.test('a hundred voters are counted exactly while the leader is killed', async 
   }
 });
 
-t.test('the page makes a vote, and shows how others vote', needsBrowser(), async (t) => {
+t.test('the page creates a poll and shows the votes of other users', needsBrowser(), async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const url = await startVoting(t, cluster.endpoints);
   const browser = await openBrowser(t);

@@ -1,4 +1,4 @@
-/** For tests of pages: a cluster as `kvorum dev` runs it, which can be broken from them. */
+/** Starts a `kvorum dev` cluster, which accepts fault injection from the web UI. */
 
 import type { Test } from 'tap';
 import { createCluster, NodeProcess, type ProcessCluster } from '../cluster/processes.ts';

@@ -1,4 +1,4 @@
-/** What holds for all pages, in a real browser. */
+/** Behaviour common to all pages of the web UI, in a real browser. */
 
 import type { Page } from 'playwright-core';
 import t from 'tap';
@@ -27,14 +27,14 @@ async function findUnreached(page: Page): Promise<readonly string[]> {
   return page.evaluate('[...unreached].filter((each) => each.isConnected).map(String)');
 }
 
-t.test('every page', needsBrowser(), async (t) => {
+t.test('every page of the web UI works in a browser', needsBrowser(), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t);
   await cluster.client().put('app/colour', 'blue');
   const browser = await openBrowser(t);
   const address = `http://${clientEndpoints[0]}/ui/`;
 
   for (const [place, text] of PAGES) {
-    await t.test(`${place} fits a desk and a phone, and needs no mouse`, async (t) => {
+    await t.test(`${place} fits desktop and phone widths and is usable by keyboard`, async (t) => {
       const page = await openPage(t, browser, address + place);
       await page.getByText(text).first().waitFor();
       for (const width of [1_440, 390]) {
@@ -45,7 +45,7 @@ t.test('every page', needsBrowser(), async (t) => {
     });
   }
 
-  await t.test('a clock that differs is told', async (t) => {
+  await t.test('clock skew between the node and the browser is reported', async (t) => {
     const page = await openPage(t, browser, address);
     await page.getByText('All is well.').waitFor();
     t.equal(await page.getByText('The clock of').count(), 0);
@@ -54,7 +54,7 @@ t.test('every page', needsBrowser(), async (t) => {
     await page.getByText("The clock of node 0 is 60 min behind this computer's.").waitFor();
   });
 
-  await t.test('one that is left while it asks does not ask again', async (t) => {
+  await t.test('a page that is left during a request stops polling', async (t) => {
     const page = await openPage(t, browser, `${address}#users`);
     const left = Promise.withResolvers<void>();
     let askedCount = 0;
@@ -73,7 +73,7 @@ t.test('every page', needsBrowser(), async (t) => {
     t.equal(askedCount, 1);
   });
 
-  await t.test('a member is added to the only one, and taken back', async (t) => {
+  await t.test('a member can be added to a one-node cluster and removed again', async (t) => {
     const page = await openPage(t, browser, `${address}#operate`);
     const place = `127.0.0.1:${(await cluster.choosePlace()).port}`;
     await page.getByRole('button', { name: 'Add a member' }).press('Enter');

@@ -1,4 +1,4 @@
-/** What the overview says first. */
+/** The health summary at the top of the overview page. */
 
 import t from 'tap';
 import type { ClusterView, MemberView } from '../../include/dashboard.ts';

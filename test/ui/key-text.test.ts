@@ -1,11 +1,11 @@
-/** Keys and values as the pages show them, and as they are read back. */
+/** How the web UI formats keys and values, and parses them back. */
 
 import t from 'tap';
 import { hexLines, prefixEnd, readKey, showKey, textOf } from '../../src/ui/key-text.ts';
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 
-t.test('any key can be typed as it is shown', async (t) => {
+t.test('a displayed key parses back to the same bytes', async (t) => {
   const keys: readonly (readonly [string, Uint8Array])[] = [
     ['app/été', new TextEncoder().encode('app/été')],
     ['a\\\\b', new TextEncoder().encode('a\\b')],
@@ -19,7 +19,7 @@ t.test('any key can be typed as it is shown', async (t) => {
   t.strictSame(readKey('a\\b'), new TextEncoder().encode('a\\b'), 'a lone backslash is one');
 });
 
-t.test('bytes that are no text are not shown as if they were', async (t) => {
+t.test('binary data is not treated as text and is shown as a hex dump', async (t) => {
   t.equal(textOf(bytes(0xff)), undefined);
   t.equal(textOf(bytes(0x61, 0)), undefined);
   t.equal(textOf(bytes(0x61, 0x0a, 0x09)), 'a\n\t');
@@ -27,13 +27,13 @@ t.test('bytes that are no text are not shown as if they were', async (t) => {
   t.equal(hexLines(new Uint8Array(17)).split('\n').length, 2);
 });
 
-t.test('a range ends where keys no longer begin so', async (t) => {
+t.test('prefixEnd returns the first key after all keys with the prefix', async (t) => {
   t.strictSame(prefixEnd(bytes(1, 2)), bytes(1, 3));
   t.strictSame(prefixEnd(bytes(1, 0xff)), bytes(2));
   t.strictSame(prefixEnd(bytes(0xff)), bytes(0), 'all that follow');
   t.strictSame(prefixEnd(bytes()), bytes(0));
 });
 
-t.test('a key may be as long as a request', async (t) => {
+t.test('a key of a million characters can be parsed', async (t) => {
   t.equal(readKey('k'.repeat(1_000_000)).length, 1_000_000);
 });

@@ -1,4 +1,4 @@
-/** What the laboratory remembers of a run. */
+/** The laboratory's recording of a run. */
 
 import t from 'tap';
 import type { LabMoment } from '../../include/laboratory.ts';
@@ -9,7 +9,7 @@ function momentAt(atMs: number): LabMoment {
   return { step: atMs, atMs, hash: '', ...nothing };
 }
 
-t.test('a film is bounded, and reaches from its beginning to its end', async (t) => {
+t.test('a recording is bounded and keeps its first and last moments', async (t) => {
   const film = new Film();
   const length = 5 * MOMENTS_MAX;
   for (let atMs = 0; atMs < length; atMs += 1) film.add([momentAt(atMs)]);
@@ -24,7 +24,7 @@ t.test('a film is bounded, and reaches from its beginning to its end', async (t)
   );
 });
 
-t.test('a time shows the last moment up to it', async (t) => {
+t.test('slotAt finds the last moment at or before a time', async (t) => {
   const film = new Film();
   film.add([momentAt(10), momentAt(20), momentAt(20), momentAt(30)]);
   for (const [atMs, slot] of [

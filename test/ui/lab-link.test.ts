@@ -1,9 +1,9 @@
-/** Links into the laboratory. */
+/** The laboratory's URL fragments. */
 
 import t from 'tap';
 import { type Place, readLink, writeLink } from '../../src/ui/lab/link.ts';
 
-t.test('a link leads where it was taken', async (t) => {
+t.test('a link round-trips its experiment, faults and step', async (t) => {
   const places: readonly Place[] = [
     { experiment: { kind: 'cluster', members: 5, seed: 12 }, interventions: [], step: 7 },
     { experiment: { kind: 'simulation', seed: 123 }, interventions: [], step: 4_000 },
@@ -21,7 +21,7 @@ t.test('a link leads where it was taken', async (t) => {
   for (const place of places) t.strictSame(readLink(writeLink(place)), place, writeLink(place));
 });
 
-t.test('what is wrong with a link is left out', async (t) => {
+t.test('invalid parts of a link are ignored', async (t) => {
   const nothing = {
     experiment: { kind: 'cluster', members: 3, seed: 1 },
     interventions: [],

@@ -20,7 +20,7 @@ async function openPages(t: Test): Promise<(link: string) => Promise<Page>> {
   return (link) => openPage(t, browser, `http://${clientEndpoints[0]}/ui/lab/#${link}`);
 }
 
-t.test('the laboratory', needsBrowser(), async (t) => {
+t.test('the laboratory runs the simulator in a browser', needsBrowser(), async (t) => {
   const open = await openPages(t);
 
   await t.test('a seed gives the same run in a browser as in Node', async (t) => {
@@ -31,7 +31,7 @@ t.test('the laboratory', needsBrowser(), async (t) => {
     await page.close();
   });
 
-  await t.test('what is done to a cluster is in the link', async (t) => {
+  await t.test('a link reproduces the injected faults', async (t) => {
     const page = await open('members=3&seed=1&at=1000');
     const button = (name: string) => page.getByRole('button', { name, exact: true });
     await page.getByRole('button', { name: /^Node 0: / }).press('Enter');

@@ -1,4 +1,4 @@
-/** The page of operators in a real browser, on real nodes. */
+/** The operations page in a real browser, against real nodes. */
 
 import t from 'tap';
 import { needsBrowser, openBrowser, openPage } from '../browser.ts';
@@ -7,7 +7,7 @@ import { startGateways } from '../conformance/servers.ts';
 
 t.setTimeout(180_000);
 
-t.test('an operator is told what a step does, and does it', needsBrowser(), async (t) => {
+t.test('each operation describes its effect and runs once confirmed', needsBrowser(), async (t) => {
   const nodes = await startGateways(t, 3);
   const client = nodes.cluster.client();
   const { id: lease } = await client.grantLease(600);
@@ -29,7 +29,7 @@ t.test('an operator is told what a step does, and does it', needsBrowser(), asyn
   await row(`node-${next}`).getByText('leader', { exact: true }).waitFor();
   t.equal((await nodes.cluster.leader()).nodeId, next);
 
-  await t.test('a backup arrives whole', async (t) => {
+  await t.test('a downloaded backup is a valid snapshot file', async (t) => {
     const arriving = page.waitForEvent('download');
     await page.getByRole('button', { name: 'Download a backup' }).click();
     const download = await arriving;
@@ -38,7 +38,7 @@ t.test('an operator is told what a step does, and does it', needsBrowser(), asyn
     t.equal(code, 0, output);
   });
 
-  await t.test('how much is logged changes everywhere', async () => {
+  await t.test('the log level changes on every member', async () => {
     await page.getByLabel('All members log from').selectOption('debug');
     const levels = async (): Promise<readonly string[]> => {
       const tails = nodes.cluster.endpoints.map((endpoint) => client.logTail({ endpoint }));
@@ -47,7 +47,7 @@ t.test('an operator is told what a step does, and does it', needsBrowser(), asyn
     while ((await levels()).join() !== 'debug,debug,debug') await nextTick();
   });
 
-  await t.test('where the load comes from', async () => {
+  await t.test('load sampling attributes writes to their prefix', async () => {
     await page.getByRole('button', { name: 'Where does it come from?' }).click();
     const changes = page.getByRole('figure').filter({ hasText: 'Changes' });
     await changes.getByRole('listitem').filter({ hasText: 'on/' }).getByText('100 %').waitFor();
@@ -59,7 +59,7 @@ t.test('an operator is told what a step does, and does it', needsBrowser(), asyn
 
   // Not the one whose page it is.
   const other = next === 1 ? 2 : 1;
-  await t.test('another one takes the place of a member', async (t) => {
+  await t.test('a member can be replaced by a new one', async (t) => {
     const { cluster } = nodes;
     const { id, port } = await cluster.choosePlace();
     const place = `127.0.0.1:${port}`;

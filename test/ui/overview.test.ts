@@ -1,4 +1,4 @@
-/** The overview in a real browser, on real nodes. */
+/** The overview page in a real browser, against real nodes. */
 
 import type { Page } from 'playwright-core';
 import t from 'tap';
@@ -15,7 +15,7 @@ async function timeOfPaint(page: Page): Promise<number> {
   return Math.round((await page.evaluate(entry)) as number);
 }
 
-t.test('the overview says who may fail', needsBrowser(), async (t) => {
+t.test('the overview reports health and fault tolerance', needsBrowser(), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 3);
   const page = await openPage(t, await openBrowser(t), `http://${clientEndpoints[0]}/`);
   await page.getByRole('heading', { name: 'All is well. Any one member may fail now.' }).waitFor();

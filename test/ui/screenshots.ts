@@ -1,4 +1,4 @@
-/** Takes the pictures of the docs anew: `make screenshots`. */
+/** Regenerates the screenshots in the docs: `make screenshots`. */
 
 import { resolve } from 'node:path';
 import type { Page } from 'playwright-core';
@@ -76,7 +76,7 @@ t.test('the laboratory', async (t) => {
   await take(page, 'lab');
 });
 
-t.test('the live Raft, torn in two', async (t) => {
+t.test('the live Raft page during a partition', async (t) => {
   const { place } = await startDevelopment(t, 5);
   const page = await openWindow(t, `${place}/ui/raft`);
   for (let step = 1; step <= 6; step += 1) {

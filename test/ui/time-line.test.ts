@@ -1,4 +1,4 @@
-/** What has happened, as members that logged it say. */
+/** The timeline that is built from the members' logs. */
 
 import t from 'tap';
 import type { MemberLog } from '../../include/dashboard.ts';
@@ -17,7 +17,7 @@ function log(nodeId: number, aheadMs: number, ...logged: readonly Logged[]): Mem
 
 const elected: LogFields = { leader: 1, term: 4 };
 
-t.test('what several have seen is told once, whatever their clocks show', async (t) => {
+t.test('an event logged by several members is listed once despite clock skew', async (t) => {
   const logs = [
     log(0, 0, [1_000, 'node started'], [2_000, 'leader elected', elected]),
     log(1, 3_600_000, [2_010, 'leader elected', elected], [2_020, 'slow request', {}, 'warn']),
@@ -29,7 +29,7 @@ t.test('what several have seen is told once, whatever their clocks show', async 
   t.equal(tellClocks(logs), 'The clock of node 1 is 3600 s ahead.');
 });
 
-t.test('who joins tells nothing that the others knew before', async (t) => {
+t.test('a member that joins later adds no duplicates of earlier events', async (t) => {
   const joining = { index: 7, voters: [0], outgoing: [], learners: [1] };
   const named = { ...joining, index: 8 };
   const joined = { ...joining, index: 9, voters: [0, 1], learners: [] };

@@ -1,4 +1,4 @@
-/** Users in a real browser: made there, and asked who they are. */
+/** Managing users and logging in, in a real browser. */
 
 import t from 'tap';
 import { connect } from '../../src/client/connect.ts';
@@ -7,7 +7,7 @@ import { startGateways } from '../conformance/servers.ts';
 
 t.setTimeout(180_000);
 
-t.test('users are made by hand, and log in', needsBrowser(), async (t) => {
+t.test('users and roles created in the web UI can log in', needsBrowser(), async (t) => {
   const nodes = await startGateways(t, 1, ['--bcrypt-cost', '4']);
   await nodes.cluster.client().put('a', '1');
   const address = `http://${nodes.clientEndpoints[0]}/ui/#users`;

@@ -1,4 +1,4 @@
-/** Users and roles, as the library asks for them. */
+/** The client's user and role requests. */
 
 import t from 'tap';
 import { AuthAction, AuthQuestion } from '../../../include/kvstore.ts';
@@ -6,7 +6,7 @@ import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { headerOf, startFakeNode } from '../fake-node.ts';
 
-t.test('a user is added with the hash of his password', async (t) => {
+t.test('a user is added with a bcrypt password hash, in a deduplicated write', async (t) => {
   const node = await startFakeNode(0, ({ reply }) =>
     reply({ type: FrameType.Auth, body: headerOf(0) }),
   );
@@ -21,7 +21,7 @@ t.test('a user is added with the hash of his password', async (t) => {
   await t.rejects(client.hashPassword('x'.repeat(73)), { code: ErrorCode.PasswordTooLong });
 });
 
-t.test('what a node knows of a user is asked for', async (t) => {
+t.test('an auth query returns the response of the node', async (t) => {
   const answer = {
     status: { isEnabled: true, revision: 7 },
     names: ['app'],

@@ -1,4 +1,4 @@
-/** The history of a key. */
+/** Reading the history of a key. */
 
 import t, { type Test } from 'tap';
 import type { HistoryEntry } from '../../../include/client.ts';
@@ -56,24 +56,24 @@ async function readAll(history: AsyncIterable<HistoryEntry>): Promise<readonly H
 const put = (revision: number) => ({ revision, kind: 'put' as const, kv: pairAt(revision) });
 const deletion = (revision: number) => ({ revision, kind: 'delete' as const, kv: undefined });
 
-t.test('every revision of a key is told, oldest first', async (t) => {
+t.test('history yields every revision of a key, oldest first', async (t) => {
   const { watches, client } = await startHistory(t, [putAt(3), deleteAt(5), putAt(9)]);
   t.strictSame(await readAll(client.history('a')), [put(3), deletion(5), put(9)]);
   t.equal(watches.created.length, 1);
   await watches.untilCancelled(1);
 });
 
-t.test('a key that never was has no history', async (t) => {
+t.test('a key that never existed has no history', async (t) => {
   const { client } = await startHistory(t, []);
   t.strictSame(await readAll(client.history('a')), []);
 });
 
-t.test('a history ends with what was when it was asked for', async (t) => {
+t.test('history ends at the revision that was current when it was requested', async (t) => {
   const { client } = await startHistory(t, [putAt(3), putAt(REVISION), putAt(REVISION + 1)]);
   t.strictSame(await readAll(client.history('a')), [put(3), put(REVISION)]);
 });
 
-t.test('behind a compaction a history begins with what the key was', async (t) => {
+t.test('after a compaction, history starts with the value at the compact revision', async (t) => {
   const events = [putAt(3), putAt(6), putAt(9), deleteAt(12)];
   const alive = await startHistory(t, events, 7);
   t.strictSame(await readAll(alive.client.history('a')), [put(6), put(9), deletion(12)]);
@@ -83,7 +83,7 @@ t.test('behind a compaction a history begins with what the key was', async (t) =
   t.strictSame(await readAll(gone.client.history('a')), []);
 });
 
-t.test('a compaction between begins it anew', async (t) => {
+t.test('history restarts if a compaction happens before the first entry', async (t) => {
   const { watches, state, client } = await startHistory(t, [putAt(3), putAt(6), putAt(9)], 4);
   const accept = watches.onCreated;
   watches.onCreated = (watch) => {
@@ -93,7 +93,7 @@ t.test('a compaction between begins it anew', async (t) => {
   t.strictSame(await readAll(client.history('a')), [put(6), put(9)]);
 });
 
-t.test('compactions without end are told', async (t) => {
+t.test('history fails with Compacted if compactions keep restarting it', async (t) => {
   const { watches, state, client } = await startHistory(t, [putAt(3)], 4);
   const accept = watches.onCreated;
   watches.onCreated = (watch) => {
@@ -103,7 +103,7 @@ t.test('compactions without end are told', async (t) => {
   await t.rejects(readAll(client.history('a')), { code: ErrorCode.Compacted });
 });
 
-t.test('a compaction that overtakes the telling is told', async (t) => {
+t.test('history fails with Compacted if a compaction happens after the first entry', async (t) => {
   const { watches, client } = await startHistory(t, []);
   watches.onCreated = ({ asked, body, tell }) => {
     tell(3);
@@ -119,7 +119,7 @@ t.test('a compaction that overtakes the telling is told', async (t) => {
   t.strictSame(told, [3]);
 });
 
-t.test('a node that is behind is waited for', async (t) => {
+t.test('history waits for a lagging node to catch up', async (t) => {
   const { watches, client } = await startHistory(t, []);
   let askedCount = 0;
   watches.onProgress = ({ reply }) => {
@@ -131,7 +131,7 @@ t.test('a node that is behind is waited for', async (t) => {
   t.strictSame(await readAll(client.history('a')), [put(REVISION - 1)]);
 });
 
-t.test('a history that is left cancels its watch', async (t) => {
+t.test('leaving the history iterator early cancels its watch', async (t) => {
   const { watches, client } = await startHistory(t, [putAt(3), putAt(6)]);
   for await (const _entry of client.history('a')) break;
   await watches.untilCancelled(1);

@@ -1,4 +1,4 @@
-/** Leases: asked for, renewed, lost. */
+/** Lease requests, automatic renewal and lease loss. */
 
 import t, { type Test } from 'tap';
 import { ErrorCode, FrameType, type LeaseKeepAliveReply } from '../../../include/rpc.ts';
@@ -33,7 +33,7 @@ function aborted(signal: AbortSignal): Promise<unknown> {
   });
 }
 
-t.test('leases are granted, renewed, looked at, listed and revoked', async (t) => {
+t.test('leases are granted, renewed, inspected, listed and revoked', async (t) => {
   const { node, client } = await startServed(t, (asked) => {
     const { request, reply } = asked;
     if (request.type === FrameType.LeaseTimeToLive) {
@@ -56,7 +56,7 @@ t.test('leases are granted, renewed, looked at, listed and revoked', async (t) =
   await t.rejects(client.keepAliveLease(2n ** 63n), { code: ErrorCode.FrameMalformed });
 });
 
-t.test('a lease that is held is renewed again and again, and told of it', async (t) => {
+t.test('a held lease is renewed repeatedly and notifies its listener', async (t) => {
   const { node, client } = await startServed(t, renewing(1));
   const lease = await client.holdLease(1, { id: 5n });
   t.match(lease, { id: 5n, ttlSeconds: 1 });
@@ -73,7 +73,7 @@ t.test('a lease that is held is renewed again and again, and told of it', async 
   t.match(node.requests.at(-1), { type: FrameType.LeaseRevoke, body: { id: 5n } });
 });
 
-t.test('many leases are renewed together', async (t) => {
+t.test('each of 2,000 held leases is renewed', async (t) => {
   const { node, client } = await startServed(t, renewing(3));
   const granted = Array.from({ length: 2_000 }, (_, at) =>
     client.holdLease(3, { id: BigInt(at + 1) }),
@@ -90,14 +90,14 @@ t.test('many leases are renewed together', async (t) => {
   for (const lease of leases) lease.stop();
 });
 
-t.test('a lease that is gone is lost at its next renewal', async (t) => {
+t.test('a lease that no longer exists is reported lost at its next renewal', async (t) => {
   const { client } = await startServed(t, renewing(0));
   const lease = await client.holdLease(1);
   t.match(await aborted(lease.lost), { code: ErrorCode.LeaseNotFound });
   await lease.release();
 });
 
-t.test('a lease is lost when no renewal comes through for its whole time', async (t) => {
+t.test('a lease is lost when no renewal succeeds for a whole TTL', async (t) => {
   const { node, client } = await startServed(t, renewing(1));
   const lease = await client.holdLease(1);
   await new Promise<void>((resolve) => lease.onRenewed(() => resolve()));
@@ -110,7 +110,7 @@ t.test('a lease is lost when no renewal comes through for its whole time', async
   t.equal(renewalsAt(node), count, 'and is not any more');
 });
 
-t.test('a renewal that failed for a while is made up for', async (t) => {
+t.test('a lease survives renewals that fail for less than its TTL', async (t) => {
   const { node, client } = await startServed(t, renewing(1));
   const lease = await client.holdLease(1);
   node.script = ({ hangUp }) => hangUp();
@@ -121,7 +121,7 @@ t.test('a renewal that failed for a while is made up for', async (t) => {
   lease.stop();
 });
 
-t.test('a lease that was granted late is renewed before it counts as held', async (t) => {
+t.test('after a slow grant, holdLease renews the lease before it resolves', async (t) => {
   const { node, client } = await startServed(t, (asked) => {
     if (asked.request.type === FrameType.LeaseGrant) setTimeout(() => serve(0)(asked), 400);
     else renewing(1)(asked);
@@ -131,7 +131,7 @@ t.test('a lease that was granted late is renewed before it counts as held', asyn
   lease.stop();
 });
 
-t.test('a lease that is there is kept, one that is not is refused', async (t) => {
+t.test('keepLease renews an existing lease and rejects a missing one', async (t) => {
   const { node, client } = await startServed(t, renewing(1));
   const lease = await client.keepLease(9n);
   t.match(lease, { id: 9n, ttlSeconds: 1 });
@@ -141,7 +141,7 @@ t.test('a lease that is there is kept, one that is not is refused', async (t) =>
   await t.rejects(client.keepLease(9n), { code: ErrorCode.LeaseNotFound });
 });
 
-t.test('a lease that was stopped is not renewed, nor revoked', async (t) => {
+t.test('a stopped lease is neither renewed nor revoked', async (t) => {
   const { node, client } = await startServed(t, renewing(1));
   const [stopped, kept] = await Promise.all([client.holdLease(1), client.holdLease(1)]);
   stopped.stop();
@@ -152,7 +152,7 @@ t.test('a lease that was stopped is not renewed, nor revoked', async (t) => {
   kept.stop();
 });
 
-t.test('releasing a lease that is gone is no error, another failure is', async (t) => {
+t.test('releasing a lease ignores LeaseNotFound but reports other errors', async (t) => {
   const { node, client } = await startServed(t, renewing(5));
   const [first, second] = await Promise.all([client.holdLease(5), client.holdLease(5)]);
   node.script = ({ refuse }) => refuse(ErrorCode.LeaseNotFound);
@@ -161,7 +161,7 @@ t.test('releasing a lease that is gone is no error, another failure is', async (
   await t.rejects(second.release(), { code: ErrorCode.NoSpace });
 });
 
-t.test('closing the client loses its leases: nobody renews them', async (t) => {
+t.test('closing the client reports its held leases as lost', async (t) => {
   const { client } = await startServed(t, renewing(5));
   const lease = await client.holdLease(5);
   const { lost } = lease;

@@ -1,4 +1,4 @@
-/** Changes of members as they are said, and as they travel. */
+/** Converting membership changes into wire requests. */
 
 import t from 'tap';
 import type { MemberChange } from '../../../include/client.ts';
@@ -14,7 +14,7 @@ const shapes: readonly (readonly [string, MemberChange, object])[] = [
     { ...NOTHING, kind: 0, address: 'a', port: 1 },
   ],
   [
-    'an addition in full',
+    'an addition with all fields',
     { add: { address: 'a', port: 1, name: 'n', clientPort: 2, isLearner: true } },
     { kind: 0, id: -1, address: 'a', port: 1, name: 'n', clientPort: 2, isLearner: true },
   ],
@@ -23,12 +23,12 @@ const shapes: readonly (readonly [string, MemberChange, object])[] = [
   ['an update', { update: 4, port: 5 }, { ...NOTHING, kind: 3, id: 4, port: 5 }],
 ];
 for (const [name, change, step] of shapes) {
-  t.test(`${name} travels as one step`, async (t) => {
+  t.test(`${name} is encoded as one step`, async (t) => {
     t.strictSame(changeRequest([change], {}), { steps: [step], force: false });
   });
 }
 
-t.test('steps travel in order, and that they are forced', async (t) => {
+t.test('a request keeps the order of its steps and the force flag', async (t) => {
   const { steps, force } = changeRequest([{ promote: 3 }, { remove: 1 }], { force: true });
   t.strictSame(
     steps.map(({ id }) => id),
@@ -38,19 +38,19 @@ t.test('steps travel in order, and that they are forced', async (t) => {
 });
 
 const refused: readonly (readonly [string, readonly MemberChange[], ErrorCode])[] = [
-  ['nothing', [], ErrorCode.FrameMalformed],
+  ['no steps', [], ErrorCode.FrameMalformed],
   [
-    'too much',
+    'too many steps',
     Array<MemberChange>(MEMBER_STEPS_MAX + 1).fill({ remove: 1 }),
     ErrorCode.FrameMalformed,
   ],
-  ['a member of no number', [{ remove: 1.5 }], ErrorCode.MemberNotFound],
-  ['a member below all', [{ promote: -1 }], ErrorCode.MemberNotFound],
-  ['a port beyond all', [{ add: { address: 'a', port: 65_536 } }], ErrorCode.InvalidPeerUrl],
-  ['a client port beyond all', [{ update: 1, clientPort: -1 }], ErrorCode.InvalidPeerUrl],
+  ['a fractional member ID', [{ remove: 1.5 }], ErrorCode.MemberNotFound],
+  ['a negative member ID', [{ promote: -1 }], ErrorCode.MemberNotFound],
+  ['a port above 65535', [{ add: { address: 'a', port: 65_536 } }], ErrorCode.InvalidPeerUrl],
+  ['a negative client port', [{ update: 1, clientPort: -1 }], ErrorCode.InvalidPeerUrl],
 ];
 for (const [name, changes, code] of refused) {
-  t.test(`a change of ${name} is refused before it is sent`, async (t) => {
+  t.test(`a change with ${name} is rejected before it is sent`, async (t) => {
     t.throws(() => changeRequest(changes, {}), { code });
   });
 }

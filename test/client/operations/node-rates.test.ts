@@ -19,14 +19,14 @@ const sample = (atMs: number, total: number, ...seconds: number[]): NodeSample =
   };
 };
 
-t.test('a rate is the growth a second, and none over a restart', async (t) => {
+t.test('a rate is the increase per second, and is undefined across a restart', async (t) => {
   t.equal(rateOf(sample(0, 10), sample(2_000, 30), 'total'), 10);
   t.equal(rateOf(sample(0, 10), sample(2_000, 3), 'total'), undefined);
   t.equal(rateOf(sample(0, 10), sample(2_000, 30), 'nothing'), undefined);
   t.equal(numberOf(sample(0, 10), 'total'), 10);
 });
 
-t.test('a quantile is of what was observed between two looks', async (t) => {
+t.test('a quantile covers only the observations between two samples', async (t) => {
   const before = sample(0, 0, 3, 3, 3);
   const now = sample(0, 0, 3, 3, 3, 1.5, 1.5);
   t.equal(quantileOf(before, now, 'times', 0.5, ['type', 'put']), 1.5, 'halfway in its bucket');
@@ -36,7 +36,7 @@ t.test('a quantile is of what was observed between two looks', async (t) => {
 });
 
 t.test(
-  'a restarted node counts from zero, and what is beyond every bound is the last',
+  'a histogram counts from zero after a restart, and quantiles are capped at the last bound',
   async (t) => {
     const before = sample(0, 0, 3, 3, 3);
     t.equal(quantileOf(before, sample(0, 0, 0.5), 'times', 1), 1);

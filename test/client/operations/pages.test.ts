@@ -1,4 +1,4 @@
-/** Ranges page by page. */
+/** Paginated range reads. */
 
 import t from 'tap';
 import { PAGE_BYTES, type Page } from '../../../include/client.ts';
@@ -41,7 +41,7 @@ function keysOf(pages: readonly Page[]): readonly string[] {
   return pages.flatMap(({ kvs }) => kvs.map(({ key }) => key.toString()));
 }
 
-t.test('pages follow each other at the revision of the first', async (t) => {
+t.test('pages are consecutive and all read at the revision of the first', async (t) => {
   const asked: RangeRequest[] = [];
   const node = await startFakeNode(0, servePages(asked));
   const client = connect({ endpoints: [node.endpoint] });
@@ -68,7 +68,7 @@ t.test('pages follow each other at the revision of the first', async (t) => {
   );
 });
 
-t.test('a limit is that of all pages together', async (t) => {
+t.test('a limit applies to all pages together', async (t) => {
   const asked: RangeRequest[] = [];
   const node = await startFakeNode(0, servePages(asked));
   const client = connect({ endpoints: [node.endpoint] });
@@ -80,7 +80,7 @@ t.test('a limit is that of all pages together', async (t) => {
   }
 });
 
-t.test('a single key and an empty range are one page', async (t) => {
+t.test('a single key and an empty range each yield one page', async (t) => {
   const node = await startFakeNode(0, servePages([]));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -89,7 +89,7 @@ t.test('a single key and an empty range are one page', async (t) => {
   t.match(empty, [{ kvs: [] }]);
 });
 
-t.test('no page is asked for before the one before was taken', async (t) => {
+t.test('a page is not requested until the previous one has been consumed', async (t) => {
   const asked: RangeRequest[] = [];
   const node = await startFakeNode(0, servePages(asked));
   const client = connect({ endpoints: [node.endpoint] });
@@ -101,7 +101,7 @@ t.test('no page is asked for before the one before was taken', async (t) => {
   t.equal(asked.length, 1);
 });
 
-t.test('a revision that is compacted meanwhile ends the reading', async (t) => {
+t.test('pagination fails if its revision is compacted between pages', async (t) => {
   const asked: RangeRequest[] = [];
   const script = servePages(asked);
   const node = await startFakeNode(0, (each) => {

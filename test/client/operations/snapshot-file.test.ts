@@ -1,4 +1,4 @@
-/** The file of a snapshot: its ends say what it is, whatever is in the middle. */
+/** The header and trailer of a snapshot file. */
 
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
@@ -21,7 +21,7 @@ function fileOf(stream: Buffer): Buffer {
 }
 
 for (const sizeBytes of [0, 1, 439, 440, 441, 512, 5_000]) {
-  t.test(`a stream of ${sizeBytes} bytes comes back from its file`, async (t) => {
+  t.test(`a stream of ${sizeBytes} bytes round-trips through a snapshot file`, async (t) => {
     const stream = Buffer.alloc(sizeBytes, 'x');
     const file = fileOf(stream);
     t.equal(file.length % 512, 32, 'etcdctl takes it for whole');
@@ -43,12 +43,12 @@ function changed(change: (head: Buffer) => void): Buffer {
 
 const wrongHeads = [
   ['that is too short', head.subarray(0, 23), /it has only 23 bytes/],
-  ['of nothing', Buffer.alloc(0), /it has only 0 bytes/],
-  ['of something else', Buffer.alloc(24, 'log'), /it is something else/],
+  ['that is empty', Buffer.alloc(0), /it has only 0 bytes/],
+  ['with the wrong magic', Buffer.alloc(24, 'log'), /it is something else/],
   ['with a changed byte', changed((bytes) => bytes.writeUInt8(9, 13)), /its head is damaged/],
 ] as const;
 for (const [name, bytes, message] of wrongHeads) {
-  t.test(`a head ${name} is refused`, async (t) => {
+  t.test(`a header ${name} is rejected`, async (t) => {
     t.throws(() => decodeSnapshotHead(bytes), { code: ErrorCode.FrameMalformed, message });
   });
 }
@@ -65,7 +65,7 @@ t.test('a backup has the format that the oldest possible member can restore', as
   }
 });
 
-t.test('a backup of a newer format is not called damaged', async (t) => {
+t.test('a backup in a newer format is reported as newer, not as corrupt', async (t) => {
   const newer = changed((bytes) => {
     bytes.writeUInt32BE(99, 8);
     bytes.writeUInt32BE(crc32(bytes.subarray(0, 20)), 20);
@@ -75,7 +75,7 @@ t.test('a backup of a newer format is not called damaged', async (t) => {
   });
 });
 
-t.test('a file cut anywhere is refused by its size or its tail', async (t) => {
+t.test('a file truncated at any length is rejected by its size or its trailer', async (t) => {
   const file = fileOf(Buffer.alloc(700, 'x'));
   for (let length = SNAPSHOT_HEAD_BYTES + SNAPSHOT_TAIL_BYTES; length < file.length; length += 1) {
     const cut = file.subarray(0, length);

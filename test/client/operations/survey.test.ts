@@ -1,4 +1,4 @@
-/** Finding every node of a cluster. */
+/** Discovering every node of a cluster. */
 
 import t from 'tap';
 import type { PeerStatus } from '../../../include/node.ts';
@@ -21,7 +21,7 @@ async function nodeWithPeers(id: number, peers: readonly PeerStatus[]): Promise<
   });
 }
 
-t.test('one endpoint leads to all members, once each, by id', async (t) => {
+t.test('one endpoint discovers all members, queried once each and sorted by ID', async (t) => {
   const far = await nodeWithPeers(2, []);
   const near = await nodeWithPeers(0, [peer(2, far.port), peer(1, 1)]);
   const first = await nodeWithPeers(1, [peer(0, near.port), peer(2, far.port)]);
@@ -44,7 +44,7 @@ t.test('one endpoint leads to all members, once each, by id', async (t) => {
   );
 });
 
-t.test('a member that cannot be reached is listed with its id and why', async (t) => {
+t.test('an unreachable member is listed with its ID and the error', async (t) => {
   const port = await unusedPort();
   const node = await nodeWithPeers(0, [peer(5, port)]);
   const client = connect({ endpoints: [node.endpoint] });
@@ -55,14 +55,14 @@ t.test('a member that cannot be reached is listed with its id and why', async (t
   t.match(missing?.error, /connection refused/);
 });
 
-t.test('two names of one node are one node', async (t) => {
+t.test('two endpoints of the same node are listed as one node', async (t) => {
   const node = await nodeWithPeers(0, []);
   const client = connect({ endpoints: [node.endpoint, `localhost:${node.port}`] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   t.equal((await surveyCluster(client)).length, 1);
 });
 
-t.test('an endpoint that nobody knows and nobody answers at comes last', async (t) => {
+t.test('an unreachable endpoint with an unknown ID is listed last', async (t) => {
   const port = await unusedPort();
   const node = await nodeWithPeers(3, []);
   const client = connect({ endpoints: [`127.0.0.1:${port}`, node.endpoint] });

@@ -1,4 +1,4 @@
-/** A watch: one flow of whole revisions, whatever happens underneath. */
+/** A watch delivers complete revisions in order, across reconnects and failover. */
 
 import t, { type Test } from 'tap';
 import {
@@ -40,7 +40,7 @@ function revisionsOf(batches: readonly WatchEvents[]): readonly number[] {
   return batches.flatMap(({ events }) => events.map(({ kv }) => kv.modRevision));
 }
 
-t.test('a watch travels as it was asked for, and tells from where on it tells', async (t) => {
+t.test('a watch sends its options and reports its start revision', async (t) => {
   const { watches, client } = await startWatched(t);
   const options = { prevKv: true, noPut: true, noDelete: true, progressNotify: true };
   const watcher = client.watch('a', { prefix: true, startRevision: 5, ...options });
@@ -54,7 +54,7 @@ t.test('a watch travels as it was asked for, and tells from where on it tells', 
   t.equal(await client.watch('a').created, 8, 'from now on: behind the revision of the node');
 });
 
-t.test('batches are yielded in order, those that came before anyone took too', async (t) => {
+t.test('batches are yielded in order, including those buffered before a read', async (t) => {
   const { watches, client } = await startWatched(t);
   const watcher = client.watch('a');
   const watch = await watches.untilCreated(1);
@@ -87,7 +87,7 @@ t.test('fragments of a revision are joined', async (t) => {
   t.equal(taken[0]?.revision, 9);
 });
 
-t.test('after a lost connection a watch goes on behind what it has', async (t) => {
+t.test('after a disconnect a watch resumes at the first incomplete revision', async (t) => {
   const { watches, client } = await startWatched(t);
   const watcher = client.watch('a', { startRevision: 3 });
   const first = await watches.untilCreated(1);
@@ -106,7 +106,7 @@ t.test('after a lost connection a watch goes on behind what it has', async (t) =
   t.strictSame(revisionsOf(await take(watcher, 1)), [7]);
 });
 
-t.test('a watch from now on stays where it began', async (t) => {
+t.test('a watch without a start revision keeps its original start on reconnect', async (t) => {
   const { watches, client } = await startWatched(t);
   const watcher = client.watch('a');
   t.equal(await watcher.created, 8);
@@ -116,7 +116,7 @@ t.test('a watch from now on stays where it began', async (t) => {
   t.equal(await watcher.created, 8);
 });
 
-t.test('a watch moves to another node when its own is gone', async (t) => {
+t.test('a watch fails over to another node when its node stops', async (t) => {
   const watches = [new FakeWatches(), new FakeWatches()] as const;
   const first = await startFakeNode(0, watches[0].script);
   const second = await startFakeNode(1, watches[1].script);
@@ -134,7 +134,7 @@ t.test('a watch moves to another node when its own is gone', async (t) => {
   t.strictSame(revisionsOf(await take(watcher, 1)), [9]);
 });
 
-t.test('a quiet watch notices that its node has fallen silent', async (t) => {
+t.test('an idle watch fails over when its node stops responding', async (t) => {
   const watches = [new FakeWatches(), new FakeWatches()] as const;
   const first = await startFakeNode(0, watches[0].script);
   const second = await startFakeNode(1, watches[1].script);
@@ -146,7 +146,7 @@ t.test('a quiet watch notices that its node has fallen silent', async (t) => {
   t.equal((await watches[1].untilCreated(1)).body.startRevision, 8);
 });
 
-t.test('a node in trouble is left', async (t) => {
+t.test('a watch that its node cancels with NoLeader fails over', async (t) => {
   const watches = [new FakeWatches(), new FakeWatches()] as const;
   const first = await startFakeNode(0, watches[0].script);
   const second = await startFakeNode(1, watches[1].script);
@@ -159,7 +159,7 @@ t.test('a node in trouble is left', async (t) => {
   t.equal((await watches[1].untilCreated(1)).body.startRevision, 8);
 });
 
-t.test('a node that knows no leader is left by its watches, but not by those for it', async (t) => {
+t.test('watches leave a leaderless node unless they are restricted to it', async (t) => {
   const watches = [new FakeWatches(), new FakeWatches()] as const;
   const first = await startFakeNode(0, (asked) => {
     const { request, reply } = asked;
@@ -191,7 +191,7 @@ t.test('a node that knows no leader is left by its watches, but not by those for
   t.equal(watches[1].created.length, 1);
 });
 
-t.test('a watch at one node asks that node until it serves', async (t) => {
+t.test('a watch restricted to one node retries that node until it is accepted', async (t) => {
   const { watches, node, client } = await startWatched(t);
   const other = await startFakeNode(1, ({ hangUp }) => hangUp());
   const watcher = client.watch('a', { endpoint: other.endpoint });
@@ -204,7 +204,7 @@ t.test('a watch at one node asks that node until it serves', async (t) => {
   await other.close();
 });
 
-t.test('what is compacted ends a watch, behind what came before', async (t) => {
+t.test('a compacted watch yields its earlier events and then fails once', async (t) => {
   const { watches, client } = await startWatched(t);
   watches.onCreated = ({ asked, body, tell }) => {
     tell(3);
@@ -221,7 +221,7 @@ t.test('what is compacted ends a watch, behind what came before', async (t) => {
   t.equal(watches.created.length, 1);
 });
 
-t.test('a watch that is refused says why, to who iterates and who waits', async (t) => {
+t.test('a rejected watch reports the error through created and the iterator', async (t) => {
   const node = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.WatchRangeEmpty));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -233,7 +233,7 @@ t.test('a watch that is refused says why, to who iterates and who waits', async 
   t.throws(() => client.watch('a', { endpoint: 'x' }), { code: ErrorCode.BadEndpoint });
 });
 
-t.test('a watch that nobody takes from is held, and goes on where it was', async (t) => {
+t.test('an unread watch is suspended and resumes without gaps or duplicates', async (t) => {
   const { watches, client } = await startWatched(t);
   const value = Buffer.alloc(256 * 1024);
   watches.onCreated = ({ asked, body }) => {
@@ -262,7 +262,7 @@ t.test('a watch that nobody takes from is held, and goes on where it was', async
   t.ok(second - 8 <= heldMax, `${second - 8} revisions were kept, at most ${heldMax}`);
 });
 
-t.test('one revision larger than what may wait is yielded whole', async (t) => {
+t.test('a revision larger than the buffer limit is yielded in one batch', async (t) => {
   const { watches, client } = await startWatched(t);
   const watcher = client.watch('a');
   const { asked, body } = await watches.untilCreated(1);
@@ -275,7 +275,7 @@ t.test('one revision larger than what may wait is yielded whole', async (t) => {
   t.equal((await watches.untilCreated(2)).body.startRevision, 9);
 });
 
-t.test('progress is asked of the node, and known behind the events before it', async (t) => {
+t.test('a progress response follows earlier events and advances the resume point', async (t) => {
   const { watches, client } = await startWatched(t);
   const watcher = client.watch('a');
   const early = watcher.progress();
@@ -295,7 +295,7 @@ t.test('progress is asked of the node, and known behind the events before it', a
   );
 });
 
-t.test('progress is asked again where the watch goes on', async (t) => {
+t.test('a progress request is resent after a reconnect', async (t) => {
   const { watches, client } = await startWatched(t);
   const answer = watches.onProgress;
   watches.onProgress = ({ hangUp }) => hangUp();
@@ -307,7 +307,7 @@ t.test('progress is asked again where the watch goes on', async (t) => {
   t.strictSame(await take(watcher, 1), [{ revision: 7, events: [] }], 'a note for the taker');
 });
 
-t.test('notes are yielded as batches without events', async (t) => {
+t.test('progress notifications are yielded as batches without events', async (t) => {
   const { watches, client } = await startWatched(t);
   watches.onCreated = ({ asked, body }) => asked.tellNote(body.watchId, 12);
   const watcher = client.watch('a', { progressNotify: true });
@@ -316,7 +316,7 @@ t.test('notes are yielded as batches without events', async (t) => {
   t.equal((await watches.untilCreated(2)).body.startRevision, 13);
 });
 
-t.test('a watch that is left or closed is cancelled, and ends quietly', async (t) => {
+t.test('closing a watch or leaving its loop cancels it without an error', async (t) => {
   const { watches, client } = await startWatched(t);
   watches.onCreated = ({ tell }) => tell(8);
   for await (const _batch of client.watch('a')) break;
@@ -333,7 +333,7 @@ t.test('a watch that is left or closed is cancelled, and ends quietly', async (t
   t.equal(watches.cancelled.length, 2);
 });
 
-t.test('a watch that is closed before it is accepted is cancelled when it is', async (t) => {
+t.test('a watch closed before the node accepts it is cancelled once accepted', async (t) => {
   const { watches, client } = await startWatched(t);
   await client.get('a');
   const watcher = client.watch('a');
@@ -343,7 +343,7 @@ t.test('a watch that is closed before it is accepted is cancelled when it is', a
   t.strictSame(watches.cancelled, [watches.created[0]?.body.watchId]);
 });
 
-t.test('many watches share a connection, each gets its own', async (t) => {
+t.test('many watches share one connection and each receives only its own events', async (t) => {
   const { watches, node, client } = await startWatched(t);
   const watchers = Array.from({ length: 5_000 }, (_, at) => client.watch(`${at}`));
   await Promise.all(watchers.map(({ created }) => created));
@@ -358,7 +358,7 @@ t.test('many watches share a connection, each gets its own', async (t) => {
   t.equal(watches.cancelled.length, 5_000);
 });
 
-t.test('watches are not counted among the requests of the user', async (t) => {
+t.test('watches do not count towards the limit on concurrent requests', async (t) => {
   const client = connect({ endpoints: ['127.0.0.1:1'], requestTimeoutMs: 50 });
   const watchers = Array.from({ length: 70_000 }, () => client.watch('a'));
   await t.rejects(client.get('a'), { code: ErrorCode.Unreachable });

@@ -10,7 +10,7 @@ import { aborted, keysBelow, SHORT_TTL_SECONDS, startNode } from './embedded.ts'
 
 const makeClient = await startNode(t);
 
-t.test('who waits at a barrier waits until it is released', async (t) => {
+t.test('waiters block at a barrier until it is released', async (t) => {
   const barrier = createBarrier(makeClient(), 'gate');
   t.equal(await barrier.raise(), true);
   t.equal(await barrier.raise(), false, 'it is up already');
@@ -27,14 +27,14 @@ t.test('who waits at a barrier waits until it is released', async (t) => {
   await barrier.wait();
 });
 
-t.test('waiting at a barrier can be given up', async (t) => {
+t.test('waiting at a barrier can be aborted', async (t) => {
   const barrier = createBarrier(makeClient(), 'closed');
   await barrier.raise();
   const signal = AbortSignal.timeout(20);
   await t.rejects(barrier.wait({ signal }), { name: 'TimeoutError' });
 });
 
-t.test('a release is no less one for what came after it', async (t) => {
+t.test('a waiter detects a compacted release even if the barrier is raised again', async (t) => {
   const client = makeClient();
   const barrier = createBarrier(client, 'again');
   await barrier.raise();
@@ -54,7 +54,7 @@ t.test('a release is no less one for what came after it', async (t) => {
   t.ok(await client.get('again'), 'it is up again');
 });
 
-t.test('parties begin each round together and end it together', async (t) => {
+t.test('all parties enter and leave each round together', async (t) => {
   const PARTIES = 8;
   const ROUNDS = 5;
   const inside: number[] = Array.from({ length: ROUNDS }, () => 0);
@@ -74,7 +74,7 @@ t.test('parties begin each round together and end it together', async (t) => {
   t.equal((await makeClient().range('rounds/', { prefix: true })).count, 0, 'nothing is left');
 });
 
-t.test('a party too many waits for the next round', async (t) => {
+t.test('a surplus party waits for the next round', async (t) => {
   const enter = (): Promise<BarrierRound> =>
     createDoubleBarrier(makeClient(), 'three-of-two', 2).enter();
   const entries = [enter(), enter(), enter()];
@@ -97,7 +97,7 @@ t.test('a party too many waits for the next round', async (t) => {
   await Promise.all(second.map((round) => round.leave()));
 });
 
-t.test('a party that crashes inside is not waited for longer than its lease', async (t) => {
+t.test('a crashed party blocks the others only until its lease expires', async (t) => {
   const crashing = makeClient();
   const options = { ttlSeconds: SHORT_TTL_SECONDS };
   const crashed = createDoubleBarrier(crashing, 'crash', 2, options).enter();
@@ -108,7 +108,7 @@ t.test('a party that crashes inside is not waited for longer than its lease', as
   t.equal((await makeClient().range('crash/', { prefix: true })).count, 0, 'nothing is left');
 });
 
-t.test('a round in which all have crashed does not stop the next one', async (t) => {
+t.test('a round in which all parties crashed does not block the next one', async (t) => {
   const options = { ttlSeconds: SHORT_TTL_SECONDS };
   const crashing = [makeClient(), makeClient()];
   await Promise.all(
@@ -119,7 +119,7 @@ t.test('a round in which all have crashed does not stop the next one', async (t)
   for (const round of await Promise.all(next)) t.notOk(round.lost.aborted);
 });
 
-t.test('a party is told when its lease is lost', async (t) => {
+t.test('a waiting party fails with NotHeld when its lease is lost', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(SHORT_TTL_SECONDS);
   const entered = createDoubleBarrier(client, 'lost', 2, { lease }).enter();
@@ -130,7 +130,7 @@ t.test('a party is told when its lease is lost', async (t) => {
   await failed;
 });
 
-t.test('a party whose lease ended unnoticed does not join the round of others', async (t) => {
+t.test('a party whose lease was revoked unnoticed does not join a later round', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(600);
   const entered = createDoubleBarrier(client, 'replaced', 2, { lease }).enter();
@@ -141,7 +141,7 @@ t.test('a party whose lease ended unnoticed does not join the round of others', 
   await failed;
 });
 
-t.test('who gives up entering is not counted', async (t) => {
+t.test('a party that aborts entering leaves no waiter key', async (t) => {
   const client = makeClient();
   const giver = new AbortController();
   const entered = createDoubleBarrier(client, 'given-up', 2).enter({ signal: giver.signal });
@@ -151,13 +151,13 @@ t.test('who gives up entering is not counted', async (t) => {
   t.equal((await client.range('given-up/', { prefix: true })).count, 0);
 });
 
-t.test('a round of one begins and ends at once', async (t) => {
+t.test('a single party enters and leaves without waiting', async (t) => {
   const barrier = createDoubleBarrier(makeClient(), 'alone', 1);
   for (let round = 0; round < 3; round += 1) await (await barrier.enter()).leave();
   t.equal((await makeClient().range('alone/', { prefix: true })).count, 0);
 });
 
-t.test('no party, or a part of one, is no number of parties', async (t) => {
+t.test('a party count that is not a positive integer is rejected', async (t) => {
   for (const count of [0, -1, 1.5, Number.NaN]) {
     t.throws(() => createDoubleBarrier(makeClient(), 'none', count), {
       code: ErrorCode.FrameMalformed,

@@ -21,7 +21,7 @@ function observed(name: string): { next: () => Promise<string>; close: () => Pro
   };
 }
 
-t.test('candidates lead one after the other, in the order of their campaigns', async (t) => {
+t.test('candidates become leader in the order of their campaigns', async (t) => {
   const led: string[] = [];
   const ended: Promise<void>[] = [];
   const first = await createElection(makeClient(), 'order').campaign('first');
@@ -42,7 +42,7 @@ t.test('candidates lead one after the other, in the order of their campaigns', a
   t.equal(await createElection(makeClient(), 'order').leader(), undefined);
 });
 
-t.test('the key is where etcd looks for it, its value what was proclaimed', async (t) => {
+t.test('the leader key follows the etcd layout and holds the proclaimed value', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(60);
   const leadership = await createElection(client, 'layout', { lease }).campaign('me');
@@ -57,7 +57,7 @@ t.test('the key is where etcd looks for it, its value what was proclaimed', asyn
   await lease.release();
 });
 
-t.test('observers are told the leader, each value and each new leader', async (t) => {
+t.test('observers receive the current leader, each new value and each new leader', async (t) => {
   const observer = observed('watched');
   const told = observer.next();
   const first = await createElection(makeClient(), 'watched').campaign('one');
@@ -81,7 +81,7 @@ t.test('observers are told the leader, each value and each new leader', async (t
   await observer.close();
 });
 
-t.test('observing ends quietly when it is given up', async (t) => {
+t.test('observing ends without an error when it is aborted', async (t) => {
   const closing = new AbortController();
   const { signal } = closing;
   const leadership = await createElection(makeClient(), 'quiet').campaign('x');
@@ -95,7 +95,7 @@ t.test('observing ends quietly when it is given up', async (t) => {
   await leadership.resign();
 });
 
-t.test('an observer goes on behind a compaction', async (t) => {
+t.test('an observer continues after a compaction', async (t) => {
   const client = makeClient();
   const election = createElection(client, 'compacted');
   const leadership = await election.campaign('0');
@@ -113,7 +113,7 @@ t.test('an observer goes on behind a compaction', async (t) => {
   await observer.close();
 });
 
-t.test('campaigning again with the same lease proclaims, and keeps the place', async (t) => {
+t.test('campaigning again with the same lease updates the value, not the token', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(60);
   const election = createElection(client, 'again', { lease });
@@ -125,7 +125,7 @@ t.test('campaigning again with the same lease proclaims, and keeps the place', a
   await lease.release();
 });
 
-t.test('a leader that was deposed can proclaim nothing', async (t) => {
+t.test('a deposed leader cannot proclaim', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(60);
   const old = await createElection(client, 'deposed', { lease }).campaign('old');
@@ -141,7 +141,7 @@ t.test('a leader that was deposed can proclaim nothing', async (t) => {
   await lease.release();
 });
 
-t.test('a leader that crashes is followed once its lease has run out', async (t) => {
+t.test('a crashed leader is replaced once its lease expires', async (t) => {
   const crashed = makeClient();
   const options = { ttlSeconds: SHORT_TTL_SECONDS };
   const observer = observed('crash');
@@ -155,7 +155,7 @@ t.test('a leader that crashes is followed once its lease has run out', async (t)
   await observer.close();
 });
 
-t.test('a candidate whose lease ended unnoticed never leads', async (t) => {
+t.test('a candidate whose lease was revoked unnoticed never becomes leader', async (t) => {
   const client = makeClient();
   const leader = await createElection(client, 'expired').campaign('first');
   const lease = await client.holdLease(600);
@@ -167,7 +167,7 @@ t.test('a candidate whose lease ended unnoticed never leads', async (t) => {
   await failed;
 });
 
-t.test('who gives up campaigning never leads', async (t) => {
+t.test('a candidate that aborts its campaign never becomes leader', async (t) => {
   const client = makeClient();
   const leadership = await createElection(client, 'given-up').campaign('leader');
   const giver = new AbortController();

@@ -1,4 +1,4 @@
-/** For tests: a node inside the test, and clients of it. */
+/** Test helpers that start an embedded node and create clients for it. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

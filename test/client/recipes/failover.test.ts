@@ -1,4 +1,4 @@
-/** Recipes on real processes, whose leader is killed while they are used. */
+/** Recipes on a cluster of real processes whose leader is killed while they are in use. */
 
 import t from 'tap';
 import type { Client } from '../../../include/client.ts';
@@ -26,7 +26,7 @@ async function workUnderKill(
   return cluster.client();
 }
 
-t.test('under a lock nobody overlaps, though the leader is killed', async (t) => {
+t.test('a lock stays mutually exclusive when the Raft leader is killed', async (t) => {
   let countedBy = 0;
   let holders = 0;
   let lastToken = 0;
@@ -49,7 +49,7 @@ t.test('under a lock nobody overlaps, though the leader is killed', async (t) =>
   t.comment(`${countedBy} times held`);
 });
 
-t.test('transactional memory counts each attempt that succeeded, and no other', async (t) => {
+t.test('each STM transaction applies exactly once when the Raft leader is killed', async (t) => {
   let added = 0;
   const client = await workUnderKill(8, async (client, isOver) => {
     while (!isOver()) {
@@ -63,7 +63,7 @@ t.test('transactional memory counts each attempt that succeeded, and no other', 
   t.comment(`${added} transactions`);
 });
 
-t.test('each item of a queue is taken exactly once, though the leader is killed', async (t) => {
+t.test('each queue item is taken exactly once when the Raft leader is killed', async (t) => {
   const added = new Set<string>();
   const taken: string[] = [];
   const client = await workUnderKill(6, async (client, isOver, id) => {
@@ -87,7 +87,7 @@ t.test('each item of a queue is taken exactly once, though the leader is killed'
   t.comment(`${taken.length} items`);
 });
 
-t.test('who is told that it leads does, though the leader of the cluster is killed', async (t) => {
+t.test('a campaign winner is the elected leader when the Raft leader is killed', async (t) => {
   const client = await workUnderKill(3, async (client, isOver, id) => {
     const election = createElection(client, 'election');
     while (!isOver()) {

@@ -10,7 +10,7 @@ import { aborted, keysBelow, SHORT_TTL_SECONDS, startNode } from './embedded.ts'
 
 const makeClient = await startNode(t);
 
-t.test('a lock is held by one at a time, in the order of asking', async (t) => {
+t.test('a lock is granted to one client at a time, in request order', async (t) => {
   const first = await createLock(makeClient(), 'order').acquire();
   const order: number[] = [];
   const waiting: Promise<void>[] = [];
@@ -31,7 +31,7 @@ t.test('a lock is held by one at a time, in the order of asking', async (t) => {
   t.strictSame(order, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
 });
 
-t.test('many clients that count without a transaction lose nothing under the lock', async (t) => {
+t.test('increments under a lock are never lost, and fencing tokens increase', async (t) => {
   const tokens: number[] = [];
   const work = async (): Promise<void> => {
     const client = makeClient();
@@ -54,7 +54,7 @@ t.test('many clients that count without a transaction lose nothing under the loc
   t.equal(new Set(tokens).size, 100);
 });
 
-t.test('the key is where etcd looks for it: name, slash, lease in hex', async (t) => {
+t.test('the lock key follows the etcd layout: name, slash, lease ID in hex', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(60);
   const held = await createLock(client, 'layout', { lease }).acquire();
@@ -66,7 +66,7 @@ t.test('the key is where etcd looks for it: name, slash, lease in hex', async (t
   await lease.release();
 });
 
-t.test('an older key below the name, whoever made it, holds the lock', async (t) => {
+t.test('any older key under the lock name holds the lock', async (t) => {
   const client = makeClient();
   await client.put('foreign/1234', '');
   t.equal(await createLock(client, 'foreign').tryAcquire(), undefined);
@@ -76,7 +76,7 @@ t.test('an older key below the name, whoever made it, holds the lock', async (t)
   await (await acquired).release();
 });
 
-t.test('a lock that is held cannot be tried, and a try leaves no trace', async (t) => {
+t.test('tryAcquire fails on a held lock and leaves no key behind', async (t) => {
   const client = makeClient();
   const lock = createLock(client, 'trying');
   const held = await lock.tryAcquire();
@@ -89,7 +89,7 @@ t.test('a lock that is held cannot be tried, and a try leaves no trace', async (
   await next?.release();
 });
 
-t.test('who gives up waiting leaves the queue, and the next one moves up', async (t) => {
+t.test('a waiter that aborts leaves the queue, and the next one moves up', async (t) => {
   const client = makeClient();
   const lock = createLock(client, 'giving-up');
   const held = await lock.acquire();
@@ -106,14 +106,14 @@ t.test('who gives up waiting leaves the queue, and the next one moves up', async
   await (await patient).release();
 });
 
-t.test('a signal that has aborted already asks for nothing', async (t) => {
+t.test('acquire with an already aborted signal rejects and creates no key', async (t) => {
   const client = makeClient();
   const signal = AbortSignal.abort(new Error('never'));
   await t.rejects(createLock(client, 'never').acquire({ signal }), { message: 'never' });
   t.equal((await client.range('never/', { prefix: true })).count, 0);
 });
 
-t.test('a lease enters again where it is, and its first release is for all', async (t) => {
+t.test('a lock is reentrant for one lease, and the first release frees it', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(60);
   const lock = createLock(client, 'again', { lease });
@@ -126,7 +126,7 @@ t.test('a lease enters again where it is, and its first release is for all', asy
   await lease.release();
 });
 
-t.test('giving up does not take the place of another one with the same lease', async (t) => {
+t.test('aborting keeps the key of another waiter with the same lease', async (t) => {
   const client = makeClient();
   const holder = await createLock(client, 'shared').acquire();
   const lease = await client.holdLease(60);
@@ -144,7 +144,7 @@ t.test('giving up does not take the place of another one with the same lease', a
   await lease.release();
 });
 
-t.test('a holder whose lease is revoked is told, and the next one holds', async (t) => {
+t.test('revoking the lease of a holder notifies it and passes the lock on', async (t) => {
   const client = makeClient();
   const held = await createLock(client, 'revoked').acquire();
   const next = createLock(makeClient(), 'revoked').acquire();
@@ -158,7 +158,7 @@ t.test('a holder whose lease is revoked is told, and the next one holds', async 
   await follower.release();
 });
 
-t.test('a holder whose key is deleted is told', async (t) => {
+t.test('a holder is notified when its key is deleted', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(60);
   const held = await createLock(client, 'deleted', { lease }).acquire();
@@ -169,7 +169,7 @@ t.test('a holder whose key is deleted is told', async (t) => {
   await lease.release();
 });
 
-t.test('a release after the loss does not release who holds it now', async (t) => {
+t.test('releasing a lost lock does not release the current holder', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(60);
   const lock = createLock(client, 'late', { lease });
@@ -185,7 +185,7 @@ t.test('a release after the loss does not release who holds it now', async (t) =
   await lease.release();
 });
 
-t.test('a waiter whose lease is lost fails, and is not in the queue any more', async (t) => {
+t.test('a waiter whose lease is lost fails and leaves the queue', async (t) => {
   const client = makeClient();
   const held = await createLock(client, 'waiter').acquire();
   const lease = await client.holdLease(60);
@@ -198,7 +198,7 @@ t.test('a waiter whose lease is lost fails, and is not in the queue any more', a
   t.equal((await client.range('waiter/', { prefix: true })).count, 0);
 });
 
-t.test('a holder that crashes is waited for as long as its lease, no longer', async (t) => {
+t.test('the lock of a crashed holder passes on when its lease expires', async (t) => {
   const client = makeClient();
   const crashed = makeClient();
   const options = { ttlSeconds: SHORT_TTL_SECONDS };
@@ -211,7 +211,7 @@ t.test('a holder that crashes is waited for as long as its lease, no longer', as
   await follower.release();
 });
 
-t.test('an end wakes the next waiter only', async (t) => {
+t.test('a release wakes only the next waiter', async (t) => {
   const held = await createLock(makeClient(), 'herd').acquire();
   const asked: number[] = [];
   const waiting: Promise<HeldLock>[] = [];
@@ -235,7 +235,7 @@ t.test('an end wakes the next waiter only', async (t) => {
   for (const each of waiting.slice(1)) await (await each).release();
 });
 
-t.test('who cannot enter the queue gives its lease back', async (t) => {
+t.test('a failed enqueue revokes the lease that the lock granted', async (t) => {
   const client = makeClient();
   const leases = (await client.leases()).ids;
   const unsure: Client = {
@@ -252,7 +252,7 @@ t.test('who cannot enter the queue gives its lease back', async (t) => {
   t.equal((await client.range('unsure/', { prefix: true })).count, 0, 'the key went with it');
 });
 
-t.test('who is not sure to have entered takes the same place by asking again', async (t) => {
+t.test('retrying an enqueue with an unknown outcome keeps the queue position', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(60);
   let isUnsure = true;
@@ -275,7 +275,7 @@ t.test('who is not sure to have entered takes the same place by asking again', a
   await lease.release();
 });
 
-t.test('a lease that is gone cannot enter', async (t) => {
+t.test('acquire with a revoked lease fails with LeaseNotFound', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(60);
   await client.revokeLease(lease.id);
@@ -284,7 +284,7 @@ t.test('a lease that is gone cannot enter', async (t) => {
   });
 });
 
-t.test('a client that is closed holds nothing', async (t) => {
+t.test('closing the client reports its lock as lost', async (t) => {
   const client = makeClient();
   const held = await createLock(client, 'closed').acquire();
   await client.close();

@@ -4,7 +4,7 @@ import { startNode } from './embedded.ts';
 
 const makeClient = await startNode(t);
 
-t.test('items come first in, first out', async (t) => {
+t.test('items are taken in FIFO order', async (t) => {
   const queue = createQueue(makeClient(), 'order');
   for (let id = 0; id < 20; id += 1) await queue.add(`item ${id}`);
   const other = createQueue(makeClient(), 'order');
@@ -12,14 +12,14 @@ t.test('items come first in, first out', async (t) => {
   t.equal(await queue.tryTake(), undefined);
 });
 
-t.test('two producers that take turns keep their order', async (t) => {
+t.test('items from two alternating producers keep their order', async (t) => {
   const producers = [makeClient(), makeClient()].map((client) => createQueue(client, 'turns'));
   for (let id = 0; id < 20; id += 1) await producers[id % 2]!.add(String(id));
   const queue = createQueue(makeClient(), 'turns');
   for (let id = 0; id < 20; id += 1) t.equal(String((await queue.take()).value), String(id));
 });
 
-t.test('the more urgent comes first, and what is equal in order', async (t) => {
+t.test('the lowest priority number is taken first, and ties in FIFO order', async (t) => {
   const queue = createQueue(makeClient(), 'urgent');
   const added = [7, 0, PRIORITY_MAX, 7, 300, 0];
   for (const [id, priority] of added.entries()) await queue.add(`${priority} ${id}`, priority);
@@ -32,14 +32,14 @@ t.test('the more urgent comes first, and what is equal in order', async (t) => {
   t.strictSame(taken, ['0 1', '0 5', '7 0', '7 3', '300 4', '65535 2']);
 });
 
-t.test('a priority out of its range is refused', async (t) => {
+t.test('an invalid priority is rejected', async (t) => {
   const queue = createQueue(makeClient(), 'refused');
   for (const priority of [-1, 1.5, PRIORITY_MAX + 1, Number.NaN]) {
     await t.rejects(queue.add('x', priority), { code: ErrorCode.FrameMalformed });
   }
 });
 
-t.test('many producers and consumers at once: each item is taken exactly once', async (t) => {
+t.test('each item is taken exactly once with concurrent producers and consumers', async (t) => {
   const PRODUCERS = 5;
   const EACH = 40;
   const taken: string[] = [];
@@ -63,7 +63,7 @@ t.test('many producers and consumers at once: each item is taken exactly once', 
   t.equal(new Set(taken).size, PRODUCERS * EACH);
 });
 
-t.test('items of one producer that are drawn the same place are told apart', async (t) => {
+t.test('an add whose key collides retries with a new random suffix', async (t) => {
   const draws = [5, 5, 5, 6];
   const random = { below: () => draws.shift() ?? 0 };
   const client = makeClient();
@@ -80,7 +80,7 @@ t.test('items of one producer that are drawn the same place are told apart', asy
   t.strictSame([`${(await taken.take()).value}`, `${(await taken.take()).value}`], ['one', 'two']);
 });
 
-t.test('who waits gets what is added, and can give up', async (t) => {
+t.test('take waits for the next item and can be aborted', async (t) => {
   const queue = createQueue(makeClient(), 'waiting');
   const giver = new AbortController();
   const given = queue.take({ signal: giver.signal });
@@ -94,7 +94,7 @@ t.test('who waits gets what is added, and can give up', async (t) => {
   t.equal(await makeClient().get(item.key), undefined, 'it is out of the queue');
 });
 
-t.test('the next name’s items are not this one’s', async (t) => {
+t.test('a queue ignores keys that only share a prefix with its name', async (t) => {
   const client = makeClient();
   await createQueue(client, 'name-longer').add('x');
   await client.put('name', 'x');

@@ -26,7 +26,7 @@ function live(name: string): { next: () => Promise<string[]>; close: () => Promi
   };
 }
 
-t.test('what is registered is found, with its metadata, until it is deregistered', async (t) => {
+t.test('an instance resolves with its metadata until it is deregistered', async (t) => {
   const client = makeClient();
   const metadata = { zone: 'a', weight: 3 };
   const web = await registerService(client, 'web', { address: '10.0.0.1:80', metadata });
@@ -44,7 +44,7 @@ t.test('what is registered is found, with its metadata, until it is deregistered
   t.notOk(web.lost.aborted, 'an own end is no loss');
 });
 
-t.test('the key and value are what etcd’s naming reads', async (t) => {
+t.test('the key and value follow the etcd gRPC naming format', async (t) => {
   const client = makeClient();
   const service = await registerService(client, 'grpc/api', { address: 'host:1', metadata: 7 });
   t.equal(service.key.toString(), 'grpc/api/host:1');
@@ -53,7 +53,7 @@ t.test('the key and value are what etcd’s naming reads', async (t) => {
   await service.deregister();
 });
 
-t.test('an endpoint that another program wrote otherwise is found by its key', async (t) => {
+t.test('an instance with a value in another format is resolved by its key', async (t) => {
   const client = makeClient();
   await client.put('foreign/host:1', 'no JSON');
   await client.put('foreign/host:2', '"JSON"');
@@ -67,7 +67,7 @@ t.test('an endpoint that another program wrote otherwise is found by its key', a
   );
 });
 
-t.test('the live set changes as instances come and go', async (t) => {
+t.test('watchService yields a new set on each registration and deregistration', async (t) => {
   const client = makeClient();
   const set = live('live');
   t.strictSame(await set.next(), []);
@@ -82,7 +82,7 @@ t.test('the live set changes as instances come and go', async (t) => {
   await set.close();
 });
 
-t.test('each live set is its own: an earlier one does not change', async (t) => {
+t.test('a set that watchService has yielded never changes', async (t) => {
   const client = makeClient();
   const sets = watchService(makeClient(), 'kept');
   const { value: before } = await sets.next();
@@ -93,7 +93,7 @@ t.test('each live set is its own: an earlier one does not change', async (t) => 
   await service.deregister();
 });
 
-t.test('an instance that crashes leaves the live set with its lease', async (t) => {
+t.test('a crashed instance is removed when its lease expires', async (t) => {
   const crashing = makeClient();
   const set = live('crash');
   t.strictSame(await set.next(), []);
@@ -105,7 +105,7 @@ t.test('an instance that crashes leaves the live set with its lease', async (t) 
   await set.close();
 });
 
-t.test('a live set goes on behind a compaction', async (t) => {
+t.test('watchService continues after a compaction', async (t) => {
   const client = makeClient();
   const set = live('compacted');
   t.strictSame(await set.next(), []);
@@ -122,7 +122,7 @@ t.test('a live set goes on behind a compaction', async (t) => {
   for (const service of services) await service.deregister();
 });
 
-t.test('many instances on one lease go together', async (t) => {
+t.test('revoking a shared lease removes all of its instances', async (t) => {
   const client = makeClient();
   const lease = await client.holdLease(60);
   const services = [];
@@ -135,7 +135,7 @@ t.test('many instances on one lease go together', async (t) => {
   t.equal((await resolveService(client, 'shared')).size, 0);
 });
 
-t.test('who registers an address again replaces it, and the old one cannot touch it', async (t) => {
+t.test('registering an address again replaces it and fences the old registration', async (t) => {
   const client = makeClient();
   const old = await registerService(client, 'restarted', { address: 'a', metadata: 'old' });
   const service = await registerService(client, 'restarted', { address: 'a', metadata: 'new' });
@@ -146,7 +146,7 @@ t.test('who registers an address again replaces it, and the old one cannot touch
   await service.deregister();
 });
 
-t.test('an instance is told when its lease is lost', async (t) => {
+t.test('an instance is notified when its lease is lost', async (t) => {
   const client = makeClient();
   const options = { ttlSeconds: SHORT_TTL_SECONDS };
   const service = await registerService(client, 'lost', { address: 'a' }, options);

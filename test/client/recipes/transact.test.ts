@@ -19,7 +19,7 @@ function onceDisturbed(disturb: () => Promise<unknown>): () => Promise<void> {
 }
 
 for (const [name, isolation] of CHECKED) {
-  t.test(`${name}: money is moved by many at once, none is made or lost`, async (t) => {
+  t.test(`${name}: concurrent transfers preserve the total balance`, async (t) => {
     const accounts = Array.from({ length: 5 }, (_, id) => `bank-${name}/${id}`);
     const setup = makeClient();
     for (const account of accounts) await setup.put(account, '100');
@@ -51,7 +51,7 @@ for (const [name, isolation] of CHECKED) {
     t.ok(attemptCount > 200, `${attemptCount} attempts for 200 transactions: they did meet`);
   });
 
-  t.test(`${name}: what was read and has changed makes it run again`, async (t) => {
+  t.test(`${name}: a transaction is retried if a key that it read has changed`, async (t) => {
     const client = makeClient();
     const key = `again-${name}`;
     await client.put(key, '1');
@@ -71,7 +71,7 @@ for (const [name, isolation] of CHECKED) {
   });
 }
 
-t.test('ReadCommitted: what was read may have changed', async (t) => {
+t.test('ReadCommitted: a transaction commits even if a key that it read changed', async (t) => {
   const client = makeClient();
   await client.put('committed', '1');
   const done = await transact(
@@ -110,23 +110,23 @@ async function readAround(client: Client, isolation: Isolation): Promise<string[
   return seen;
 }
 
-t.test('a snapshot shows one revision, and reading alone needs no second run', async (t) => {
+t.test('snapshot reads see one revision, and a read-only run is not retried', async (t) => {
   for (const isolation of [Isolation.SerializableSnapshot, Isolation.Serializable]) {
     t.strictSame(await readAround(makeClient(), isolation), ['old old old']);
   }
 });
 
-t.test('repeatable reads see a key the same, and commit only what stands together', async (t) => {
+t.test('RepeatableReads: a key reads the same twice, and stale reads cause a retry', async (t) => {
   const seen = await readAround(makeClient(), Isolation.RepeatableReads);
   t.strictSame(seen, ['old new old', 'new new new']);
 });
 
-t.test('committed reads see what is there', async (t) => {
+t.test('ReadCommitted: each read sees the latest committed value', async (t) => {
   const seen = await readAround(makeClient(), Isolation.ReadCommitted);
   t.strictSame(seen, ['old new new']);
 });
 
-t.test('SerializableSnapshot: what is written unread must be as it was too', async (t) => {
+t.test('only SerializableSnapshot detects a conflict on a key written unread', async (t) => {
   for (const [isolation, attemptCount] of [
     [Isolation.SerializableSnapshot, 2],
     [Isolation.Serializable, 1],
@@ -148,7 +148,7 @@ t.test('SerializableSnapshot: what is written unread must be as it was too', asy
   }
 });
 
-t.test('a transaction sees its own writes, others only when all of them', async (t) => {
+t.test('a transaction reads its own writes, and others see them atomically', async (t) => {
   const client = makeClient();
   await client.put('own/a', '1');
   await client.put('own/b', '2');
@@ -174,7 +174,7 @@ t.test('a transaction sees its own writes, others only when all of them', async 
   );
 });
 
-t.test('a key can be written on a lease', async (t) => {
+t.test('a written key can be attached to a lease', async (t) => {
   const client = makeClient();
   const { id } = await client.grantLease(60);
   await transact(client, (memory) => memory.put('leased', 'x', id));
@@ -182,7 +182,7 @@ t.test('a key can be written on a lease', async (t) => {
   await client.revokeLease(id);
 });
 
-t.test('what the function throws aborts: nothing is written', async (t) => {
+t.test('nothing is written if the function throws', async (t) => {
   const client = makeClient();
   const run = transact(client, (memory) => {
     memory.put('aborted', 'x');
@@ -192,7 +192,7 @@ t.test('what the function throws aborts: nothing is written', async (t) => {
   t.equal(await client.get('aborted'), undefined);
 });
 
-t.test('it is given up between two attempts', async (t) => {
+t.test('an abort signal stops a transaction between attempts', async (t) => {
   const client = makeClient();
   const giver = new AbortController();
   let runCount = 0;
@@ -211,7 +211,7 @@ t.test('it is given up between two attempts', async (t) => {
   t.equal(runCount, 3);
 });
 
-t.test('a snapshot that is compacted meanwhile is taken anew', async (t) => {
+t.test('a transaction is retried if its snapshot revision is compacted', async (t) => {
   const client = makeClient();
   await client.put('first', '1');
   await client.put('second', '1');
@@ -228,7 +228,7 @@ t.test('a snapshot that is compacted meanwhile is taken anew', async (t) => {
   t.match(done, { result: '2 2', attemptCount: 2 });
 });
 
-t.test('reads that are asked for together are of one revision', async (t) => {
+t.test('concurrent reads in a transaction see the same revision', async (t) => {
   const client = makeClient();
   const writer = makeClient();
   let isDone = false;
@@ -253,7 +253,7 @@ t.test('reads that are asked for together are of one revision', async (t) => {
   await writing;
 });
 
-t.test('more keys than a transaction may have are refused', async (t) => {
+t.test('a transaction with too many keys is rejected', async (t) => {
   const run = transact(makeClient(), (memory) => {
     for (let id = 0; id <= 128; id += 1) memory.put(`many/${id}`, '');
   });

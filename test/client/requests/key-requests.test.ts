@@ -1,4 +1,4 @@
-/** What users say, as it travels. */
+/** Converting the library's key arguments into wire requests. */
 
 import t from 'tap';
 import { FROM_KEY, NO_RANGE_END, SortOrder, SortTarget } from '../../../include/kvstore.ts';
@@ -30,14 +30,14 @@ for (const [prefix, end] of ends) {
   });
 }
 
-t.test('an empty prefix, or every key from the empty one on, is every key', async (t) => {
+t.test('an empty key with prefix or fromKey selects all keys', async (t) => {
   for (const span of [{ prefix: true }, { fromKey: true }]) {
     t.match(rangeRequest('', span), { key: Buffer.from([0]), rangeEnd: FROM_KEY });
     t.match(deleteRequest('', span), { key: Buffer.from([0]), rangeEnd: FROM_KEY });
   }
 });
 
-t.test('a key alone is that key', async (t) => {
+t.test('a key without range options selects only that key', async (t) => {
   t.match(rangeRequest('a', {}), { key: Buffer.from('a'), rangeEnd: NO_RANGE_END });
   t.match(rangeRequest('a', { prefix: false, fromKey: false }), { rangeEnd: NO_RANGE_END });
   t.match(deleteRequest('a', {}), { rangeEnd: NO_RANGE_END, prevKv: false });
@@ -49,12 +49,12 @@ t.test('a key alone is that key', async (t) => {
   });
 });
 
-t.test('an end that is given wins', async (t) => {
+t.test('an explicit range end is used as given', async (t) => {
   t.match(rangeRequest('a', { rangeEnd: 'z' }), { rangeEnd: Buffer.from('z') });
   t.match(deleteRequest('a', { rangeEnd: new Uint8Array([1]) }), { rangeEnd: Buffer.from([1]) });
 });
 
-t.test('options travel as they are given', async (t) => {
+t.test('options are copied into the request unchanged', async (t) => {
   const options = {
     limit: 3,
     revision: 4,
@@ -83,7 +83,7 @@ t.test('bytes are not copied before they are sent', async (t) => {
   t.strictSame([...putRequest('a', bytes, {}).value], [2, 3]);
 });
 
-t.test('a number that its field cannot hold is refused before it is sent', async (t) => {
+t.test('a number that does not fit its field is rejected before it is sent', async (t) => {
   const refusal = { code: ErrorCode.FrameMalformed };
   for (const wrong of [1.5, Number.NaN, 2 ** 53, Number.POSITIVE_INFINITY]) {
     t.throws(() => rangeRequest('a', { limit: wrong }), refusal);
@@ -99,7 +99,7 @@ t.test('a number that its field cannot hold is refused before it is sent', async
   t.match(putRequest('a', 'b', { lease: 2n ** 63n - 1n }), { lease: 2n ** 63n - 1n });
 });
 
-t.test('a wrong number rejects the request, and harms no other', async (t) => {
+t.test('an invalid argument rejects the promise instead of throwing', async (t) => {
   const client = connect({ endpoints: ['127.0.0.1:1'] });
   await t.rejects(client.range('a', { limit: 0.5 }), { code: ErrorCode.FrameMalformed });
   await t.rejects(client.status({ endpoint: 'nowhere' }), { code: ErrorCode.BadEndpoint });

@@ -1,4 +1,4 @@
-/** Transactions as people write them, as they travel. */
+/** Converting the library's transactions into wire requests. */
 
 import t from 'tap';
 import type { Condition, Operation, Transaction } from '../../../include/client.ts';
@@ -22,7 +22,7 @@ import { headerOf, redirectTo, serve, startFakeNode } from '../fake-node.ts';
 
 const nothing = { counter: 0, value: Buffer.alloc(0), lease: 0n };
 
-t.test('a condition has one operand, equal unless said otherwise', async (t) => {
+t.test('a condition has one operand, and its operator defaults to equal', async (t) => {
   const shaped = (condition: Omit<Condition, 'key'>) =>
     txnRequest({ when: [{ key: 'a', ...condition }] }).compares[0];
   const key = Buffer.from('a');
@@ -50,7 +50,7 @@ t.test('a condition has one operand, equal unless said otherwise', async (t) => 
   });
 });
 
-t.test('operations travel in their order, each branch for itself', async (t) => {
+t.test('operations keep their order within each branch', async (t) => {
   const transaction: Transaction = {
     then: [
       { put: 'a', value: '1', lease: 7n },
@@ -91,18 +91,18 @@ const malformed = [
   ['no operation', { then: [{ value: '1' }] }, /then\[0\].*put, get, delete, txn; found none/],
   ['two operations', { otherwise: [{ put: 'a', get: 'b' }] }, /otherwise\[0\].*found put and get/],
   [
-    'a wrong one within',
+    'an invalid nested one',
     { then: [{ txn: { when: [{ key: 'a' }] } }] },
     /then\[0\]\.txn\.when\[0\]/,
   ],
 ] as const;
 for (const [name, transaction, message] of malformed) {
-  t.test(`a transaction with ${name} is refused, and told where`, async (t) => {
+  t.test(`a transaction with ${name} is rejected with the path of the error`, async (t) => {
     t.throws(() => txnRequest(untyped(transaction)), { code: ErrorCode.FrameMalformed, message });
   });
 }
 
-t.test('transactions nest as deep as a node takes them', async (t) => {
+t.test('transactions nest up to TXN_DEPTH_MAX and no deeper', async (t) => {
   const nested = (depth: number): Transaction =>
     depth === 1 ? {} : { then: [{ txn: nested(depth - 1) }] };
   t.ok(txnRequest(nested(TXN_DEPTH_MAX)));
@@ -112,7 +112,7 @@ t.test('transactions nest as deep as a node takes them', async (t) => {
   t.throws(() => txnRequest(endless), { code: ErrorCode.TooManyOperations });
 });
 
-t.test('a transaction of reads is a read, one with another inside is not', async (t) => {
+t.test('a transaction is read-only only if all of its operations are ranges', async (t) => {
   t.ok(isReadTxn(txnRequest({})));
   t.ok(isReadTxn(txnRequest({ then: [{ get: 'a' }], otherwise: [{ get: 'b' }] })));
   t.notOk(isReadTxn(txnRequest({ then: [{ get: 'a' }], otherwise: [{ delete: 'b' }] })));
@@ -120,7 +120,7 @@ t.test('a transaction of reads is a read, one with another inside is not', async
   t.notOk(isReadTxn(txnRequest({ then: [{ txn: { then: [{ get: 'a' }] } }] })));
 });
 
-t.test('a swap compares, then writes or reads', async (t) => {
+t.test('compare-and-swap writes on success and reads the key on failure', async (t) => {
   const put = { kind: OpKind.Put, request: putRequest('a', '2', {}) } as const;
   const request = swapRequest('a', { value: '1' }, put);
   t.match(request.compares, [{ target: CompareTarget.Value, value: Buffer.from('1') }]);
@@ -132,7 +132,7 @@ t.test('a swap compares, then writes or reads', async (t) => {
   t.match(swapRequest('a', { modRevision: 9 }, put).compares, [{ counter: 9 }]);
 });
 
-t.test('a swap that fails tells what the key is', async (t) => {
+t.test('a failed compare-and-swap returns the current key-value pair', async (t) => {
   const facts = { createRevision: 2, modRevision: 5, version: 3, lease: 0n };
   const current = { key: Buffer.from('a'), value: Buffer.from('9'), ...facts };
   const results: TxnOpResult[] = [];
@@ -158,7 +158,7 @@ t.test('a swap that fails tells what the key is', async (t) => {
   t.strictSame(await client.compareAndDelete('a', { version: 1 }), absent);
 });
 
-t.test('a transaction of reads stays with the endpoint, as reads do', async (t) => {
+t.test('a read-only transaction goes to the pinned endpoint, not the leader', async (t) => {
   const leader = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, (asked) => {
     if (asked.mark === undefined) serve(1)(asked);
@@ -170,7 +170,7 @@ t.test('a transaction of reads stays with the endpoint, as reads do', async (t) 
   t.equal((await client.txn({ then: [{ get: 'a' }] })).nodeId, 1);
 });
 
-t.test('a malformed transaction rejects, and nothing is sent', async (t) => {
+t.test('a malformed transaction is rejected before it is sent', async (t) => {
   const client = connect({ endpoints: ['127.0.0.1:1'] });
   const refusal = { code: ErrorCode.FrameMalformed };
   await t.rejects(client.txn(untyped({ then: [{}] })), refusal);

@@ -1,4 +1,4 @@
-/** Who a client is: proven on each connection, before anything is asked there. */
+/** The client authenticates on each connection before it sends any other request. */
 
 import t from 'tap';
 import { DIAL_TIMEOUT_MS } from '../../../include/client.ts';
@@ -46,7 +46,7 @@ function guarded(judge: (login: LoginRequest) => ErrorCode | 0, secret = NOTHING
 
 const typesOf = ({ requests }: FakeNode): number[] => requests.map(({ type }) => type);
 
-t.test('a client logs in before it asks, once a connection', async (t) => {
+t.test('a client logs in once per connection, before its first request', async (t) => {
   const node = await startFakeNode(
     0,
     guarded(() => 0),
@@ -60,7 +60,7 @@ t.test('a client logs in before it asks, once a connection', async (t) => {
   t.match(node.requests[0], { body: { method: LoginMethod.Password, ...ANN, wantsToken: false } });
 });
 
-t.test('where no users count, or none are known, it is served as it is', async (t) => {
+t.test('a client is served anonymously if auth is disabled or unsupported', async (t) => {
   const node = await startFakeNode(
     0,
     guarded(() => ErrorCode.AuthNotEnabled),
@@ -75,7 +75,7 @@ t.test('where no users count, or none are known, it is served as it is', async (
 });
 
 t.test(
-  'a login that is refused fails what is asked, and is tried again with the next',
+  'a rejected login fails the request, and the next request logs in again',
   async (t) => {
     let refusal: ErrorCode | 0 = ErrorCode.AuthFailed;
     const node = await startFakeNode(
@@ -92,7 +92,7 @@ t.test(
   },
 );
 
-t.test('a node that cannot say who a client is now is asked again', async (t) => {
+t.test('a login that fails with NoLeader is retried', async (t) => {
   let refusals = 2;
   const node = await startFakeNode(
     0,
@@ -109,7 +109,7 @@ t.test('a node that cannot say who a client is now is asked again', async (t) =>
 
 const outdated = [ErrorCode.UserEmpty, ErrorCode.AuthOldRevision, ErrorCode.InvalidAuthToken];
 for (const code of outdated) {
-  t.test(`who is refused with ${code} logs in again, and asks again`, async (t) => {
+  t.test(`a request rejected with code ${code} is retried after a new login`, async (t) => {
     let refusals = 2;
     const node = await startFakeNode(0, (asked) => {
       const isRefused = asked.request.type === FrameType.Put && refusals > 0;
@@ -131,7 +131,7 @@ for (const code of outdated) {
   });
 }
 
-t.test('a watch is accepted, and ended, while its client logs in again', async (t) => {
+t.test('a watch can be created and closed while its client logs in again', async (t) => {
   const watches = new FakeWatches();
   const held: Asked[] = [];
   const takesAll = guarded(() => 0);
@@ -158,7 +158,7 @@ t.test('a watch is accepted, and ended, while its client logs in again', async (
   await watches.untilCancelled(1);
 });
 
-t.test('who logs in with nothing is told that he has to, at once', async (t) => {
+t.test('a client without credentials fails with UserEmpty and does not retry', async (t) => {
   const node = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.UserEmpty));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -166,7 +166,7 @@ t.test('who logs in with nothing is told that he has to, at once', async (t) => 
   t.equal(node.requests.length, 1);
 });
 
-t.test('a user without a password, and a password that is too long, are refused', async (t) => {
+t.test('connect rejects a missing password and one that is too long', async (t) => {
   const endpoints = ['127.0.0.1:1'];
   t.throws(() => connect({ endpoints, user: 'ann' }), { code: ErrorCode.AuthFailed });
   const password = 'x'.repeat(PASSWORD_BYTES_MAX + 1);
@@ -210,7 +210,7 @@ function askFor(router: Router, request: Request): Promise<Reply> {
   });
 }
 
-t.test('a gateway learns from its node what it logs in with at the leader', async (t) => {
+t.test('a gateway gets the secret for the leader from its own node', async (t) => {
   const ownSecret = Buffer.from('of the node');
   const secret = Buffer.from('of the cluster');
   const takes = (expected: Buffer) => (login: LoginRequest) =>
@@ -241,7 +241,7 @@ t.test('a gateway learns from its node what it logs in with at the leader', asyn
   t.strictSame(leader.requests.at(-1), PUT_OF_ANN, 'it says for whom it asks');
 });
 
-t.test('for whom a gateway asks is refused at once: it has proved itself', async (t) => {
+t.test('an authenticated gateway does not retry an auth error of its principal', async (t) => {
   const takesAll = guarded(() => 0);
   const node = await startFakeNode(0, (asked) => {
     if (asked.request.type === FrameType.Login) return takesAll(asked);

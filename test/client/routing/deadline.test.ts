@@ -1,11 +1,11 @@
-/** What an error at the deadline says. */
+/** Request deadlines and the errors that they produce. */
 
 import t from 'tap';
 import { ErrorCode, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { serve, startFakeNode, statusOf, unusedPort } from '../fake-node.ts';
 
-t.test('no endpoint reached: the error names each and why', async (t) => {
+t.test('if no endpoint is reachable, the error names each one and its failure', async (t) => {
   const ports = [await unusedPort(), await unusedPort()];
   const endpoints = ports.map((port) => `127.0.0.1:${port}`);
   const client = connect({ endpoints, requestTimeoutMs: 1_000 });
@@ -21,7 +21,7 @@ t.test('no endpoint reached: the error names each and why', async (t) => {
   }
 });
 
-t.test('a put that was never sent says that it did not take effect', async (t) => {
+t.test('the error of a put that was never sent says that it did not take effect', async (t) => {
   const client = connect({
     endpoints: [`127.0.0.1:${await unusedPort()}`],
     requestTimeoutMs: 500,
@@ -30,7 +30,7 @@ t.test('a put that was never sent says that it did not take effect', async (t) =
   await t.rejects(client.put('a', '1'), { message: /; it did not take effect$/ });
 });
 
-t.test('a put whose node was lost while it was under way may have taken effect', async (t) => {
+t.test('a put whose node is lost while it is in flight has an unknown outcome', async (t) => {
   const node = await startFakeNode(0, serve(0));
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
   t.teardown(() => client.close());
@@ -45,7 +45,7 @@ t.test('a put whose node was lost while it was under way may have taken effect',
   });
 });
 
-t.test("a node's reason travels into the deadline error", async (t) => {
+t.test('the deadline error includes the error message of the node', async (t) => {
   const why = 'etcdserver: no leader: cannot reach node 1 at 127.0.0.1:7002';
   const node = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.NoLeader, why));
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
@@ -56,7 +56,7 @@ t.test("a node's reason travels into the deadline error", async (t) => {
   await t.rejects(client.get('a'), { code: ErrorCode.DeadlineExceeded, message: why });
 });
 
-t.test('an attempt without an answer does not hide the reason of the one before', async (t) => {
+t.test('an attempt without a response does not hide the previous error', async (t) => {
   const why = 'etcdserver: no leader';
   let count = 0;
   const node = await startFakeNode(0, ({ refuse }) => {
@@ -71,7 +71,7 @@ t.test('an attempt without an answer does not hide the reason of the one before'
   });
 });
 
-t.test('a node that gives no answer is asked which members it does not reach', async (t) => {
+t.test('the deadline error names the peers that an unresponsive node cannot reach', async (t) => {
   const progress = { matchIndex: 0, snapshotSentBytes: 0, snapshotSizeBytes: 0 };
   const facts = { isOnline: false, isLearner: false, roundTripMicros: 0, ...progress };
   const peer = { ...facts, address: '127.0.0.1' };
@@ -101,7 +101,7 @@ t.test('a node that gives no answer is asked which members it does not reach', a
   t.equal(node.requests.filter(({ type }) => type === 0x10).length, 1, 'the put went out once');
 });
 
-t.test('a reply behind its deadline goes nowhere, and harms no later request', async (t) => {
+t.test('a reply after its deadline is dropped and does not affect later requests', async (t) => {
   const late: (() => void)[] = [];
   const node = await startFakeNode(0, (asked) => {
     if (asked.request.type === 0x11) late.push(() => serve(0)(asked));
@@ -117,7 +117,7 @@ t.test('a reply behind its deadline goes nowhere, and harms no later request', a
   t.equal(node.connectionCount(), 1);
 });
 
-t.test('a timeout of one request is not that of another', async (t) => {
+t.test('each request has its own timeout', async (t) => {
   const { promise: asked, resolve } = Promise.withResolvers<void>();
   const node = await startFakeNode(0, () => resolve());
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 60_000 });
@@ -129,7 +129,7 @@ t.test('a timeout of one request is not that of another', async (t) => {
   await t.rejects(long, { code: ErrorCode.Stopped });
 });
 
-t.test('a request whose time is over is taken back, of a node that knows that', async (t) => {
+t.test('a timed-out request is cancelled at the node if its protocol supports that', async (t) => {
   for (const [version, count] of [
     [PROTOCOL_VERSION, 1],
     [2, 0],

@@ -1,4 +1,4 @@
-/** Endpoints as people write them. */
+/** Parsing and formatting endpoints. */
 
 import t from 'tap';
 import { ErrorCode } from '../../../include/rpc.ts';
@@ -16,7 +16,7 @@ const good = [
   [' 127.0.0.1:7001 ', '127.0.0.1', 7001, '127.0.0.1:7001'],
 ] as const;
 for (const [text, host, port, name] of good) {
-  t.test(`${text} is an endpoint`, async (t) => {
+  t.test(`${text} is a valid endpoint`, async (t) => {
     t.strictSame(parseEndpoint(text), { host, port, name });
   });
 }
@@ -37,25 +37,25 @@ const bad = [
   'a b:7001',
 ];
 for (const text of bad) {
-  t.test(`${JSON.stringify(text)} is refused`, async (t) => {
+  t.test(`${JSON.stringify(text)} is rejected`, async (t) => {
     t.throws(() => parseEndpoint(text), { code: ErrorCode.BadEndpoint });
     t.throws(() => connect({ endpoints: [text] }), { code: ErrorCode.BadEndpoint });
   });
 }
 
-t.test('a client without endpoints is refused', async (t) => {
+t.test('connect rejects an empty endpoint list and one that is too long', async (t) => {
   t.throws(() => connect({ endpoints: [] }), { code: ErrorCode.BadEndpoint });
   const many = Array.from({ length: 257 }, (_, i) => `10.0.0.1:${i + 1}`);
   t.throws(() => connect({ endpoints: many }), { code: ErrorCode.BadEndpoint });
 });
 
-t.test('an endpoint given twice is one', async (t) => {
+t.test('duplicate endpoints are merged', async (t) => {
   const client = connect({ endpoints: ['localhost:1', 'http://localhost:1', 'localhost:2'] });
   t.strictSame(client.endpoints, ['localhost:1', 'localhost:2']);
   await client.close();
 });
 
-t.test('a socket in the file system is an endpoint without a port', async (t) => {
+t.test('a Unix domain socket is an endpoint without a port', async (t) => {
   for (const path of ['/run/kvorum.sock', 'kvorum.sock', '/a b:1']) {
     const name = `unix://${path}`;
     const endpoint = parseEndpoint(name);

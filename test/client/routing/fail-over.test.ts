@@ -1,11 +1,11 @@
-/** What is sent again, where, and what is not. */
+/** Retries and failover: which requests are resent, and to which node. */
 
 import t from 'tap';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { type FakeNode, serve, startFakeNode, unusedPort } from '../fake-node.ts';
 
-t.test('an endpoint that cannot be reached is passed over, for reads and writes', async (t) => {
+t.test('reads and writes skip an unreachable endpoint', async (t) => {
   const port = await unusedPort();
   const node = await startFakeNode(0, serve(0));
   const endpoints = [`127.0.0.1:${port}`, node.endpoint];
@@ -33,7 +33,7 @@ t.test('reads stick to one endpoint', async (t) => {
   t.equal(nodes[0]?.connectionCount(), 0);
 });
 
-t.test('a client of one endpoint goes on without it, and stays where it went', async (t) => {
+t.test('a client with one endpoint fails over to discovered members', async (t) => {
   const nodes = await Promise.all([0, 1, 2].map((id) => startFakeNode(id, serve(id))));
   const [first, second, third] = nodes as [FakeNode, FakeNode, FakeNode];
   for (const node of nodes) node.members = nodes;
@@ -50,7 +50,7 @@ t.test('a client of one endpoint goes on without it, and stays where it went', a
   t.equal((await client.range('a')).nodeId, 2);
 });
 
-t.test('who gave one endpoint is told what that node says, as long as it is there', async (t) => {
+t.test('DataLoss from the only configured endpoint is reported without failover', async (t) => {
   const first = await startFakeNode(0, ({ request, refuse, ...asked }) => {
     if (request.type === FrameType.Put) serve(0)({ request, refuse, ...asked });
     else refuse(ErrorCode.DataLoss);
@@ -65,7 +65,7 @@ t.test('who gave one endpoint is told what that node says, as long as it is ther
   t.equal(second.connectionCount(), 0);
 });
 
-t.test('a read whose connection breaks is sent again', async (t) => {
+t.test('a read is retried on another node when its connection breaks', async (t) => {
   const first = await startFakeNode(0, ({ hangUp }) => hangUp());
   const second = await startFakeNode(1, serve(1));
   const endpoints = [first.endpoint, second.endpoint];
@@ -77,7 +77,7 @@ t.test('a read whose connection breaks is sent again', async (t) => {
   t.equal(second.requests.length, 1);
 });
 
-t.test('without sessions a put whose connection breaks is lost: nobody knows', async (t) => {
+t.test('without sessions, a put on a broken connection fails with unknown outcome', async (t) => {
   const first = await startFakeNode(0, ({ hangUp }) => hangUp());
   const second = await startFakeNode(1, serve(1));
   const endpoints = [first.endpoint, second.endpoint];
@@ -92,7 +92,7 @@ t.test('without sessions a put whose connection breaks is lost: nobody knows', a
   t.equal((await client.put('a', '2')).nodeId, 1, 'the next one goes elsewhere');
 });
 
-t.test('a client finds its node again after a restart', async (t) => {
+t.test('a client reconnects after its node restarts', async (t) => {
   const before = await startFakeNode(0, serve(0));
   const client = connect({ endpoints: [before.endpoint] });
   await client.put('a', '1');
@@ -108,10 +108,10 @@ const retried = [
   ['no leader', ErrorCode.NoLeader],
   ['not leader', ErrorCode.NotLeader],
   ['too many requests', ErrorCode.TooManyRequests],
-  ['a learner', ErrorCode.LearnerRefused],
+  ['learner', ErrorCode.LearnerRefused],
 ] as const;
 for (const [name, code] of retried) {
-  t.test(`a put that a node refuses with ${name} is sent again`, async (t) => {
+  t.test(`a put rejected with "${name}" is retried`, async (t) => {
     const node = await startFakeNode(0, () => {});
     node.script = (asked) => {
       if (node.requests.length < 4) asked.refuse(code);
@@ -130,7 +130,7 @@ const unknown = [
   ['stopped', ErrorCode.Stopped],
 ] as const;
 for (const [name, code] of unknown) {
-  t.test(`without sessions a put refused with ${name} says that nobody knows`, async (t) => {
+  t.test(`without sessions, a put that fails with "${name}" has unknown outcome`, async (t) => {
     const node = await startFakeNode(0, ({ refuse }) => refuse(code, 'it says why'));
     const client = connect({ endpoints: [node.endpoint], sessions: false });
     t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -141,7 +141,7 @@ for (const [name, code] of unknown) {
     t.equal(node.requests.length, 1);
   });
 
-  t.test(`a read refused with ${name} is sent again, to another endpoint`, async (t) => {
+  t.test(`a read that fails with "${name}" is retried on another endpoint`, async (t) => {
     const first = await startFakeNode(0, ({ refuse }) => refuse(code));
     const second = await startFakeNode(1, serve(1));
     const endpoints = [first.endpoint, second.endpoint];
@@ -153,7 +153,7 @@ for (const [name, code] of unknown) {
   });
 }
 
-t.test('a refusal that would come again is not retried', async (t) => {
+t.test('a permanent error is not retried', async (t) => {
   const node = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.Compacted));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -166,7 +166,7 @@ t.test('a refusal that would come again is not retried', async (t) => {
   t.equal(node.requests.length, 2);
 });
 
-t.test('a node that falls silent is left after a while: reads move on', async (t) => {
+t.test('reads fail over from a node that stops responding', async (t) => {
   const first = await startFakeNode(0, serve(0));
   const second = await startFakeNode(1, serve(1));
   const endpoints = [first.endpoint, second.endpoint];
@@ -179,7 +179,7 @@ t.test('a node that falls silent is left after a while: reads move on', async (t
   await client.status();
 });
 
-t.test('one node asked by name is not replaced by another', async (t) => {
+t.test('a request for a specific endpoint never fails over', async (t) => {
   const port = await unusedPort();
   const node = await startFakeNode(0, serve(0));
   const client = connect({ endpoints: [node.endpoint] });

@@ -1,4 +1,4 @@
-/** A client of a node that speaks an older version of the protocol. */
+/** A client connected to a node with an older protocol version. */
 
 import t from 'tap';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
@@ -6,7 +6,7 @@ import { connect } from '../../../src/client/connect.ts';
 import { RELEASES } from '../../released/releases.ts';
 import { serve, startFakeNode } from '../fake-node.ts';
 
-t.test('a request that the node does not know fails clearly and is not sent', async (t) => {
+t.test('an unsupported request fails with ClusterTooOld and is not sent', async (t) => {
   const node = await startFakeNode(0, serve(0), 0, RELEASES['0.1'].protocolVersion);
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));

@@ -1,4 +1,4 @@
-/** Many requests on one connection. */
+/** Pipelining many requests on one connection. */
 
 import t from 'tap';
 import { CLIENT_CALLS_MAX } from '../../../include/client.ts';
@@ -8,7 +8,7 @@ import { createRandom } from '../../../src/random.ts';
 import { type Asked, headerOf, serve, startFakeNode } from '../fake-node.ts';
 import { FakeWatches } from '../fake-watches.ts';
 
-t.test('replies find their requests in whatever order they come', async (t) => {
+t.test('replies are matched to their requests in any order', async (t) => {
   const random = createRandom(7);
   const waiting: Asked[] = [];
   const node = await startFakeNode(0, (asked) => {
@@ -34,7 +34,7 @@ t.test('replies find their requests in whatever order they come', async (t) => {
 });
 
 t.test(
-  'no more requests are in flight than a node reads; the rest wait and are sent',
+  'requests in flight stay below the limit of the node, and the rest are queued and sent',
   async (t) => {
     const waiting: Asked[] = [];
     const node = await startFakeNode(0, (asked) => {
@@ -60,7 +60,7 @@ t.test(
 );
 
 t.test(
-  'a write that was waiting for room is sent elsewhere when the connection breaks',
+  'a queued write is sent to another node when the connection breaks',
   async (t) => {
     const first = await startFakeNode(0, (asked) => {
       if (first.requests.length === 1_000) asked.hangUp();
@@ -83,7 +83,7 @@ t.test(
   },
 );
 
-t.test('one request too many is refused, the others go on', async (t) => {
+t.test('a request beyond CLIENT_CALLS_MAX is rejected with TooManyRequests', async (t) => {
   const node = await startFakeNode(0, () => {});
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 60_000 });
   t.teardown(() => node.close());
@@ -112,7 +112,7 @@ t.test('a watch is cancelled at the node even while requests are at their limit'
   t.equal(watches.cancelled.length, 1);
 });
 
-t.test('a value of a MiB and more travels both ways', async (t) => {
+t.test('a value above 1 MiB is sent and received intact', async (t) => {
   const value = Buffer.alloc(1_500_000, 'xyz');
   const node = await startFakeNode(0, ({ request, reply }) => {
     if (request.type !== FrameType.Put) return;
@@ -131,7 +131,7 @@ t.test('a value of a MiB and more travels both ways', async (t) => {
   t.equal(prevKv?.lease, 5n);
 });
 
-t.test('a request beyond the frame limit is refused here, and harms no other', async (t) => {
+t.test('an oversized request is rejected by the client and affects no other', async (t) => {
   const node = await startFakeNode(0, serve(0));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -147,7 +147,7 @@ t.test('a request beyond the frame limit is refused here, and harms no other', a
 });
 
 t.test(
-  'closing fails what is under way, writes as unknown, and stops further requests',
+  'close fails requests in flight, writes with unknown outcome, and rejects new requests',
   async (t) => {
     const node = await startFakeNode(0, () => {});
     const client = connect({ endpoints: [node.endpoint] });

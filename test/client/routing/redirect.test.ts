@@ -1,4 +1,4 @@
-/** Redirects: followed, remembered, bounded. */
+/** The client follows redirects, caches the leader and limits redirect loops. */
 
 import t from 'tap';
 import { type ClientEvent, REDIRECT_HOPS_MAX } from '../../../include/client.ts';
@@ -25,7 +25,7 @@ t.test('a put to a follower reaches the leader, which need not be an endpoint', 
   );
 });
 
-t.test('the leader is remembered: a second put asks no follower', async (t) => {
+t.test('the leader is cached, so later writes skip the follower', async (t) => {
   const leader = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, ({ redirect }) => redirect(redirectTo(leader)));
   const client = connect({ endpoints: [follower.endpoint] });
@@ -38,7 +38,7 @@ t.test('the leader is remembered: a second put asks no follower', async (t) => {
   t.equal(leader.requests.length, 3);
 });
 
-t.test('reads stay with the endpoint although the leader is known', async (t) => {
+t.test('reads stay on the pinned endpoint even when the leader is known', async (t) => {
   const leader = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, (asked) => {
     if (asked.request.type === 0x11) serve(1)(asked);
@@ -52,7 +52,7 @@ t.test('reads stay with the endpoint although the leader is known', async (t) =>
   t.equal((await client.range('a')).nodeId, 1);
 });
 
-t.test('a request that is sent in circles rests, and fails at its deadline', async (t) => {
+t.test('a request in a redirect loop backs off and fails at its deadline', async (t) => {
   const first = await startFakeNode(0, () => {});
   const second = await startFakeNode(1, ({ redirect }) => redirect(redirectTo(first)));
   first.script = ({ redirect }) => redirect(redirectTo(second));
@@ -79,7 +79,7 @@ t.test('a request that is sent in circles rests, and fails at its deadline', asy
   t.ok(askedCount() < rounds * (REDIRECT_HOPS_MAX + 1));
 });
 
-t.test('a node that redirects to itself is asked again after a rest', async (t) => {
+t.test('a node that redirects to itself is retried', async (t) => {
   const node = await startFakeNode(0, () => {});
   node.script = (asked) => {
     if (node.requests.length < 3) asked.redirect(redirectTo(node));
@@ -92,7 +92,7 @@ t.test('a node that redirects to itself is asked again after a rest', async (t) 
   t.equal(node.requests.length, 3);
 });
 
-t.test('a redirect to a leader that is gone leads back, until there is a new one', async (t) => {
+t.test('after a redirect to an unreachable leader, the follower is retried', async (t) => {
   const port = await unusedPort();
   const follower = await startFakeNode(1, (asked) => {
     if (follower.requests.length > 2) serve(1)(asked);
@@ -105,7 +105,7 @@ t.test('a redirect to a leader that is gone leads back, until there is a new one
   t.equal(follower.requests.length, 3);
 });
 
-t.test('a leader that lost its office is forgotten', async (t) => {
+t.test('a cached leader is forgotten when it responds with NotLeader', async (t) => {
   const old = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, ({ redirect }) => redirect(redirectTo(old)));
   const client = connect({ endpoints: [follower.endpoint] });
@@ -119,7 +119,7 @@ t.test('a leader that lost its office is forgotten', async (t) => {
   t.equal(old.requests.length, 2);
 });
 
-t.test('a node that stops names others: the last is asked first, then the rest', async (t) => {
+t.test('the client fails over to the nodes that a stopping node names, last first', async (t) => {
   const leader = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, serve(1));
   const stopping = await startFakeNode(2, serve(2));

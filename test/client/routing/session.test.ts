@@ -1,11 +1,11 @@
-/** The numbers of a session's writes. */
+/** The sequence numbers of a session's writes. */
 
 import t from 'tap';
 import { SESSION_ANSWERS_MAX } from '../../../include/kvstore.ts';
 import { Session } from '../../../src/client/routing/session.ts';
 import { createRandom } from '../../../src/random.ts';
 
-t.test('writes are numbered from 1, and acknowledged when all before are settled', async (t) => {
+t.test('sequence numbers start at 1 and are acknowledged only without gaps', async (t) => {
   const session = new Session(77);
   t.strictSame(session.number(), { session: 77, sequence: 1, acknowledged: 0 });
   t.strictSame(session.number(), { session: 77, sequence: 2, acknowledged: 0 });
@@ -15,7 +15,7 @@ t.test('writes are numbered from 1, and acknowledged when all before are settled
   t.strictSame(session.number(), { session: 77, sequence: 4, acknowledged: 2 });
 });
 
-t.test('what is acknowledged is what a list of the open writes says', async (t) => {
+t.test('the acknowledged number is always just below the oldest unsettled write', async (t) => {
   const random = createRandom(3);
   const session = new Session(1);
   const open: number[] = [];
@@ -33,7 +33,7 @@ t.test('what is acknowledged is what a list of the open writes says', async (t) 
   t.ok(session.number().sequence > SESSION_ANSWERS_MAX, 'the numbers went round');
 });
 
-t.test('one write that stays open fills a session, once so many have come behind it', async (t) => {
+t.test('one unsettled write fills a session once enough later writes follow it', async (t) => {
   const session = new Session(1);
   t.equal(session.number().sequence, 1);
   for (let sequence = 2; sequence <= SESSION_ANSWERS_MAX; sequence += 1) {

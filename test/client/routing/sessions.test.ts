@@ -1,11 +1,11 @@
-/** Writes that take effect once: what is sent again under its number, and what is not. */
+/** Exactly-once writes: which requests are retried with the same sequence number. */
 
 import t from 'tap';
 import { ErrorCode, FrameType, type Request } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { redirectTo, serve, startFakeNode } from '../fake-node.ts';
 
-t.test('a session is opened with the first write, once', async (t) => {
+t.test('the first write opens one session, and reads open none', async (t) => {
   const node = await startFakeNode(0, serve(0));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -23,7 +23,7 @@ t.test('a session is opened with the first write, once', async (t) => {
   t.equal(node.marks.at(-1)?.acknowledged, 3);
 });
 
-t.test('a client that closes ends its session, and waits for nothing', async (t) => {
+t.test('closing a client ends its session without waiting for a response', async (t) => {
   const { promise, resolve } = Promise.withResolvers<Request>();
   const node = await startFakeNode(0, (asked) => {
     if (asked.request.type === FrameType.SessionEnd) resolve(asked.request);
@@ -36,7 +36,7 @@ t.test('a client that closes ends its session, and waits for nothing', async (t)
   t.strictSame(await promise, { type: FrameType.SessionEnd, body: { session: 1 } });
 });
 
-t.test('every write is numbered, other requests are not', async (t) => {
+t.test('writes get a sequence number, and other requests do not', async (t) => {
   const numbered = new Map<number, boolean>();
   const node = await startFakeNode(0, (asked) => {
     numbered.set(asked.request.type, asked.mark !== undefined);
@@ -70,7 +70,7 @@ t.test('every write is numbered, other requests are not', async (t) => {
   );
 });
 
-t.test('without sessions nothing is numbered', async (t) => {
+t.test('without sessions, writes get no sequence number', async (t) => {
   const node = await startFakeNode(0, serve(0));
   const client = connect({ endpoints: [node.endpoint], sessions: false });
   t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -79,7 +79,7 @@ t.test('without sessions nothing is numbered', async (t) => {
   t.strictSame(node.marks, []);
 });
 
-t.test('a write whose connection breaks is sent again under its number', async (t) => {
+t.test('a write is resent with the same sequence number when its connection breaks', async (t) => {
   const first = await startFakeNode(0, ({ hangUp }) => hangUp());
   const second = await startFakeNode(1, serve(1));
   const endpoints = [first.endpoint, second.endpoint];
@@ -104,7 +104,7 @@ for (const [name, code] of [
   ['stopped', ErrorCode.Stopped],
   ['no leader', ErrorCode.NoLeader],
 ] as const) {
-  t.test(`a write refused with ${name} is sent again under its number`, async (t) => {
+  t.test(`a write that fails with "${name}" is resent with its sequence number`, async (t) => {
     const node = await startFakeNode(0, () => {});
     node.script = (asked) => {
       if (node.requests.length < 3) asked.refuse(code);
@@ -120,7 +120,7 @@ for (const [name, code] of [
   });
 }
 
-t.test('a write of a session that has expired goes into a new one', async (t) => {
+t.test('a write in an expired session is retried in a new session', async (t) => {
   const node = await startFakeNode(0, serve(0));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -156,7 +156,7 @@ t.test('a write of unknown outcome fails when its session has expired', async (t
   t.match(second.marks.at(-1), { session: 1, sequence: 1 }, "the second node's first session");
 });
 
-t.test('a write of unknown outcome is asked again where there is no room', async (t) => {
+t.test('a write is retried after NoSpace only if its outcome is unknown', async (t) => {
   const node = await startFakeNode(0, (asked) => {
     if (node.requests.length === 1) asked.hangUp();
     else if (node.requests.length === 2) asked.refuse(ErrorCode.NoSpace);
@@ -173,7 +173,7 @@ t.test('a write of unknown outcome is asked again where there is no room', async
   await t.rejects(client.put('a', '2'), { code: ErrorCode.NoSpace }, 'of which there is no doubt');
 });
 
-t.test('a write that no node took before is not in doubt when its session expires', async (t) => {
+t.test('a write that had no effect is retried when its session expires', async (t) => {
   const node = await startFakeNode(0, (asked) => {
     if (node.requests.length === 1) asked.refuse(ErrorCode.NoLeader);
     else if (node.requests.length === 2) asked.refuse(ErrorCode.SessionExpired);
@@ -185,7 +185,7 @@ t.test('a write that no node took before is not in doubt when its session expire
   t.match(node.marks.at(-1), { session: 2, sequence: 1 });
 });
 
-t.test('a node that expires every session at once is asked slower and slower', async (t) => {
+t.test('the client backs off if every new session expires immediately', async (t) => {
   const node = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.SessionExpired));
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
   t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -196,7 +196,7 @@ t.test('a node that expires every session at once is asked slower and slower', a
   t.ok(node.requests.length < 60, `${node.requests.length} attempts`);
 });
 
-t.test('a session that is full is left for a new one', async (t) => {
+t.test('a full session is replaced by a new one', async (t) => {
   const node = await startFakeNode(0, (asked) => {
     if (asked.mark?.session === 1) asked.refuse(ErrorCode.SessionFull);
     else serve(0)(asked);
@@ -207,7 +207,7 @@ t.test('a session that is full is left for a new one', async (t) => {
   t.match(node.marks.at(-1), { session: 2, sequence: 1 });
 });
 
-t.test('a write that is given up counts as settled: its answer need not be kept', async (t) => {
+t.test('a timed-out write is acknowledged, so its cached response can be dropped', async (t) => {
   const node = await startFakeNode(0, (asked) => {
     if (node.requests.length > 1) serve(0)(asked);
   });
@@ -221,7 +221,7 @@ t.test('a write that is given up counts as settled: its answer need not be kept'
   t.match(node.marks.at(-1), { sequence: 2, acknowledged: 1 });
 });
 
-t.test('a request that is refused before it is sent leaves no gap', async (t) => {
+t.test('a write rejected before it is sent leaves no unacknowledged gap', async (t) => {
   const node = await startFakeNode(0, serve(0));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -243,7 +243,7 @@ t.test('a session is opened at the leader', async (t) => {
   t.equal(follower.requests.length, 0, 'the write goes there at once');
 });
 
-t.test('a session that nobody opens: writes say why at their deadline', async (t) => {
+t.test('if no session can be opened, writes report the reason at their deadline', async (t) => {
   const node = await startFakeNode(0, serve(0));
   node.onSession = ({ refuse }) => refuse(ErrorCode.TooManySessions);
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
@@ -259,7 +259,7 @@ t.test('a session that nobody opens: writes say why at their deadline', async (t
   t.equal(node.requests.filter(({ type }) => type === FrameType.Put).length, 0);
 });
 
-t.test('closing ends writes that wait for a session: they had no effect', async (t) => {
+t.test('close fails writes that are waiting for a session with Stopped', async (t) => {
   const node = await startFakeNode(0, serve(0));
   node.onSession = () => {};
   const client = connect({ endpoints: [node.endpoint] });

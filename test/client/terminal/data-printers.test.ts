@@ -1,4 +1,4 @@
-/** Transactions, watches, leases and histories, against lines that etcdctl 3.4.23 printed. */
+/** Printing transactions, watches, leases and histories, compared with etcdctl 3.4.23 output. */
 
 import t from 'tap';
 import { EventKind, type KeyValue, OpKind, type TxnOpResult } from '../../../include/kvstore.ts';
@@ -44,7 +44,7 @@ const results: readonly TxnOpResult[] = [
   { kind: OpKind.Range, result: { revision: 5, kvs: [], more: false, count: 0 } },
 ];
 
-t.test('a transaction prints its branch, then each answer', async (t) => {
+t.test('a transaction prints its branch, then each result', async (t) => {
   const txn = (printer: Printer) => printer.txn({ ...header, succeeded: true, results }, STYLE);
   const inner = '"ClusterID" : 0\n"MemberID" : 0\n"Revision" : 5\n"RaftTerm" : 0\n';
   t.equal(printed(txn, 'simple'), 'SUCCESS\n\nOK\nwk\none\n\nwk\ntwo\n\n1\nwk\none\n\n');
@@ -65,7 +65,7 @@ t.test('a transaction prints its branch, then each answer', async (t) => {
   );
 });
 
-t.test('a transaction that did not succeed, or did nothing', async (t) => {
+t.test('a failed transaction without results prints only its outcome', async (t) => {
   const txn = (printer: Printer) =>
     printer.txn({ ...header, succeeded: false, results: [] }, STYLE);
   t.equal(printed(txn, 'simple'), 'FAILURE\n');
@@ -73,7 +73,7 @@ t.test('a transaction that did not succeed, or did nothing', async (t) => {
   t.equal(printed(txn, 'fields'), `${HEADER_FIELDS}"Succeeded" : false\n`);
 });
 
-t.test('a transaction within a transaction', async (t) => {
+t.test('a nested transaction is printed inside its parent', async (t) => {
   const nested: TxnOpResult = {
     kind: OpKind.Txn,
     result: { revision: 5, succeeded: true, results: results.slice(3) },
@@ -89,7 +89,7 @@ t.test('a transaction within a transaction', async (t) => {
   t.match(printed(txn, 'fields'), /"Succeeded" : true\n.*"Succeeded" : true\n.*"Count" : 0\n$/s);
 });
 
-t.test('the events of a watch', async (t) => {
+t.test('watch events are printed in the simple, JSON and fields formats', async (t) => {
   const events = [
     { kind: EventKind.Put, kv: after, prevKv: before },
     { kind: EventKind.Delete, kv: gone, prevKv: undefined },
@@ -112,7 +112,7 @@ t.test('the events of a watch', async (t) => {
   );
 });
 
-t.test('the end of a watch, and a pair that is followed', async (t) => {
+t.test('a watch cancellation and an observed pair are printed in each format', async (t) => {
   const end = (printer: Printer) => printer.watchCancelled(5);
   t.equal(printed(end, 'simple'), '');
   t.equal(
@@ -127,7 +127,7 @@ t.test('the end of a watch, and a pair that is followed', async (t) => {
   t.equal(printed(observed, 'fields'), `"Revision" : 64\n${fieldsOf('', [63, 64, 2], 'two')}`);
 });
 
-t.test('the history of a key is a line an entry', async (t) => {
+t.test('the history of a key is printed one entry at a time', async (t) => {
   const put = {
     revision: 64,
     kind: 'put',
@@ -188,21 +188,21 @@ const leases: readonly (readonly [
     `${HEADER_FIELDS}"ID" : 7751717494136831792\n"TTL" : 60\n`,
   ],
   [
-    'the end of renewals',
+    'an expired keep-alive',
     (printer) => printer.leaseGone(id),
     'lease 6b93a1fd9534ff30 expired or revoked.\n',
     '',
     '',
   ],
   [
-    'what is left of a lease',
+    'the remaining TTL',
     (printer) => printTimeToLive(printer, 99, 100, [], { keys: false }),
     'lease 6b93a1fd9534ff30 granted with TTL(100s), remaining(99s)\n',
     `${members},"id":7751717494136831792,"ttl":99,"granted-ttl":100,"keys":null}\n`,
     `${HEADER_FIELDS}"ID" : 7751717494136831792\n"TTL" : 99\n"GrantedTTL" : 100\n`,
   ],
   [
-    'what is left of a lease, with its keys',
+    'the remaining TTL with attached keys',
     (printer) => printTimeToLive(printer, 99, 100, ['lk', 'lk2'], { keys: true }),
     'lease 6b93a1fd9534ff30 granted with TTL(100s), remaining(99s), attached keys([lk lk2])\n',
     `${members},"id":7751717494136831792,"ttl":99,"granted-ttl":100,"keys":["bGs=","bGsy"]}\n`,
@@ -210,7 +210,7 @@ const leases: readonly (readonly [
       '"Key" : "lk"\n"Key" : "lk2"\n',
   ],
   [
-    'what is left of a lease that is gone',
+    'the TTL of an expired lease',
     (printer) => printTimeToLive(printer, -1, 0, [], { keys: true }),
     'lease 6b93a1fd9534ff30 already expired\n',
     `${members},"id":7751717494136831792,"ttl":-1,"granted-ttl":0,"keys":null}\n`,
@@ -237,7 +237,7 @@ function printTimeToLive(
 }
 
 for (const [name, print, simple, json, fields] of leases) {
-  t.test(`of leases: ${name}`, async (t) => {
+  t.test(`the lease printers format ${name}`, async (t) => {
     t.equal(printed(print, 'simple'), simple);
     t.equal(printed(print, 'json'), json);
     t.equal(printed(print, 'fields'), fields);

@@ -1,4 +1,4 @@
-/** What is printed about members, in every format. */
+/** Printing member responses in every format. */
 
 import t from 'tap';
 import type { ChangedMembersReply, Member } from '../../../include/client.ts';
@@ -40,7 +40,7 @@ function printed(print: (output: (chunk: string | Buffer) => void) => void): str
   return text;
 }
 
-t.test('members are listed a line each', async (t) => {
+t.test('the simple format lists one member per line', async (t) => {
   const text = printed((output) => createSimplePrinter(output, output).memberList(reply, 'http'));
   t.equal(
     text,
@@ -49,7 +49,7 @@ t.test('members are listed a line each', async (t) => {
   );
 });
 
-t.test('a member that is added is told with how to start it', async (t) => {
+t.test('an added member is printed with the variables that start it', async (t) => {
   const changes = [{ id: 10, became: 'added to', name: 'b' }] as const;
   const text = printed((output) =>
     createSimplePrinter(output, output).memberChange(reply, changes, 'http'),
@@ -67,7 +67,7 @@ t.test('a member that is added is told with how to start it', async (t) => {
   );
 });
 
-t.test('members have JSON like that of etcdctl', async (t) => {
+t.test('the JSON format of members matches etcdctl', async (t) => {
   const head =
     '"header":{"cluster_id":620641008189549783,"member_id":1,"revision":5,"raft_term":2}';
   const members =
@@ -85,14 +85,14 @@ t.test('members have JSON like that of etcdctl', async (t) => {
   );
 });
 
-t.test('members have fields, a blank line after each', async (t) => {
+t.test('the fields format prints a blank line after each member', async (t) => {
   const text = printed((output) => createFieldsPrinter(output).memberList(reply, 'http'));
   t.match(text, '"ID" : 0\n"Name" : "a"\n"PeerURL" : "http://10.0.0.1:7001"\n');
   t.match(text, '"ClientURL" : "http://10.0.0.1:2379"\n"IsLearner" : false\n\n"ID" : 10\n');
   t.match(text, '"Name" : ""\n"PeerURL" : "http://[::1]:7002"\n"IsLearner" : true\n\n');
 });
 
-t.test('members have a table', async (t) => {
+t.test('the table format prints one row per member', async (t) => {
   const text = printed((output) => createTablePrinter(output).memberList(reply, 'http'));
   t.match(text, '| ID |  STATUS   | NAME |');
   t.match(text, '|  0 |   started |    a | http://10.0.0.1:7001 | http://10.0.0.1:2379 |');
@@ -117,18 +117,18 @@ const progress: readonly (readonly [string, StatusReply | undefined, string])[] 
   ['that is not started', leaderThat({ isOnline: false }), 'member a: not started'],
   ['that lags', leaderThat({}), 'member a: 40 entries behind'],
   [
-    'that is ahead of what was asked',
+    'that is ahead of the sampled index',
     leaderThat({ matchIndex: 101 }),
     'member a: 0 entries behind',
   ],
 ];
 for (const [name, leader, text] of progress) {
-  t.test(`the progress of a member ${name} is told`, async (t) => {
+  t.test(`the progress of a member ${name} is described`, async (t) => {
     t.equal(describe(second, leader), text);
   });
 }
 
-t.test('the progress of a snapshot is a bar', async (t) => {
+t.test('snapshot progress is shown as a bar', async (t) => {
   const sent = { snapshotSentBytes: 30 * 1024, snapshotSizeBytes: 40 * 1024 };
   const bar = `[${'#'.repeat(15)}${' '.repeat(5)}] 75 % of 41 kB`;
   t.equal(progressBar(sent.snapshotSentBytes, sent.snapshotSizeBytes), bar);

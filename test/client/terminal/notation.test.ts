@@ -1,4 +1,4 @@
-/** Go's notations, as etcdctl prints and reads them. */
+/** Go's notations for strings, durations, sizes and JSON, as etcdctl prints and parses them. */
 
 import t from 'tap';
 import { formatByteSize } from '../../../src/client/terminal/byte-size.ts';
@@ -32,7 +32,7 @@ for (const [hex, text] of quoted) {
   });
 }
 
-t.test('every byte has a hex form', async (t) => {
+t.test('hexString escapes every byte', async (t) => {
   t.equal(hexString(Buffer.from([0x61, 0, 0xff])), '\\x61\\x00\\xff');
   t.equal(hexString(Buffer.alloc(0)), '');
 });
@@ -68,7 +68,7 @@ const refused = [
   ['1000000h', 'time: invalid duration "1000000h"'],
 ] as const;
 for (const [text, message] of refused) {
-  t.test(`the duration ${JSON.stringify(text)} is refused`, async (t) => {
+  t.test(`the duration ${JSON.stringify(text)} is rejected`, async (t) => {
     t.throws(() => parseGoDuration(text), { message });
   });
 }
@@ -121,7 +121,7 @@ t.test('JSON keeps every digit of 64 bits, and writes bytes as base64', async (t
   t.equal(printJson({}), '{}');
 });
 
-t.test('what Go leaves out as empty is left out', async (t) => {
+t.test('values that Go omits with omitempty are omitted', async (t) => {
   for (const empty of [0, 0n, false, '', null, Buffer.alloc(0), []]) {
     t.equal(unlessEmpty(empty), undefined);
   }

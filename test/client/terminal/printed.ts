@@ -1,4 +1,4 @@
-/** What printers print, and the parts that many answers share, as etcdctl 3.4.23 printed them. */
+/** Captures printer output, and defines shared response parts as etcdctl 3.4.23 prints them. */
 
 import { createFieldsPrinter } from '../../../src/client/terminal/fields-printer.ts';
 import { createJsonPrinter } from '../../../src/client/terminal/json-printer.ts';

@@ -1,4 +1,4 @@
-/** Every answer in every format, against lines that etcdctl 3.4.23 printed. */
+/** Printing responses in every format, compared with etcdctl 3.4.23 output. */
 
 import t from 'tap';
 import { AlarmKind, type KeyValue } from '../../../include/kvstore.ts';
@@ -42,7 +42,7 @@ function pairFields(prefix: string): string {
   ].join('\n');
 }
 
-t.test('a put', async (t) => {
+t.test('a put response is printed as etcdctl prints it', async (t) => {
   const plain = (printer: Printer) => printer.put({ ...header, prevKv: undefined }, STYLE);
   const withPrevious = (printer: Printer) => printer.put({ ...header, prevKv: pair }, STYLE);
   t.equal(printed(plain, 'simple'), 'OK\n');
@@ -53,7 +53,7 @@ t.test('a put', async (t) => {
   t.equal(printed(withPrevious, 'json'), `{"header":${HEADER_JSON},"prev_kv":${PAIR_JSON}}\n`);
 });
 
-t.test('a range', async (t) => {
+t.test('a range response is printed as etcdctl prints it', async (t) => {
   const none = (printer: Printer) =>
     printer.range({ ...header, kvs: [], more: false, count: 0 }, STYLE);
   const some = (style: PairStyle) => (printer: Printer) =>
@@ -77,7 +77,7 @@ t.test('a range', async (t) => {
   );
 });
 
-t.test('a deletion', async (t) => {
+t.test('a delete response is printed as etcdctl prints it', async (t) => {
   const none = (printer: Printer) => printer.delete({ ...header, deleted: 0, prevKvs: [] }, STYLE);
   const one = (printer: Printer) =>
     printer.delete({ ...header, deleted: 1, prevKvs: [pair] }, STYLE);
@@ -91,13 +91,13 @@ t.test('a deletion', async (t) => {
   );
 });
 
-t.test('a leader transfer', async (t) => {
+t.test('a leader transfer is printed in the simple and JSON formats', async (t) => {
   const move = (printer: Printer) => printer.moveLeader(header, 31);
   t.equal(printed(move, 'simple'), 'Leadership transferred from 2bc2 to 1f\n');
   t.equal(printed(move, 'json'), `{"header":${HEADER_JSON}}\n`);
 });
 
-t.test('the status of endpoints', async (t) => {
+t.test('endpoint status is printed with its leader, learner and alarm fields', async (t) => {
   const status = statusOf(0x2bc2, { revision: 10 });
   const follower = statusOf(1, { leader: NO_NODE, isLearner: true });
   const print = (printer: Printer) =>
@@ -135,7 +135,7 @@ t.test('the status of endpoints', async (t) => {
   );
 });
 
-t.test('the hash of endpoints', async (t) => {
+t.test('endpoint hashes are printed in every format', async (t) => {
   const reply = { ...header, hash: 2_476_346_064, compactRevision: -1, hashRevision: 9 };
   const print = (printer: Printer) =>
     printer.endpointHash([{ endpoint: '127.0.0.1:24790', reply }]);
@@ -155,7 +155,7 @@ t.test('the hash of endpoints', async (t) => {
   );
 });
 
-t.test('alarms', async (t) => {
+t.test('alarms are printed as etcdctl prints them', async (t) => {
   const alarms = [
     { nodeId: 11, kind: AlarmKind.NoSpace },
     { nodeId: 12, kind: AlarmKind.Corrupt },
@@ -173,7 +173,7 @@ t.test('alarms', async (t) => {
   );
 });
 
-t.test('the health of endpoints', async (t) => {
+t.test('endpoint health is printed, with failures on stderr in the simple format', async (t) => {
   const print = (printer: Printer) =>
     printer.endpointHealth([
       { endpoint: 'a:1', isHealthy: true, tookMs: 0.813_123, error: '' },
@@ -197,7 +197,7 @@ t.test('the health of endpoints', async (t) => {
   );
 });
 
-t.test('tables', async (t) => {
+t.test('endpoint status and health are drawn as aligned tables', async (t) => {
   const status = statusOf(0x2bc2);
   t.equal(
     printed(
@@ -241,7 +241,7 @@ t.test('tables', async (t) => {
   );
 });
 
-t.test('a format says what it has no form for', async (t) => {
+t.test('each format lists the responses that it does not support', async (t) => {
   const output = (): void => {};
   t.strictSame(createSimplePrinter(output, output).refused, []);
   t.strictSame(createJsonPrinter(output).refused, []);

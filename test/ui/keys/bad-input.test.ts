@@ -1,4 +1,4 @@
-/** The page of keys on a bad day: it says what is the matter, and goes on. */
+/** The key browser with unusual input and failures: it shows the error and keeps working. */
 
 import t from 'tap';
 import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
@@ -8,7 +8,7 @@ import { addUser, guard, PASSWORD, revoke } from '../../node/clients/guarded.ts'
 
 t.setTimeout(180_000);
 
-t.test('keys on a bad day', needsBrowser(), async (t) => {
+t.test('the key browser handles unusual input and failures', needsBrowser(), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 1, ['--bcrypt-cost', '4']);
   const client = cluster.client();
   const browser = await openBrowser(t);
@@ -22,7 +22,7 @@ t.test('keys on a bad day', needsBrowser(), async (t) => {
     '<script>alert(3)</script>',
   );
 
-  await t.test('a large value, bytes and script are shown as what they are', async (t) => {
+  await t.test('large values, binary data and HTML are displayed literally', async (t) => {
     const page = await openPage(t, browser, address);
     const button = (name: string) => page.getByRole('button', { name, exact: true });
     const value = page.getByLabel('Value');
@@ -49,7 +49,7 @@ t.test('keys on a bad day', needsBrowser(), async (t) => {
     t.equal(await value.inputValue(), '<script>alert(3)</script>');
   });
 
-  await t.test('a very long key hides no others', async (t) => {
+  await t.test('a very long key is truncated and does not hide other keys', async (t) => {
     await client.put(`long/${'k'.repeat(500_000)}`, '');
     await client.put('long/short', '');
     const page = await openPage(t, browser, address);
@@ -58,7 +58,7 @@ t.test('keys on a bad day', needsBrowser(), async (t) => {
     await page.getByRole('button', { name: 'short' }).waitFor();
   });
 
-  await t.test('a node that goes away comes back, and the page with it', async (t) => {
+  await t.test('the page recovers after its node restarts', async (t) => {
     await client.put('a', '1');
     const page = await openPage(t, browser, address);
     const value = page.getByLabel('Value');
@@ -73,7 +73,7 @@ t.test('keys on a bad day', needsBrowser(), async (t) => {
     await page.getByText('The node does not answer').waitFor({ state: 'detached' });
   });
 
-  await t.test('whose rights end while he looks is told so', async (t) => {
+  await t.test('a user whose permission is revoked sees an error on the open key', async (t) => {
     await client.put('b', '1');
     const root = await guard(t, cluster.endpoints);
     await addUser(root, 'ann', 'a', 'c');

@@ -1,4 +1,4 @@
-/** Keys as folders. */
+/** Finding the parent folder of a key. */
 
 import t from 'tap';
 import { readKey, showKey } from '../../../src/ui/key-text.ts';
@@ -16,7 +16,7 @@ const cases: readonly (readonly [path: string, found: string, parent: string])[]
   ['other/x', 'serv', 'other/'],
 ];
 for (const [path, found, parent] of cases) {
-  t.test(`${path} among "${found}" is in "${parent}"`, async (t) => {
+  t.test(`the parent of ${path} with search prefix "${found}" is "${parent}"`, async (t) => {
     t.equal(showKey(parentOf(readKey(path), readKey(found))), parent);
   });
 }

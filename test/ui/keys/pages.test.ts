@@ -1,4 +1,4 @@
-/** The page of keys in a real browser, on a real node. */
+/** The key browser in a real browser, against a real node. */
 
 import type { Page } from 'playwright-core';
 import t, { type Test } from 'tap';
@@ -9,7 +9,7 @@ import { startGateways } from '../../conformance/servers.ts';
 
 t.setTimeout(180_000);
 
-t.test('keys', needsBrowser(), async (t) => {
+t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t);
   const client = cluster.client();
   const browser = await openBrowser(t);
@@ -18,7 +18,7 @@ t.test('keys', needsBrowser(), async (t) => {
   const buttonsOf = (page: Page) => (name: string) =>
     page.getByRole('button', { name, exact: true });
 
-  await t.test('they are found, made and changed', async (t) => {
+  await t.test('keys can be browsed, created and edited', async (t) => {
     await client.put('app/web/1', '{"port":80}');
     await client.put('app/name', 'blue');
     const script = '<img src=x onerror=alert(1)>';
@@ -54,7 +54,7 @@ t.test('keys', needsBrowser(), async (t) => {
     t.equal(String((await client.get('app/new'))?.value), 'white');
   });
 
-  await t.test('who is slower is told, and loses nothing', async (t) => {
+  await t.test('a conflicting save is rejected and keeps the edited text', async (t) => {
     await client.put('race', 'a');
     const page = await open(t);
     const button = buttonsOf(page);
@@ -70,7 +70,7 @@ t.test('keys', needsBrowser(), async (t) => {
     t.equal(await page.getByLabel('Value').inputValue(), 'theirs');
   });
 
-  await t.test('history shows what changed, and leads back', async (t) => {
+  await t.test('history shows diffs and restores an earlier version', async (t) => {
     for (const port of [80, 81]) await client.put('past', `{"port":${port},"host":"a"}`);
     const page = await open(t);
     const button = buttonsOf(page);
@@ -94,7 +94,7 @@ t.test('keys', needsBrowser(), async (t) => {
     t.equal(String((await client.get('past'))?.value), '{"port":80,"host":"a"}');
   });
 
-  await t.test('what happens below a prefix is told, and all of it can go', async (t) => {
+  await t.test('changes under a prefix are shown live, and its keys can be deleted', async (t) => {
     for (const number of [1, 2, 3]) await client.put(`jobs/${number}`, 'wait');
     const page = await open(t);
     const button = buttonsOf(page);
@@ -115,7 +115,7 @@ t.test('keys', needsBrowser(), async (t) => {
     t.equal((await client.range('jobs/', { prefix: true })).count, 0);
   });
 
-  await t.test('a lock says who holds it and who waits', async (t) => {
+  await t.test('a lock shows its holder and its waiters', async (t) => {
     const first = await createLock(client, 'nightly').acquire();
     const next = createLock(client, 'nightly').acquire();
     const page = await open(t);
@@ -131,7 +131,7 @@ t.test('keys', needsBrowser(), async (t) => {
     await (await next).release();
   });
 
-  await t.test('files of v2 are there as well', async (t) => {
+  await t.test('v2 files can be browsed, edited and deleted', async (t) => {
     const place = `http://${clientEndpoints[0]}/v2/keys/dir/a%20b`;
     await fetch(place, { method: 'PUT', body: new URLSearchParams({ value: 'old' }) });
     const page = await open(t);
@@ -150,7 +150,7 @@ t.test('keys', needsBrowser(), async (t) => {
     t.equal((await fetch(place)).status, 404);
   });
 
-  await t.test('a phone shows a folder at a time', async (t) => {
+  await t.test('a narrow window shows one folder at a time', async (t) => {
     for (const name of ['a', 'b/c']) await client.put(`way/down/${name}`, name);
     const page = await open(t);
     await page.setViewportSize({ width: 390, height: 800 });
@@ -174,7 +174,7 @@ t.test('keys', needsBrowser(), async (t) => {
     t.equal(width, 390, 'nothing sticks out');
   });
 
-  await t.test('a folder opens at once, however much is in it', async (t) => {
+  await t.test('listing skips a large folder with a few requests', async (t) => {
     const keys = Array.from({ length: 5_000 }, (_, number) => `many/${number}`);
     await Promise.all(keys.map((key) => client.put(key, '')));
     await client.put('next', '');

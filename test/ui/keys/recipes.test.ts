@@ -1,4 +1,4 @@
-/** What keys of recipes say to who looks at them, and when a revision was made. */
+/** Recognizing recipes by their keys, and estimating when a revision was written. */
 
 import t from 'tap';
 import type { Pair } from '../../../src/ui/ask.ts';
@@ -12,7 +12,7 @@ function pair(key: string, revision: number, lease = 0): Pair {
   return { key: btoa(key), ...revisions, ...(lease === 0 ? {} : { lease: `${lease}` }) };
 }
 
-t.test('who came first holds a lock, the others wait in their order', async (t) => {
+t.test('lock contenders are ordered by create revision, with the holder first', async (t) => {
   const pairs = [pair('job/a', 7, 10), pair('job/ff', 5, 255), pair('job/b', 9, 11)];
   const contenders = [pairs[1], pairs[0], pairs[2]];
   t.strictSame(recipeOf(bytes('job/'), pairs), { kind: 'turns', contenders });
@@ -21,14 +21,14 @@ t.test('who came first holds a lock, the others wait in their order', async (t) 
   t.equal(recipeOf(bytes('job'), pairs), undefined);
 });
 
-t.test('parties of a barrier are inside, items of a queue come in the order of keys', async (t) => {
+t.test('the keys of a barrier and of a queue are recognized', async (t) => {
   const inside = [pair('meet/waiters/a', 5, 10)];
   t.strictSame(recipeOf(bytes('meet/waiters/'), inside), { kind: 'barrier', inside });
   const items = [pair('q/0000/00000000000005-0badcafe', 6)];
   t.strictSame(recipeOf(bytes('q/'), items), { kind: 'queue', items });
 });
 
-t.test('leases tell where somebody contends', async (t) => {
+t.test('locks and elections are found through the keys attached to leases', async (t) => {
   const leases = [
     { ID: '10', keys: [btoa('job/a'), btoa('other/key')] },
     { ID: '11', keys: [btoa('job/b'), btoa('é/b'), btoa('meet/waiters/b')] },
@@ -40,7 +40,7 @@ t.test('leases tell where somebody contends', async (t) => {
   ]);
 });
 
-t.test('a revision was made between two looks of its node', async (t) => {
+t.test('the time of a revision is bounded by the two samples around it', async (t) => {
   const at = (seconds: number): string => new Date(seconds * 1_000).toLocaleTimeString('en-GB');
   const past = [10, 20, 30].map((atSeconds) => ({ atSeconds, revision: atSeconds * 10 }));
   t.equal(whenMade(250, past), `${at(20)} to ${at(30)}`);

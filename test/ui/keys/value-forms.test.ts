@@ -1,4 +1,4 @@
-/** How a value can be read, by what it is. */
+/** The display formats of a value, and diffs between values. */
 
 import t from 'tap';
 import { difference } from '../../../src/ui/keys/difference.ts';
@@ -45,7 +45,7 @@ fields by number:
       "2": nginx:1
     "4": 30`;
 
-t.test('an object of Kubernetes shows its metadata, and the rest by numbers', async (t) => {
+t.test('a Kubernetes object shows its metadata by name and other fields by number', async (t) => {
   const [first] = formsOf(pod);
   t.equal(first?.name, 'Kubernetes');
   t.equal(first?.read(), POD);
@@ -59,7 +59,7 @@ const NAMESPACE =
   '1ldGFkYXRhIjp7ImY6bGFiZWxzIjp7Ii4iOnt9LCJmOmt1YmVybmV0ZXMuaW8vbWV0YWRhdGEubmFtZSI6e319' +
   'fX1CABIMCgprdWJlcm5ldGVzGggKBkFjdGl2ZRoAIgA=';
 
-t.test('what a real Kubernetes has stored is read', async (t) => {
+t.test('an object stored by a real kube-apiserver is decoded', async (t) => {
   const yaml = formsOf(Buffer.from(NAMESPACE, 'base64'))[0]?.read() ?? '';
   const expected = [
     ...['apiVersion: v1', 'kind: Namespace', 'metadata:', '  name: default'],
@@ -74,15 +74,15 @@ t.test('what a real Kubernetes has stored is read', async (t) => {
 
 const cases: readonly (readonly [string, Uint8Array, string])[] = [
   ['a text', text('blue'), 'Text Hex'],
-  ['nothing', text(''), 'Text Hex'],
-  ['an object', text('{"a":[1]}'), 'Text JSON YAML Hex'],
-  ['what only begins as one', text('{a'), 'Text Hex'],
+  ['an empty value', text(''), 'Text Hex'],
+  ['a JSON object', text('{"a":[1]}'), 'Text JSON YAML Hex'],
+  ['incomplete JSON', text('{a'), 'Text Hex'],
   ['an image', Uint8Array.of(0x89, ...text('PNG\r\n'), 0x1a, 0x0a, 0), 'Image Hex'],
-  ['a cut object of Kubernetes', pod.subarray(0, 20), 'Hex'],
-  ['bytes', Uint8Array.of(0xff, 0), 'Hex'],
+  ['a truncated Kubernetes object', pod.subarray(0, 20), 'Hex'],
+  ['binary data', Uint8Array.of(0xff, 0), 'Hex'],
 ];
 for (const [name, bytes, forms] of cases) {
-  t.test(`${name}: ${forms}`, async (t) => {
+  t.test(`${name} is offered in the formats ${forms}`, async (t) => {
     t.equal(
       formsOf(bytes)
         .map((form) => form.name)
@@ -92,7 +92,7 @@ for (const [name, bytes, forms] of cases) {
   });
 }
 
-t.test('of a large value the beginning is shown in hex', async (t) => {
+t.test('the hex dump of a large value is truncated', async (t) => {
   const lines = linesOf(new Uint8Array(70_000)).split('\n');
   t.equal(lines.length, 4_097);
   t.equal(lines.at(-1), '… and 4,464 bytes more');
@@ -103,7 +103,7 @@ const show = (before: string, after: string): string =>
     .map(({ sign, text }) => sign + text)
     .join('|');
 
-t.test('two values differ by their lines', async (t) => {
+t.test('two values are diffed line by line', async (t) => {
   t.equal(show('a', 'a'), '');
   t.equal(show('', 'a\nb'), '+a|+b');
   t.equal(show('a\nb\nc', 'a\nx\nc\nd'), ' a|-b|+x| c|+d');
@@ -112,7 +112,7 @@ t.test('two values differ by their lines', async (t) => {
   t.equal(show(json(80), json(81)), ' {|-  "port": 80|+  "port": 81| }');
 });
 
-t.test('what takes too long to compare is all new', async (t) => {
+t.test('a diff that is too expensive treats all lines as changed', async (t) => {
   const lines = (name: string): string => `${`${name}\nsame\n`.repeat(1_000)}${name}`;
   const shown = difference(lines('a'), lines('b'));
   t.equal(shown.length, 201);

@@ -1,4 +1,4 @@
-/** What the pages write as YAML is read back by a parser of YAML. */
+/** The web UI's YAML writer, checked against a YAML parser. */
 
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 import { createRandom, type Random } from '../../../src/random.ts';
 import { toYaml } from '../../../src/ui/keys/yaml.ts';
 
-t.test('it reads as people write it', async (t) => {
+t.test('output uses block style and quotes only ambiguous strings', async (t) => {
   const value = { name: 'web', ports: [80, 443], env: [{ name: 'A', value: 'true' }], none: [] };
   t.equal(
     toYaml(value),
@@ -71,7 +71,7 @@ function draw(random: Random, depth: number): unknown {
   }
 }
 
-t.test('whatever JSON holds stays the same', async (t) => {
+t.test('random JSON values round-trip through a YAML parser', async (t) => {
   const random = createRandom(17);
   for (let count = 0; count < 3_000; count += 1) {
     const value = draw(random, 4);

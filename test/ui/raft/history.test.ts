@@ -1,4 +1,4 @@
-/** What the page of the live Raft remembers, and what it draws of that. */
+/** The history that the live Raft page records, and the messages that it draws. */
 
 import t from 'tap';
 import type { RaftMemberView, RaftMessageView, RaftView } from '../../../include/raft-view.ts';
@@ -19,7 +19,7 @@ const view = (atMs: number, changes: Partial<RaftView> = {}): RaftView => ({
   ...{ atMs, members: [member(0), member(1), member(2)], messages: [], ...changes },
 });
 
-t.test('ten minutes are remembered, and equal entries once', async (t) => {
+t.test('the history keeps ten minutes of views and stores equal entries once', async (t) => {
   const history = new RaftHistory();
   for (let atMs = 0; atMs <= 2 * HISTORY_MS; atMs += 10_000) history.add(view(atMs));
   t.equal(history.views[0]?.atMs, HISTORY_MS);
@@ -31,7 +31,7 @@ t.test('ten minutes are remembered, and equal entries once', async (t) => {
   t.equal(entries.size, 1);
 });
 
-t.test('who led when is known, and an old leader does not count', async (t) => {
+t.test('leader changes are recorded, and a stale leader is ignored', async (t) => {
   const history = new RaftHistory();
   history.add(view(0));
   history.add(view(100));
@@ -43,7 +43,7 @@ t.test('who led when is known, and an old leader does not count', async (t) => {
   ]);
 });
 
-t.test('a clock that is set back begins anew', async (t) => {
+t.test('the history is cleared when the clock goes backwards', async (t) => {
   const history = new RaftHistory();
   history.add(view(3_600_000));
   history.add(view(100));
@@ -51,7 +51,7 @@ t.test('a clock that is set back begins anew', async (t) => {
   t.strictSame(history.eras, [{ fromMs: 100, leader: 0, term: 1 }]);
 });
 
-t.test('messages fly for a while, answers behind them, and some do not arrive', async (t) => {
+t.test('replies are drawn after their requests, and lost messages are marked', async (t) => {
   const history = new RaftHistory();
   const members = [member(0, { unreached: [2] }), member(1), member(2)];
   const messages = [message(1), message(2), message(0, { from: 1, isReply: true })];
@@ -72,7 +72,7 @@ t.test('messages fly for a while, answers behind them, and some do not arrive', 
   t.strictSame(history.lastSecond(1_700), { messageCount: 6, readRounds: 3 });
 });
 
-t.test('what is said all the time is drawn as one, votes are not', async (t) => {
+t.test('frequent messages are merged into one dot, but votes are not', async (t) => {
   const history = new RaftHistory();
   const messages = [message(1), message(1, { kind: 'vote' })];
   for (const atMs of [1_200, 1_300, 1_400]) history.add(view(atMs, { messages }));
@@ -80,7 +80,7 @@ t.test('what is said all the time is drawn as one, votes are not', async (t) => 
   t.strictSame(counts.sort(), ['2 vote', '2 vote', '2 vote', '6 entries']);
 });
 
-t.test('of many messages some are drawn, heartbeats last', async (t) => {
+t.test('above the drawing limit, heartbeats are dropped first', async (t) => {
   const history = new RaftHistory();
   const heartbeats = Array.from({ length: 60 }, (_, to) => message(to, { kind: 'heartbeat' }));
   history.add(view(0, { messages: [...heartbeats, message(2)] }));
@@ -89,7 +89,7 @@ t.test('of many messages some are drawn, heartbeats last', async (t) => {
   t.equal(flights[0]?.kind, 'entries');
 });
 
-t.test('a change of members is drawn for longer than it takes', async (t) => {
+t.test('a membership change stays visible for longer than it takes', async (t) => {
   const voting = (atMs: number, voters: readonly number[], outgoing: readonly number[] = []) =>
     view(atMs, { members: [member(0, { voters, outgoing }), member(1), member(2)] });
   const history = new RaftHistory();

@@ -1,4 +1,4 @@
-/** The live Raft in a real browser, on a development cluster that the page breaks. */
+/** The live Raft page in a real browser, injecting faults into a development cluster. */
 
 import type { Route } from 'playwright-core';
 import t from 'tap';
@@ -22,7 +22,7 @@ function heldKeys(cluster: ProcessCluster): Promise<string[]> {
   );
 }
 
-t.test('the tour, and what can be broken by hand', needsBrowser(), async (t) => {
+t.test('the live Raft page runs the tour and injects faults', needsBrowser(), async (t) => {
   const { cluster, process, place } = await startDevelopment(t, SIZE);
   const page = await openPage(t, await openBrowser(t), `${place}/ui/raft`);
   const title = (name: string) => page.getByRole('heading', { name, exact: true });
@@ -38,7 +38,7 @@ t.test('the tour, and what can be broken by hand', needsBrowser(), async (t) => 
   };
   await page.route('**/ui/faults*', lose, { times: 1 });
 
-  await t.test('a leader is elected, dies and comes back', async (t) => {
+  await t.test('a leader is elected, is killed and rejoins', async (t) => {
     const steps = ['A leader is elected', 'The leader dies', 'It comes back', 'much is written'];
     for (const step of steps) {
       await title(step).waitFor();
@@ -49,7 +49,7 @@ t.test('the tour, and what can be broken by hand', needsBrowser(), async (t) => 
     t.strictSame(await heldKeys(cluster), Array(SIZE).fill('much'));
   });
 
-  await t.test('a minority can take an entry and not commit it', async (t) => {
+  await t.test('a minority can append an entry but not commit it', async (t) => {
     await press('Play this step');
     await title('cool is written on the other side').waitFor();
     t.ok((await entries('wow', 'not committed').count()) > 0);
@@ -59,7 +59,7 @@ t.test('the tour, and what can be broken by hand', needsBrowser(), async (t) => 
     t.strictSame(held, ['much', 'much', 'much cool', 'much cool', 'much cool']);
   });
 
-  await t.test('what a majority never had is gone when the cluster heals', async (t) => {
+  await t.test('an uncommitted entry is discarded when the partition heals', async (t) => {
     await press('Play this step');
     await title('That was Raft').waitFor();
     t.equal(await entries('wow', '.*').count(), 0);
@@ -67,7 +67,7 @@ t.test('the tour, and what can be broken by hand', needsBrowser(), async (t) => 
     t.strictSame(await heldKeys(cluster), Array(SIZE).fill('much cool'));
   });
 
-  await t.test('members and links are broken and mended by keyboard', async (t) => {
+  await t.test('member and link faults can be injected and cleared by keyboard', async (t) => {
     const member = (state: string) => page.getByRole('button', { name: `Node 3: ${state}` });
     await member('').press('Enter');
     await press('Freeze');
@@ -80,7 +80,7 @@ t.test('the tour, and what can be broken by hand', needsBrowser(), async (t) => 
     t.pass();
   });
 
-  await t.test('what has been can be seen again', async (t) => {
+  await t.test('past states can be replayed, without fault controls', async (t) => {
     const moment = page.getByRole('slider', { name: 'Moment' });
     await moment.press('Home');
     await title('Nobody leads.').or(page.getByText(/ago$/)).first().waitFor();
@@ -92,7 +92,7 @@ t.test('the tour, and what can be broken by hand', needsBrowser(), async (t) => 
     t.equal(width, 390, 'nothing sticks out on a phone');
   });
 
-  await t.test('a cluster that was broken stops in order', async (t) => {
+  await t.test('a cluster with a frozen member shuts down cleanly', async (t) => {
     await page.getByRole('button', { name: 'Freeze' }).click();
     await page.getByRole('button', { name: 'Thaw' }).waitFor();
     process.kill('SIGTERM');

@@ -1,4 +1,4 @@
-/** What the steps of the tour do, and how they know that it has happened. */
+/** The faults that each step of the tour injects, and how it detects completion. */
 
 import t from 'tap';
 import type { RaftMemberView, RaftView } from '../../../include/raft-view.ts';
@@ -29,7 +29,7 @@ const calm = view(
   member(2, 'follower', 1, '1:a |'),
 );
 
-t.test('a leader is left with a minority, and writes there', async (t) => {
+t.test('the partition step isolates the leader in a minority and writes to it', async (t) => {
   const { begin } = step('The cluster is torn in two');
   t.strictSame(begin(calm), [
     { kind: 'cut', between: [1, 0] },
@@ -42,7 +42,7 @@ t.test('a leader is left with a minority, and writes there', async (t) => {
   t.equal(begin(view(member(0, 'candidate', 1, ''))), undefined, 'not without a leader');
 });
 
-t.test('it has happened when the others have a leader, and wow stands open', async (t) => {
+t.test('the partition step completes with a new leader and wow uncommitted', async (t) => {
   const { hasHappened } = step('The cluster is torn in two');
   const alone = member(1, 'leader', 1, '1:a | 1:wow');
   const others = [member(0, 'leader', 2, '1:a 2:(leader) |'), member(2, 'follower', 2, '1:a |')];
@@ -51,7 +51,7 @@ t.test('it has happened when the others have a leader, and wow stands open', asy
   t.notOk(hasHappened(view(member(1, 'leader', 1, '1:a 1:wow |'), ...others), calm));
 });
 
-t.test('the cluster has healed when all hold the same, and wow is gone', async (t) => {
+t.test('the heal step completes when all logs match and wow is gone', async (t) => {
   const { hasHappened } = step('The cluster heals');
   const log = '1:a 2:(leader) 2:cool |';
   const [leader, other] = [member(0, 'leader', 2, log), member(2, 'follower', 2, log)];
@@ -60,7 +60,7 @@ t.test('the cluster has healed when all hold the same, and wow is gone', async (
   t.ok(hasHappened(view(leader, member(1, 'follower', 2, log), other), calm));
 });
 
-t.test('a key counts when it is written anew', async (t) => {
+t.test('the write step completes only when a new write of the key commits', async (t) => {
   const { hasHappened } = step('much is written');
   const all = (log: string): RaftView =>
     view(member(0, 'leader', 1, log), member(1, 'follower', 1, log), member(2, 'follower', 1, log));
