@@ -1,4 +1,4 @@
-/** `kvorum cert`: what is made, what is kept, what is refused. */
+/** `kvorum cert`: creating, keeping, renewing and showing certificates, and its errors. */
 
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
@@ -44,7 +44,7 @@ async function shown({ cert }: Workshop, ...words: readonly string[]) {
   return rows;
 }
 
-t.test('two commands make an authority and a certificate for each node', async (t) => {
+t.test('init and issue create a CA and a certificate for each node', async (t) => {
   const workshop = await createWorkshop(t);
   const { dir, cert } = workshop;
   const made = await cert('init');
@@ -75,7 +75,7 @@ t.test('a certificate for a client names the user and no host', async (t) => {
   t.equal(rows.length, 1);
 });
 
-t.test('a member without nodes.conf has a certificate by its name', async (t) => {
+t.test('issue --server creates a certificate for a named member and its hosts', async (t) => {
   const workshop = await createIssued(t);
   await workshop.cert('issue', '--server', 'm1', '--hosts', 'M1.example., 10.0.0.9,FE80::0:1');
   const hosts = ['localhost', '127.0.0.1', '::1', 'm1.example', '10.0.0.9', 'fe80::1'];
@@ -84,7 +84,7 @@ t.test('a member without nodes.conf has a certificate by its name', async (t) =>
   ]);
 });
 
-t.test('what is there stays, and new nodes get theirs', async (t) => {
+t.test('issue keeps existing certificates and creates those of new nodes', async (t) => {
   const { conf, dir, cert } = await createIssued(t);
   const before = await readFile(join(dir, 'node-0.key'), 'utf8');
   await writeFile(conf, `${CONF}2 10.0.0.3 7001\n`);
@@ -97,7 +97,7 @@ t.test('what is there stays, and new nodes get theirs', async (t) => {
   t.not(await readFile(join(dir, 'node-0.key'), 'utf8'), before);
 });
 
-t.test('one that does not do is not overwritten, nor is anything else written', async (t) => {
+t.test('issue fails and writes nothing if an existing certificate does not match', async (t) => {
   const { conf, dir, cert } = await createIssued(t);
   await writeFile(conf, '3 10.0.0.4 7001\n0 10.0.0.2 7001\n');
   const moved = await cert('issue');
@@ -140,7 +140,7 @@ t.test('renewed certificates keep names and keys', async (t) => {
   );
 });
 
-t.test('certificates are shown in each format, and those of a bundle one by one', async (t) => {
+t.test('show prints each certificate of a bundle, as a table or as fields', async (t) => {
   const { dir, cert } = await createIssued(t);
   const bundle = join(dir, 'bundle.pem');
   const parts = ['node-0.crt', 'ca.crt'].map((name) => readFile(join(dir, name), 'utf8'));
@@ -170,7 +170,7 @@ const refused = [
   [['renew', 'bob'], 6, /bob\.crt cannot be read \(ENOENT\)\n$/],
   [['show', '/dev/null'], 6, /^Error: \/dev\/null is not a certificate in PEM\n$/],
 ] as const;
-t.test('what cannot be is refused in a line', async (t) => {
+t.test('invalid arguments fail with a specific message and exit code', async (t) => {
   const { cert } = await createIssued(t);
   for (const [words, exitCode, text] of refused) {
     const { err, ...outcome } = await cert(...words);
@@ -179,7 +179,7 @@ t.test('what cannot be is refused in a line', async (t) => {
   }
 });
 
-t.test('an authority that cannot sign is refused by its file', async (t) => {
+t.test('a missing or unusable CA is rejected with the name of the file', async (t) => {
   const { dir, cert } = await createWorkshop(t);
   const none = await cert('issue');
   t.match(
@@ -211,7 +211,7 @@ const openssl = (...words: readonly string[]) => {
 };
 
 t.test(
-  'openssl believes them as nodes and as clients, by the strict rules',
+  'openssl verifies node and client certificates in strict mode',
   needs('openssl'),
   async (t) => {
     const { dir, cert } = await createIssued(t);
@@ -230,7 +230,7 @@ t.test(
 );
 
 for (const kind of ['rsa:2048', 'ec:secp384r1']) {
-  t.test(`an authority of another make signs too, with ${kind}`, needs('openssl'), async (t) => {
+  t.test(`a CA created by openssl can sign, with ${kind}`, needs('openssl'), async (t) => {
     const { dir, cert } = await createIssued(t);
     const [name = '', detail = ''] = kind.split(':');
     const drawn = name === 'ec' ? ['ec', '-pkeyopt', `ec_paramgen_curve:${detail}`] : [kind];

@@ -1,9 +1,9 @@
-/** `kvorum check` on a node of this process. What a machine is worth is not judged here. */
+/** `kvorum check` against an in-process node. The speed of the machine is not tested. */
 
 import t from 'tap';
 import { startOneNode } from './one-node.ts';
 
-t.test('a load is written, judged in one word, and gone', async (t) => {
+t.test('check perf prints a verdict, then deletes its keys and compacts', async (t) => {
   const { run, client } = await startOneNode(t);
   await client.put('mine', '1');
   const { exitCode, out, err } = await run('check perf --duration=300ms --auto-compact');
@@ -20,7 +20,7 @@ t.test('a load is written, judged in one word, and gone', async (t) => {
   t.equal((await client.status()).compactRevision, revision);
 });
 
-t.test('keys that are there already are left alone', async (t) => {
+t.test('check rejects a prefix that has keys, and an unknown load', async (t) => {
   const { run, client } = await startOneNode(t);
   await client.put('/etcdctl-check-datascale/mine', '1');
   const { exitCode, err } = await run('check datascale');

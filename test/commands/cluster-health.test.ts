@@ -9,14 +9,14 @@ import { freePorts } from '../free-ports.ts';
 import { runCommand } from './fake-terminal.ts';
 import { startOneNode } from './one-node.ts';
 
-t.test('a member alone is healthy, and so is its cluster', async (t) => {
+t.test('a single member and its cluster are reported as healthy', async (t) => {
   const { run, endpoint } = await startOneNode(t);
   const how = `healthy: got healthy result from http://${endpoint}`;
   const out = `member 0 is ${how}\ncluster is healthy\n`;
   t.strictSame(await run('cluster-health'), { exitCode: 0, out, err: '' });
 });
 
-t.test('one of three may be gone, two may not', async (t) => {
+t.test('a cluster of three is degraded with one member down, unavailable with two', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-health-'));
   const ports = await freePorts(3);
   const cluster = ports.map((port, id) => ({ id, address: '127.0.0.1', port }));

@@ -1,4 +1,4 @@
-/** kvorum by the names of etcd's programs. */
+/** `kvorum etcdctl` and `kvorum etcdutl`: kvorum under the names of etcd's programs. */
 
 import t from 'tap';
 import { findClientEndpoints } from '../../src/commands/discovery/client-records.ts';
@@ -8,7 +8,7 @@ import { RangeResponse } from '../../src/gateway/schema/kv.ts';
 import { runCommand } from './fake-terminal.ts';
 import { startOneNode } from './one-node.ts';
 
-t.test('a script for etcdctl finds its flags, its variables and its port', async (t) => {
+t.test('etcdctl flags, ETCDCTL_ variables and the v2 API mode are honoured', async (t) => {
   const { endpoint } = await startOneNode(t);
   const run = async (line: string, more: Record<string, string> = {}) => {
     const environment = { ETCDCTL_ENDPOINTS: endpoint, ...more };
@@ -28,7 +28,7 @@ t.test('a script for etcdctl finds its flags, its variables and its port', async
   t.match(await run('etcdctl set /x 2'), /unknown command "set"/);
 });
 
-t.test('without a word about endpoints it asks where etcd is', async (t) => {
+t.test('etcdctl mode ignores KVORUM_ENDPOINTS', async (t) => {
   const { err } = await runCommand(['etcdctl', 'get', 'a', '--command-timeout=100ms'], {
     environment: { KVORUM_ENDPOINTS: '127.0.0.1:1' },
   });
@@ -36,7 +36,7 @@ t.test('without a word about endpoints it asks where etcd is', async (t) => {
 });
 
 t.test(
-  'what only etcd has a use for is refused with the reason, or has another word',
+  'etcd-specific commands are translated, or rejected with a reason',
   async (t) => {
     const backup = await runCommand(['etcdutl', 'backup', '--data-dir', 'x', '--wal-dir=y']);
     t.match(backup, { exitCode: 4, err: /^Error: backup: a member of kvorum is backed up while/ });
@@ -50,7 +50,7 @@ t.test(
   },
 );
 
-t.test('a range may be read page by page in every format', async (t) => {
+t.test('get --stream prints the same as get, and rejects sorting', async (t) => {
   const { endpoint } = await startOneNode(t);
   const environment = { ETCDCTL_ENDPOINTS: endpoint };
   const run = (line: string) => runCommand(['etcdctl', ...line.split(' ')], { environment });
@@ -63,7 +63,7 @@ t.test('a range may be read page by page in every format', async (t) => {
   t.match(sorted, { exitCode: 128, err: /--stream does not sort or filter/ });
 });
 
-t.test('an answer about keys is printed as the message that etcd sends', async (t) => {
+t.test('-w protobuf prints a range as an etcd message and rejects other responses', async (t) => {
   const { endpoint, client } = await startOneNode(t);
   await client.put('a', '1');
   const pieces: Buffer[] = [];
@@ -81,7 +81,7 @@ t.test('an answer about keys is printed as the message that etcd sends', async (
   t.match(await runCommand(status, { environment }), refused);
 });
 
-t.test('a token says who asks', async (t) => {
+t.test('with authentication enabled, a missing or invalid token is rejected', async (t) => {
   const { endpoint } = await startOneNode(t);
   const run = (line: string) =>
     runCommand(['etcdctl', ...line.split(' ')], { environment: { ETCDCTL_ENDPOINTS: endpoint } });
@@ -91,7 +91,7 @@ t.test('a token says who asks', async (t) => {
   t.match(await run('get a --auth-jwt-token wrong'), { err: /invalid auth token/ });
 });
 
-t.test('DNS says where the nodes are, those with TLS first', async (t) => {
+t.test('SRV discovery finds client endpoints and prefers those with TLS', async (t) => {
   const records = new Map([
     ['_etcd-client-ssl._tcp.one.test', [{ name: 'a.one.test', port: 1 }]],
     ['_etcd-client._tcp.one.test', [{ name: 'b.one.test', port: 2 }]],

@@ -1,6 +1,6 @@
 /**
- * Users and roles in the words of etcdctl: the same lines to etcdctl on an etcd and to kvorum on a
- * node. Same output, same exit code, same errors. Only where etcd is installed.
+ * Runs the same user and role commands with etcdctl against etcd and with kvorum against a node,
+ * and compares output, exit codes and errors. Skipped unless etcd is installed.
  */
 
 import t from 'tap';
@@ -134,7 +134,7 @@ const GUARDED: readonly Line[] = [
   line('get a --user root:wrong'),
 ];
 
-t.test('etcdctl and kvorum say the same of users and roles', needs('etcd', 'etcdctl'), (t) =>
+t.test('user, role and auth commands match etcdctl', needs('etcd', 'etcdctl'), (t) =>
   compareLines(t, (version) => {
     const status = version === '3.4' ? [] : [...inEachFormat('auth status'), line('auth status x')];
     return [...status, ...USERS, ...ROLES, ...GUARDED, ...status];

@@ -1,6 +1,6 @@
 /**
- * Every command and flag of etcdctl and etcdutl is there, or refused with a reason. The list is
- * what `--help` of 3.5.30 says, and what 3.6 and 3.7 added.
+ * Every command and flag of etcdctl and etcdutl is supported or rejected with a reason. The list
+ * comes from `--help` of 3.5.30, plus the additions of 3.6 and 3.7.
  */
 
 import t from 'tap';

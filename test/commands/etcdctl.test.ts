@@ -1,6 +1,6 @@
 /**
- * The same command lines to etcdctl on an etcd and to kvorum on a node: same output, same exit
- * code, same errors. Only where etcd is installed.
+ * Runs the same commands with etcdctl against etcd and with kvorum against a node, and compares
+ * output, exit codes and errors. Skipped unless etcd is installed.
  */
 
 import t from 'tap';
@@ -84,6 +84,6 @@ const LINES: readonly Line[] = [
   line('get k1 --rev 2'),
 ];
 
-t.test('etcdctl and kvorum say the same', needs('etcd', 'etcdctl'), (t) =>
+t.test('output, errors and exit codes match etcdctl', needs('etcd', 'etcdctl'), (t) =>
   compareLines(t, () => LINES),
 );

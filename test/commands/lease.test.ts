@@ -1,4 +1,4 @@
-/** lease: what each command prints and exits with. */
+/** `kvorum lease`: the output and exit code of each subcommand. */
 
 import t from 'tap';
 import { startOneNode } from './one-node.ts';
@@ -6,7 +6,7 @@ import { startOneNode } from './one-node.ts';
 t.test('lease', async (t) => {
   const { client, run, start } = await startOneNode(t);
 
-  await t.test('grant, timetolive, list and revoke', async (t) => {
+  await t.test('a lease can be granted, inspected, listed, renewed and revoked', async (t) => {
     const granted = await run('lease grant 100');
     const [, name = ''] =
       /^lease ([0-9a-f]{16}) granted with TTL\(100s\)\n$/.exec(granted.out) ?? [];
@@ -29,7 +29,7 @@ t.test('lease', async (t) => {
     t.equal((await run(`lease timetolive ${name}`)).out, `lease ${name} already expired\n`);
   });
 
-  await t.test('what is not there', async (t) => {
+  await t.test('revoke and keep-alive report an unknown lease', async (t) => {
     const revoked = await run('lease revoke 1234');
     t.equal(revoked.err, 'Error: failed to revoke lease (etcdserver: requested lease not found)\n');
     t.equal(revoked.exitCode, 1);
@@ -41,7 +41,7 @@ t.test('lease', async (t) => {
     t.equal(kept.exitCode, 0);
   });
 
-  await t.test('a TTL that is too large', async (t) => {
+  await t.test('a TTL that is too large is rejected', async (t) => {
     const { err, exitCode } = await run('lease grant 9000000001');
     t.equal(err, 'Error: failed to grant lease (etcdserver: too large lease TTL)\n');
     t.equal(exitCode, 1);

@@ -1,6 +1,6 @@
 /**
- * What a start loads. Its cost is mostly that, so here stands what each kind of start does without:
- * an import more at the head of a file can cost a command more than all that it does.
+ * Which modules each kind of command loads. Module loading dominates start-up time, so one extra
+ * top-level import can cost more than the command's own work.
  */
 
 import { spawn } from 'node:child_process';
@@ -56,7 +56,7 @@ function commandsOf(loads: readonly string[]): string[] {
   return SOME_COMMANDS.filter((command) => loads.includes(command));
 }
 
-t.test('a command loads itself, the client and the parser', async (t) => {
+t.test('get loads the client and the parser, but no server code or other command', async (t) => {
   const { loads } = await start(['get', 'a']);
   t.strictSame(commandsOf(loads), ['src/commands/get.ts']);
   t.ok(loads.includes('src/client/connect.ts'));
@@ -75,7 +75,7 @@ t.test('a command loads itself, the client and the parser', async (t) => {
   );
 });
 
-t.test('certificates are read without the library that writes them', async (t) => {
+t.test('cert show does not load the library that creates certificates', async (t) => {
   const { loads } = await start(['cert', 'show', '--dir', directory]);
   t.ok(loads.includes('src/commands/cert/show.ts'));
   t.strictSame(
@@ -84,7 +84,7 @@ t.test('certificates are read without the library that writes them', async (t) =
   );
 });
 
-t.test('a line that names no command loads all, for the help', async (t) => {
+t.test('--help loads all commands', async (t) => {
   const { loads } = await start(['--help']);
   t.equal(commandsOf(loads).length, SOME_COMMANDS.length);
 });

@@ -1,4 +1,4 @@
-/** lock and elect: who holds, what runs meanwhile, how it ends. */
+/** `kvorum lock` and `kvorum elect`: acquiring, running a child command, and exiting. */
 
 import t from 'tap';
 import { createElection } from '../../src/client/recipes/election.ts';
@@ -8,7 +8,7 @@ import { startOneNode } from './one-node.ts';
 t.test('lock', async (t) => {
   const { client, run, start } = await startOneNode(t);
 
-  await t.test('prints its key once it holds, and releases when interrupted', async (t) => {
+  await t.test('prints its key once acquired, and releases when interrupted', async (t) => {
     const first = start('lock L');
     await first.printed('L/');
     const second = start('lock L');
@@ -21,7 +21,7 @@ t.test('lock', async (t) => {
     t.equal((await client.range('L/', { prefix: true })).count, 0);
   });
 
-  await t.test('whoever waits can give up', async (t) => {
+  await t.test('an interrupted waiter exits and removes its key', async (t) => {
     const held = await createLock(client, 'W').acquire();
     const waiting = start('lock W');
     const watch = client.watch('W/', { prefix: true, startRevision: held.revision + 1 });
@@ -46,7 +46,7 @@ t.test('lock', async (t) => {
     },
   );
 
-  await t.test('a command is ended when the lock is lost', async (t) => {
+  await t.test('the child command is terminated when the lock is lost', async (t) => {
     const running = start(['lock', 'X', '--ttl', '2', '--', 'sh', '-c', 'echo up; exec sleep 60']);
     await running.printed('up\n');
     const [holder] = (await client.range('X/', { prefix: true })).kvs;
@@ -56,7 +56,7 @@ t.test('lock', async (t) => {
     t.equal(exitCode, 1);
   });
 
-  await t.test('somebody listens to interrupts until the lock is released', async (t) => {
+  await t.test('an interrupt handler stays installed until the lock is released', async (t) => {
     const running = start('lock Z true');
     const { exitCode } = await running.ended;
     t.equal(exitCode, 0);
@@ -95,7 +95,7 @@ t.test('elect', async (t) => {
     });
   });
 
-  await t.test('a leader whose lease is lost says so', async (t) => {
+  await t.test('a leader that loses its lease exits with an error', async (t) => {
     const running = start('elect F one -w json');
     await running.printed('"kvs":[{"key":"');
     await client.revokeLease((await createElection(client, 'F').leader())?.lease ?? 0n);

@@ -1,4 +1,4 @@
-/** Who asks, as flags and variables say it; passwords asked for, and never shown or kept. */
+/** Credentials from flags and variables, and password prompts that never echo or save input. */
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -54,7 +54,7 @@ for (const [line, variables, expected] of cases) {
 
 const environment = { KVORUM_ENDPOINTS: node.endpoint };
 
-t.test('a password that is not given is read from a pipe, and what follows is not', async (t) => {
+t.test('a missing password is read from the first line of piped stdin', async (t) => {
   const words = ['put', 'a', '--user', 'ann'];
   const { exitCode, err, out } = await runCommand(words, { environment, input: 'pw\none\ntwo\n' });
   t.strictSame(logins(), ['ann:pw']);
@@ -62,7 +62,7 @@ t.test('a password that is not given is read from a pipe, and what follows is no
   t.strictSame([exitCode, out, err], [0, 'OK\n', 'Password: \n']);
 });
 
-t.test('a refused password ends a command as a failed connection does', async (t) => {
+t.test('a rejected password exits with code 2 and is not printed', async (t) => {
   const wary = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.AuthFailed));
   t.teardown(() => wary.close());
   const words = ['get', 'a', '--user', 'ann:no'];
@@ -74,7 +74,7 @@ t.test('a refused password ends a command as a failed connection does', async (t
   t.notMatch(err, ':no');
 });
 
-t.test('a new password is asked for twice', async (t) => {
+t.test('a new password must be non-empty and typed the same twice', async (t) => {
   const add = ['user', 'add', 'ann'];
   const cases = [
     ['one\ntwo\n', 'Error: given passwords are different\n'],
@@ -89,7 +89,7 @@ t.test('a new password is asked for twice', async (t) => {
   t.equal(node.requests.length, 0, 'nothing was asked of the node');
 });
 
-t.test('what is typed as a password on a screen is not shown', async (t) => {
+t.test('a password typed on a TTY is not echoed', async (t) => {
   const screen = { isTTY: true, rows: 24, columns: 80 } as const;
   const command = startCommand(['get', 'a', '--user', 'ann'], environment, screen);
   Object.assign(command.input, { isTTY: true });
@@ -100,7 +100,7 @@ t.test('what is typed as a password on a screen is not shown', async (t) => {
   t.strictSame([exitCode, out, err], [0, 'a\nA\n', 'Password: \n']);
 });
 
-t.test('a shell asks once, shows no password and remembers none', async (t) => {
+t.test('the shell prompts once, and neither echoes nor saves prompted passwords', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'kvorum-history-'));
   t.teardown(() => rmSync(directory, { recursive: true }));
   const history = join(directory, 'history');

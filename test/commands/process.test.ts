@@ -1,4 +1,4 @@
-/** The program as a process: streams, environment, exit codes, the shell in a pipe. */
+/** The CLI as a real process: streams, environment, exit codes and a piped shell. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -41,13 +41,13 @@ async function tellsVersion(t: Test, word: string): Promise<void> {
   t.equal(exitCode, 0);
 }
 
-t.test('a value comes from the input, and the process ends by itself', async (t) => {
+t.test('put reads its value from stdin, and the process exits', async (t) => {
   t.strictSame(await kvorum(['put', 'a'], 'a value\n'), { exitCode: 0, out: 'OK\n', err: '' });
   t.match(node.requests.at(-1), { body: { value: Buffer.from('a value\n') } });
   t.strictSame(await kvorum(['get', 'a']), { exitCode: 0, out: 'a\nA\n', err: '' });
 });
 
-t.test('wrong arguments end with 128, the reason on the error output', async (t) => {
+t.test('wrong arguments exit with 128 and print the reason on stderr', async (t) => {
   const { exitCode, out, err } = await kvorum(['get']);
   t.equal(exitCode, 128);
   t.equal(out, '');
@@ -55,7 +55,7 @@ t.test('wrong arguments end with 128, the reason on the error output', async (t)
 });
 
 t.test(
-  'a shell in a pipe runs every line, goes on after errors, and says so at its end',
+  'a piped shell continues after errors and exits with the code of the last one',
   async (t) => {
     const lines = [
       'put a 10',
@@ -92,7 +92,7 @@ t.test(
   },
 );
 
-t.test('exit leaves the shell, whose flags hold for every line', async (t) => {
+t.test('the flags of the shell apply to its lines, and exit ends it', async (t) => {
   const before = node.requests.length;
   const { out, exitCode } = await kvorum(['shell', '--hex'], 'get a\nexit\nput b 1\n');
   t.equal(out, '\\x61\n\\x41\n');
@@ -113,7 +113,7 @@ t.test('a hundred lines of a shell share one connection', async (t) => {
   t.equal((await running).out, 'OK\n'.repeat(100));
 });
 
-t.test('a command that is done does not wait for the end of its input', async (t) => {
+t.test('a finished command does not wait for the end of stdin', async (t) => {
   const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
   const child = spawn(...commandLine(['txn']), { env });
   t.teardown(() => child.kill('SIGKILL'));
@@ -122,7 +122,7 @@ t.test('a command that is done does not wait for the end of its input', async (t
   t.equal(exitCode, 3);
 });
 
-t.test('a reader that goes away ends the process', async (t) => {
+t.test('the process exits with 141 when its stdout is closed', async (t) => {
   const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
   const child = spawn(...commandLine(['shell']), { env });
   child.stdin.on('error', () => {});

@@ -1,4 +1,4 @@
-/** Command lines that are wrong: etcdctl's texts and exit codes, and no node is asked. */
+/** Invalid command lines fail with etcdctl's messages and exit codes, before any request. */
 
 import t from 'tap';
 import { runCommand } from './fake-terminal.ts';
@@ -223,7 +223,7 @@ for (const [line, exitCode, ...lines] of refusals) {
   });
 }
 
-t.test('help is an answer, not an error', async (t) => {
+t.test('help goes to stdout and exits with 0', async (t) => {
   for (const line of [
     '',
     'help',

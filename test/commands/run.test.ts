@@ -1,4 +1,4 @@
-/** Command lines that reach a node: what they ask, print and exit with. */
+/** Commands against a fake node: the requests that they send, their output and exit codes. */
 
 import t from 'tap';
 import { SortOrder, SortTarget } from '../../include/kvstore.ts';
@@ -49,7 +49,7 @@ for (const [args, expected] of puts) {
   });
 }
 
-t.test('a put without a value reads it from the input, line feed included', async (t) => {
+t.test('a put without a value reads it from stdin, line feed included', async (t) => {
   const { request } = await asked(['put', 'a'], 'one\ntwo\n');
   t.match(request, { body: { value: Buffer.from('one\ntwo\n') } });
 });
@@ -88,7 +88,7 @@ t.test('get prints keys and values, or one of them', async (t) => {
   t.equal((await asked(['get', 'a', '--hex'])).out, '\\x61\n\\x41\n');
 });
 
-t.test('del, compaction and move-leader', async (t) => {
+t.test('del, compaction and move-leader send their request and print the result', async (t) => {
   t.equal((await asked(['del', 'a', 'c'])).out, '1\n');
   t.match(node.requests.at(-1), { body: { rangeEnd: Buffer.from('c'), prevKv: false } });
   t.equal((await asked(['del', 'a', '--range', 'c', '--prev-kv'])).out, '1\n');
@@ -100,7 +100,7 @@ t.test('del, compaction and move-leader', async (t) => {
   t.match(node.requests.at(-1), { body: { target: 31 } });
 });
 
-t.test('endpoint status and health ask each endpoint, and exit 1 when one fails', async (t) => {
+t.test('endpoint status and health query each endpoint, and exit 1 if one fails', async (t) => {
   const endpoint = `127.0.0.1:${await unusedPort()}`;
   const both = ['--endpoints', `${node.endpoint},${endpoint}`, '--command-timeout', '200ms'];
   const status = await runCommand(['endpoint', 'status', ...both]);
@@ -115,7 +115,7 @@ t.test('endpoint status and health ask each endpoint, and exit 1 when one fails'
   t.equal(health.exitCode, 1);
 });
 
-t.test('status shows the nodes that answer and those that do not', async (t) => {
+t.test('status lists both reachable and unreachable nodes', async (t) => {
   const endpoint = `127.0.0.1:${await unusedPort()}`;
   const { out, err, exitCode } = await runCommand([
     'status',
@@ -132,7 +132,7 @@ t.test('status shows the nodes that answer and those that do not', async (t) => 
   t.equal(exitCode, 1);
 });
 
-t.test('--verbose shows each redirect on the error output', async (t) => {
+t.test('--verbose prints each redirect on stderr', async (t) => {
   const follower = await startFakeNode(1, ({ redirect }) => redirect(redirectTo(node)));
   t.teardown(() => follower.close());
   const { out, err } = await runCommand(['-v', 'put', 'a', '1', '--endpoints', follower.endpoint]);
@@ -142,7 +142,7 @@ t.test('--verbose shows each redirect on the error output', async (t) => {
   t.equal(quiet.err, '');
 });
 
-t.test('an error of a node is printed as it is', async (t) => {
+t.test('a server error is printed unchanged', async (t) => {
   node.script = ({ refuse }) => refuse(ErrorCode.Compacted);
   const { out, err, exitCode } = await asked(['get', 'a', '--rev=1']);
   t.equal(err, 'Error: etcdserver: mvcc: required revision has been compacted\n');
@@ -150,7 +150,7 @@ t.test('an error of a node is printed as it is', async (t) => {
   t.equal(exitCode, 1);
 });
 
-t.test('a flag wins over the environment, in which every global flag has a name', async (t) => {
+t.test('global flags can be set by variables, and a flag overrides its variable', async (t) => {
   const wrong = { KVORUM_ENDPOINTS: '127.0.0.1:1', KVORUM_WRITE_OUT: 'json', KVORUM_HEX: 'true' };
   const simple = await runCommand(
     ['get', 'a', '--endpoints', node.endpoint, '-w', 'simple', '--hex=false'],
@@ -168,7 +168,7 @@ t.test('a flag wins over the environment, in which every global flag has a name'
   t.equal(slow.exitCode, 2);
 });
 
-t.test('an empty variable is none', async (t) => {
+t.test('an empty variable counts as unset', async (t) => {
   const outcome = await runCommand(['get', 'a', '--endpoints', node.endpoint], {
     environment: { KVORUM_WRITE_OUT: '', KVORUM_HEX: '' },
   });

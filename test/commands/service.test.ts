@@ -1,4 +1,4 @@
-/** service: registered while it is well, and found. */
+/** `kvorum service`: registration with health checks, and service discovery. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,7 +19,7 @@ t.test('service', async (t) => {
     }
   };
 
-  await t.test('is registered while its checks pass', async (t) => {
+  await t.test('a service is registered only while its checks pass', async (t) => {
     let status = 200;
     const server = createServer((_, response) => response.writeHead(status).end());
     t.teardown(() => server.close());
@@ -39,7 +39,7 @@ t.test('service', async (t) => {
     t.equal((await client.range('services/', { prefix: true })).count, 0);
   });
 
-  await t.test('each check says what is wrong', async (t) => {
+  await t.test('each kind of health check reports why it failed', async (t) => {
     const { checksOf } = await import('../../src/commands/service/checks.ts');
     const signal = AbortSignal.timeout(5_000);
     const trouble = async (flags: Parameters<typeof checksOf>[0]) =>
@@ -50,7 +50,7 @@ t.test('service', async (t) => {
     t.match(await trouble({ http: '/' }), /failed/);
   });
 
-  await t.test('a command offers it: its exit code is that of register', async (t) => {
+  await t.test('register exits with the exit code of its child command', async (t) => {
     const words = ['service', 'register', 'job', '--port', '80', '--', 'sh', '-c'];
     const running = start([...words, 'exec sleep 60']);
     await running.complained('job is registered at ');
@@ -62,7 +62,7 @@ t.test('service', async (t) => {
     t.equal((await client.range('services/', { prefix: true })).count, 0);
   });
 
-  await t.test('signals reach the command', async (t) => {
+  await t.test('signals are forwarded to the child command', async (t) => {
     const script =
       'trap "echo reloaded" HUP; trap "exit 4" INT; echo up; while :; do sleep 0.05; done';
     const words = ['service', 'register', 'job', '--port', '80', '--', 'sh', '-c', script];
@@ -78,7 +78,7 @@ t.test('service', async (t) => {
     t.equal(code, 4);
   });
 
-  await t.test('is listed, resolved and watched', async (t) => {
+  await t.test('registered services can be listed, resolved and watched', async (t) => {
     const lease = await client.holdLease(60);
     const register = (name: string, address: string, tags: string[] = []) =>
       registerService(client, `services/${name}`, { address, metadata: { tags } }, { lease });

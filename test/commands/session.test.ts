@@ -1,4 +1,4 @@
-/** session: what each command prints and exits with. */
+/** `kvorum session`: the output and exit code of each subcommand. */
 
 import t from 'tap';
 import { startOneNode } from './one-node.ts';
@@ -10,7 +10,7 @@ t.test('session', async (t) => {
   t.match(sessions, [{ ttlSeconds: 60, answers: 1 }]);
   const id = sessions[0]?.session ?? 0;
 
-  await t.test('list', async (t) => {
+  await t.test('list prints the sessions in each format', async (t) => {
     const [first, line, ...rest] = (await run('session list')).out.split('\n');
     t.match(first, /^found 1 sessions, which remember 1 answers of \d+ B$/);
     t.match(line, new RegExp(`^${id}, 60s, 1, \\d+ B, \\d+$`));
@@ -21,7 +21,7 @@ t.test('session', async (t) => {
     t.match((await run('session list -w table')).out, / SESSION \| TTL \| ANSWERS \|/);
   });
 
-  await t.test('end', async (t) => {
+  await t.test('end removes a session, and fails for an unknown one', async (t) => {
     t.equal((await run(`session end ${id}`)).out, `session ${id} ended\n`);
     t.strictSame((await client.sessions()).sessions, []);
     const again = await run(`session end ${id}`);
@@ -31,7 +31,7 @@ t.test('session', async (t) => {
     t.match(await client.sessions(), { count: 1 }, 'the client has opened another one');
   });
 
-  await t.test('what is wrong with a command line', async (t) => {
+  await t.test('invalid arguments are rejected with a message', async (t) => {
     t.match((await run('session')).err, 'session needs a command: list or end');
     t.match((await run('session and')).err, 'unknown command "and" for "kvorum session"');
     t.match((await run('session list a')).err, 'session list command accepts no arguments');

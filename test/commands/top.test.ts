@@ -7,7 +7,7 @@ import { startOneNode } from './one-node.ts';
 const ENTER = '\x1b[?1049h\x1b[?25l';
 const LEAVE = '\x1b[?25h\x1b[?1049l';
 
-t.test('top prints one table where nobody looks on', async (t) => {
+t.test('top prints one table if stdout is not a TTY', async (t) => {
   const node = await startOneNode(t);
   await node.client.put('a', '1');
   const { exitCode, out, err } = await node.run('top --interval 100ms');
@@ -20,7 +20,7 @@ t.test('top prints one table where nobody looks on', async (t) => {
 });
 
 t.test(
-  'top draws over itself, follows the size, and gives the screen back at Ctrl-C',
+  'top redraws in place, follows a resize, and restores the screen on Ctrl-C',
   async (t) => {
     const node = await startOneNode(t);
     const screen = { isTTY: true, rows: 24, columns: 200 } as const;
@@ -42,7 +42,7 @@ t.test(
   },
 );
 
-t.test('a node that is gone stays in the table, as unreachable', async (t) => {
+t.test('an unreachable node is listed as unreachable', async (t) => {
   const { exitCode, out } = await (async () => {
     const node = await startOneNode(t);
     return node.run('top --interval 100ms --endpoints 127.0.0.1:1');
@@ -51,14 +51,14 @@ t.test('a node that is gone stays in the table, as unreachable', async (t) => {
   t.match(out, /\| +\? \| 127\.0\.0\.1:1 \| unreachable \|/);
 });
 
-t.test('top refuses an interval that is too short', async (t) => {
+t.test('top rejects an interval that is too short', async (t) => {
   const node = await startOneNode(t);
   const { exitCode, err } = await node.run('top --interval 1ms');
   t.equal(exitCode, 1);
   t.match(err, /give at least 100ms/);
 });
 
-t.test('log-level sets how much a node logs, and refuses what is no level', async (t) => {
+t.test('log-level sets the level, and fails for an unknown level or endpoint', async (t) => {
   const node = await startOneNode(t);
   const { exitCode, out } = await node.run('log-level debug');
   t.equal(exitCode, 0);

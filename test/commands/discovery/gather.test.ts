@@ -1,4 +1,4 @@
-/** How a new cluster gathers, in a registry that is an array. */
+/** Cluster bootstrap through discovery, against an in-memory registry. */
 
 import t from 'tap';
 import { gather, registrationId } from '../../../src/commands/discovery/gather.ts';
@@ -49,13 +49,13 @@ function createRegistry(size: string | undefined, ...values: string[]) {
   return { members, told, firstTold, paused, troubles, join };
 }
 
-t.test('the id of a member is the one that etcd registers with', async (t) => {
+t.test('the registration id of a member matches the one that etcd computes', async (t) => {
   const urls = ['http://127.0.0.1:21402', 'http://127.0.0.1:21401'];
   const token = 'http://127.0.0.1:21379/v2/keys/_etcd/registry/t1';
   t.equal(registrationId(urls, token), '95141f31d90d32d3');
 });
 
-t.test('members come to the same cluster, first come first, and a late one does not', async (t) => {
+t.test('all members get the same list in registration order; a late one fails', async (t) => {
   const { join, members, firstTold } = createRegistry('2');
   const first = join('b', 'http://h:2', 'http://g:1');
   t.equal(await firstTold, 'discovery: 1 of 2 members have registered\n');
@@ -76,25 +76,25 @@ t.test('members come to the same cluster, first come first, and a late one does 
 });
 
 const refused: readonly (readonly [what: string, size: string | undefined, RegExp, string[]])[] = [
-  ['nobody said how many', undefined, /^discovery: size key not found: /, []],
-  ['of no size', 'three', /^discovery: size key is bad: "three" is not/, []],
+  ['whose size is not set', undefined, /^discovery: size key not found: /, []],
+  ['whose size is not a number', 'three', /^discovery: size key is bad: "three" is not/, []],
   ['of size 0', '0', /^discovery: size key is bad: /, []],
-  ['with a namesake', '3', /^discovery: found duplicate name: m=http:\/\/h:9 /, ['m=http://h:9']],
-  ['with a member that is none', '2', /^discovery: invalid URL: .*"odd"/, ['odd']],
+  ['with name taken', '3', /^discovery: found duplicate name: m=http:\/\/h:9 /, ['m=http://h:9']],
+  ['with an invalid registration', '2', /^discovery: invalid URL: .*"odd"/, ['odd']],
   [
-    'with two of a name',
+    'with two members of the same name',
     '3',
     /duplicate name: a=http:\/\/h:1, a/,
     ['a=http://h:1', 'a=http://h:2'],
   ],
 ];
 for (const [what, size, message, values] of refused) {
-  t.test(`refused: a cluster ${what}`, async (t) => {
+  t.test(`discovery fails for a cluster ${what}`, async (t) => {
     await t.rejects(createRegistry(size, ...values).join('m', 'http://h:8'), { message });
   });
 }
 
-t.test('a registry that cannot be reached is asked again, ever more seldom', async (t) => {
+t.test('an unreachable registry is retried with exponential backoff', async (t) => {
   const { join, paused, told, troubles } = createRegistry('1');
   troubles.push('gone', 'gone', 'gone', 'gone', 'gone', 'gone', 'gone');
   t.equal((await join('m', 'http://h:8')).length, 1);

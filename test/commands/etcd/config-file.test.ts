@@ -85,7 +85,7 @@ t.test('an unknown security setting in the file stops the start', async (t) => {
   }
 });
 
-t.test('an empty setting, or one that is not about security, does not', async (t) => {
+t.test('an empty or non-security unknown key does not stop the start', async (t) => {
   t.strictSame(await flagsOf('client-transport-security:\npeer-transport-security: {}'), {});
   for (const text of ['peer-transport-security: {ca-file: }', 'scale: 1', 'a: &a {b: *a}']) {
     t.match((await read(text)).warnings, [/^unknown key /], text);
@@ -99,7 +99,7 @@ t.test('an unknown security setting in the environment stops the start', async (
   }
 });
 
-t.test('the variables of a Kubernetes service do not', async (t) => {
+t.test('Kubernetes service variables only cause a warning', async (t) => {
   for (const name of ['ETCD_TLS_SERVICE_HOST', 'ETCD_SERVICE_PORT_SSL', 'ETCD_TLS_PORT_2379_TCP']) {
     t.match((await readOptions([], { [name]: 'x' })).warnings, [/^unrecognized environment/]);
   }

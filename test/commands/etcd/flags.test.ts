@@ -1,6 +1,6 @@
 /**
- * The flags of etcd 3.7, as its `--help` has them (flags-3.7.txt): each is used, ignored or
- * refused, and docs/COMPATIBILITY.md says the same of those that are not used.
+ * Every flag in etcd 3.7's `--help` (flags-3.7.txt) is used, ignored or rejected, and
+ * docs/COMPATIBILITY.md lists those that are not used.
  */
 
 import { readFileSync } from 'node:fs';
@@ -21,7 +21,7 @@ function rowsOf(names: readonly string[]): string[] {
   return [...rows].map(([row, flags]) => `| ${flags.join(', ')} | ${row} |`).sort();
 }
 
-t.test('every flag of etcd 3.7 is known, and the document says which have no effect', async (t) => {
+t.test('every etcd 3.7 flag is known, and the docs list the unused ones', async (t) => {
   const names = readFileSync(`${here}/flags-3.7.txt`, 'utf8').trimEnd().split('\n');
   t.equal(names.length, 113);
   const unknown = names.filter((name) => !ETCD_FLAGS.has(name));
@@ -33,7 +33,7 @@ t.test('every flag of etcd 3.7 is known, and the document says which have no eff
   t.strictSame(rows.sort(), rowsOf(names));
 });
 
-t.test('what is used, and under which older names, needs no word of it', async (t) => {
+t.test('every flag has help text and is treated like its experimental alias', async (t) => {
   const fates = new Set<FlagFate>();
   for (const [name, { fate, text }] of ETCD_FLAGS) {
     fates.add(fate);

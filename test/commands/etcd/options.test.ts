@@ -1,4 +1,4 @@
-/** What `kvorum etcd` makes of what etcd may be told. */
+/** How `kvorum etcd` reads etcd's flags, environment variables and config file. */
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,7 +23,7 @@ function yaml(text: string): string {
   return path;
 }
 
-t.test('without a flag it is what etcd is without a flag', async (t) => {
+t.test('without flags, the settings are the defaults of etcd', async (t) => {
   const plan = await planOf([]);
   t.match(plan, {
     name: 'default',
@@ -52,7 +52,7 @@ t.test('flags are read as Go reads them', async (t) => {
   t.equal((await readOptions(['--pre-vote=0'], {})).given.get('pre-vote'), '0');
 });
 
-t.test('all members come to the same cluster, whatever the order of their flags', async (t) => {
+t.test('all members compute the same cluster, in any --initial-cluster order', async (t) => {
   const urls = ['a=http://10.0.0.1:2380', 'b=http://10.0.0.2:2380', 'c=http://10.0.0.3:2380'];
   const clusterOf = async (order: number[], name: string, host: string, token = 'etcd-cluster') => {
     const named = order.map((slot) => urls[slot]).join();
@@ -68,13 +68,13 @@ t.test('all members come to the same cluster, whatever the order of their flags'
   t.not(other.cluster.clusterId, first.cluster.clusterId);
 });
 
-t.test('who joins asks the others', async (t) => {
+t.test('a joining member uses the peer URLs of the other members', async (t) => {
   const named = 'a=http://h1:2380,b=http://h2:2380,a=http://h3:2380';
   const plan = await planOf(['--name', 'b', '--initial-cluster', named]);
   t.strictSame(otherPlaces(plan), ['http://h1:2380', 'http://h3:2380']);
 });
 
-t.test('every flag is a variable too', async (t) => {
+t.test('ETCD_ variables set flags, and an unknown one causes a warning', async (t) => {
   const plan = await planOf([], { ETCD_NAME: 'm', ETCD_INITIAL_CLUSTER_STATE: 'existing' });
   t.match(plan, { name: 'm', isExisting: true });
   const { warnings } = await readOptions([], {
@@ -85,7 +85,7 @@ t.test('every flag is a variable too', async (t) => {
   t.strictSame(warnings, ['unrecognized environment variable ETCD_NONSENSE=1']);
 });
 
-t.test('a file takes the place of flags and environment', async (t) => {
+t.test('a config file replaces the flags and the environment', async (t) => {
   const path = yaml(`
 name: from-file
 heartbeat-interval: 200
@@ -108,7 +108,7 @@ unheard-of: 1
   t.equal((await planOf([], { ETCD_CONFIG_FILE: path })).name, 'from-file');
 });
 
-t.test('tokens may be JWTs, by flag, variable and file', async (t) => {
+t.test('JWT tokens can be configured by flag, variable or config file', async (t) => {
   const secret = join(directory, 'secret');
   writeFileSync(secret, 'some bytes');
   const value = `jwt,priv-key=${secret},sign-method=HS256`;
@@ -123,7 +123,7 @@ t.test('tokens may be JWTs, by flag, variable and file', async (t) => {
   }
 });
 
-t.test("the command line of kubeadm's manifest is taken without a warning", async (t) => {
+t.test('the flags of the kubeadm manifest are accepted without a warning', async (t) => {
   const files = ['cert-file', 'key-file', 'trusted-ca-file', 'peer-cert-file', 'peer-key-file'];
   const manifest = [
     '--advertise-client-urls=https://10.0.0.1:2379',
@@ -150,7 +150,7 @@ t.test("the command line of kubeadm's manifest is taken without a warning", asyn
   });
 });
 
-t.test('gates may be given twice; what they open is how members are compared', async (t) => {
+t.test('feature gates can be repeated and set the corruption check interval', async (t) => {
   const checkMs = async (...args: string[]) => (await planOf(args)).upkeep.corruptCheckMs;
   const [hour, minute] = [3_600_000, 60_000];
   t.equal(await checkMs(), hour);
@@ -164,14 +164,14 @@ t.test('gates may be given twice; what they open is how members are compared', a
   t.equal(await checkMs('--experimental-compact-hash-check-enabled'), minute);
 });
 
-t.test('the log has the form that is asked for, and begins anew', async (t) => {
+t.test('the log format and rotation flags are parsed', async (t) => {
   t.match(await planOf(['--log-format=console']), { logFormat: 'console', logRotation: undefined });
   const rotation = '--log-rotation-config-json={"maxsize":1,"maxbackups":3}';
   const plan = await planOf(['--log-outputs=a.log', '--enable-log-rotation', rotation]);
   t.strictSame(plan.logRotation, { bytesMax: 1_048_576, daysMax: 0, filesMax: 3 });
 });
 
-t.test('what has no effect here is said, defaults are not', async (t) => {
+t.test('an ignored flag causes a warning unless it has its default value', async (t) => {
   const args = ['--max-wals=5', '--backend-batch-limit=9', '--enable-pprof', '--max-txn-ops=0128'];
   const { warnings } = await readOptions(args, {});
   t.match(warnings, [
@@ -192,27 +192,27 @@ const refused: readonly (readonly [
   ['a mistyped flag', ['--data-dri=a'], /not defined: -data-dri \(did you mean -data-dir\?\);/, 2],
   ['a flag without its value', ['--name'], /flag needs an argument: -name/, 2],
   ['a bad number', ['--heartbeat-interval', 'x'], /invalid value "x" for flag -heartbeat/, 2],
-  ['a bad truth', ['--pre-vote=maybe'], /invalid value "maybe" for flag -pre-vote/, 2],
+  ['a bad boolean', ['--pre-vote=maybe'], /invalid value "maybe" for flag -pre-vote/, 2],
   ['three dashes', ['---name'], /bad flag syntax: ---name/, 2],
-  ['a word that is no flag', ['something'], /'something' is not a valid flag/],
+  ['a positional argument', ['something'], /'something' is not a valid flag/],
   [
-    'a flag that is a variable as well',
+    'a flag that is also set as a variable',
     ['--name=a'],
     /conflicting environment variable "ETCD_NAME" is shadowed by corresponding command-line flag/,
     1,
     { ETCD_NAME: 'b' },
   ],
   [
-    'to listen without telling where',
+    'client listen URLs without advertised URLs',
     ['--listen-client-urls=http://127.0.0.1:1'],
     /--advertise-client-urls is required when --listen-client-urls is set explicitly/,
   ],
   [
-    'to listen at a name',
+    'a host name in a listen URL',
     ['--listen-peer-urls=http://example.com:1'],
     /expected IP in URL for binding \(http:\/\/example\.com:1\)/,
   ],
-  ['no URL', ['--listen-peer-urls=x'], /--listen-peer-urls has "x": expected http:\/\/host:port/],
+  ['bad URL', ['--listen-peer-urls=x'], /--listen-peer-urls has "x": expected http:\/\/host:port/],
   ['a URL without a port', ['--listen-peer-urls=http://1.1.1.1'], /expected http:\/\/host:port/],
   ['a path', ['--listen-peer-urls=http://1.1.1.1:1/x'], /expected http:\/\/host:port/],
   [
@@ -221,59 +221,59 @@ const refused: readonly (readonly [
     /TLS key\/cert \(--peer-cert-file, --peer-key-file\) must be provided for peer url https:/,
   ],
   [
-    'two ways to find the others',
+    'two bootstrap methods',
     ['--discovery=http://x', '--initial-cluster=default=http://127.0.0.1:1'],
     /multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery"/,
   ],
-  ['discovery at no URL', ['--discovery=x'], /--discovery has "x": expected http:\/\/host:port/],
-  ['a token of nobody', ['--discovery-token=x'], /--discovery-endpoints go together/],
+  ['a bad discovery URL', ['--discovery=x'], /--discovery has "x": expected http:\/\/host:port/],
+  ['a lone discovery token', ['--discovery-token=x'], /--discovery-endpoints go together/],
   ['a proxy', ['--discovery-fallback=proxy'], /kvorum is no proxy: who finds the cluster full ex/],
   ['discovery by proxy', ['--discovery-proxy=http://x'], /the registry is asked without a proxy/],
   [
-    'a cluster without oneself',
+    'an initial cluster without this member',
     ['--initial-cluster=a=http://127.0.0.1:1'],
     /couldn't find local name "default" in the initial cluster configuration/,
   ],
   [
-    'another place in the cluster than one advertises',
+    'an initial cluster URL that differs from the advertised one',
     ['--initial-cluster=default=http://127.0.0.1:1'],
     /--initial-cluster has default=http:\/\/127\.0\.0\.1:1 but missing from --initial-adv/,
   ],
   ['a cluster without names', ['--initial-cluster=http'], /expected NAME=http:\/\/host:port/],
-  ['a state of neither', ['--initial-cluster-state=odd'], /expected new or existing/],
+  ['an unknown cluster state', ['--initial-cluster-state=odd'], /expected new or existing/],
   [
-    'an existing cluster of oneself',
+    'an existing cluster with no other member',
     ['--initial-cluster-state=existing', `--data-dir=${join(directory, 'none')}`],
     /--initial-cluster names no other member/,
   ],
   [
-    'the data directory of an etcd',
+    'an etcd data directory without a database',
     [`--data-dir=${directory}`],
     /there is no .*member\/snap\/db: is it another directory of etcd's\?/,
   ],
-  ['a short election', ['--election-timeout=200'], /--election-timeout 200 is below 5 heartbeats/],
+  ['a low timeout', ['--election-timeout=200'], /--election-timeout 200 is below 5 heartbeats/],
   [
-    'progress all the time',
+    'too short a progress notification interval',
     ['--watch-progress-notify-interval=10ms'],
     /--watch-progress-notify-interval must be at least 100ms \(set to 10ms\)/,
   ],
-  ['a log of nothing', ['--snapshot-count=0'], /--snapshot-count must be >0 \(set to 0\)/],
+  ['a snapshot count of 0', ['--snapshot-count=0'], /--snapshot-count must be >0 \(set to 0\)/],
   ['no heartbeat', ['--heartbeat-interval=0'], /--heartbeat-interval must be >0 \(set to 0ms\)/],
-  ['a gate of nobody', ['--feature-gates=Nonsense=true'], /unrecognized feature gate: Nonsense/],
-  ['a gate ajar', ['--feature-gates=CompactHashCheck=x'], /invalid value of CompactHashCheck=x/],
-  ['a form', ['--log-format=xml'], /--log-format "xml": expected json or console/],
-  ['a terminal that rotates', ['--enable-log-rotation'], /requires --log-outputs to be a file/],
+  ['an unknown gate', ['--feature-gates=Nonsense=true'], /unrecognized feature gate: Nonsense/],
+  ['bad gate value', ['--feature-gates=CompactHashCheck=x'], /invalid value of CompactHashCheck=x/],
+  ['a bad log format', ['--log-format=xml'], /--log-format "xml": expected json or console/],
+  ['log rotation on stderr', ['--enable-log-rotation'], /requires --log-outputs to be a file/],
   [
-    'a rotation that is none',
+    'an invalid log rotation config',
     ['--log-outputs=a', '--enable-log-rotation', '--log-rotation-config-json=3'],
     /--log-rotation-config-json 3 is no JSON: expected \{"maxsize": 100/,
   ],
-  ['a level', ['--log-level=loud'], /--log-level "loud": expected one of debug, info, warn/],
-  ['a file that is not there', ['--config-file=/none'], /cannot read \/none: ENOENT/],
+  ['bad log level', ['--log-level=loud'], /--log-level "loud": expected one of debug, info, warn/],
+  ['a missing config file', ['--config-file=/none'], /cannot read \/none: ENOENT/],
 ];
 
 for (const [name, args, message, code = 1, environment = {}] of refused) {
-  t.test(`refused: ${name}`, async (t) => {
+  t.test(`the start fails with a one-line error: ${name}`, async (t) => {
     const { exitCode, err } = await runCommand(['etcd', ...args], { environment });
     t.equal(exitCode, code);
     t.match(err, message);
@@ -281,19 +281,19 @@ for (const [name, args, message, code = 1, environment = {}] of refused) {
   });
 }
 
-t.test('a file that is no map is refused', async (t) => {
+t.test('a config file that is not a YAML map is rejected', async (t) => {
   await t.rejects(readOptions(['--config-file', yaml('- a')], {}), /is no map of flags/);
   await t.rejects(readOptions(['--config-file', yaml('a: [')], {}), /cannot read/);
 });
 
-t.test('flags that have an older name are taken by it too', async (t) => {
+t.test('flags are also accepted under their older experimental names', async (t) => {
   for (const flag of ['max-learners', 'experimental-max-learners']) {
     t.equal((await planOf([`--${flag}=2`])).limits.learnersMax, 2);
   }
   t.equal((await planOf(['--experimental-warning-apply-duration=1s'])).limits.slowApplyMs, 1_000);
 });
 
-t.test('limits that no member could keep are refused', async (t) => {
+t.test('limits outside their valid range are rejected', async (t) => {
   for (const [flag, message] of [
     ['max-request-bytes=10485761', 'expected a whole number from 1 to 10485760'],
     ['max-txn-ops=8193', 'expected a whole number from 1 to 8192'],
@@ -303,7 +303,7 @@ t.test('limits that no member could keep are refused', async (t) => {
   }
 });
 
-t.test('what is listened at may be a socket, or a port that is to be chosen', async (t) => {
+t.test('listen URLs may be Unix sockets or use port 0, advertised URLs may not', async (t) => {
   const plan = await planOf([
     '--listen-client-urls=unix:///run/k.sock,unix://k.sock,http://127.0.0.1:0,http://[::1]:0',
     '--listen-peer-urls=http://localhost:0',

@@ -1,4 +1,4 @@
-/** `kvorum etcd gateway`: connections are passed on to members that take them. */
+/** `kvorum etcd gateway`: forwards TCP connections to the members that accept them. */
 
 import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
@@ -31,7 +31,7 @@ async function say(port: number, text: string): Promise<string> {
   return answer;
 }
 
-t.test('members take turns; one that is down is passed over', async (t) => {
+t.test('connections are spread over the members, skipping any that is down', async (t) => {
   const [port = 0, one = 0, two = 0, down = 0] = await freePorts(4);
   await startMember(t, 'one', one);
   const second = await startMember(t, 'two', two);
@@ -50,7 +50,7 @@ t.test('members take turns; one that is down is passed over', async (t) => {
   for (let count = 0; count < 3; count += 1) t.equal(await say(port, 'again'), 'one again');
 });
 
-t.test('a client that no member takes is let go', async (t) => {
+t.test('a connection that no member accepts is closed', async (t) => {
   const [port = 0, down = 0] = await freePorts(2);
   const places = [`--endpoints=127.0.0.1:${down}`, `--listen-addr=127.0.0.1:${port}`];
   const gateway = await startTcpGateway(readTcpGateway(['start', ...places]), createSystemClock());
@@ -58,7 +58,7 @@ t.test('a client that no member takes is let go', async (t) => {
   t.equal(await say(port, 'hello'), '');
 });
 
-t.test('what it cannot do is said', async (t) => {
+t.test('invalid gateway arguments and grpc-proxy fail with a message', async (t) => {
   for (const [args, message] of [
     [['gateway'], /usage: kvorum etcd gateway start --endpoints/],
     [['gateway', 'start', '--endpoints=x'], /bad endpoint "x": expected host:port/],

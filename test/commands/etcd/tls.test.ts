@@ -1,4 +1,4 @@
-/** etcd's flags about TLS, and what they come to. */
+/** How etcd's TLS flags are converted into node settings. */
 
 import t from 'tap';
 import { ClientCertificates } from '../../../include/tls.ts';
@@ -18,14 +18,14 @@ async function planOf(...args: readonly string[]): Promise<EtcdPlan> {
   return readPlan((await readOptions(args, {})).given);
 }
 
-t.test('without https nothing is encrypted, and a certificate is warned of', async (t) => {
+t.test('without https URLs, TLS is off and a certificate causes a warning', async (t) => {
   const { tls, warnings } = await planOf(...PAIRS);
   t.equal(tls.settings, undefined);
   t.match(warnings, [/client URLs is http/, /peer URLs is http/]);
   t.strictSame((await planOf()).warnings, []);
 });
 
-t.test('clients and peers have their own files and lists', async (t) => {
+t.test('clients and peers have separate TLS files and allowlists', async (t) => {
   const { tls, client } = await planOf(
     ...[...SECURE, ...PAIRS, '--peer-trusted-ca-file=pca', '--peer-crl-file=pcrl'],
     ...['--client-crl-file=crl', '--tls-min-version=TLS1.3'],
@@ -42,7 +42,7 @@ t.test('clients and peers have their own files and lists', async (t) => {
   });
 });
 
-t.test('who names a CA for clients, as with etcd, demands their certificates', async (t) => {
+t.test('a trusted CA or --client-cert-auth requires client certificates', async (t) => {
   for (const flag of ['--trusted-ca-file=ca', '--client-cert-auth']) {
     const { tls } = await planOf(...SECURE, ...PAIRS, flag);
     t.equal(tls.settings?.client?.clientCertificates, ClientCertificates.Demanded);
@@ -75,7 +75,7 @@ t.test('verification flags that etcd also ignores are reported', async (t) => {
   );
 });
 
-t.test('certificates are made where there are none, and tell nobody apart', async (t) => {
+t.test('auto TLS uses unverified self-signed certificates unless files are given', async (t) => {
   const { tls } = await planOf(...SECURE, '--auto-tls', '--peer-auto-tls');
   t.strictSame(tls.selfSigned, ['client', 'peer']);
   t.equal(tls.settings?.peer?.skipVerify, true);
@@ -83,7 +83,7 @@ t.test('certificates are made where there are none, and tell nobody apart', asyn
   t.strictSame(given.tls.selfSigned, []);
 });
 
-t.test('metrics may be served in clear beside', async (t) => {
+t.test('each metrics URL chooses plaintext or TLS by its scheme', async (t) => {
   const urls = '--listen-metrics-urls=http://127.0.0.1:3,https://127.0.0.1:4';
   const { listenMetrics } = await planOf(...SECURE, ...PAIRS, urls);
   t.strictSame(

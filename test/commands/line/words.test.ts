@@ -1,4 +1,4 @@
-/** Lines cut into words, words that carry bytes, and words completed. */
+/** Tokenizing and completing command lines, byte escapes in arguments, and reading lines. */
 
 import { Readable } from 'node:stream';
 import t from 'tap';
@@ -29,13 +29,13 @@ const lines: readonly (readonly [
   ['put a\\', ['put', 'a\\'], false],
 ];
 for (const [line, words, endsWithBlank] of lines) {
-  t.test(`the words of ${JSON.stringify(line)}`, async (t) => {
+  t.test(`the shell line ${JSON.stringify(line)} is split into the expected words`, async (t) => {
     t.strictSame(cutWords(line), { words, endsWithBlank });
   });
 }
 
 for (const line of ['put "a', "put 'a", 'put "a\\"']) {
-  t.test(`${JSON.stringify(line)} has an open quote and is refused`, async (t) => {
+  t.test(`${JSON.stringify(line)} is rejected for its unclosed quote`, async (t) => {
     t.throws(() => cutWords(line), { message: /is not closed$/ });
   });
 }
@@ -65,7 +65,7 @@ const completions: readonly (readonly [line: string, found: readonly string[]])[
   ['bogus ', []],
 ];
 for (const [line, found] of completions) {
-  t.test(`${JSON.stringify(line)} is completed`, async (t) => {
+  t.test(`${JSON.stringify(line)} has the expected completions`, async (t) => {
     const { words, endsWithBlank } = cutWords(line);
     t.strictSame(completeWords(endsWithBlank ? [...words, ''] : words, SHELL_COMMANDS), found);
   });
@@ -85,7 +85,7 @@ const programCompletions: readonly (readonly [
   [['dev', '--data'], ['--data-dir']],
 ];
 for (const [words, found] of programCompletions) {
-  t.test(`behind kvorum, ${JSON.stringify(words)} is completed`, async (t) => {
+  t.test(`kvorum ${JSON.stringify(words)} has the expected completions`, async (t) => {
     t.strictSame(completeWords(words, PROGRAM_COMMANDS), found);
   });
 }
@@ -100,7 +100,7 @@ const scriptLines: readonly (readonly [line: string, words: readonly string[]])[
   ['put a#b # c', ['put', 'a#b', '#', 'c']],
 ];
 for (const [line, words] of scriptLines) {
-  t.test(`the words of the script line ${JSON.stringify(line)}`, async (t) => {
+  t.test(`the script line ${JSON.stringify(line)} is split into the expected words`, async (t) => {
     t.strictSame(cutLineWords(line), { words });
   });
 }
@@ -117,12 +117,12 @@ const badLines = [
   ['put "a"b', 'a blank behind the closing quote, not b'],
 ] as const;
 for (const [line, expected] of badLines) {
-  t.test(`the script line ${JSON.stringify(line)} says what was expected`, async (t) => {
+  t.test(`the script line ${JSON.stringify(line)} fails with what was expected`, async (t) => {
     t.strictSame(cutLineWords(line), { expected });
   });
 }
 
-t.test('any bytes pass as text and come back', async (t) => {
+t.test('arbitrary bytes survive a round trip through text', async (t) => {
   const all = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
   for (const bytes of [all, Buffer.from('aé\u{1f600}'), Buffer.from([0xed, 0xb2, 0x80])]) {
     t.strictSame(textToBytes(bytesToText(bytes)), bytes);
@@ -131,7 +131,7 @@ t.test('any bytes pass as text and come back', async (t) => {
   t.strictSame(textToBytes('é\udcff\u{1f600}'), Buffer.from('c3a9fff09f9880', 'hex'));
 });
 
-t.test('a wait for a line that is given up takes no line with it', async (t) => {
+t.test('an aborted wait does not consume a line', async (t) => {
   const flow: string[] = [];
   const lines = new LineQueue({
     pause: () => flow.push('pause'),
@@ -154,7 +154,7 @@ t.test('a wait for a line that is given up takes no line with it', async (t) => 
   t.strictSame(flow, ['resume', 'resume', 'pause', 'pause', 'resume']);
 });
 
-t.test('lines of a stream, wherever it is cut', async (t) => {
+t.test('a stream yields the same lines wherever its chunks are split', async (t) => {
   const bytes = Buffer.from('one\n\ntwo é\nthree');
   for (let cut = 0; cut <= bytes.length; cut += 1) {
     const found: string[] = [];
@@ -164,7 +164,7 @@ t.test('lines of a stream, wherever it is cut', async (t) => {
   }
 });
 
-t.test('a line of a stream may have so many bytes and no more', async (t) => {
+t.test('a line longer than the limit is rejected with its number', async (t) => {
   const read = async (text: string): Promise<string[]> => {
     const found: string[] = [];
     for await (const line of readFileLines(Readable.from([Buffer.from(text)]), 4)) found.push(line);

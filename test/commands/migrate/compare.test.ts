@@ -1,4 +1,4 @@
-/** Two clusters are compared key by key, whatever pages they come in. */
+/** Two clusters are compared key by key, with the same result for any page size. */
 
 import t from 'tap';
 import type { KeyValue } from '../../../include/kvstore.ts';
@@ -45,7 +45,7 @@ t.test('equal clusters have no difference', async (t) => {
   t.strictSame(await compare([], []), { keyCount: 0, differences: [] });
 });
 
-t.test('every fact counts, and who has a key alone is named', async (t) => {
+t.test('differing fields and keys on only one side are reported', async (t) => {
   const ours = [pair('a'), pair('b'), pair('c'), pair('d', { lease: 7n }), pair('f')];
   const theirs = [
     pair('b', { value: Buffer.from('w') }),
@@ -65,7 +65,7 @@ t.test('every fact counts, and who has a key alone is named', async (t) => {
   });
 });
 
-t.test('it ends when enough is told', async (t) => {
+t.test('the comparison stops at the maximum number of differences', async (t) => {
   const many = Array.from({ length: 100 }, (_, slot) => pair(String(slot).padStart(3, '0')));
   t.equal((await compare(many, []))?.differences.length, DIFFERENCES_MAX);
 });

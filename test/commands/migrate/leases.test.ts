@@ -1,4 +1,4 @@
-/** The leases of a migration: none ends at the destination before its keys are gone. */
+/** Lease mirroring in a migration: no lease ends at the destination before its keys are deleted. */
 
 import t from 'tap';
 import { LeaseMirror } from '../../../src/commands/migrate/leases.ts';
@@ -47,7 +47,7 @@ function leaseHome(leases: Record<string, SideLease>) {
   return { side, there, done, until };
 }
 
-t.test('the destination gets the leases of the source, with their time', async (t) => {
+t.test('the leases of the source are granted at the destination with their TTL', async (t) => {
   const source = leaseHome({ 1: { ttlSeconds: 60, hasKeys: true } });
   const destination = leaseHome({ 2: { ttlSeconds: 60, hasKeys: true } });
   const mirror = new LeaseMirror(source.side, destination.side);
@@ -56,7 +56,7 @@ t.test('the destination gets the leases of the source, with their time', async (
   t.strictSame(source.done, []);
 });
 
-t.test('a lease that has ended goes with its last key, and not before', async (t) => {
+t.test('a lease that ended at the source is revoked only after its keys are gone', async (t) => {
   const source = leaseHome({});
   const destination = leaseHome({ 2: { ttlSeconds: 60, hasKeys: true } });
   const mirror = new LeaseMirror(source.side, destination.side);
@@ -70,14 +70,14 @@ t.test('a lease that has ended goes with its last key, and not before', async (t
   t.strictSame(destination.done, ['renew 2', 'revoke 2']);
 });
 
-t.test('one that ended long ago is there for the keys that it had', async (t) => {
+t.test('a lease that the source no longer has is granted if a revision needs it', async (t) => {
   const destination = leaseHome({});
   const mirror = new LeaseMirror(leaseHome({}).side, destination.side);
   await mirror.need([9n], 4);
   t.match(destination.done, [/^grant 9 \d+$/]);
 });
 
-t.test('leases are renewed while the source does not answer', async (t) => {
+t.test('leases are renewed while the source does not respond', async (t) => {
   const source = leaseHome({});
   const destination = leaseHome({ 2: { ttlSeconds: 1, hasKeys: true } });
   let answer: (ids: readonly bigint[]) => void = () => {};

@@ -1,4 +1,4 @@
-/** The transaction that makes a revision again, however many changes it has. */
+/** Building the transaction that reproduces a revision, for any number of events. */
 
 import t from 'tap';
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
@@ -43,12 +43,12 @@ function deleting(key: string, writes: readonly string[]): string[] {
   });
 }
 
-t.test('a few changes are an operation each', async (t) => {
+t.test('a small revision becomes one operation per event', async (t) => {
   const events = [written('b'), removed('a'), removed('c')];
   t.strictSame(await replay(events, ['a', 'c', 'd']), ['put b', 'a', 'c']);
 });
 
-t.test('neighbours that go are one deletion, as far as nothing else is between', async (t) => {
+t.test('adjacent deletions merge into ranges that contain no surviving key', async (t) => {
   const all = keys(1_000);
   t.strictSame(await replay(all.map(removed), all), ['100000..100999\0']);
   const gone = all.filter((key) => key !== '100100').map(removed);
@@ -57,14 +57,14 @@ t.test('neighbours that go are one deletion, as far as nothing else is between',
   t.strictSame(deleting('100100', writes), []);
 });
 
-t.test('a key that the same revision writes is not deleted with its neighbours', async (t) => {
+t.test('a merged deletion excludes a key that the same revision puts', async (t) => {
   const there = keys(200, 2);
   const writes = (await replay([written('100101'), ...there.map(removed)], there)) as string[];
   t.ok(writes.length < 20);
   t.strictSame(deleting('100101', writes), []);
 });
 
-t.test('what is more than a transaction takes goes into transactions within it', async (t) => {
+t.test('writes beyond the operation limit go into nested transactions', async (t) => {
   const there = keys(1_000);
   const writes = (await replay(keys(300, 2).map(removed), there)) as string[][];
   t.strictSame(
@@ -74,7 +74,7 @@ t.test('what is more than a transaction takes goes into transactions within it',
   t.strictSame(writes.flat(), keys(300, 2));
 });
 
-t.test('more than that takes is not made at all', async (t) => {
+t.test('a revision with more than REPLAY_WRITES_MAX writes is not replayed', async (t) => {
   const puts = (count: number) => keys(count).map(written);
   t.type(await replay(puts(REPLAY_WRITES_MAX), []), Array);
   t.equal(await replay(puts(REPLAY_WRITES_MAX + 1), []), undefined);

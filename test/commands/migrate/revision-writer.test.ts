@@ -1,4 +1,4 @@
-/** Revisions are made once and in order, whatever becomes of the writes on their way. */
+/** Revisions are applied exactly once and in order, even if writes are lost or delayed. */
 
 import t from 'tap';
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
@@ -72,7 +72,7 @@ function change(kind: EventKind, name: string, modRevision: number): WatchEvent[
   return [{ kind, kv, prevKv: undefined }];
 }
 
-t.test('whatever is lost or late, each revision is made once and in its place', async (t) => {
+t.test('each revision is applied once and in order despite lost or late writes', async (t) => {
   for (let seed = 1; seed <= 100; seed += 1) {
     const random = createRandom(seed);
     const there = new Set<string>();
@@ -97,7 +97,7 @@ t.test('whatever is lost or late, each revision is made once and in its place', 
   }
 });
 
-t.test('somebody else who writes there is noticed', async (t) => {
+t.test('another writer at the destination is detected', async (t) => {
   const destination = new Destination(() => 'taken');
   const writer = new RevisionWriter(destination.side);
   await writer.write([change(EventKind.Put, 'a', 2)]);

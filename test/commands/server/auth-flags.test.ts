@@ -1,4 +1,4 @@
-/** How users log in, as flags say it. */
+/** The server's authentication flags: bcrypt cost and tokens. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { join } from 'node:path';
@@ -7,12 +7,12 @@ import { readBcryptCost, readTokenTtlMs } from '../../../src/commands/server/aut
 import { readAuthToken } from '../../../src/commands/server/auth-token.ts';
 import { runCommand } from '../fake-terminal.ts';
 
-t.test('without a flag hashes and tokens are as with etcd', async (t) => {
+t.test('the bcrypt cost and token TTL have the same defaults as in etcd', async (t) => {
   t.equal(readBcryptCost(undefined), 10);
   t.equal(readTokenTtlMs(undefined), 300_000);
 });
 
-t.test('the cost of a hash is from 4 to 31', async (t) => {
+t.test('the bcrypt cost must be from 4 to 31', async (t) => {
   t.strictSame([readBcryptCost('4'), readBcryptCost('31')], [4, 31]);
   for (const text of ['3', '32', '', '1e1', 'high']) {
     t.throws(() => readBcryptCost(text), {
@@ -21,14 +21,14 @@ t.test('the cost of a hash is from 4 to 31', async (t) => {
   }
 });
 
-t.test('a token lives for a second at least', async (t) => {
+t.test('the token TTL must be a whole number of seconds, at least 1', async (t) => {
   t.equal(readTokenTtlMs('1'), 1_000);
   for (const text of ['0', '-1', '1.5', '5m']) {
     t.throws(() => readTokenTtlMs(text), { message: /--auth-token-ttl ".*": expected seconds/ });
   }
 });
 
-t.test('tokens are simple, or JWTs by the keys in files', async (t) => {
+t.test('--auth-token selects simple tokens, or JWTs signed with key files', async (t) => {
   const pem = { type: 'pkcs8', format: 'pem' } as const;
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const directory = t.testdir({
@@ -65,7 +65,7 @@ for (const [value, message] of [
   ['jwt,priv-key=/none,sign-method=RS256', /priv-key \/none cannot be read \(ENOENT\); name a/],
   ['jwt,pub-key=/dev/null,sign-method=RS256', /pub-key \/dev\/null holds no such key; name a/],
 ] as const) {
-  t.test(`no server starts with tokens of ${value}`, async (t) => {
+  t.test(`the server refuses to start with --auth-token=${value}`, async (t) => {
     const flag = `--auth-token=${value}`;
     for (const command of [['etcd'], ['serve', '--id=0', '--conf=nodes.conf']]) {
       const { exitCode, err } = await runCommand([...command, flag]);

@@ -1,4 +1,4 @@
-/** How many clients a node holds, as flags and variables say it. */
+/** Connection limits from flags and environment variables. */
 
 import t from 'tap';
 import {
@@ -19,14 +19,14 @@ const read = (argv: Given, environment: Given = {}) => {
   return [readConnections(flag), readClientPortConnections(flag)];
 };
 
-t.test('what is not given is the default of the headers', async (t) => {
+t.test('unset connection limits have their defaults', async (t) => {
   t.strictSame(read({}), [
     { inAll: CONNECTIONS_MAX, perAddress: CONNECTIONS_PER_ADDRESS_MAX },
     { inAll: GATEWAY_CONNECTIONS_MAX, perAddress: GATEWAY_CONNECTIONS_PER_ADDRESS_MAX },
   ]);
 });
 
-t.test('a flag wins over its variable, and each port has its own', async (t) => {
+t.test('a flag overrides its variable, and each port has its own limits', async (t) => {
   const argv = { 'connections-max': '30', 'client-port-connections-per-address-max': '4' };
   const environment = {
     KVORUM_CONNECTIONS_MAX: '40',
@@ -39,35 +39,35 @@ t.test('a flag wins over its variable, and each port has its own', async (t) => 
   ]);
 });
 
-t.test('fewer in all than the default from one address are fewer from one too', async (t) => {
+t.test('the default per-address limit is capped at the total limit', async (t) => {
   t.strictSame(read({ 'connections-max': '30' })[0], { inAll: 30, perAddress: 30 });
 });
 
 const numbers = 'expected a number of connections, from 1 to 1048576';
 const refused: readonly (readonly [why: string, argv: Given, text: string])[] = [
-  ['none', { 'connections-max': '0' }, `--connections-max "0": ${numbers}`],
+  ['a limit of 0', { 'connections-max': '0' }, `--connections-max "0": ${numbers}`],
   ['a negative number', { 'connections-max': '-1' }, `--connections-max "-1": ${numbers}`],
-  ['a word', { 'connections-max': 'many' }, `--connections-max "many": ${numbers}`],
-  ['one too many', { 'connections-max': '1048577' }, `--connections-max "1048577": ${numbers}`],
+  ['a non-number', { 'connections-max': 'many' }, `--connections-max "many": ${numbers}`],
+  ['a huge limit', { 'connections-max': '1048577' }, `--connections-max "1048577": ${numbers}`],
   [
-    'half a connection',
+    'a fractional limit',
     { 'client-port-connections-max': '1.5' },
     `--client-port-connections-max "1.5": ${numbers}`,
   ],
   [
-    'more from one address than in all',
+    'a per-address limit above the total',
     { 'connections-max': '10', 'connections-per-address-max': '11' },
     '--connections-per-address-max 11 is above --connections-max 10: give at most that',
   ],
   [
-    'more from one address than in all by default',
+    'a per-address limit above the default total',
     { 'client-port-connections-per-address-max': '10001' },
     '--client-port-connections-per-address-max 10001 is above --client-port-connections-max ' +
       '10000: give at most that',
   ],
 ];
 for (const [why, argv, text] of refused) {
-  t.test(`${why} is refused`, async (t) => {
+  t.test(`${why} is rejected`, async (t) => {
     t.throws(() => read(argv), { message: text });
   });
 }

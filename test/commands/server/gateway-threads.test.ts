@@ -1,4 +1,4 @@
-/** The threads of a gateway, as a node has them: one port, told of, started again, ended as one. */
+/** Gateway threads share one port, are restarted after a crash, and stop together. */
 
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
@@ -59,7 +59,7 @@ async function ask(t: Test, { listens }: GatewayWorkerData, count = 24): Promise
   return statuses.filter((status) => status === 200).length;
 }
 
-t.test('one that dies is told of and started again, while the other serves', async (t) => {
+t.test('a crashed thread is logged and restarted while the other keeps serving', async (t) => {
   const data = await twoThreads();
   const workers: ReturnType<StartWorker>[] = [];
   const start: StartWorker = (workerData) => {
@@ -86,7 +86,7 @@ t.test('one that dies is told of and started again, while the other serves', asy
   t.equal(await ask(t, data, 1), 0, 'nobody listens');
 });
 
-t.test('a port that others share is taken all the same', async (t) => {
+t.test('a port that another gateway shares is reported as in use', async (t) => {
   const data = await twoThreads();
   const start: StartWorker = (workerData) => startThread(BODY, { workerData });
   const open = () => startGatewayThreads(start, data, new Lines().log, () => undefined);
@@ -97,7 +97,7 @@ t.test('a port that others share is taken all the same', async (t) => {
   await t.rejects(second.open(), { message: new RegExp(`^${why}listen EADDRINUSE`) });
 });
 
-t.test('the flag has limits, and what holds without it depends on the cores', async (t) => {
+t.test('--gateway-threads must be 1 to 16, and its default depends on the cores', async (t) => {
   t.equal(readGatewayThreads(undefined), undefined);
   t.equal(readGatewayThreads('16'), 16);
   for (const text of ['0', '17', 'all']) {

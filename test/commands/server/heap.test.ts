@@ -1,4 +1,4 @@
-/** The heaps of a process that serves, once its main thread has had work. */
+/** Garbage collection in worker threads after the main thread has tuned V8's flags. */
 
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -41,7 +41,7 @@ const GROWING = `
   const young = spaces.filter(({ spaceName }) => spaceName === 'new_space');
   return Math.max(...young.map(({ spaceSize }) => spaceSize));`;
 
-t.test("a worker's young generation grows, though the main thread's is full", async (t) => {
+t.test('the young generation of a worker still grows to its maximum', async (t) => {
   const resourceLimits = { maxYoungGenerationSizeMb: (1.5 * YOUNG_BYTES_MAX) / MIB };
   const sizeBytes = await inWorker(GROWING, { resourceLimits });
   t.ok(sizeBytes >= YOUNG_BYTES_MAX, 'as far as it may', { sizeBytes });
@@ -57,7 +57,7 @@ const LISTING = `
   for (let count = 0; count < 48; count += 1) Buffer.allocUnsafeSlow(${MIB});
   return profiler.stop().statistics.filter(({ gcType }) => gcType === 'Scavenge').length;`;
 
-t.test('buffers that are garbage go before the whole heap is marked', async (t) => {
+t.test('allocating buffers triggers scavenges', async (t) => {
   setFlagsFromString('--expose-gc');
   const count = await inWorker(LISTING, {});
   t.ok(count >= 2, 'with the new objects', { count });
@@ -74,7 +74,7 @@ const KEEPING = `
   }
   return oldCount;`;
 
-t.test('a worker makes objects young, though many of their kind have lived long', async (t) => {
+t.test('a worker does not pretenure objects, even if many of them survive', async (t) => {
   setFlagsFromString('--allow-natives-syntax');
   const resourceLimits = { maxYoungGenerationSizeMb: 3 };
   const oldCount = await inWorker(KEEPING, { resourceLimits });

@@ -1,4 +1,4 @@
-/** What a server remembers of its log when it has started again. */
+/** A server's recent log events persist across restarts. */
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -21,7 +21,7 @@ async function makeDirectory(t: Test): Promise<string> {
 
 const namesOf = (tail: LogTail): readonly string[] => tail.events().map(({ event }) => event);
 
-t.test('what was logged is there after a restart', async (t) => {
+t.test('logged events are restored after a restart', async (t) => {
   const path = await makeDirectory(t);
   const clock = new ManualClock();
   const before = new LogTail(() => 1);
@@ -75,7 +75,7 @@ t.test('the error with which a process exits is kept', async (t) => {
   t.match(await readFile(join(path, 'events'), 'utf8'), 'node failed');
 });
 
-t.test('a file that is damaged costs what is damaged of it', async (t) => {
+t.test('corrupt lines in the events file are skipped and the rest is loaded', async (t) => {
   const path = await makeDirectory(t);
   const event = JSON.stringify({ atMs: 1, level: 'info', event: 'backup sent', fields: '{}' });
   const lines = ['{"atMs":', '\0\0\0', '7', 'null', event, event.replace('info', 'loud')];
@@ -85,7 +85,7 @@ t.test('a file that is damaged costs what is damaged of it', async (t) => {
   t.strictSame(namesOf(tail), ['backup sent']);
 });
 
-t.test('the file has a limit, and keeps the newest', async (t) => {
+t.test('the events file stays within its size limit and keeps the newest events', async (t) => {
   const path = await makeDirectory(t);
   let atMs = 0;
   const tail = new LogTail(() => atMs);
@@ -100,7 +100,7 @@ t.test('the file has a limit, and keeps the newest', async (t) => {
   t.notMatch(text, /kind 1"/);
 });
 
-t.test('a node that was started again tells of its first start', async (t) => {
+t.test('the log tail of a restarted node includes its first start', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const node = cluster.node(0);
   node.kill('SIGTERM');

@@ -1,4 +1,4 @@
-/** A log that puts itself aside when it is full. */
+/** Log file rotation and retention. */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ function directoryOf(t: { teardown: (clean: () => void) => void }): string {
   return directory;
 }
 
-t.test('it begins a new file when it is full, and every line is in one of them', async (t) => {
+t.test('a full log file is rotated without losing a line', async (t) => {
   const directory = directoryOf(t);
   const path = join(directory, 'node.log');
   writeFileSync(path, LINE);
@@ -29,7 +29,7 @@ t.test('it begins a new file when it is full, and every line is in one of them',
   t.equal(readFileSync(path, 'utf8'), LINE.repeat(2));
 });
 
-t.test('files that are too many or too old go, others stay', async (t) => {
+t.test('rotated files are deleted by count or age, and other files are kept', async (t) => {
   const directory = directoryOf(t);
   const path = join(directory, 'node.log');
   const day = new Date(Date.now() - 2 * 24 * 3_600_000).toISOString().slice(0, 10);

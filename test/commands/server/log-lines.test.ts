@@ -1,4 +1,4 @@
-/** Events as lines for people. */
+/** Formatting log events as human-readable lines. */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -41,18 +41,18 @@ const lines: readonly (readonly [LogLevel, string, LogFields, string])[] = [
   ['info', 'odd', { said: 'x\x1b[2J\ny' }, 'odd  said=x [2J y'],
 ];
 for (const [level, event, fields, text] of lines) {
-  t.test(`a line says: ${JSON.stringify(text)}`, async (t) => {
+  t.test(`an event is formatted as ${JSON.stringify(text)}`, async (t) => {
     t.equal(line(level, event, fields), `12:00:00.007 node 1  ${text}\n`);
   });
 }
 
-t.test('the stack of a fault follows its line', async (t) => {
+t.test('a stack trace is printed after the line of its event', async (t) => {
   const fields = { reason: 'broken', stack: 'Error: broken\n    at here' };
   const text = 'ERROR node failed  reason=broken\nError: broken\n    at here\n';
   t.equal(line('error', 'node failed', fields), `12:00:00.007 node 1  ${text}`);
 });
 
-t.test('every event that has a sentence is logged somewhere', async (t) => {
+t.test('every event that has a formatter is named elsewhere in the source', async (t) => {
   const root = resolve(import.meta.dirname, '../../../src');
   const sources = readdirSync(root, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts') && !path.endsWith('log-lines.ts'))

@@ -36,13 +36,13 @@ t.test('Tab completes keys', async (t) => {
     });
   }
 
-  await t.test('what is offered is the key when it is read', async (t) => {
+  await t.test('each completion parses back to its key', async (t) => {
     const [found] = await completeLine('get ', client, SHELL_COMMANDS);
     const words = found.flatMap((word) => cutWords(word).words);
     t.strictSame(words, keys.filter((key) => !/^-|\n/.test(key)).sort());
   });
 
-  await t.test('of more keys than are shown no common start is typed', async (t) => {
+  await t.test('a truncated list does not extend the common prefix', async (t) => {
     for (let at = 0; at <= COMPLETED_KEYS_MAX; at += 1) {
       await client.put(`many/one/${String(at).padStart(4, '0')}`, '1');
     }
@@ -51,7 +51,7 @@ t.test('Tab completes keys', async (t) => {
     t.equal(found.at(-1), 'many/…');
   });
 
-  await t.test('nothing is offered when nobody answers', async (t) => {
+  await t.test('nothing is offered when the key lookup fails', async (t) => {
     await client.close();
     t.strictSame(await completeLine('get app', client, SHELL_COMMANDS), [[], 'app']);
   });

@@ -1,10 +1,10 @@
-/** The shell on a screen: Ctrl-C, transactions typed into it, commands that run on. */
+/** `kvorum shell` on a TTY and in a pipe: Ctrl-C, transactions and long-running commands. */
 
 import t from 'tap';
 import { startShell } from '../fake-terminal.ts';
 import { startOneNode } from '../one-node.ts';
 
-t.test('a shell on a screen', async (t) => {
+t.test('a shell on a TTY', async (t) => {
   const { client, environment } = await startOneNode(t);
   const shell = startShell({ ...environment, KVORUM_HISTORY: '/dev/null' });
   await shell.printed('kvorum> ');
@@ -29,7 +29,7 @@ t.test('a shell on a screen', async (t) => {
     t.equal((await client.range('L/', { prefix: true })).count, 0);
   });
 
-  await t.test('a transaction takes the lines that follow', async (t) => {
+  await t.test('txn reads its script from the following lines', async (t) => {
     shell.input.write('txn -i\r');
     await shell.printed('compares:\n');
     shell.input.write('\rput typed 1\r\r\r');
@@ -37,7 +37,7 @@ t.test('a shell on a screen', async (t) => {
     t.equal((await client.get('typed'))?.value.toString(), '1');
   });
 
-  await t.test('Ctrl-C gives a transaction up, and takes no line with it', async (t) => {
+  await t.test('Ctrl-C aborts a txn without consuming the next line', async (t) => {
     shell.input.write('txn -i\r');
     await shell.printed('compares:\n');
     shell.interrupt();
@@ -57,7 +57,7 @@ t.test('a shell on a screen', async (t) => {
   });
 });
 
-t.test('a shell in a pipe gives a transaction its lines', async (t) => {
+t.test('txn in a piped shell reads its script from the following lines', async (t) => {
   const { client, run } = await startOneNode(t);
   const { out, err, exitCode } = await run('shell', 'put a 1\ntxn\n\nput b 2\n\n\nget b\n');
   t.equal(out, 'OK\nSUCCESS\n\nOK\nb\n2\n');
@@ -66,7 +66,7 @@ t.test('a shell in a pipe gives a transaction its lines', async (t) => {
   t.equal((await client.get('b'))?.value.toString(), '2');
 });
 
-t.test('of a transaction that is refused in a pipe, no line runs by itself', async (t) => {
+t.test('the rest of an invalid txn in a piped shell does not run as commands', async (t) => {
   const { client, run } = await startOneNode(t);
   const script = 'txn\nbogus\n\nput never 1\n\nput never 2\n\nput then 1\n';
   const { out, err, exitCode } = await run('shell', script);
@@ -77,7 +77,7 @@ t.test('of a transaction that is refused in a pipe, no line runs by itself', asy
   t.equal((await client.get('then'))?.value.toString(), '1');
 });
 
-t.test('a command in a pipe that reads the whole input is refused in a shell', async (t) => {
+t.test('import from stdin is rejected in a shell', async (t) => {
   const { run } = await startOneNode(t);
   const { err, exitCode } = await run('shell', 'import\n');
   t.equal(err, 'Error: import command needs 1 argument in a shell\n');

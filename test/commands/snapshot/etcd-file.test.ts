@@ -1,4 +1,4 @@
-/** Files of etcd's form: saved, described, restored, and refused when they are not whole. */
+/** Snapshots in etcd's format: save, status, restore, and rejection of corrupt files. */
 
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -26,7 +26,7 @@ async function startSaved(t: Test) {
   return { directory, file, saved, restore };
 }
 
-t.test('what is saved is described as etcdctl does it, and restored', async (t) => {
+t.test('a snapshot in etcd format can be saved, inspected and restored', async (t) => {
   const { directory, file, saved, restore } = await startSaved(t);
   t.match(saved, { exitCode: 0, out: `Snapshot saved at ${file}\n`, err: /, revision 5 of node/ });
   const { length } = await readFile(file);
@@ -38,7 +38,7 @@ t.test('what is saved is described as etcdctl does it, and restored', async (t) 
   t.strictSame((await readdir(directory)).sort(), ['backup', 'data', 'nodes.conf']);
 });
 
-t.test('a damaged file is refused in one line, and nothing is written', async (t) => {
+t.test('a corrupt file is rejected with one line, and nothing is written', async (t) => {
   const { directory, file, restore } = await startSaved(t);
   const whole = await readFile(file);
   const flip = (offset: number): Buffer => {

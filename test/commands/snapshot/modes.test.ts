@@ -1,4 +1,4 @@
-/** What holds keys and values is for its owner alone, however open new files are by default. */
+/** Files that hold keys and values are accessible only to their owner, whatever the umask. */
 
 import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** snapshot save, status and restore, and what they refuse. */
+/** `kvorum snapshot save`, `status` and `restore`, and their errors. */
 
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -33,7 +33,7 @@ async function startSaved(t: Test) {
   return { node, directory, file, saved, restore };
 }
 
-t.test('what is saved is described, and a whole file is all that is left', async (t) => {
+t.test('save leaves one private file, which status describes in each format', async (t) => {
   const { node, directory, file, saved } = await startSaved(t);
   t.match(saved, { out: `Snapshot saved at ${file}\n`, err: /100 % of 60\d kB, revision 5/ });
   t.equal(saved.exitCode, 0);
@@ -65,7 +65,7 @@ t.test('a restored directory belongs to another cluster', async (t) => {
   t.strictSame((await readdir(directory)).sort(), ['backup', 'data', 'nodes.conf']);
 });
 
-t.test('clusters restored alike under other words are other clusters', async (t) => {
+t.test('restoring with a different cluster token gives a different cluster id', async (t) => {
   const { directory, file, restore } = await startSaved(t);
   const ids = new Set<string>();
   for (const flags of [
@@ -81,7 +81,7 @@ t.test('clusters restored alike under other words are other clusters', async (t)
   t.equal(ids.size, 3);
 });
 
-t.test('a file that is not whole is refused in one line, and nothing is written', async (t) => {
+t.test('a corrupt file is rejected with one line, and nothing is written', async (t) => {
   const { directory, file, restore } = await startSaved(t);
   const whole = await readFile(file);
   const flip = (offset: number): Buffer => {
@@ -116,7 +116,7 @@ t.test('a file that is not whole is refused in one line, and nothing is written'
   });
 });
 
-t.test('a directory that is in use is not restored to', async (t) => {
+t.test('restore rejects a directory that is not empty', async (t) => {
   const { directory, file, restore } = await startSaved(t);
   await mkdir(join(directory, 'data'));
   t.equal((await restore(file)).exitCode, 0, 'an empty one is');
@@ -144,14 +144,14 @@ const refused = [
   ],
 ] as const;
 for (const [line, message, exitCode] of refused) {
-  t.test(`${line} is refused`, async (t) => {
+  t.test(`${line} is rejected`, async (t) => {
     const outcome = await runCommand(line.split(' '));
     t.match(outcome.err, message);
     t.equal(outcome.exitCode, exitCode);
   });
 }
 
-t.test('a snapshot that cannot be had leaves no file', async (t) => {
+t.test('a failed save leaves no file', async (t) => {
   const directory = await temporaryDirectory(t);
   const file = join(directory, 'backup');
   const nobody = { KVORUM_ENDPOINTS: '127.0.0.1:1', KVORUM_COMMAND_TIMEOUT: '200ms' };
@@ -179,7 +179,7 @@ t.test('an interrupted snapshot leaves no file', async (t) => {
   t.ok(await node.client.put('a', '1'), 'the node serves on');
 });
 
-t.test('an embedded client saves too', async (t) => {
+t.test('an embedded client can save a snapshot', async (t) => {
   const dataDir = await temporaryDirectory(t);
   const node = await createNode({ dataDir });
   const client = node.client();

@@ -1,4 +1,4 @@
-/** What a member that joins shows of it: a bar on a screen, nothing elsewhere. */
+/** The progress of a joining member: a bar on a TTY, and no output otherwise. */
 
 import { Writable } from 'node:stream';
 import t from 'tap';
@@ -45,7 +45,7 @@ function terminalOn(screen: { isTTY?: true }): { terminal: Terminal; shown: () =
 
 const bar = `member 3: snapshot [${'#'.repeat(10)}${' '.repeat(10)}] 50 % of 1.0 kB\r\n`;
 
-t.test('a bar shows how much of the snapshot is there, until the member votes', async (t) => {
+t.test('a bar shows the snapshot transfer until the member becomes a voter', async (t) => {
   const { client, asked } = cluster(() => membersAre({ ...joining, isLearner: false }));
   const { terminal, shown } = terminalOn({ isTTY: true });
   await showOwnJoining(client, terminal, 3, new AbortController().signal);
@@ -53,7 +53,7 @@ t.test('a bar shows how much of the snapshot is there, until the member votes', 
   t.equal(asked(), 2);
 });
 
-t.test('a cluster that does not answer ends it, and so does the member that stops', async (t) => {
+t.test('the display ends when a request fails or the member stops', async (t) => {
   const silent = cluster(() => {
     throw new KvorumError(ErrorCode.DeadlineExceeded);
   });
@@ -66,7 +66,7 @@ t.test('a cluster that does not answer ends it, and so does the member that stop
   t.equal(asked(), 0);
 });
 
-t.test('nothing is asked for where there is no screen', async (t) => {
+t.test('no request is sent if stderr is not a TTY', async (t) => {
   const { client, asked } = cluster(() => membersAre(joining));
   const { terminal, shown } = terminalOn({});
   await showOwnJoining(client, terminal, 3, new AbortController().signal);
@@ -74,7 +74,7 @@ t.test('nothing is asked for where there is no screen', async (t) => {
   t.equal(asked(), 0);
 });
 
-t.test('a member that votes already shows nothing', async (t) => {
+t.test('a member that is already a voter shows nothing', async (t) => {
   const client = { members: async () => membersAre({ ...joining, isLearner: false }) };
   const { terminal, shown } = terminalOn({ isTTY: true });
   const { signal } = new AbortController();

@@ -1,4 +1,4 @@
-/** get in pages, history, export, import and make-mirror. */
+/** Paged `get`, `history`, `export`, `import` and `make-mirror`. */
 
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -33,7 +33,7 @@ t.test('a range larger than a page is printed whole, in order', async (t) => {
   t.match((await run('get k --prefix --keys-only -w json')).out, '"count":20}');
 });
 
-t.test('history', async (t) => {
+t.test('history prints each uncompacted revision of a key', async (t) => {
   const { client, run } = await startOneNode(t);
   for (const value of ['one', 'two']) await client.put('a', value);
   await client.delete('a');
@@ -52,7 +52,7 @@ t.test('history', async (t) => {
   });
 });
 
-t.test('what is exported and imported is the same', async (t) => {
+t.test('export followed by import reproduces keys, values and leases', async (t) => {
   const source = await startOneNode(t);
   const target = await startOneNode(t);
   const { id } = await source.client.grantLease(600);
@@ -94,7 +94,7 @@ t.test('a pair whose lease is gone is exported without it', async (t) => {
 t.test('import', async (t) => {
   const { client, run } = await startOneNode(t);
 
-  await t.test('the last of many lines of a key wins', async (t) => {
+  await t.test('the last line for a key wins', async (t) => {
     const lines = Array.from({ length: 3_000 }, (_, i) => `{"key":"k${i % 300}","value":"${i}"}`);
     const { err } = await run('import', `${lines.join('\n')}\n\n`);
     t.match(err, /^imported 3000 keys in \d+ transactions\n$/);
@@ -103,7 +103,7 @@ t.test('import', async (t) => {
     t.equal(kvs.length, 300);
   });
 
-  await t.test('a file, whose last line need not end', async (t) => {
+  await t.test('a file is read even without a final line feed; a missing one fails', async (t) => {
     const directory = await mkdtemp(join(tmpdir(), 'kvorum-'));
     t.teardown(() => rm(directory, { recursive: true }));
     const path = join(directory, 'pairs');
@@ -117,7 +117,7 @@ t.test('import', async (t) => {
     t.equal(missing.exitCode, 6);
   });
 
-  await t.test('what a node refuses is told with its lines', async (t) => {
+  await t.test('a rejected batch is reported with its line numbers', async (t) => {
     const { err, exitCode } = await run(
       'import',
       '{"key":"ok","value":""}\n{"key":"","value":"1"}\n',
@@ -129,14 +129,14 @@ t.test('import', async (t) => {
     t.equal(exitCode, 1);
   });
 
-  await t.test('a lease that a node refuses is told with its line', async (t) => {
+  await t.test('a rejected lease is reported with its line number', async (t) => {
     const lines = '{"key":"a","value":""}\n{"key":"b","value":"","lease":"1","ttl":9000000001}\n';
     const { err, exitCode } = await run('import', lines);
     t.match(err, '\nError: line 2: etcdserver: too large lease TTL\n');
     t.equal(exitCode, 1);
   });
 
-  await t.test('a thousand leases are granted as quickly as pairs are put', async (t) => {
+  await t.test('a thousand pairs with separate leases are still batched', async (t) => {
     const lines = Array.from(
       { length: 1_000 },
       (_, i) => `{"key":"l${i}","value":"","lease":"${(i + 16).toString(16)}","ttl":600}`,
@@ -161,7 +161,7 @@ t.test('import', async (t) => {
     ],
   ] as const;
   for (const [line, why] of refused) {
-    await t.test(`the line ${line} is refused with its number`, async (t) => {
+    await t.test(`the line ${line} is rejected with its number`, async (t) => {
       const { err, exitCode } = await run('import', `\n${line}\n`);
       t.match(err, `imported 0 keys in 0 transactions\nError: line 2: ${why}`);
       t.equal(exitCode, 3);
@@ -173,7 +173,7 @@ t.test('make-mirror', async (t) => {
   const source = await startOneNode(t);
   const target = await startOneNode(t);
 
-  await t.test('copies what is there, then follows every change', async (t) => {
+  await t.test('copies existing keys, then replicates every change', async (t) => {
     await source.client.put('app/a', '1');
     await source.client.put('other', '1');
     const mirror = source.start(`make-mirror ${target.endpoint} --prefix app/ --dest-prefix m/`);
@@ -186,7 +186,7 @@ t.test('make-mirror', async (t) => {
     t.match(await mirror.ended, { exitCode: 130, err: '' });
   });
 
-  await t.test('a transaction of the source is one in the destination', async (t) => {
+  await t.test('a source transaction is one revision at the destination', async (t) => {
     const mirror = source.start(`make-mirror ${target.endpoint} --prefix t/`);
     const { revision } = await source.client.txn({
       then: [
@@ -202,7 +202,7 @@ t.test('make-mirror', async (t) => {
     await mirror.ended;
   });
 
-  await t.test('--rev follows from there, without a copy; the order is kept', async (t) => {
+  await t.test('--rev replicates in order from that revision, without a copy', async (t) => {
     await source.client.put('r/old', '1');
     const { revision } = await source.client.put('r/new', '1');
     await source.client.put('r/new', '2');
@@ -215,7 +215,7 @@ t.test('make-mirror', async (t) => {
     await mirror.ended;
   });
 
-  await t.test('a start that is compacted is an error', async (t) => {
+  await t.test('a compacted start revision is an error', async (t) => {
     const { revision } = await source.client.put('c', '1');
     await source.client.compact(revision);
     const { err, exitCode } = await source.run(`make-mirror ${target.endpoint} --rev 1`);
@@ -223,7 +223,7 @@ t.test('make-mirror', async (t) => {
     t.equal(exitCode, 1);
   });
 
-  await t.test('arguments that make no sense', async (t) => {
+  await t.test('invalid arguments are rejected', async (t) => {
     t.match(await source.run('make-mirror'), {
       err: 'Error: make-mirror takes one destination argument\n',
       exitCode: 128,

@@ -1,4 +1,4 @@
-/** txn: scripts that are understood, and those that are not. */
+/** `kvorum txn`: parsing valid and invalid scripts, and running them on a node. */
 
 import t from 'tap';
 import type { Transaction } from '../../../include/client.ts';
@@ -33,7 +33,7 @@ const compares = [
   ['  value("k")   =   "x"  ', { key, operator: '=', value: Buffer.from('x') }],
 ] as const;
 for (const [line, condition] of compares) {
-  t.test(`the compare ${line}`, async (t) => {
+  t.test(`the comparison ${line} is parsed`, async (t) => {
     const { when } = await read(`${line}\n\n\n\n`);
     t.match(when, [condition]);
   });
@@ -55,7 +55,7 @@ const operations = [
   ['del "k" --prefix --prev-kv', { delete: key, prefix: true, prevKv: true }],
 ] as const;
 for (const [line, operation] of operations) {
-  t.test(`the operation ${line}`, async (t) => {
+  t.test(`the operation ${line} is parsed in both branches`, async (t) => {
     const { then, otherwise } = await read(`\n${line}\n\n${line}\n\n`);
     t.match(then, [operation]);
     t.match(otherwise, [operation]);
@@ -173,7 +173,7 @@ const refusals: readonly (readonly [script: string, exitCode: number, text: stri
   ['\n\n', 3, 'EOF; line 3: expected a blank line behind the failure'],
 ];
 for (const [script, exitCode, text] of refusals) {
-  t.test(`${JSON.stringify(script)} is refused with its line and what was expected`, async (t) => {
+  t.test(`${JSON.stringify(script)} is rejected with its line and the reason`, async (t) => {
     const error = await read(script).catch((refusal: unknown) => refusal);
     t.type(error, CommandError);
     t.match(error, { exitCode, message: text });
@@ -208,24 +208,24 @@ t.test('on a node', async (t) => {
     t.equal(out, 'FAILURE\n\n1\nk3\na b\n');
   });
 
-  await t.test('-i prints what is to be typed', async (t) => {
+  await t.test('-i prints a prompt for each section', async (t) => {
     const { out } = await run('txn -i', '\n\n\n');
     t.match(out, /^compares:\nsuccess requests .*:\nfailure requests .*:\nSUCCESS\n$/);
   });
 
-  await t.test('bytes that are no text pass unchanged', async (t) => {
+  await t.test('non-UTF-8 bytes are stored unchanged', async (t) => {
     await run('txn', '\nput "\\xff\\x00" "\\xfe\\n"\n\n\n');
     const pair = await client.get(Buffer.from([0xff, 0]));
     t.strictSame(pair?.value, Buffer.from([0xfe, 0x0a]));
   });
 
-  await t.test('a refusal of the node is printed as it is', async (t) => {
+  await t.test('a server error is printed unchanged', async (t) => {
     const { err, exitCode } = await run('txn', '\nput a 1\nput a 2\n\n\n');
     t.equal(err, 'Error: etcdserver: duplicate key given in txn request\n');
     t.equal(exitCode, 1);
   });
 
-  await t.test('-w table is refused before the input is read', async (t) => {
+  await t.test('-w table is rejected before the input is read', async (t) => {
     const { err, exitCode } = await run('txn -w table');
     t.equal(err, 'Error: table not supported as output format\n');
     t.equal(exitCode, 4);

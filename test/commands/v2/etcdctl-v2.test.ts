@@ -1,4 +1,4 @@
-/** `kvorum v2` beside v2's etcdctl, line by line: output, errors and exit codes. */
+/** `kvorum v2` compared with etcdctl v2: output, errors and exit codes. */
 
 import t from 'tap';
 import { startEtcd } from '../../conformance/servers.ts';
@@ -58,7 +58,7 @@ async function align(etcd: string, { client }: OneNode): Promise<void> {
   await client.v2.delete('/first');
 }
 
-t.test('a line prints what it prints with etcd', needs('etcd', 'etcdctl'), async (t) => {
+t.test('each command behaves as in etcdctl v2', needs('etcd', 'etcdctl'), async (t) => {
   const [etcd, node] = await Promise.all([startEtcd(t, ['--enable-v2=true']), startOneNode(t)]);
   await align(etcd, node);
   const port = Number(etcd.split(':')[1]);
@@ -71,7 +71,7 @@ t.test('a line prints what it prints with etcd', needs('etcd', 'etcdctl'), async
   }
 });
 
-t.test('changes are told as they come, until they are enough', async (t) => {
+t.test('watch, watch --forever and exec-watch report changes as they happen', async (t) => {
   const node = await startOneNode(t);
   const { client } = node;
   await client.v2.put('/first', '');

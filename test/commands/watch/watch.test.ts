@@ -1,4 +1,4 @@
-/** watch: what it prints and runs, how it ends, and its lines with -i. */
+/** `kvorum watch`: output, child commands, exit codes and interactive mode. */
 
 import t, { type Test } from 'tap';
 import { startCommand } from '../fake-terminal.ts';
@@ -22,7 +22,7 @@ t.test('watch', async (t) => {
     t.equal(err, '');
   });
 
-  await t.test('a prefix and a range tell of their keys only', async (t) => {
+  await t.test('a prefix or range watch prints only matching keys', async (t) => {
     const { revision } = await client.put('a/1', 'x');
     await client.put('b', 'x');
     await client.put('a/2', 'x');
@@ -54,7 +54,7 @@ t.test('watch', async (t) => {
     [['no-such'], '"no-such"', 'exec: "no-such": executable file not found in $PATH'],
   ] as const;
   for (const [words, shown, why] of failures) {
-    await t.test(`ends with 1 when the command fails: ${why}`, async (t) => {
+    await t.test(`exits with 1 when the command fails: ${why}`, async (t) => {
       const { revision } = await client.put('fail', '1');
       const watch = start(['watch', 'fail', '--rev', `${revision}`, '--', ...words]);
       const { exitCode, err, out } = await watch.ended;
@@ -64,7 +64,7 @@ t.test('watch', async (t) => {
     });
   }
 
-  await t.test("takes its key from the environment, etcdctl's and its own", async (t) => {
+  await t.test('reads its key from ETCDCTL_WATCH_KEY or KVORUM_WATCH_KEY', async (t) => {
     const { revision } = await client.put('env', '1');
     for (const name of ['ETCDCTL_WATCH_KEY', 'KVORUM_WATCH_KEY']) {
       const environment = { ...node.environment, [name]: 'env' };
@@ -79,7 +79,7 @@ t.test('watch', async (t) => {
     t.equal(exitCode, 128);
   });
 
-  await t.test('refuses what etcdctl refuses', async (t) => {
+  await t.test('rejects the arguments that etcdctl rejects', async (t) => {
     const bare = await run('watch');
     t.equal(bare.err, 'Error: bad number of arguments\n');
     t.equal(bare.exitCode, 128);
@@ -89,9 +89,9 @@ t.test('watch', async (t) => {
     t.equal(table.exitCode, 4);
   });
 
-  await t.test('each line of watch -i is a watch of its own', (t) => watchLines(t, node));
+  await t.test('each line of watch -i starts its own watch', (t) => watchLines(t, node));
 
-  await t.test('ends with 5 when what it waits for is compacted', async (t) => {
+  await t.test('exits with 5 when the start revision is compacted', async (t) => {
     const { revision } = await client.put('old', '1');
     await client.put('old', '2');
     await client.compact(revision + 1);
