@@ -4,7 +4,7 @@ import { createRandom } from '../src/random.ts';
 
 const create = (): Bagged => ({ place: NOWHERE });
 
-t.test('a bag holds what a Set would', async (t) => {
+t.test('a bag behaves like a Set under random adds and deletes', async (t) => {
   const random = createRandom(7);
   const things = Array.from({ length: 20 }, create);
   const bag = new Bag();
@@ -26,7 +26,7 @@ t.test('a bag holds what a Set would', async (t) => {
   t.pass();
 });
 
-t.test('a thing is in one bag at a time', async (t) => {
+t.test('an item cannot be in two bags at once', async (t) => {
   const thing = create();
   const bag = new Bag();
   bag.add(thing);
@@ -35,7 +35,7 @@ t.test('a thing is in one bag at a time', async (t) => {
   t.equal(bag.size, 1);
 });
 
-t.test('all of them stay all of them while the bag changes', async (t) => {
+t.test('all() returns a copy, so items can be deleted during iteration', async (t) => {
   const bag = new Bag();
   const things = [create(), create(), create()];
   for (const thing of things) bag.add(thing);

@@ -1,4 +1,4 @@
-/** A real browser for tests of pages: the Chromium that PATH finds. */
+/** A real browser for web UI tests: the Chromium found in PATH. */
 
 import { type Browser, chromium, type Page } from 'playwright-core';
 import type { Test } from 'tap';

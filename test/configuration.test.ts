@@ -1,4 +1,4 @@
-/** Configurations in bytes: what is encoded comes back, what is none is told. */
+/** The configuration codec: round trips, and rejection of invalid encodings. */
 
 import t from 'tap';
 import { type Configuration, MEMBER_NAME_BYTES_MAX, MemberGoal } from '../include/configuration.ts';
@@ -32,7 +32,7 @@ const EXAMPLE: Configuration = {
   },
 };
 
-t.test('a configuration comes back as it was', async (t) => {
+t.test('a configuration survives encoding and decoding', async (t) => {
   const { voters, outgoing, learners } = EXAMPLE;
   const configurations: Configuration[] = [
     { voters: [], outgoing: [], learners: [] },
@@ -45,7 +45,7 @@ t.test('a configuration comes back as it was', async (t) => {
   }
 });
 
-t.test('a configuration that is cut is none, wherever it is cut', async (t) => {
+t.test('a truncated or overlong configuration is rejected', async (t) => {
   const bytes = encodeConfiguration(EXAMPLE);
   const lists = encodeConfiguration({ ...EXAMPLE, roster: { nextId: 0, members: [] } }).length - 8;
   for (let length = 0; length < bytes.length; length += 1) {
@@ -55,7 +55,7 @@ t.test('a configuration that is cut is none, wherever it is cut', async (t) => {
   t.equal(decodeConfiguration(Buffer.concat([bytes, Buffer.alloc(1)])), undefined, 'one too many');
 });
 
-t.test('bytes at random are a configuration that comes back, or none', async (t) => {
+t.test('a randomly corrupted configuration is rejected or round-trips exactly', async (t) => {
   const random = createRandom(1);
   const whole = encodeConfiguration(EXAMPLE);
   let decodedCount = 0;
@@ -74,16 +74,16 @@ t.test('bytes at random are a configuration that comes back, or none', async (t)
 
 const refused: readonly (readonly [string, Configuration])[] = [
   ['whose ids do not ascend', { ...EXAMPLE, voters: [2, 1] }],
-  ['with an id twice', { ...EXAMPLE, learners: [3, 3] }],
-  ['with the id that means none', { ...EXAMPLE, voters: [0xffff_ffff] }],
+  ['with a duplicate id', { ...EXAMPLE, learners: [3, 3] }],
+  ['with the id reserved for NO_NODE', { ...EXAMPLE, voters: [0xffff_ffff] }],
 ];
 for (const [name, configuration] of refused) {
-  t.test(`a configuration ${name} is none`, async (t) => {
+  t.test(`a configuration ${name} is rejected`, async (t) => {
     t.equal(decodeConfiguration(encodeConfiguration(configuration)), undefined);
   });
 }
 
-t.test('a name has its limit', async (t) => {
+t.test('a member name is limited to MEMBER_NAME_BYTES_MAX', async (t) => {
   const [first] = EXAMPLE.roster?.members ?? [];
   const named = (length: number): Configuration => {
     const member = { ...first!, name: 'x'.repeat(length) };

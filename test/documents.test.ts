@@ -1,4 +1,4 @@
-/** Documents name what is there: files, folders, and the code behind the terms of the glossary. */
+/** The files, folders, identifiers and tests that the docs mention must exist. */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -27,7 +27,7 @@ const documents = [
   ...files.filter((name) => /^docs\/.*\.md$/.test(name)),
 ].map(read);
 
-t.test('the files and folders that documents name are there', async (t) => {
+t.test('every file and folder that the docs mention exists', async (t) => {
   t.ok(documents.some(({ path }) => path === 'docs/ARCHITECTURE.md'));
   t.strictSame(
     documents.flatMap((document) => findLostPaths(document, files)),
@@ -35,18 +35,18 @@ t.test('the files and folders that documents name are there', async (t) => {
   );
 });
 
-t.test('the files that the map names are in their rooms', async (t) => {
+t.test('every file in ARCHITECTURE.md is in the folder that lists it', async (t) => {
   t.strictSame(findStrays(read('docs/ARCHITECTURE.md'), files), []);
 });
 
-t.test('the glossary follows the alphabet, and its names of code are the code', async (t) => {
+t.test('the glossary is sorted, and its identifiers exist in the code', async (t) => {
   const glossary = read('docs/GLOSSARY.md');
   t.ok(glossary.text.split('\n- **').length > 40);
   t.strictSame(findDisorder(glossary), []);
   t.strictSame(findLostNames(glossary, readSources(root, ['include', 'src'])), []);
 });
 
-t.test('the tests that show what etcd had are there', async (t) => {
+t.test('every test that the docs cite exists', async (t) => {
   const readText = (path: string): string => read(path).text;
   t.equal(testsIn(read('docs/CORRECTNESS.md')).length, 15, 'all that the list has');
   t.equal(testsIn(read('docs/SECURITY.md')).length, 9, 'six holes, three of them at two ports');
@@ -56,7 +56,7 @@ t.test('the tests that show what etcd had are there', async (t) => {
   );
 });
 
-t.test('canary: a file, a folder and a name that are not there, a term out of place', async (t) => {
+t.test('canary: missing paths, names and tests, and unsorted terms are found', async (t) => {
   const paths = ['src/rpc/frames/frame.ts'];
   const text = '`src/rpc/` `rpc/frames/frame.ts` `frame.ts`\n`src/attic/` `box.ts`';
   t.strictSame(findLostPaths(createSource('a.md', text), paths), [

@@ -1,15 +1,14 @@
 /**
- * A disk in memory that forgets what was not synced, tears what was being written, and fails on
- * request. The contract is src/node/disk/disk.ts's; the real disk keeps the same promises
- * (test/wal/disk).
+ * An in-memory disk that loses unsynced data, tears writes in progress, and fails on request. It
+ * implements the contract of src/node/disk/disk.ts, as the real disk does (test/wal/disk).
  *
- * A file has two contents: what the page cache holds, which survives the process, and what the
- * platter holds, which survives a power failure. So do the names of a directory. A write is in the
- * cache at once and on the platter when it has called back; in between, a power failure keeps any
- * subset of its sectors, and of the file's new length any part. A name that was not made stable may
- * be there or not.
+ * Each file has two versions: the page cache, which survives a process crash, and the platter,
+ * which survives a power failure. So do a directory's entries. A write reaches the cache
+ * immediately and the platter by the time it calls back. In between, a power failure keeps any
+ * subset of its sectors and any part of the file's new length. An unsynced directory entry may or
+ * may not survive.
  *
- * Nothing calls back by itself: `finishOne` completes the oldest operation under way.
+ * Operations never complete by themselves: `finishOne` completes the oldest one in progress.
  */
 
 import type { Disk, DiskDone, FileId } from '../src/node/disk/disk.ts';

@@ -1,4 +1,4 @@
-/** The bytes of a simulated file: they grow in place as long as there is room behind them. */
+/** The bytes of a simulated file. They grow in place while the buffer has spare capacity. */
 
 /** The room is all zeros. */
 export type Content = { room: Buffer; sizeBytes: number };

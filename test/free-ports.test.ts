@@ -1,4 +1,4 @@
-/** Tests that run side by side never get the same port. */
+/** Tests that run in parallel never get the same port. */
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -8,7 +8,7 @@ import { freePorts } from './free-ports.ts';
 /** By chance alone so many of two takers would have eleven in common. */
 const COUNT = 500;
 
-t.test('no port is given twice, to this process or to another', async (t) => {
+t.test('no port is allocated twice, within a process or across processes', async (t) => {
   const own = [...(await freePorts(COUNT)), ...(await freePorts(COUNT))];
   const module = JSON.stringify(import.meta.resolve('./free-ports.ts'));
   const script = `import(${module}).then((it) => it.freePorts(${COUNT})).then(JSON.stringify)`;

@@ -1,9 +1,9 @@
 /**
- * TCP ports that nobody listens on, and that no other test is given.
+ * Allocates free TCP ports that no other test receives.
  *
- * A port that was found free stays unused until its server has started, and again while that is
- * restarted. So a process takes ports from blocks of its own, each port once. A block is its own
- * while it listens at the block's first port, which it does until it ends.
+ * A free port stays unbound until its server starts, and again during a restart. So each process
+ * allocates from its own blocks of ports, and uses each port once. It reserves a block by listening
+ * on the block's first port until it exits.
  */
 
 import { randomInt } from 'node:crypto';

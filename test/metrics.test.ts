@@ -11,7 +11,7 @@ t.test('a value falls into the first bucket that it does not exceed', async (t) 
   t.equal(histogram.count, 9);
 });
 
-t.test("a disk's times have the buckets of etcd", async (t) => {
+t.test('disk latency histograms use the same buckets as etcd', async (t) => {
   t.equal(DISK_SECONDS_BOUNDS.length, 14);
   t.equal(DISK_SECONDS_BOUNDS[0], 0.001);
   t.equal(DISK_SECONDS_BOUNDS.at(-1), 8.192);

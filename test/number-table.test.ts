@@ -2,7 +2,7 @@ import t from 'tap';
 import { NumberTable } from '../src/number-table.ts';
 import { createRandom } from '../src/random.ts';
 
-t.test('a table holds what a Map would, however long its elements stay', async (t) => {
+t.test('a NumberTable behaves like a Map, with short- and long-lived keys', async (t) => {
   const random = createRandom(11);
   for (const [most, start] of [
     [1, 0],
@@ -36,7 +36,7 @@ t.test('a table holds what a Map would, however long its elements stay', async (
   }
 });
 
-t.test('a table from which all is taken goes on empty', async (t) => {
+t.test('a NumberTable is usable after all its keys are deleted', async (t) => {
   const table = new NumberTable<number>();
   for (let number = 0; number < 1_000; number += 1) table.set(number, number);
   for (let number = 0; number < 1_000; number += 1) table.delete(number);
@@ -49,7 +49,7 @@ t.test('a table from which all is taken goes on empty', async (t) => {
 });
 
 // Were all behind the oldest looked at when it goes, this would take hours.
-t.test('millions that go in the order they came cost what a few do, each', async (t) => {
+t.test('deleting millions of keys in insertion order is not quadratic', async (t) => {
   const table = new NumberTable<number>();
   const count = 2_000_000;
   for (let number = 0; number < count; number += 1) table.set(number, number);

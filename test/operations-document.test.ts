@@ -1,4 +1,4 @@
-/** docs/OPERATIONS.md does not lie about limits and metrics. */
+/** The limits in docs/OPERATIONS.md match the code. */
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -18,7 +18,7 @@ const headers: Readonly<Record<string, unknown>> = {
   ...dns,
 };
 
-t.test('the table of limits has the values of the headers', async (t) => {
+t.test('the table of limits matches the constants in include/', async (t) => {
   const rows = [...document.matchAll(/^\| ([A-Z_]+) \| (\d+) \|/gm)];
   t.ok(rows.length > 10);
   for (const [, name, value] of rows) t.equal(Number(value), headers[name!], name!);

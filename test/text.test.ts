@@ -1,7 +1,7 @@
 import t from 'tap';
 import { bytesOfText, readText, writeText } from '../src/text.ts';
 
-t.test('texts are the bytes that Node makes of them', async (t) => {
+t.test('text is encoded and decoded as UTF-8 exactly as Node does it', async (t) => {
   const long = ['a'.repeat(64), 'a'.repeat(65)];
   for (const text of ['', '/a/b', '\0\x7f', 'a\x80', '/ä/€/😀', '\ufffd', '\ufeffa', ...long]) {
     const expected = Buffer.from(`--${text}-`);
@@ -12,7 +12,7 @@ t.test('texts are the bytes that Node makes of them', async (t) => {
   }
 });
 
-t.test('what is not UTF-8 is no text', async (t) => {
+t.test('invalid UTF-8 decodes to undefined', async (t) => {
   for (const hex of ['ff', '61c3', 'c080', 'eda080', 'efbfbdff']) {
     t.equal(readText(Buffer.from(hex, 'hex'), 0, hex.length / 2), undefined, hex);
   }

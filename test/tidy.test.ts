@@ -1,6 +1,6 @@
 /**
- * Style as a test. Each check is a function from sources to findings: it is run on the tree, where
- * it must find nothing, and on its canary, a source made to be wrong, which it must find.
+ * Style checks. Each check maps sources to findings. It must find nothing in the project, and must
+ * find the deliberate violation in its canary.
  */
 
 import { readFileSync } from 'node:fs';
@@ -31,16 +31,16 @@ const root = resolve(import.meta.dirname, '..');
 const tree = readSources(root, ['include', 'scripts', 'src', 'test']);
 
 const checks: readonly (readonly [string, (sources: readonly Source[]) => string[]])[] = [
-  ['imports go one way', findDirections],
-  ['imports between rooms of a module go down', findClimbs],
-  ['no imports form a circle', findCycles],
-  ['every file of src is part of a program', findUnreachable],
-  ['banned calls stay out', findBans],
-  ['names are in kebab-case and name something', findNames],
+  ['modules import only the modules that they are allowed to', findDirections],
+  ['a submodule never imports from a higher layer', findClimbs],
+  ['there are no import cycles', findCycles],
+  ['every file of src is reachable from an entry point', findUnreachable],
+  ['no source uses a banned call', findBans],
+  ['file names are kebab-case and not generic', findNames],
   ['lines are short', findSizes],
   ['functions are short', findLongFunctions],
-  ['no comment promises work', findPromises],
-  ['every export of the headers has a docstring', findUndocumented],
+  ['no comment marks unfinished work', findPromises],
+  ['every export in include/ has a docstring', findUndocumented],
 ];
 for (const [name, find] of checks) {
   t.test(name, async (t) => {
@@ -53,14 +53,14 @@ function sources(...files: readonly (readonly [string, string])[]): Source[] {
   return files.map(([path, text]) => createSource(path, text));
 }
 
-t.test('the tree that is checked is the project', async (t) => {
+t.test('the checks cover include/, src/ and test/', async (t) => {
   const paths = tree.map(({ path }) => path);
   for (const path of ['include/rpc.ts', 'src/assert.ts', 'test/tidy.test.ts']) {
     t.ok(paths.includes(path), path);
   }
 });
 
-t.test('code is told from comments, strings, templates and regular expressions', async (t) => {
+t.test('the lexer blanks comments, strings, templates and regular expressions', async (t) => {
   const cases = [
     ['a // Date', 'a        '],
     ['a /* Date\nDate */ b', 'a        \n        b'],
@@ -74,7 +74,7 @@ t.test('code is told from comments, strings, templates and regular expressions',
   for (const [text, code] of cases) t.equal(createSource('a.ts', text).code, code, text);
 });
 
-t.test('imports of every form are seen', async (t) => {
+t.test('every form of import is detected', async (t) => {
   const text = [
     "import a from './a.ts';",
     "import type { B } from '../b.ts';",
@@ -95,7 +95,7 @@ t.test('imports of every form are seen', async (t) => {
   t.strictSame(targets.toSorted(), [...files, 'src/b.ts', 'i'].toSorted());
 });
 
-t.test('files belong to modules by their folder', async (t) => {
+t.test('the folder of a file determines its module', async (t) => {
   const cases = [
     ['include/rpc.ts', 'include'],
     ['src/main.ts', 'main'],
@@ -146,7 +146,7 @@ t.test('canary: a file outside of all modules', async (t) => {
   ]);
 });
 
-t.test('canary: an import that climbs, and a room without a place', async (t) => {
+t.test('canary: an import from a higher layer, and an unlisted submodule', async (t) => {
   const climb = (path: string, target: string): string[] =>
     findClimbs(sources([path, `import type { X } from '${target}';`]));
   t.strictSame(climb('src/kvstore/lmdb/trees.ts', '../writes/txn.ts'), [
@@ -162,14 +162,14 @@ t.test('canary: an import that climbs, and a room without a place', async (t) =>
   ]);
 });
 
-t.test('every folder of src is in the map, and one that is not is found', async (t) => {
+t.test('ARCHITECTURE.md lists every folder of src, and an omission is found', async (t) => {
   const map = readFileSync(resolve(root, 'docs/ARCHITECTURE.md'), 'utf8');
   t.strictSame(findUnnamedRooms(tree, map), []);
   const some = sources(['src/rpc/attic/box.ts', ''], ['src/rpc/frames/frame.ts', '']);
   t.strictSame(findUnnamedRooms(some, '`rpc/` `rpc/frames/`'), ['rpc/attic/']);
 });
 
-t.test('canary: a circle, even of types', async (t) => {
+t.test('canary: an import cycle, including type-only imports', async (t) => {
   const circle = sources(
     ['src/rpc/a.ts', "import type { B } from './b.ts';"],
     ['src/rpc/b.ts', "import { c } from './c.ts';"],
@@ -182,7 +182,7 @@ t.test('canary: a circle, even of types', async (t) => {
   t.strictSame(findCycles(circle.slice(1)), []);
 });
 
-t.test('canary: a file that nothing imports, and one that only it imports', async (t) => {
+t.test('canary: an unreachable file, and a file that only it imports', async (t) => {
   const files = sources(
     ['src/main.ts', "await import('./commands/put.ts');"],
     ['src/kvorum.ts', ''],
@@ -209,7 +209,7 @@ for (const { name, example } of BANS) {
   });
 }
 
-t.test('a banned word is fine where it is another thing', async (t) => {
+t.test('a banned name is allowed in other meanings and in exempt files', async (t) => {
   const fine = [
     ['src/node/raft/step.ts', 'raft.process(message); const processed = { process: 1 };'],
     ['src/node/raft/step.ts', 'const updatedDate = 1; interface Y { performance?: number }'],
@@ -221,7 +221,7 @@ t.test('a banned word is fine where it is another thing', async (t) => {
   for (const file of fine) t.strictSame(findBans(sources(file)), [], file[1]);
 });
 
-t.test('canary: names that are not kebab-case or name nothing', async (t) => {
+t.test('canary: file names that are not kebab-case or are too generic', async (t) => {
   for (const path of ['src/rpc/frameEnd.ts', 'src/Rpc/frame.ts', 'src/rpc/frame_end.ts']) {
     t.strictSame(findNames(sources([path, ''])), [`${path}: not kebab-case`]);
   }
@@ -256,7 +256,7 @@ for (const word of PROMISES) {
   });
 }
 
-t.test('canary: an export of a header without a docstring', async (t) => {
+t.test('canary: an export in include/ without a docstring', async (t) => {
   const text = [
     '/** Documented. */',
     'export const Role = { Leader: 1 } as const;',

@@ -1,4 +1,4 @@
-/** Decoders that are wrong on purpose, which the fuzzer must find. */
+/** Deliberately faulty decoders, which the fuzzer must detect. */
 
 import type { Target } from './target.ts';
 

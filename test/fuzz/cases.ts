@@ -1,4 +1,4 @@
-/** Cases, each drawn from the seed and its number alone: any of them can be run again by itself. */
+/** Generates each case from only the seed and its number, so any case can be rerun alone. */
 
 import { createRandom } from '../../src/random.ts';
 import { mutate } from './mutate.ts';

@@ -1,4 +1,4 @@
-/** Decoders of what lies on disk: the log's segments, groups, records and entries. */
+/** Fuzz targets for on-disk data: the WAL's segments, groups, records and entries. */
 
 import {
   type Entry,

@@ -1,4 +1,4 @@
-/** DNS: queries of strangers, and what users write under the keys that it serves. */
+/** Fuzz targets for DNS: untrusted queries, and the values of the keys that DNS serves. */
 
 import { DNS_TCP_BYTES_MAX, DNS_UDP_BYTES_MAX } from '../../include/dns.ts';
 import { AskedNames, queryOf } from '../gateway/dns/ask-names.ts';

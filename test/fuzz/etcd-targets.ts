@@ -1,4 +1,4 @@
-/** Files of etcd, which whoever restores one has from somewhere. */
+/** Fuzz targets for etcd's files, which are untrusted input to a restore. */
 
 import { StoreError } from '../../include/kvstore.ts';
 import { KvorumError } from '../../include/rpc.ts';

@@ -1,4 +1,4 @@
-/** Ten thousand cases of the fuzzer, and proof that it sees what is wrong. */
+/** Runs 10,000 fuzzer cases, and checks that the fuzzer detects deliberate faults. */
 
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
@@ -22,7 +22,7 @@ async function findIn(targets: readonly Target[], count: number): Promise<Findin
   return findings;
 }
 
-t.test('every decoder reads what is valid and refuses the rest as it owes', async (t) => {
+t.test('every decoder accepts valid input and fails only with expected errors', async (t) => {
   const tallies = createTallies(TARGETS);
   for (let number = 0; number < CASES; number += 1) {
     const finding = await runCase(TARGETS, SEED, number, tallies);
@@ -40,7 +40,7 @@ for (const [name, why] of [
   ['reject', /a canary/],
   ['refuse', /valid input is refused/],
 ] as const) {
-  t.test(`a decoder that is wrong is found: ${name}`, async (t) => {
+  t.test(`the fuzzer detects a faulty decoder: ${name}`, async (t) => {
     const findings = await findIn([CANARIES[name]], 100);
     t.ok(findings.length > 0);
     for (const finding of findings) t.match(finding.why, why);
@@ -55,7 +55,7 @@ async function runMain(canary: Canary, environment: Readonly<Record<string, stri
   return { output: await text(child.stdout), code: await ended };
 }
 
-t.test('a decoder that hangs is found', async (t) => {
+t.test('the fuzzer detects a decoder that hangs', async (t) => {
   // Of this seed the first two cases are valid.
   const environment = { SEED: '195', CASES: '100', PATIENCE_MS: '3000' };
   const { output, code } = await runMain('hang', environment);
@@ -63,13 +63,13 @@ t.test('a decoder that hangs is found', async (t) => {
   t.equal(code, 1);
 });
 
-t.test('a decoder that keeps memory is found', async (t) => {
+t.test('the fuzzer detects a decoder that leaks memory', async (t) => {
   const { output, code } = await runMain('grow', { CASES: '800', BATCH: '10' });
   t.match(output, /memory grew by \d+ MiB/);
   t.equal(code, 1);
 });
 
-t.test('any case can be run again by itself', async (t) => {
+t.test('a case can be reproduced from its seed and number', async (t) => {
   const [first] = await findIn([CANARIES.crash], 100);
   const again = await runCase([CANARIES.crash], SEED, first!.number, createTallies(TARGETS));
   t.strictSame(again?.input, first!.input);

@@ -1,4 +1,4 @@
-/** Decoders of other people's protocols: protobuf, JSON, HPACK, HTTP/2. */
+/** Fuzz targets for standard protocols: protobuf, JSON, HPACK and HTTP/2. */
 
 import { Duplex } from 'node:stream';
 import { LIMITS } from '../../include/limits.ts';

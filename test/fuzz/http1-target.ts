@@ -1,4 +1,4 @@
-/** Heads of HTTP/1.1: what the gateway reads by itself, node:http reads in the same way. */
+/** Fuzz target for HTTP/1.1 headers: the gateway's own parser must agree with node:http. */
 
 import { deepStrictEqual } from 'node:assert/strict';
 import { createServer, type IncomingMessage } from 'node:http';

@@ -1,13 +1,13 @@
 /**
- * Every decoder, fed damaged and random input.
+ * Feeds corrupted and random input to every decoder.
  *
  *   make fuzz                       a million cases
- *   make fuzz CASES=10000000        so many
- *   make fuzz SEED=1 CASE=123       one case again
- *   make fuzz CANARY=hang           with a fault put in on purpose (canaries.ts)
+ *   make fuzz CASES=10000000        this many cases
+ *   make fuzz SEED=1 CASE=123       rerun one case
+ *   make fuzz CANARY=hang           with a deliberate fault (canaries.ts)
  *
- * A decoder must read its input or refuse it by the error that it owes: it must not throw anything
- * else, nor hang, nor keep memory, nor refuse what is valid.
+ * A decoder must accept its input or reject it with its expected error. It must not throw anything
+ * else, hang, leak memory, or reject valid input.
  */
 
 import { availableParallelism } from 'node:os';

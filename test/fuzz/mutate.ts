@@ -1,4 +1,4 @@
-/** Damage: what hostile or broken senders, cables and disks make of bytes that were right. */
+/** Corrupts valid bytes as a hostile or faulty sender, network or disk might. */
 
 import type { Random } from '../../src/random.ts';
 

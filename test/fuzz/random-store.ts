@@ -1,4 +1,4 @@
-/** Something of everything in a store. */
+/** Fills a store with random data of every kind. */
 
 import { AuthAction, FROM_KEY, PermissionType, type Store } from '../../include/kvstore.ts';
 import type { Random } from '../../src/random.ts';

@@ -1,7 +1,4 @@
-/**
- * The stream of a snapshot, and the file that a backup is: as they come, and with their checksums
- * made right.
- */
+/** Fuzz targets for snapshot streams and backup files, with and without corrected checksums. */
 
 import { createHash } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';

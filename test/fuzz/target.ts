@@ -1,4 +1,4 @@
-/** What the fuzzer feeds: a decoder, with valid input to start from. */
+/** A fuzz target: a decoder, and valid input to mutate. */
 
 import type { Random } from '../../src/random.ts';
 

@@ -1,4 +1,4 @@
-/** Every decoder that takes bytes from outside. */
+/** Every decoder of external input. */
 
 import { DISK_TARGETS } from './disk-targets.ts';
 import { DNS_TARGETS } from './dns-targets.ts';

@@ -1,4 +1,4 @@
-/** Readers of what people write: nodes.conf, scripts of transactions. */
+/** Fuzz targets for text that users write: nodes.conf and transaction scripts. */
 
 import { NodeFault } from '../../include/node.ts';
 import { CommandError } from '../../src/commands/line/errors.ts';

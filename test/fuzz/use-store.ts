@@ -1,4 +1,4 @@
-/** Whatever may be asked of a store that was made from outside input, once. */
+/** Runs each kind of request once against a store that was built from external input. */
 
 import type { HashResult, LongRead, Store, WatchSink } from '../../include/kvstore.ts';
 import { deleteOf, putOf, rangeOf } from '../kvstore/store-requests.ts';

@@ -1,4 +1,4 @@
-/** Decoders of kvorum's own wire: the body of every frame, and the frames of a stream. */
+/** Fuzz targets for the native protocol: every frame body, and the framing of a stream. */
 
 import { CLIENT_FRAME_LENGTH_MAX, KvorumError } from '../../include/rpc.ts';
 import { assert } from '../../src/assert.ts';

@@ -1,4 +1,4 @@
-/** The scripts that the binary is made of do what the modules did. */
+/** The bundled chunks in the binary behave like the modules that they were built from. */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { runInThisContext } from 'node:vm';
 import t from 'tap';
 import { writeChunks } from '../../scripts/package-chunks.ts';
 
-t.test('a module loads another one, though it has a function called load', async (t) => {
+t.test('a dynamic import works in a module that declares its own load function', async (t) => {
   const directory = t.testdir({
     'main.js': `
       export async function ask() {

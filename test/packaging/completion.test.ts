@@ -1,4 +1,4 @@
-/** Tab in a shell that has the script of `kvorum completion`. */
+/** Shell completion with the scripts that `kvorum completion` prints. */
 
 import { spawnSync } from 'node:child_process';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -28,7 +28,7 @@ function completeInBash(words: readonly string[]): string[] {
   return stdout.split('\n').filter((line) => line !== '');
 }
 
-t.test('bash completes commands, and flags of the command that is begun', async (t) => {
+t.test('bash completes subcommands and the flags of the current command', async (t) => {
   t.strictSame(completeInBash(['lease', '']), [
     'grant',
     'keep-alive',
@@ -44,7 +44,7 @@ t.test('bash completes commands, and flags of the command that is begun', async 
   t.strictSame(completeInBash(['import', '']), [], 'files are left to bash');
 });
 
-t.test('every command of the help is completed', async (t) => {
+t.test('every command listed in --help is completed', async (t) => {
   const { output } = await runCommand(['--help']);
   const inHelp = [...output.matchAll(/^ {2}kvorum (\S+)/gm)].map(([, word]) => word ?? '');
   t.ok(inHelp.includes('put'));
@@ -52,7 +52,7 @@ t.test('every command of the help is completed', async (t) => {
   t.strictSame(completed.trimEnd().split('\n'), [...new Set([...inHelp, 'help'])].sort());
 });
 
-t.test('a shell without a script is refused with the names of those that have one', async (t) => {
+t.test('an unsupported shell gets an error that lists the supported ones', async (t) => {
   const { code, errorOutput } = await runCommand(['completion', 'csh']);
   t.equal(code, 1);
   t.match(errorOutput, 'Error: completion needs a shell: bash|zsh|fish|powershell\n');
@@ -60,7 +60,7 @@ t.test('a shell without a script is refused with the names of those that have on
 
 // PowerShell has no option that only checks a script's syntax.
 for (const shell of ['bash', 'zsh', 'fish']) {
-  t.test(`${shell} takes its script`, needs(shell), async (t) => {
+  t.test(`the ${shell} script has valid syntax`, needs(shell), async (t) => {
     const path = join(directory, `kvorum.${shell}`);
     await writeFile(path, COMPLETION_SCRIPTS.get(shell)!);
     const { status, stderr } = spawnSync(shell, ['-n', path], { encoding: 'utf8' });

@@ -1,6 +1,6 @@
 /**
- * The Debian package: what is in it, and that it installs, runs and goes again, in a root of its
- * own. Its binary is target/kvorum where that is built, else one that runs the sources.
+ * The Debian package: its contents, and installing, running and purging it in a temporary root. The
+ * binary is target/kvorum if that is built, and otherwise a script that runs the sources.
  */
 
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -60,7 +60,7 @@ function dpkg(system: string, ...args: readonly string[]): void {
 t.test('the Debian package', needs('dpkg-deb'), async (t) => {
   const deb = await buildPackage();
 
-  t.test('the package holds all that a node on a server needs, of root, and no more', async (t) => {
+  t.test('the package contains exactly the expected files, all owned by root', async (t) => {
     const lines = run('dpkg-deb', '-c', deb).trimEnd().split('\n');
     t.strictSame(
       lines.filter((line) => !line.includes(' root/root ')),
@@ -89,7 +89,7 @@ t.test('the Debian package', needs('dpkg-deb'), async (t) => {
   });
 
   t.test(
-    'no placeholder is left in the package, and its fields are those of this release',
+    'the package has no placeholders left, and its control fields match this release',
     async (t) => {
       const extracted = join(directory, 'extracted');
       run('dpkg-deb', '-R', deb, extracted);
@@ -114,7 +114,7 @@ t.test('the Debian package', needs('dpkg-deb'), async (t) => {
     'systemd-sysusers': findProgram('systemd-sysusers') !== undefined,
   });
   t.test(
-    'it installs with its user, runs, keeps what was configured, and purges',
+    'the package creates its user, runs, keeps its config on reinstall, and purges',
     canInstall,
     async (t) => {
       const system = await createSystem();
@@ -142,7 +142,7 @@ t.test('the Debian package', needs('dpkg-deb'), async (t) => {
 });
 
 t.test(
-  'systemd finds no fault with the unit, and little exposure',
+  'the unit passes systemd-analyze verify and has a low exposure score',
   needs('systemd-analyze'),
   async (t) => {
     const prefix = join(directory, 'prefix');
@@ -161,7 +161,7 @@ t.test(
   },
 );
 
-t.test('a node that fails again and again is started again and again', async (t) => {
+t.test('systemd restarts a failing node without a start limit', async (t) => {
   const unit = await readFile(join(root, 'packaging/kvorum@.service'), 'utf8');
   t.match(unit, /^Restart=always$/m);
   t.match(unit, /^StartLimitIntervalSec=0$/m, 'the default gives up after 5 starts in 10 s');

@@ -123,11 +123,11 @@ function needsNamespace(...programs: readonly string[]): SkipOptions {
 await run(['npm', 'pack', '--pack-destination', home], ROOT);
 const tarball = join(home, `${manifest.name}-${manifest.version}.tgz`);
 
-t.test('a global install of the tarball', needsNamespace(), async (t) => {
+t.test('a global install of the tarball works', needsNamespace(), async (t) => {
   await putAndGet(t, [await installGlobally(tarball)]);
 });
 
-t.test('a global install from a git URL', needsNamespace('git'), async (t) => {
+t.test('a global install from a git URL works', needsNamespace('git'), async (t) => {
   // A repository of the working tree, so that uncommitted changes are tested too.
   const repository = makeDirectory();
   const files = await run(
@@ -148,7 +148,7 @@ t.test('a global install from a git URL', needsNamespace('git'), async (t) => {
   await putAndGet(t, [command]);
 });
 
-t.test('the binary alone', needsNamespace('git'), async (t) => {
+t.test('the standalone binary', needsNamespace('git'), async (t) => {
   const binary = join(makeDirectory(), 'kvorum');
   await run(['make', 'target/kvorum'], ROOT);
   cpSync(join(ROOT, 'target/kvorum'), binary);
@@ -161,7 +161,7 @@ t.test('the binary alone', needsNamespace('git'), async (t) => {
     t.equal(await kvorum('etcdctl get a'), 'a\n10\n');
   });
 
-  await t.test('turns to the other members of nodes.conf when node 0 is down', async (t) => {
+  await t.test('fails over to other members in nodes.conf when node 0 is down', async (t) => {
     const { start, kvorum } = await openShell(t, [binary]);
     await kvorum('init');
     await Promise.all([1, 2].map((id) => start(`serve --id ${id} --data-dir data/${id}`)));

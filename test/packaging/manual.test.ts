@@ -1,4 +1,4 @@
-/** The manual page, and that what is installed goes again. */
+/** The manual page, `make uninstall` and `make help`. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ t.test('the manual page has every exit code', async (t) => {
   for (const [name, code] of Object.entries(ExitCode)) t.match(page, `.TP\n${code}\n`, name);
 });
 
-t.test('make uninstall leaves configuration and nothing else', async (t) => {
+t.test('make uninstall removes everything except the configuration', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'kvorum-install-'));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));
   const binary = join(directory, 'program');

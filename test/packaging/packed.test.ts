@@ -68,16 +68,16 @@ function checkTypes(file: string, how: readonly string[]): Promise<string> {
   return run(tsc, [...flags, file], project).catch((error) => error.stdout);
 }
 
-t.test('the page has an example of each kind', async (t) => {
+t.test('EMBEDDING.md has standalone, cluster and Raft core examples', async (t) => {
   t.strictSame([...examples.keys()], ['alone.mjs', 'member.mjs', 'raft.mjs']);
 });
 
-t.test('a node alone keeps what it was given, from one process to the next', async (t) => {
+t.test('an embedded standalone node keeps its data across restarts', async (t) => {
   t.equal(await runExample('alone.mjs'), 'hello at revision 2\n');
   t.equal(await runExample('alone.mjs'), 'hello at revision 3\n');
 });
 
-t.test('three programs with a member each are a cluster', async (t) => {
+t.test('three programs that each embed a member form a cluster', async (t) => {
   const ports = (await freePorts(3)).map(String);
   const members = ['0', '1', '2'].map((id) => {
     const args = [...PLAIN, process.execPath, 'member.mjs', id, ...ports];
@@ -95,11 +95,11 @@ t.test('three programs with a member each are a cluster', async (t) => {
   }
 });
 
-t.test('three cores in one process agree', async (t) => {
+t.test('three Raft cores in one process apply the same entries', async (t) => {
   t.equal(await runExample('raft.mjs'), '1: x=1,y=2\n2: x=1,y=2\n3: x=1,y=2\n');
 });
 
-t.test('who only uses the client needs nothing of a node', async (t) => {
+t.test('the client library works without any dependency installed', async (t) => {
   const bare = await createProject(join(shelf, filename), []);
   t.teardown(() => rm(bare, { recursive: true, force: true }));
   const code = `
@@ -112,7 +112,7 @@ t.test('who only uses the client needs nothing of a node', async (t) => {
   t.equal(told, 'KvorumError\n');
 });
 
-t.test('what asks for it in CommonJS gets it', async (t) => {
+t.test('the package can be loaded from CommonJS', async (t) => {
   const code = `
     console.log(typeof require('kvorum/raft').createRaft, typeof require('kvorum').connect);
     import('kvorum').then(({ connect }) => console.log(typeof connect));
@@ -122,7 +122,7 @@ t.test('what asks for it in CommonJS gets it', async (t) => {
   t.equal(told, 'function function\nfunction\n');
 });
 
-t.test('one program that a bundler made of it finds all of the client', async (t) => {
+t.test('a bundled program that imports the client runs outside the project', async (t) => {
   const code = `
     import { connect } from 'kvorum';
     console.log(typeof connect);
@@ -138,7 +138,7 @@ t.test('one program that a bundler made of it finds all of the client', async (t
   t.equal(await run(process.execPath, [bundle], away), 'function\n');
 });
 
-t.test('what its README names is in it', async (t) => {
+t.test('the package contains every file that its README mentions', async (t) => {
   const installed = join(project, 'node_modules', manifest.name);
   const readme = await readFile(join(installed, 'README.md'), 'utf8');
   const inCode = [...readme.matchAll(/`((?:docs|include)\/[\w./-]*|[A-Z]+\.md)`/g)];
@@ -148,7 +148,7 @@ t.test('what its README names is in it', async (t) => {
   for (const path of named) t.ok(existsSync(join(installed, path)), path);
 });
 
-t.test('the types say what the code does', async (t) => {
+t.test('the type declarations accept valid code and reject invalid code', async (t) => {
   const code = `
     import { connect, createLock, createNode, type Client, type EmbeddedNode } from 'kvorum';
     import { createRaft, type Raft, type RaftOptions } from 'kvorum/raft';
@@ -168,7 +168,7 @@ t.test('the types say what the code does', async (t) => {
   t.equal(await checkTypes('types.ts', bundler), '', 'bundler');
 });
 
-t.test('CommonJS has the types as well', async (t) => {
+t.test('the type declarations work from CommonJS', async (t) => {
   const code = `
     import type { Client } from 'kvorum' with { 'resolution-mode': 'import' };
     export async function open(): Promise<Client> {

@@ -1,4 +1,4 @@
-/** A node as a service: what systemd hears of it, and its log file. */
+/** A node run as a service: systemd notifications and the log file. */
 
 import { spawn } from 'node:child_process';
 import { chmod, readFile, rename, writeFile } from 'node:fs/promises';
@@ -42,7 +42,7 @@ async function fakeManager(directory: string): Promise<Record<string, string>> {
   return { NOTIFY_SOCKET: 'here', PATH: `${directory}:${process.env.PATH}` };
 }
 
-t.test('systemd hears when the node serves and when it stops', async (t) => {
+t.test('a node notifies systemd when it is ready and when it stops', async (t) => {
   const { node } = await startNode(t, fakeManager);
   await node.untilTold(/READY/);
   t.ok(node.lines.some((line) => line.event === 'node started'));
@@ -51,7 +51,7 @@ t.test('systemd hears when the node serves and when it stops', async (t) => {
   t.equal(node.errorOutput, 'here: READY=1\nhere: STOPPING=1\n');
 });
 
-t.test('the watchdog is fed while the event loop turns, twice in its time', async (t) => {
+t.test('a running node pings the systemd watchdog repeatedly', async (t) => {
   const { node } = await startNode(t, async (directory) => ({
     ...(await fakeManager(directory)),
     WATCHDOG_USEC: '40000',
@@ -59,7 +59,7 @@ t.test('the watchdog is fed while the event loop turns, twice in its time', asyn
   await node.untilTold(/READY=1\n(here: WATCHDOG=1\n){3}/);
 });
 
-t.test("a watchdog of another process is not this one's", async (t) => {
+t.test('a node ignores a watchdog that is set for another process', async (t) => {
   const { node } = await startNode(t, async (directory) => ({
     ...(await fakeManager(directory)),
     WATCHDOG_USEC: '1000',
@@ -71,7 +71,7 @@ t.test("a watchdog of another process is not this one's", async (t) => {
   t.notMatch(node.errorOutput, 'WATCHDOG');
 });
 
-t.test('a node that nobody waits for tells nobody', async (t) => {
+t.test('a node sends no notification without NOTIFY_SOCKET', async (t) => {
   const { node } = await startNode(t, async (directory) => ({
     ...(await fakeManager(directory)),
     NOTIFY_SOCKET: '',
@@ -82,7 +82,7 @@ t.test('a node that nobody waits for tells nobody', async (t) => {
   t.equal(node.errorOutput, '');
 });
 
-t.test('a node serves though systemd cannot be told', async (t) => {
+t.test('a node keeps running if systemd-notify is missing', async (t) => {
   const { node } = await startNode(t, async () => ({ NOTIFY_SOCKET: 'here', PATH: '/nowhere' }));
   await node.untilTold(/systemd-notify: not found/);
   node.kill('SIGTERM');
@@ -90,7 +90,7 @@ t.test('a node serves though systemd cannot be told', async (t) => {
 });
 
 t.test(
-  'the real systemd-notify sends what the socket expects',
+  'the real systemd-notify delivers READY, WATCHDOG and STOPPING to the socket',
   needs('perl', 'systemd-notify'),
   async (t) => {
     const { directory } = await createCluster(t, { size: 1 });
@@ -114,7 +114,7 @@ t.test(
   },
 );
 
-t.test('SIGHUP goes on in a new log file, and the old one has all that was before', async (t) => {
+t.test('SIGHUP reopens the log file, and the rotated file keeps earlier lines', async (t) => {
   const { node, directory } = await startNode(t, async () => ({}), ['--log-file', 'log']);
   const [now, old] = [join(directory, 'log'), join(directory, 'log.1')];
   const read = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '');
@@ -134,7 +134,7 @@ t.test('SIGHUP goes on in a new log file, and the old one has all that was befor
   t.equal(events(await read(now))[0], 'log file reopened');
 });
 
-t.test('SIGHUP does no harm where there is no log file', async (t) => {
+t.test('SIGHUP is harmless without a log file', async (t) => {
   const { node } = await startNode(t, async () => ({}));
   await node.waitFor((line) => line.event === 'node started');
   node.kill('SIGHUP');
@@ -142,7 +142,7 @@ t.test('SIGHUP does no harm where there is no log file', async (t) => {
   t.strictSame(await node.ended, { code: 0, signal: null });
 });
 
-t.test('a full disk of logs does not stop a node, and is said once', async (t) => {
+t.test('a full log disk is reported and does not stop the node', async (t) => {
   const { node } = await startNode(t, async () => ({}), ['--log-file', '/dev/full']);
   await node.untilTold(/dropped/);
   node.kill('SIGHUP');
@@ -151,7 +151,7 @@ t.test('a full disk of logs does not stop a node, and is said once', async (t) =
   t.match(node.errorOutput, /^cannot write to \/dev\/full \(ENOSPC\): lines are dropped/);
 });
 
-t.test('a log file that cannot be opened is named, with exit code 1', async (t) => {
+t.test('a log file that cannot be opened gives its path and exit code 1', async (t) => {
   const { directory } = await createCluster(t, { size: 1 });
   const args = ['serve', '--id', '0', '--log-file', 'none/log'];
   const { code, errorOutput } = await runCommand(args, { cwd: directory });

@@ -1,4 +1,4 @@
-/** What the binary has of others' executables. */
+/** Stripping debug information from the third-party executables in the binary. */
 
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -10,7 +10,7 @@ import { strip } from '../../scripts/package-strip.ts';
 const ADDON = '@lmdb/lmdb-linux-x64/node.napi.glibc.node';
 const require = createRequire(import.meta.url);
 
-t.test('an addon does the same without what debuggers read', async (t) => {
+t.test('a stripped addon is smaller and has the same exports', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-strip-'));
   t.teardown(() => rm(directory, { recursive: true, force: true }));
   const whole = await readFile(require.resolve(ADDON));
@@ -22,6 +22,6 @@ t.test('an addon does the same without what debuggers read', async (t) => {
   t.strictSame(strip(stripped), stripped, 'there is nothing more to leave out');
 });
 
-t.test('what is no executable is refused', async (t) => {
+t.test('a file that is not an ELF executable is rejected', async (t) => {
   t.throws(() => strip(Buffer.from('#!/bin/sh')), { message: 'an ELF file of 64 bits' });
 });

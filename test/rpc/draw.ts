@@ -1,4 +1,4 @@
-/** For tests: random values of what travels, often at the edges of what their fields hold. */
+/** Generates random protocol values, often at the limits of their fields. */
 
 import type { KeyValue } from '../../include/kvstore.ts';
 import {

@@ -4,7 +4,7 @@ import * as rpc from '../../include/rpc.ts';
 import { ERRORS, ErrorCode, FrameType, KvorumError, Retry } from '../../include/rpc.ts';
 import * as limits from '../../src/rpc/connections/limits.ts';
 
-t.test('every error code has facts under its own name, and a number of its own', async (t) => {
+t.test('every error code has a unique number, a name, a retry rule and a text', async (t) => {
   const codes = Object.entries(ErrorCode);
   t.equal(new Set(codes.map(([, code]) => code)).size, codes.length);
   t.equal(ERRORS.size, codes.length);
@@ -17,13 +17,13 @@ t.test('every error code has facts under its own name, and a number of its own',
   }
 });
 
-t.test('frame types and message types never meet', async (t) => {
+t.test('frame type and message type numbers do not overlap', async (t) => {
   const types = [...Object.values(FrameType), ...Object.values(MessageType)];
   t.equal(new Set(types).size, types.length);
   t.ok(types.every((type) => type > 0 && type <= 0xff));
 });
 
-t.test('an error says its own text unless it is given one', async (t) => {
+t.test('an error has the default message of its code unless one is given', async (t) => {
   t.equal(new KvorumError(ErrorCode.NoLeader).message, 'etcdserver: no leader');
   t.equal(new KvorumError(ErrorCode.NoLeader, 'yet').message, 'yet');
   t.equal(new KvorumError(ErrorCode.NoLeader).retry, Retry.Safe);
@@ -31,7 +31,7 @@ t.test('an error says its own text unless it is given one', async (t) => {
   t.equal(new KvorumError(ErrorCode.NoLeader, 'yet', { cause }).cause, cause);
 });
 
-t.test('the limits fit each other', async (t) => {
+t.test('the protocol limits are consistent with each other', async (t) => {
   t.ok(rpc.HELLO_LENGTH_MAX >= rpc.ERROR_TEXT_BYTES_MAX + 64, 'an ERROR may be the first frame');
   t.ok(rpc.HELLO_LENGTH_MAX < rpc.CLIENT_FRAME_LENGTH_MAX);
   t.ok(rpc.PING_INTERVAL_MS * 2 < rpc.PEER_SILENCE_MAX_MS, 'one PING may be late');

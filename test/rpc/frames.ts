@@ -1,4 +1,4 @@
-/** For tests: frames as bytes, as written by the real writer and as cut by the real reader. */
+/** Converts between frames and bytes with the real writer and reader. */
 
 import { ErrorCode, FrameType, PEER_FRAME_LENGTH_MAX } from '../../include/rpc.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';

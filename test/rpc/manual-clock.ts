@@ -1,4 +1,4 @@
-/** For tests: time that moves only when the test says so. Turns of the event loop are real. */
+/** A clock that only the test advances. Event-loop iterations are real. */
 
 import type { Clock, Timer } from '../../src/clock.ts';
 

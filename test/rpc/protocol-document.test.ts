@@ -1,4 +1,4 @@
-/** docs/PROTOCOL.md cannot lie: the real codec reads and writes its examples. */
+/** docs/PROTOCOL.md matches the code: the real codec reads and writes its examples. */
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -44,7 +44,7 @@ function shown(value: unknown): unknown {
 }
 
 for (const { name, type, write, decode } of SAMPLES) {
-  t.test(`the example of ${name} is what the codec reads and writes`, async (t) => {
+  t.test(`the example of ${name} matches the codec`, async (t) => {
     const example = examples.find((candidate) => candidate.name === name);
     t.ok(example !== undefined, 'there is one');
     const { bytes, says } = example!;
@@ -58,7 +58,7 @@ for (const { name, type, write, decode } of SAMPLES) {
   });
 }
 
-t.test('every example belongs to a frame', async (t) => {
+t.test('there is exactly one example per frame', async (t) => {
   t.strictSame(examples.map(({ name }) => name).sort(), SAMPLES.map(({ name }) => name).sort());
 });
 
@@ -89,7 +89,7 @@ t.test('the table of errors has every code with its rule and text', async (t) =>
 
 const headers: Readonly<Record<string, unknown>> = { ...rpc, ...kvstore };
 
-t.test('the table of limits has the values of the headers', async (t) => {
+t.test('the table of limits matches the constants in include/', async (t) => {
   const limits = rows.filter(([name]) => /^[A-Z][A-Z0-9]*_[A-Z0-9_]+$/.test(name!));
   t.ok(limits.length > 10);
   for (const [name, value] of limits) {

@@ -1,4 +1,4 @@
-/** For tests: a bare socket to a node, that can say anything and remembers what it hears. */
+/** A raw socket to a node, which sends arbitrary bytes and records the frames received. */
 
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';

@@ -1,4 +1,4 @@
-/** For tests: what is known of one kind of frame. */
+/** The generator, encoder and decoder of one frame type. */
 
 import type { Random } from '../../src/random.ts';
 import type { FrameWriter } from '../../src/rpc/frames/writer.ts';

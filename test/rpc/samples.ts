@@ -1,6 +1,6 @@
 /**
- * For tests: every frame type with a way to draw a value, write it and read it back. The round
- * trip, the cuts and the fuzzer walk this table; a frame type that is missing fails a test.
+ * A generator, encoder and decoder for every frame type. The round-trip tests, the truncation tests
+ * and the fuzzer iterate over this table. A missing frame type fails a test.
  */
 
 import type { AlarmAction, DowngradeAction } from '../../include/kvstore.ts';

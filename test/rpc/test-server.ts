@@ -1,4 +1,4 @@
-/** For tests: a server on a free port that remembers what it was told. */
+/** A server on a free port that records its callbacks. */
 
 import type { Test } from 'tap';
 import type { Log, LogFields, LogLevel } from '../../include/log.ts';

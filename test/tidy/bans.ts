@@ -1,6 +1,6 @@
 /**
- * Calls that are banned in some part of the tree, with what to use instead. Each rule carries an
- * example that it must catch: tidy.test.ts shows every rule its own.
+ * Calls that are banned in parts of the tree, with what to use instead. Each rule has an example
+ * that it must catch, which tidy.test.ts checks.
  */
 
 import { lineAt, type Source } from './source.ts';

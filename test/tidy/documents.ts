@@ -1,4 +1,4 @@
-/** Documents: what they name is there, and lists of terms follow the alphabet. */
+/** Checks that everything the docs mention exists, and that lists of terms are sorted. */
 
 import type { Source } from './source.ts';
 

@@ -1,4 +1,4 @@
-/** Who imports whom: directions between modules, cycles, files that nothing imports. */
+/** Checks imports: their direction between modules, cycles, and unreachable files. */
 
 import { posix } from 'node:path';
 import { lineAt, type Source } from './source.ts';

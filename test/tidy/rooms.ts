@@ -1,4 +1,4 @@
-/** Rooms: the folders of a module, in their order. Imports go down, never up. */
+/** The layering of each module's submodules (folders). Imports must not go to a higher layer. */
 
 import { importsOf } from './imports.ts';
 import type { Source } from './source.ts';

@@ -1,4 +1,4 @@
-/** The shape of files: names, sizes, docstrings in the headers, no work left for later. */
+/** Checks file names, sizes, docstrings in include/, and markers of unfinished work. */
 
 import { basename } from 'node:path';
 import { lineAt, type Source } from './source.ts';

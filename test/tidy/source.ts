@@ -1,9 +1,9 @@
 /**
- * A source file as the tidy checks see it: its text, and the same text with what is not code
- * blanked out, so that a pattern for `Date` finds the clock and not a comment about it.
+ * A source file for the tidy checks: its text, and a copy with everything but code blanked out, so
+ * that a search for `Date` does not match a comment.
  *
- * A lexer, not a parser: it tells comments, strings, template text and regular expressions from
- * code, keeps every line break, and knows nothing else.
+ * This is a lexer, not a parser. It only distinguishes comments, strings, template text and regular
+ * expressions from code, and it keeps every line break.
  */
 
 import { readdirSync, readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** A CA in a directory of its own, with certificates made by the openssl of the machine. */
+/** A CA in its own directory, which issues certificates with the system's openssl. */
 
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -30,34 +30,34 @@ const broken = [
   ],
   ['no key', { keyFile: at('text') }, /^--key-file .*text: holds no private key: give a PEM file$/],
   [
-    'the key of another',
+    'a mismatched key',
     { keyFile: other.keyFile },
     /^--key-file .* is not the key of CN=server in/,
   ],
   [
-    'an expired one',
+    'an expired certificate',
     old,
     /^--cert-file .*old.pem: expired on 2021-01-01.*: renew the certificate$/,
   ],
-  ['one to come', early, /^--cert-file .*early.pem: is valid from 2090-01-01.*: check the clock$/],
+  ['a future one', early, /^--cert-file .*early.pem: is valid from 2090-01-01.*: check the clock$/],
   [
-    'a CA that signs nothing',
+    'a CA file without a CA',
     { trustedCaFile: server.certFile },
     /^--trusted-ca-file .*: holds no CA/,
   ],
-  ['no list', { crlFile: server.certFile }, /^--client-crl-file .*: holds no revocation list/],
+  ['no CRL', { crlFile: server.certFile }, /^--client-crl-file .*: holds no revocation list/],
   ['an unknown suite', { cipherSuites: ['RC4'] }, /^--cipher-suites: no such suite: "RC4"/],
-  ['no version', { minVersion: 'TLS1.3', maxVersion: 'TLS1.2' }, /TLS1.3 is above --tls-max/],
+  ['min above max', { minVersion: 'TLS1.3', maxVersion: 'TLS1.2' }, /TLS1.3 is above --tls-max/],
 ] as const;
 for (const [name, settings, message] of broken) {
-  t.test(`refused at the start, by file and setting: ${name}`, async (t) => {
+  t.test(`start-up fails and names the setting: ${name}`, async (t) => {
     const open = (): unknown =>
       openServerSide({ ...verified, ...settings }, CLIENT_FLAGS, new Today(), new KeptLog());
     t.throws(open, { code: ErrorCode.BadCredentials, message });
   });
 }
 
-t.test('a damaged certificate, key or list is refused', async (t) => {
+t.test('a corrupt certificate, key, CA or CRL is rejected', async (t) => {
   ours.writeList();
   const damaged = at('damaged');
   for (const [setting, path] of [
@@ -74,7 +74,7 @@ t.test('a damaged certificate, key or list is refused', async (t) => {
   }
 });
 
-t.test('what is renewed serves the next handshake, and cuts no connection', async (t) => {
+t.test('reloaded files apply to new handshakes and keep connections open', async (t) => {
   const clock = new Today();
   const live = { certFile: at('live/cert'), keyFile: at('live/key'), trustedCaFile: at('live/ca') };
   const put = ({ certFile, keyFile }: typeof server, caFile: string): void => {
@@ -107,7 +107,7 @@ t.test('what is renewed serves the next handshake, and cuts no connection', asyn
   t.equal(refusals.length, 1, 'one line a change');
 });
 
-t.test('a client follows its files too, also when a link is turned', async (t) => {
+t.test('a client reloads its CA file after a symlink swap', async (t) => {
   const { port } = await openPort(t, { client: server });
   const link = at('live/link');
   symlinkSync(theirs.caFile, link);
@@ -121,7 +121,7 @@ t.test('a client follows its files too, also when a link is turned', async (t) =
   t.equal(await answer(), 'hello');
 });
 
-t.test('what is about to end is warned of, once a day', async (t) => {
+t.test('an expiring certificate causes one warning per day', async (t) => {
   const log = new KeptLog();
   const soon = new Date(Date.now() + (CERTIFICATE_WARNING_DAYS + 2.5) * DAY_MS);
   const to = `${soon.toISOString().replaceAll(/[-T:]/g, '').slice(0, 14)}Z`;

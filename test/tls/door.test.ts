@@ -28,7 +28,7 @@ const demanding: TlsServerSettings = {
   clientCertificates: ClientCertificates.Demanded,
 };
 
-t.test('what is said comes through in the versions that are allowed, in no other', async (t) => {
+t.test('a handshake succeeds only with an allowed TLS version', async (t) => {
   for (const minVersion of ['TLS1.2', 'TLS1.3'] as const) {
     const { port, guests } = await openPort(t, { client: { ...server, minVersion } });
     t.equal(await ask(trust, port), 'hello');
@@ -39,7 +39,7 @@ t.test('what is said comes through in the versions that are allowed, in no other
   }
 });
 
-t.test('a server is believed only for a name of its own, by a CA that is trusted', async (t) => {
+t.test('a server is accepted only with a trusted CA and a matching name', async (t) => {
   const { port } = await openPort(t, { client: server });
   const wrong = { trustedCaFile: theirs.caFile };
   t.equal(await ask(wrong, port), 'UNABLE_TO_VERIFY_LEAF_SIGNATURE');
@@ -51,7 +51,7 @@ t.test('a server is believed only for a name of its own, by a CA that is trusted
   t.equal(await ask({ ...trust, serverName: 'other.example' }, other.port), 'hello');
 });
 
-t.test('clients are told why their certificate will not do', async (t) => {
+t.test('a client whose certificate is rejected receives the reason', async (t) => {
   const allowedCommonNames = ['alice', 'bob'];
   const allowedHostnames = ['alice.example'];
   const cases = [
@@ -69,14 +69,14 @@ t.test('clients are told why their certificate will not do', async (t) => {
   }
 });
 
-t.test('who has no certificate comes in where one is only asked for', async (t) => {
+t.test('an optional client certificate may be absent but not invalid', async (t) => {
   const clientCertificates = ClientCertificates.Asked;
   const { port } = await openPort(t, { client: { ...demanding, clientCertificates } });
   t.equal(await ask(trust, port), 'hello');
   t.match(await ask({ ...trust, ...stranger }, port), /signed by none/);
 });
 
-t.test('a guest is known by the names of its certificate', async (t) => {
+t.test('an accepted connection has the names in its certificate', async (t) => {
   const { port, guests } = await openPort(t, { client: demanding });
   await ask({ ...trust, ...alice }, port);
   const [guest] = guests;
@@ -86,7 +86,7 @@ t.test('a guest is known by the names of its certificate', async (t) => {
   t.equal(guest!.isValidFor('alice'), false, 'a common name is no host name');
 });
 
-t.test('an expired certificate is not believed in either direction', async (t) => {
+t.test('an expired certificate is rejected in both directions', async (t) => {
   const clock = new Today(() => Date.UTC(2020, 6, 1));
   const old = ours.issue('old', { from: '20200101000000Z', to: '20210101000000Z' });
   const late = await openPort(t, { client: { ...server, ...old }, clock });
@@ -96,7 +96,7 @@ t.test('an expired certificate is not believed in either direction', async (t) =
   t.match(await answerOf(way.open('127.0.0.1', port)), /its certificate has expired/);
 });
 
-t.test('peers have certificates and a CA of their own at the same port', async (t) => {
+t.test('peers use their own certificates and CA on the shared port', async (t) => {
   const peer = theirs.issue('peer');
   const rules = { trustedCaFile: theirs.caFile, clientCertificates: ClientCertificates.Demanded };
   const { port, guests } = await openPort(t, { client: demanding, peer: { ...peer, ...rules } });
@@ -111,7 +111,7 @@ t.test('peers have certificates and a CA of their own at the same port', async (
 });
 
 // GHSA-3wh4-j44w-pg92: one of etcd's listeners took certificates that were on the list.
-t.test('who is revoked is refused in both directions', async (t) => {
+t.test('a revoked certificate is rejected in both directions', async (t) => {
   const carol = ours.issue('carol');
   ours.revoke(carol);
   const { crlFile } = ours;
@@ -135,7 +135,7 @@ t.test('who is revoked is refused in both directions', async (t) => {
   t.equal(await ask(trust, unsafe.port), 'hello');
 });
 
-t.test('who is revoked while it is connected is cut, and nobody else', async (t) => {
+t.test('a new CRL closes only the connections of revoked certificates', async (t) => {
   const clock = new Today();
   const [dave, erin] = [ours.issue('dave'), ours.issue('erin')];
   ours.writeList();
@@ -153,7 +153,7 @@ t.test('who is revoked while it is connected is cut, and nobody else', async (t)
   t.match(log.lines.at(-1), { fields: { commonName: 'dave' } });
 });
 
-t.test('who speaks in clear is heard as such', async (t) => {
+t.test('a plaintext connection is passed on and marked as insecure', async (t) => {
   const { port, guests } = await openPort(t, { client: server });
   t.equal(await answerOf(openPlain('127.0.0.1', port)), 'hello');
   t.strictSame(
@@ -163,7 +163,7 @@ t.test('who speaks in clear is heard as such', async (t) => {
 });
 
 // GHSA-6vch-q96h-7gc3: etcd waited for the end of a handshake without a deadline.
-t.test('a handshake that does not go on is cut in time, however far it came', async (t) => {
+t.test('a silent or stalled handshake is closed at the timeout', async (t) => {
   const clock = new Today();
   const { port, door } = await openPort(t, { client: server, clock });
   const silent = openPlain('127.0.0.1', port);
@@ -184,7 +184,7 @@ t.test('a handshake that does not go on is cut in time, however far it came', as
   t.equal(door.handshakes.count, 0);
 });
 
-t.test('half-open handshakes, however many, keep nobody out', async (t) => {
+t.test('a flood of half-open handshakes does not lock out clients', async (t) => {
   const { port, door } = await openPort(t, { client: server });
   const hello = Buffer.from('16030100c8010000c40303', 'hex');
   const sockets: Socket[] = [];

@@ -1,4 +1,4 @@
-/** Whom a certificate names. */
+/** Reading the subject alternative names of a certificate. */
 
 import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
@@ -20,7 +20,7 @@ DNS.1 = good.example
 IP.1 = 10.0.0.1
 `;
 
-t.test('a name that is written inside of another one is none', needs('openssl'), async (t) => {
+t.test('a name embedded in a URI SAN is ignored', needs('openssl'), async (t) => {
   const cwd = t.testdir({ 'own.conf': CONFIGURATION });
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', 'key'];
   const request = ['req', '-x509', '-config', 'own.conf', '-subj', '/CN=x', ...key];

@@ -43,7 +43,7 @@ t.test('a peer with an allowed name receives data', async (t) => {
   t.equal(await send({ allowedHostnames: ['other.example'] }), 'entries');
 });
 
-t.test('a peer with another name does not', async (t) => {
+t.test('a dialed peer whose name is not allowed is rejected', async (t) => {
   await t.rejects(send({ allowedCommonNames: ['own'] }), /common name "other" is not among/);
   await t.rejects(send({ allowedHostnames: ['own.example'] }), /none of the host names allowed/);
 });

@@ -1,4 +1,4 @@
-/** A port with a door, and a way out, for tests: what is heard is said back. */
+/** An echo server with a TLS acceptor, and a dialer for it. */
 
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';

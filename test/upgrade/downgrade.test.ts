@@ -1,4 +1,4 @@
-/** A cluster goes back to the release before, whose nodes take over one by one, and up again. */
+/** Downgrades a cluster to an earlier release, node by node, and then upgrades it again. */
 
 import t, { type Test } from 'tap';
 import type { Client } from '../../include/client.ts';
@@ -102,7 +102,7 @@ async function goBack(t: Test, program: string): Promise<void> {
   for (const id of members) t.strictSame(await findLost(cluster.client([id]), load), []);
 }
 
-t.test('nodes of 0.1 take over under load, and lose nothing', needsHistory(), async (t) =>
+t.test('a downgrade to 0.1 under load loses no write', needsHistory(), async (t) =>
   goBack(t, (await unpackRelease('0.1')).program),
 );
 

@@ -110,7 +110,7 @@ async function checkTypes(t: Test, { directory }: Unpacked): Promise<void> {
 }
 
 for (const release of RELEASE_NAMES) {
-  t.test(`programs of ${release}`, needsHistory(), async (t) => {
+  t.test(`programs of ${release} still work`, needsHistory(), async (t) => {
     const unpacked = await unpackRelease(release);
     const cluster = await startCluster(t);
     await cluster.untilVersion([0, 1, 2], PROTOCOL_VERSION);

@@ -1,4 +1,4 @@
-/** What decoders believe: a size that is announced is none that is set aside. */
+/** Decoders do not allocate memory based on an announced size. */
 
 import t from 'tap';
 import { KvorumError } from '../../../include/rpc.ts';
@@ -9,7 +9,7 @@ import { SAMPLES } from '../samples.ts';
 /** Memory that one case may take: its frame, a few objects, an error. */
 const HEAP_BYTES_MAX = 64 * 1024 * 1024;
 
-t.test('an announced count or length is refused before anything is set aside for it', async (t) => {
+t.test('a huge announced count or length causes no large allocation', async (t) => {
   const before = process.memoryUsage();
   for (const { draw, write, decode } of SAMPLES) {
     const { body } = frameOf((writer) => write(writer, 1, draw(createRandom(3))));

@@ -78,7 +78,7 @@ t.test('a write is copied out of its frame', async (t) => {
   t.strictSame(decodeWrite(data), { type: FrameType.Put, body: put });
 });
 
-t.test('a put of a session is read without a copy', async (t) => {
+t.test('a put in a session is decoded without a copy', async (t) => {
   const body = { ...drawPut(random), value: Buffer.from('a value') };
   const command = { type: FrameType.Put, body } as const;
   const data = encodeCommand({ type: FrameType.Once, mark: drawMark(random), command });
@@ -87,13 +87,13 @@ t.test('a put of a session is read without a copy', async (t) => {
   t.equal(read.command.body.value.toString(), 'a value');
 });
 
-t.test('what a leader proposes is read from the log', async (t) => {
+t.test('internal commands survive encoding and decoding as log entries', async (t) => {
   for (const command of internals) {
     t.strictSame(decodeCommand(encodeCommand(command)), command);
   }
 });
 
-t.test('what a leader proposes is refused from a client', async (t) => {
+t.test('internal commands are rejected from a client', async (t) => {
   for (const command of internals) {
     const data = encodeCommand(command);
     const { type } = command;
@@ -109,7 +109,7 @@ t.test('what a leader proposes is refused from a client', async (t) => {
   }
 });
 
-t.test('a session writes, and does nothing else', async (t) => {
+t.test('a ONCE rejects reads, session requests and another ONCE', async (t) => {
   for (const type of [
     FrameType.SessionOpen,
     FrameType.SessionEnd,
@@ -131,7 +131,7 @@ t.test('writes of a session are numbered from 1', async (t) => {
   t.throws(() => decodeCommand(data), { code: ErrorCode.FrameMalformed });
 });
 
-t.test('data that is no write is refused', async (t) => {
+t.test('data that is not a write is rejected', async (t) => {
   t.throws(() => decodeCommand(Buffer.alloc(0)), { code: ErrorCode.FrameMalformed });
   t.throws(() => decodeWrite(Buffer.alloc(0)), { code: ErrorCode.FrameMalformed });
   for (const type of [FrameType.Range, FrameType.Status, FrameType.Reply, 0xff]) {

@@ -1,4 +1,4 @@
-/** For tests: random values of what travels about users and roles. */
+/** Generates random auth requests and replies. */
 
 import {
   AuthAction,

@@ -1,4 +1,4 @@
-/** For tests: what a member does, drawn. */
+/** Generates random observations of a member's Raft state. */
 
 import type { MessageType, Role } from '../../../include/node.ts';
 import type { ObserveReply } from '../../../include/rpc.ts';

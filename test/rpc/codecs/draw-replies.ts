@@ -1,4 +1,4 @@
-/** For tests: random answers, and what a node tells its watches. */
+/** Generates random replies and watch notifications. */
 
 import {
   type Alarm,

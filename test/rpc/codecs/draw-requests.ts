@@ -1,4 +1,4 @@
-/** For tests: random requests, and what a leader proposes on its own account. */
+/** Generates random client requests and internal commands. */
 
 import {
   type CompactRequest,

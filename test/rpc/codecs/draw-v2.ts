@@ -1,4 +1,4 @@
-/** For tests: random values of what travels about the tree of v2. */
+/** Generates random v2 requests and replies. */
 
 import {
   V2_ACTIONS,

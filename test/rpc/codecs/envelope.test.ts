@@ -1,4 +1,4 @@
-/** Who asks: the envelope around a request of a gateway, and around an entry of the log. */
+/** The AS envelope, which names the principal of a gateway's request or of a log entry. */
 
 import t from 'tap';
 import { CLUSTER } from '../../../include/kvstore.ts';
@@ -13,7 +13,7 @@ import { drawPut } from './draw-requests.ts';
 
 const random = createRandom(7);
 
-t.test('an envelope is opened without reading what is in it', async (t) => {
+t.test('an envelope can be decoded separately from its inner request', async (t) => {
   for (let round = 0; round < 100; round += 1) {
     const request = drawAsRequest(random);
     const { body } = frameOf((writer) => writeRequest(writer, 1, request));
@@ -25,7 +25,7 @@ t.test('an envelope is opened without reading what is in it', async (t) => {
   }
 });
 
-t.test('an entry with who asked is its envelope and the data without', async (t) => {
+t.test('wrapping entry data in an envelope equals encoding the AS command', async (t) => {
   for (let round = 0; round < 100; round += 1) {
     const command = drawAsCommand(random);
     const data = dataAs(command.asker, encodeCommand(command.command));
@@ -42,7 +42,7 @@ const refused: readonly (readonly [string, object])[] = [
   ['a login', { type: FrameType.Login, body: login }],
 ];
 for (const [name, request] of refused) {
-  t.test(`an envelope around ${name} is refused`, async (t) => {
+  t.test(`an envelope around ${name} is rejected`, async (t) => {
     const nested = { type: FrameType.As, asker: CLUSTER, request } as unknown as Request;
     const { body } = frameOf((writer) => writeRequest(writer, 1, nested));
     t.throws(() => decodeRequest(FrameType.As, body, 0, body.length), {
@@ -51,7 +51,7 @@ for (const [name, request] of refused) {
   });
 }
 
-t.test('the log has nobody with a token, and no envelope around a leader’s own', async (t) => {
+t.test('a log entry with a token or a wrapped internal command is rejected', async (t) => {
   const data = encodeCommand({ type: FrameType.As, asker: CLUSTER, command: put });
   const check = Buffer.concat([data.subarray(0, 2), Buffer.from([FrameType.HashCheck])]);
   t.throws(() => decodeCommand(check), { code: ErrorCode.FrameUnknown });
@@ -59,7 +59,7 @@ t.test('the log has nobody with a token, and no envelope around a leader’s own
   t.throws(() => decodeCommand(bearer), { code: ErrorCode.FrameMalformed });
 });
 
-t.test('a client cannot write with an envelope as if it were a write', async (t) => {
+t.test('an envelope is rejected where a client write is expected', async (t) => {
   const data = encodeCommand({ type: FrameType.As, asker: CLUSTER, command: put });
   t.throws(() => decodeWrite(data), { code: ErrorCode.FrameUnknown });
 });

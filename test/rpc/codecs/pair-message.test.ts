@@ -16,7 +16,7 @@ const SIZES = [0, 1, 127, 128, 20_000];
 
 const oneOf = <T>(values: readonly T[]): T => values[random.below(values.length)]!;
 
-t.test('a pair is written as the codec of etcd messages writes it', async (t) => {
+t.test('a pair is encoded to the same bytes as by the protobuf codec', async (t) => {
   for (let round = 0; round < 500; round += 1) {
     const kv: KeyValue = {
       key: Buffer.alloc(oneOf(SIZES), 'k'),

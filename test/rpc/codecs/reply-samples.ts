@@ -1,4 +1,4 @@
-/** For tests: the replies of a node, for the table of all frames (samples.ts). */
+/** The reply samples for the table of all frames (samples.ts). */
 
 import { FrameType, type Reply } from '../../../include/rpc.ts';
 import type { Random } from '../../../src/random.ts';

@@ -33,7 +33,7 @@ t.test('the table of samples covers every frame type and message type', async (t
 });
 
 for (const { name, type, draw, write, decode, isCutRefused } of SAMPLES) {
-  t.test(`a ${name} is read as it was written`, async (t) => {
+  t.test(`a ${name} survives encoding and decoding`, async (t) => {
     const random = createRandom(type);
     for (let round = 0; round < ROUND_TRIPS; round += 1) {
       const value = draw(random);
@@ -46,7 +46,7 @@ for (const { name, type, draw, write, decode, isCutRefused } of SAMPLES) {
     }
   });
 
-  t.test(`a ${name} cut at any byte is refused, or shorter in its last field`, async (t) => {
+  t.test(`a truncated ${name} is rejected or has a shorter last field`, async (t) => {
     const value = draw(createRandom(type + 1));
     const { body } = frameOf((writer) => write(writer, 1, value));
     for (let cut = 0; cut < body.length; cut += 1) {
@@ -62,7 +62,7 @@ for (const { name, type, draw, write, decode, isCutRefused } of SAMPLES) {
   });
 
   if (isCutRefused) {
-    t.test(`a ${name} with a byte too many is refused`, async (t) => {
+    t.test(`a ${name} with a trailing byte is rejected`, async (t) => {
       const value = draw(createRandom(type + 2));
       const { body } = frameOf((writer) => write(writer, 1, value));
       const long = Buffer.concat([body, Buffer.alloc(1)]);
@@ -71,7 +71,7 @@ for (const { name, type, draw, write, decode, isCutRefused } of SAMPLES) {
   }
 }
 
-t.test('magic and version of a HELLO are judged before the rest', async (t) => {
+t.test('the magic and version of a HELLO are checked before its other fields', async (t) => {
   const hello = {
     version: PROTOCOL_VERSION,
     role: ConnectionRole.Client,
@@ -91,7 +91,7 @@ t.test('magic and version of a HELLO are judged before the rest', async (t) => {
   t.match(decodeHello(newer, 0, newer.length), { version: PROTOCOL_VERSION + 1 });
 });
 
-t.test('the text of an ERROR is cut between characters at its limit', async (t) => {
+t.test('the text of an ERROR is truncated at a character boundary', async (t) => {
   for (const over of [-1, 0, 1]) {
     const text = 'a'.repeat(ERROR_TEXT_BYTES_MAX + over);
     const { body } = frameOf((writer) => writeError(writer, 1, ErrorCode.NoLeader, text));
@@ -103,7 +103,7 @@ t.test('the text of an ERROR is cut between characters at its limit', async (t) 
   t.equal(decodeError(body, 0, body.length).message, wide.slice(0, -1));
 });
 
-t.test('an ERROR without text or with an unknown code', async (t) => {
+t.test('an empty ERROR gets the default text, and a malformed one is rejected', async (t) => {
   const { body } = frameOf((writer) => writeError(writer, 1, ErrorCode.NoLeader, ''));
   t.equal(decodeError(body, 0, body.length).message, 'etcdserver: no leader');
   const unknown = Buffer.from([0xff, 0xff]);
@@ -124,7 +124,7 @@ const append: Message = {
 };
 const entry = append.entries[0]!;
 
-t.test('the entries of an Append share one copy and none of the frame', async (t) => {
+t.test('the entries of an Append share one buffer, copied out of the frame', async (t) => {
   const { body } = frameOf((writer) => writeMessage(writer, append));
   const read = decodeMessage(MessageType.Append, body, 0, body.length);
   body.fill(0xff);
@@ -142,7 +142,7 @@ const wrongMessages: readonly (readonly [string, Message])[] = [
   ['entries in a heartbeat', { ...append, type: MessageType.Heartbeat }],
 ];
 for (const [name, message] of wrongMessages) {
-  t.test(`a message with ${name} is refused`, async (t) => {
+  t.test(`a message with ${name} is rejected`, async (t) => {
     const { body } = frameOf((writer) => writeMessage(writer, message));
     t.throws(() => decodeMessage(message.type, body, 0, body.length), {
       code: ErrorCode.FrameMalformed,
@@ -150,7 +150,7 @@ for (const [name, message] of wrongMessages) {
   });
 }
 
-t.test('a Snapshot message never travels as a frame', async (t) => {
+t.test('a Snapshot message is rejected as a frame', async (t) => {
   const { body } = frameOf((writer) => writeMessage(writer, append));
   t.throws(() => decodeMessage(MessageType.Snapshot, body, 0, body.length), {
     code: ErrorCode.FrameUnknown,
@@ -158,12 +158,12 @@ t.test('a Snapshot message never travels as a frame', async (t) => {
 });
 
 const wrongIds = [
-  ['in falling order', [2, 1]],
-  ['with a double', [1, 1]],
-  ['with the number that means none', [0xffff_ffff]],
+  ['in descending order', [2, 1]],
+  ['with a duplicate id', [1, 1]],
+  ['with the id reserved for NO_NODE', [0xffff_ffff]],
 ] as const;
 for (const [name, ids] of wrongIds) {
-  t.test(`a configuration ${name} is refused`, async (t) => {
+  t.test(`a configuration ${name} is rejected`, async (t) => {
     const body = Buffer.alloc(16 + 12 + 4 * ids.length);
     body.writeUInt32BE(ids.length, 16);
     for (const [slot, id] of ids.entries()) body.writeUInt32BE(id, 20 + 4 * slot);

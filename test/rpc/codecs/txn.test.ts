@@ -49,13 +49,13 @@ function nestedResult(depth: number): TxnResult {
 }
 
 for (const over of [-1, 0, 1]) {
-  t.test(`transactions within each other, limit ${over}`, async (t) => {
+  t.test(`transaction nesting is limited: offset ${over} from the limit`, async (t) => {
     const txn = nested(TXN_DEPTH_MAX + over);
     if (over <= 0) t.strictSame(decode(encode(txn)), txn);
     else t.throws(() => decode(encode(txn)), { code: ErrorCode.TooManyOperations });
   });
 
-  t.test(`results within each other, limit ${over}`, async (t) => {
+  t.test(`result nesting is limited: offset ${over} from the limit`, async (t) => {
     const head = drawHeader(random);
     const reply = { ...nestedResult(TXN_DEPTH_MAX + over), ...head };
     const { body } = frameOf((writer) =>
@@ -80,14 +80,14 @@ function scattered(partCount: number): TxnRequest {
 }
 
 for (const over of [-1, 0, 1]) {
-  t.test(`compares and operations in all, limit ${over}`, async (t) => {
+  t.test(`total compares and ops are limited: offset ${over} from the limit`, async (t) => {
     const txn = scattered(TXN_PARTS_MAX + over);
     if (over <= 0) t.strictSame(decode(encode(txn)), txn);
     else t.throws(() => decode(encode(txn)), { code: ErrorCode.TooManyOperations });
   });
 }
 
-t.test('more elements than the body could hold are a malformed frame', async (t) => {
+t.test('a count that the body cannot hold makes the frame malformed', async (t) => {
   for (const offset of [0, 4, 8]) {
     const body = encode(EMPTY);
     body.writeUInt32BE(1, offset);
@@ -95,7 +95,7 @@ t.test('more elements than the body could hold are a malformed frame', async (t)
   }
 });
 
-t.test('an operation has exactly the bytes it announces', async (t) => {
+t.test('an operation with a wrong length prefix is rejected', async (t) => {
   const body = encode({ ...EMPTY, success: [{ kind: OpKind.Txn, request: EMPTY }] });
   const lengthOffset = 9;
   t.equal(body.readUInt32BE(lengthOffset), 12);
@@ -106,14 +106,14 @@ t.test('an operation has exactly the bytes it announces', async (t) => {
   }
 });
 
-t.test('an operation does not read into the one behind it', async (t) => {
+t.test('decoding an operation does not read into the next one', async (t) => {
   const value = Buffer.from('first');
   const first: TxnOp = { kind: OpKind.Put, request: { ...put.request, value } };
   const txn = { ...EMPTY, success: [first, put], failure: [put] };
   t.strictSame(decode(encode(txn)), txn);
 });
 
-t.test('operations larger than a segment arrive whole', async (t) => {
+t.test('operations larger than a segment arrive intact', async (t) => {
   const value = Buffer.alloc(3 * SEGMENT_LARGE_BYTES, 7);
   const large: TxnOp = { kind: OpKind.Put, request: { ...put.request, value } };
   const inner = { ...EMPTY, success: [large, put] };
@@ -121,7 +121,7 @@ t.test('operations larger than a segment arrive whole', async (t) => {
   t.strictSame(decode(encode(txn)), txn);
 });
 
-t.test('unknown targets, results and kinds are refused', async (t) => {
+t.test('unknown compare targets, results and operation kinds are rejected', async (t) => {
   const compare: Compare = {
     key: Buffer.from('a'),
     rangeEnd: Buffer.alloc(0),
@@ -140,7 +140,7 @@ t.test('unknown targets, results and kinds are refused', async (t) => {
   for (const body of wrong) t.throws(() => decode(body), { code: ErrorCode.FrameMalformed });
 });
 
-t.test('a counter compared is a safe integer of either sign', async (t) => {
+t.test('a compare operand must be a safe integer of either sign', async (t) => {
   const compare = { ...drawCompare(random), target: CompareTarget.Mod };
   const value = Buffer.alloc(0);
   for (const counter of [0, 1, -1, 2 ** 32, -(2 ** 32), 2 ** 53 - 1, 1 - 2 ** 53]) {

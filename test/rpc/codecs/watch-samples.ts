@@ -1,4 +1,4 @@
-/** For tests: the frames that tell what was watched or waited for. */
+/** Samples of the frames that deliver watch events and v2 wait results. */
 
 import { FrameType } from '../../../include/rpc.ts';
 import { decodeV2Told, writeV2Told } from '../../../src/rpc/codecs/v2.ts';

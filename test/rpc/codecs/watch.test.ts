@@ -18,7 +18,7 @@ import { drawWatchCreate } from './draw-requests.ts';
 
 const random = createRandom(3);
 
-t.test('a batch for a thousand watches is encoded twice at most', async (t) => {
+t.test('a batch for a thousand watches is encoded at most twice', async (t) => {
   const drawn = drawBatch(random);
   let encoded = 0;
   const batch: WatchBatch = {
@@ -40,7 +40,7 @@ t.test('a batch for a thousand watches is encoded twice at most', async (t) => {
   t.strictSame(decodeWatchEvents(frames[999]!.body, 0, frames[999]!.body.length), drawn);
 });
 
-t.test('batches that take turns are not taken for each other', async (t) => {
+t.test('interleaved batches never get a stale cached encoding', async (t) => {
   const batches = Array.from({ length: 3 }, () => drawBatch(random));
   for (let round = 0; round < 100; round += 1) {
     const batch = batches[random.below(3)]!;
@@ -49,7 +49,7 @@ t.test('batches that take turns are not taken for each other', async (t) => {
   }
 });
 
-t.test('a connection is told of a batch once, and in a few bytes who else sees it', async (t) => {
+t.test('a batch is sent once per connection, then repeated by WATCH_AGAIN', async (t) => {
   const writers = [createWriter(), createWriter(), createWriter()];
   const batches = Array.from({ length: 3 }, () => drawBatch(random));
   const numbers = writers.map(() => 0);
@@ -80,7 +80,7 @@ t.test('a connection is told of a batch once, and in a few bytes who else sees i
   });
 });
 
-t.test('what watches are told answers no request', async (t) => {
+t.test('watch notifications do not count as responses', async (t) => {
   const writer = createWriter();
   writeWatchEvents(writer, 1, drawBatch(random));
   writeWatchNote(writer, 1, 7);
@@ -88,7 +88,7 @@ t.test('what watches are told answers no request', async (t) => {
   t.equal(writer.answerCount, 0);
 });
 
-t.test('watches are numbered from 1, and no watch has a larger number than a frame', async (t) => {
+t.test('a watch id must be an integer from 1 that fits a frame id', async (t) => {
   const zero = Buffer.alloc(17);
   for (const type of [FrameType.WatchCreate, FrameType.WatchCancel]) {
     const end = type === FrameType.WatchCancel ? 4 : zero.length;
@@ -103,7 +103,7 @@ t.test('watches are numbered from 1, and no watch has a larger number than a fra
   }
 });
 
-t.test('a watch cancelled for an unknown reason is refused', async (t) => {
+t.test('a watch cancellation with an unknown error code is rejected', async (t) => {
   const body = Buffer.alloc(10, 0xff);
   t.throws(() => decodeWatchCancelled(body, 0, body.length), { code: ErrorCode.FrameMalformed });
 });

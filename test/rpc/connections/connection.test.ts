@@ -63,7 +63,7 @@ const requests = (count: number): Buffer =>
     for (let id = 1; id <= count; id += 1) writeStatus(writer, id);
   });
 
-t.test('replies of one turn leave together, in order', async (t) => {
+t.test('replies of one event-loop iteration are sent together and in order', async (t) => {
   const { connection, client } = await pair(t);
   connection.onFrame = (_connection, _type, id) => answer(connection, id, id);
   let chunks = 0;
@@ -81,7 +81,7 @@ t.test('replies of one turn leave together, in order', async (t) => {
   t.equal(connection.inflightCount, 0);
 });
 
-t.test('a flush by hand sends what is pending in this turn', async (t) => {
+t.test('an explicit flush sends pending frames immediately', async (t) => {
   const { connection, client } = await pair(t);
   answer(connection, 1);
   connection.flush();
@@ -89,7 +89,7 @@ t.test('a flush by hand sends what is pending in this turn', async (t) => {
   await client.heard(1);
 });
 
-t.test('a PING is answered by the connection itself', async (t) => {
+t.test('the connection responds to a PING without involving its owner', async (t) => {
   const { connection, client } = await pair(t);
   connection.onFrame = () => t.fail('not the owner');
   client.write((writer) => writePing(writer, 123_456));
@@ -99,7 +99,7 @@ t.test('a PING is answered by the connection itself', async (t) => {
   t.equal(decodeStamp(pong!.body, 0, pong!.body.length), 123_456);
 });
 
-t.test('large frames arrive whole through many batches', async (t) => {
+t.test('large frames arrive intact across many write batches', async (t) => {
   const { connection, client } = await pair(t);
   const body = Buffer.alloc(3_000_000);
   for (let offset = 0; offset < body.length; offset += 1) body[offset] = (offset * 7) & 0xff;
@@ -117,7 +117,7 @@ t.test('large frames arrive whole through many batches', async (t) => {
   t.equal(connection.queuedBytes, 0);
 });
 
-t.test('no more requests are handed over than may be in flight', async (t) => {
+t.test('no more than inflightMax requests are delivered at a time', async (t) => {
   const { connection, client } = await pair(t, { inflightMax: 4 });
   const open: number[] = [];
   let most = 0;
@@ -137,7 +137,7 @@ t.test('no more requests are handed over than may be in flight', async (t) => {
 });
 
 t.test(
-  'a client that does not read is no longer read from, and served once it reads',
+  'reading pauses for a client that does not read, and resumes once it does',
   async (t) => {
     const { connection, client } = await pair(t, { queuedBytesPause: 100_000 });
     let handed = 0;
@@ -159,7 +159,7 @@ t.test(
   },
 );
 
-t.test('a client that leaves more than the limit unread is cut and told why', async (t) => {
+t.test('a client with too much unread data is disconnected with SlowReader', async (t) => {
   const { connection, client, clock, ended } = await pair(t, { queuedBytesMax: 10_000_000 });
   connection.onFrame = (_connection, _type, id) => answer(connection, id, 6_000_000);
   client.socket.pause();
@@ -177,7 +177,7 @@ t.test('a client that leaves more than the limit unread is cut and told why', as
   t.equal(connection.queuedBytes <= 10_000_000, true, 'what was queued is dropped');
 });
 
-t.test('a client that reads nothing for too many ticks is cut, a slow one is not', async (t) => {
+t.test('a stalled client is disconnected, but one that reads slowly is not', async (t) => {
   const limits = { stallTicksMax: 3, queuedBytesPause: 1_000 };
   const { connection, client, clock, ended } = await pair(t, limits);
   client.socket.pause();
@@ -199,7 +199,7 @@ t.test('a client that reads nothing for too many ticks is cut, a slow one is not
   clock.advance(CLOSE_LINGER_MS);
 });
 
-t.test('a paused owner gets nothing until it resumes', async (t) => {
+t.test('a paused connection delivers no frames until it is resumed', async (t) => {
   const { connection, client } = await pair(t);
   const handed: number[] = [];
   connection.onFrame = (_connection, _type, id) => {
@@ -215,7 +215,7 @@ t.test('a paused owner gets nothing until it resumes', async (t) => {
   while (handed.length < 5) await turn();
 });
 
-t.test('a refusal of a request answers it, the connection stays', async (t) => {
+t.test('a rejected request gets an ERROR, and the connection stays open', async (t) => {
   const { connection, client } = await pair(t);
   connection.onFrame = (_connection, _type, id) => {
     connection.writer.begin(FrameType.Reply, id);
@@ -236,7 +236,7 @@ t.test('a refusal of a request answers it, the connection stays', async (t) => {
 });
 
 t.test(
-  'a malformed frame ends the connection, told once, and nothing behind it counts',
+  'a malformed frame closes the connection with one ERROR, and later frames are ignored',
   async (t) => {
     const { connection, client, ended } = await pair(t);
     let handed = 0;
@@ -256,7 +256,7 @@ t.test(
 
 const tooLong = [-1, 0, 1] as const;
 for (const over of tooLong) {
-  t.test(`a frame at its limit ${over >= 0 ? '+' : ''}${over}`, async (t) => {
+  t.test(`the frame limit holds at ${over >= 0 ? '+' : ''}${over} bytes`, async (t) => {
     const lengthMax = 1_000;
     const { connection, client, ended } = await pair(t, { readLengthMax: lengthMax });
     const handed = new Promise<number>((resolve) => {
@@ -277,7 +277,7 @@ for (const over of tooLong) {
   });
 }
 
-t.test('an ERROR about the connection closes it with that error', async (t) => {
+t.test('a connection-level ERROR closes the connection with that error', async (t) => {
   const { client, ended } = await pair(t);
   client.write((writer) => {
     writer.begin(FrameType.Error, 0);
@@ -289,7 +289,7 @@ t.test('an ERROR about the connection closes it with that error', async (t) => {
   t.equal(error?.code, ErrorCode.Stopped);
 });
 
-t.test('a reset is a loss with its cause, an end is not an error', async (t) => {
+t.test('a reset is reported with its cause, and a clean close has no error', async (t) => {
   const killed = await pair(t);
   killed.client.socket.resetAndDestroy();
   const lost = await killed.ended;
@@ -301,7 +301,7 @@ t.test('a reset is a loss with its cause, an end is not an error', async (t) => 
   t.strictSame(await left.ended, { reason: CloseReason.Remote, error: undefined });
 });
 
-t.test('an end sends what was written before, and drops what is written behind it', async (t) => {
+t.test('end() sends the pending frames and drops later ones', async (t) => {
   const { connection, client, ended } = await pair(t);
   answer(connection, 1, 3_000_000);
   connection.end();
@@ -314,7 +314,7 @@ t.test('an end sends what was written before, and drops what is written behind i
   );
 });
 
-t.test('a closed connection reports once and takes writes without effect', async (t) => {
+t.test('a closed connection calls onClose once and ignores writes', async (t) => {
   const { connection, client } = await pair(t);
   let reported = 0;
   connection.onClose = () => {
@@ -333,7 +333,7 @@ t.test('a closed connection reports once and takes writes without effect', async
   t.equal(connection.queuedBytes, 0);
 });
 
-t.test('whoever refuses does not wait longer than the linger for the other side', async (t) => {
+t.test('a rejected connection is destroyed after CLOSE_LINGER_MS at most', async (t) => {
   const { connection, client, clock } = await pair(t);
   client.socket.pause();
   const gone = new Promise<void>((resolve) => {

@@ -68,7 +68,7 @@ async function listenRaw(t: Test, onSocket: (socket: Socket) => void): Promise<n
   return address !== null && typeof address === 'object' ? address.port : 0;
 }
 
-t.test('a node that answers hands the connection over, its timer stopped', async (t) => {
+t.test('a successful dial hands over the connection and cancels its timer', async (t) => {
   const server = await startServer(t, {
     onClient: (connection) => {
       connection.onFrame = (_connection, _type, id) => {
@@ -103,19 +103,19 @@ const badNodes: readonly (readonly [string, (socket: Socket) => void, CloseReaso
     ErrorCode.HelloExpected,
   ],
   [
-    'says something before HELLO',
+    'sends a frame before HELLO',
     (socket) => socket.write(bytesOf((writer) => writeStatus(writer, 1))),
     CloseReason.Protocol,
     ErrorCode.HelloExpected,
   ],
   [
-    'answers as no node',
+    'responds without a node id',
     (socket) => socket.write(bytesOf((writer) => writeHello(writer, CLIENT_HELLO))),
     CloseReason.Protocol,
     ErrorCode.NodeMismatch,
   ],
   [
-    'refuses',
+    'rejects the connection',
     (socket) =>
       socket.end(bytesOf((writer) => writeError(writer, 0, ErrorCode.TooManyConnections, 'full'))),
     CloseReason.Refused,
@@ -123,7 +123,7 @@ const badNodes: readonly (readonly [string, (socket: Socket) => void, CloseReaso
   ],
 ];
 for (const [name, onSocket, reason, code] of badNodes) {
-  t.test(`a node that ${name} fails the attempt with the reason`, async (t) => {
+  t.test(`dialing a node that ${name} fails with the reason`, async (t) => {
     const port = await listenRaw(t, onSocket);
     const { connection, clock, outcome } = attempt(t, port);
     const failed = await outcome;
@@ -134,7 +134,7 @@ for (const [name, onSocket, reason, code] of badNodes) {
   });
 }
 
-t.test('a node that says nothing fails the attempt when its time is up', async (t) => {
+t.test('dialing a silent node fails at the timeout', async (t) => {
   const port = await listenRaw(t, () => {});
   const { clock, outcome, connection } = attempt(t, port);
   clock.advance(TIMEOUT_MS - 1);
@@ -146,7 +146,7 @@ t.test('a node that says nothing fails the attempt when its time is up', async (
   });
 });
 
-t.test('a port that nobody listens on and a name that does not exist say so', async (t) => {
+t.test('a closed port and an unknown host are reported as unreachable', async (t) => {
   const server = await startServer(t);
   await server.server.close();
   const refused = await attempt(t, server.port).outcome;
@@ -157,7 +157,7 @@ t.test('a port that nobody listens on and a name that does not exist say so', as
   t.match(unknown, { reason: CloseReason.Unreachable });
 });
 
-t.test('an attempt that is given up reports it and leaves nothing behind', async (t) => {
+t.test('an aborted dial is reported and leaves no timer', async (t) => {
   const port = await listenRaw(t, () => {});
   const { connection, clock, outcome } = attempt(t, port);
   connection.close();

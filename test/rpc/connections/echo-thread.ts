@@ -1,4 +1,4 @@
-/** The body of a thread that says what it is told: see memory-pair.test.ts. */
+/** A worker thread that echoes its input, for memory-pair.test.ts. */
 
 import { parentPort, workerData } from 'node:worker_threads';
 import { End, openEnd, type PairMemory } from '../../../src/rpc/connections/memory-pair.ts';

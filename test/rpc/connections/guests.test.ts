@@ -1,4 +1,4 @@
-/** Who comes in at a native port with TLS, by what it shows and which role it takes. */
+/** Which connections a native port with TLS accepts, by certificate and claimed role. */
 
 import type { Duplex } from 'node:stream';
 import t from 'tap';
@@ -74,38 +74,38 @@ const ports: readonly (readonly [
   peers: Partial<Record<keyof typeof ways, string>>,
 ])[] = [
   [
-    'TLS for both',
+    'TLS for clients and peers',
     { client, peer },
     { plain: TLS, nobody: REFUSED, alice: WELCOME, peer: WELCOME, bold: REFUSED },
     { plain: TLS, nobody: REFUSED, alice: REFUSED, peer: WELCOME, elsewhere: REFUSED },
   ],
   [
-    'plain connections too',
+    'TLS and plaintext',
     { client, peer, isPlainAllowed: true },
     { plain: WELCOME, nobody: REFUSED, alice: WELCOME },
     { plain: WELCOME, alice: REFUSED, peer: WELCOME },
   ],
   [
-    'TLS for clients alone',
+    'TLS for clients only',
     { client },
     { plain: TLS, nobody: REFUSED, alice: WELCOME },
     { plain: WELCOME },
   ],
   [
-    'TLS for peers alone',
+    'TLS for peers only',
     { peer },
     { plain: WELCOME, nobody: REFUSED },
     { plain: TLS, peer: WELCOME },
   ],
   [
-    'peers that nobody verifies',
+    'unverified peers',
     { client, ...unverified },
     { peer: REFUSED, alice: WELCOME },
     { peer: WELCOME, alice: REFUSED },
   ],
 ];
 for (const [name, settings, clients, peers] of ports) {
-  t.test(`a port with ${name}`, async (t) => {
+  t.test(`a port with ${name} accepts only permitted roles`, async (t) => {
     const addressOf = (): string => '127.0.0.1';
     const tls = openPortTls(settings, machine);
     const { port } = await startServer(t, { tls, addressOf });
@@ -121,7 +121,7 @@ for (const [name, settings, clients, peers] of ports) {
   });
 }
 
-t.test('who is in the process comes in by no door, and shows nothing', async (t) => {
+t.test('an in-process connection needs no TLS or certificate', async (t) => {
   const tls = openPortTls({ client, peer }, machine);
   const { port, server } = await startServer(t, { tls });
   const within = (): Duplex => {
@@ -132,14 +132,14 @@ t.test('who is in the process comes in by no door, and shows nothing', async (t)
   t.equal(await greet(port, asClient, within), WELCOME);
 });
 
-t.test('a client does not come in as a member that is not known yet', async (t) => {
+t.test('a client certificate cannot pass as a member that is not known yet', async (t) => {
   const tls = openPortTls({ client, peer }, machine);
   const { port } = await startServer(t, { tls, addressOf: () => undefined });
   t.equal(await greet(port, asPeer, ways.bold), REFUSED);
   t.equal(await greet(port, asPeer, ways.peer), WELCOME);
 });
 
-t.test('who speaks TLS to a port without it is told so on both sides', async (t) => {
+t.test('TLS to a plaintext port fails, and the server logs the reason', async (t) => {
   const { port, lines, signal } = await startServer(t);
   t.equal(await greet(port, asClient, ways.nobody), 'Unreachable');
   await signal.until(() => lines.length > 0);

@@ -1,4 +1,4 @@
-/** Replies that are written over several turns: the same bytes, and others pass them. */
+/** Range replies that are encoded over several event-loop iterations. */
 
 import t, { type Test } from 'tap';
 import type { KeyValue } from '../../../include/kvstore.ts';
@@ -33,7 +33,7 @@ function begin(connection: Connection, body: RangeReply): LargeReply {
   return new LargeReply(connection, 5, body, () => connection.isClosed);
 }
 
-t.test('a reply over several turns is the frame that one turn would write', async (t) => {
+t.test('a reply encoded in steps equals the reply encoded at once', async (t) => {
   for (const count of [2_001, 4_000, 10_000]) {
     const { writer } = open(t);
     const connection = open(t);
@@ -48,7 +48,7 @@ t.test('a reply over several turns is the frame that one turn would write', asyn
   }
 });
 
-t.test('large values make more turns', async (t) => {
+t.test('large values increase the number of steps', async (t) => {
   t.notOk(isLargeReply(replyOf(2_000)));
   t.notOk(isLargeReply(replyOf(1, 1_500_000)));
   const body = replyOf(9, 1_500_000);
@@ -60,7 +60,7 @@ t.test('large values make more turns', async (t) => {
   t.equal(steps, 5);
 });
 
-t.test('what is said meanwhile goes first, what comes after follows', async (t) => {
+t.test('frames written during encoding precede the reply, and later ones follow', async (t) => {
   const connection = open(t);
   const { writer } = connection;
   const large = begin(connection, replyOf(5_000));
@@ -74,7 +74,7 @@ t.test('what is said meanwhile goes first, what comes after follows', async (t) 
   t.equal(writer.answerCount, 1);
 });
 
-t.test('a reply alone is pending, and leaves', async (t) => {
+t.test('a reply is queued for sending only when it is complete', async (t) => {
   const connection = open(t);
   const large = begin(connection, replyOf(3_000));
   t.equal(connection.queuedBytes, 0);
@@ -85,7 +85,7 @@ t.test('a reply alone is pending, and leaves', async (t) => {
   t.equal(connection.queuedBytes, expected.length);
 });
 
-t.test('one that is too long for a frame is an error, to its asker alone', async (t) => {
+t.test('a reply that exceeds the frame limit fails with ReplyTooLarge', async (t) => {
   const connection = open(t, { ...CLIENT_LIMITS, writeLengthMax: 100_000 });
   const large = begin(connection, replyOf(3_000));
   while (!large.step());
@@ -95,7 +95,7 @@ t.test('one that is too long for a frame is an error, to its asker alone', async
   t.strictSame(more, []);
 });
 
-t.test('one that is taken back is answered so, and no more of it is written', async (t) => {
+t.test('a cancelled reply stops encoding and returns Cancelled', async (t) => {
   const connection = open(t);
   let isGone = false;
   const large = new LargeReply(connection, 5, replyOf(5_000), () => isGone);
@@ -108,7 +108,7 @@ t.test('one that is taken back is answered so, and no more of it is written', as
   t.strictSame(more, []);
 });
 
-t.test('a connection that ended meanwhile is told nothing more', async (t) => {
+t.test('nothing is written to a connection that closed during encoding', async (t) => {
   const connection = open(t);
   const large = begin(connection, replyOf(5_000));
   large.step();

@@ -24,7 +24,7 @@ import { startServer } from '../test-server.ts';
 const hold = setInterval(() => {}, 60_000);
 t.teardown(() => clearInterval(hold));
 
-t.test('what is written comes out of the other end, though its buffer is used again', async (t) => {
+t.test('data arrives intact even if the writer reuses its buffer', async (t) => {
   const [one, other] = createMemoryPair();
   const buffer = Buffer.from('first');
   await new Promise((resolve) => {
@@ -44,7 +44,7 @@ t.test('what is written comes out of the other end, though its buffer is used ag
   t.equal(text, 'againlater');
 });
 
-t.test('nothing arrives within the call that writes it', async (t) => {
+t.test('data is never delivered synchronously within write()', async (t) => {
   const [one, other] = createMemoryPair();
   let isWriting = true;
   const read = new Promise<boolean>((resolve) => other.on('data', () => resolve(isWriting)));
@@ -53,7 +53,7 @@ t.test('nothing arrives within the call that writes it', async (t) => {
   t.equal(await read, false);
 });
 
-t.test('a writer waits for a reader that does not read', async (t) => {
+t.test('a write blocks while the ring is full', async (t) => {
   const [one, other] = createMemoryPair();
   let writtenCount = 0;
   const chunk = Buffer.alloc(700 * 1024);
@@ -73,7 +73,7 @@ t.test('a writer waits for a reader that does not read', async (t) => {
   await Promise.all(written);
 });
 
-t.test('another thread gets what is written, in order, whatever its size', async (t) => {
+t.test('chunks of any size reach another thread in order', async (t) => {
   const memory = createPairMemory();
   const echo = new Worker(new URL('./echo-thread.ts', import.meta.url), { workerData: memory });
   const connections = new ThreadConnections(End.Second);
@@ -104,7 +104,7 @@ t.test('another thread gets what is written, in order, whatever its size', async
   await closed;
 });
 
-t.test('an end that is destroyed ends the other one', async (t) => {
+t.test('destroying one end closes the other', async (t) => {
   const [one, other] = createMemoryPair();
   other.resume();
   one.destroy();
@@ -112,7 +112,7 @@ t.test('an end that is destroyed ends the other one', async (t) => {
   t.ok(other.destroyed);
 });
 
-t.test('writing to an end that is gone fails like a broken socket', async (t) => {
+t.test('writing to a destroyed end fails like a broken socket', async (t) => {
   const [one, other] = createMemoryPair();
   other.destroy();
   const failed = once(one, 'error');
@@ -120,7 +120,7 @@ t.test('writing to an end that is gone fails like a broken socket', async (t) =>
   t.match(await failed, [{ message: 'the other end is closed' }]);
 });
 
-t.test('a server without a port serves what it adopts, by the same rules', async (t) => {
+t.test('a server without a port serves adopted streams', async (t) => {
   const server = await startServer(t, {
     port: undefined,
     onClient: (connection) => {

@@ -104,7 +104,7 @@ t.test('a link goes online, and its messages arrive in order', async (t) => {
   );
 });
 
-t.test('the round trip is measured on the clock of the asker, and smoothed', async (t) => {
+t.test('the round trip is measured on the clock of the sender, and smoothed', async (t) => {
   const server = await startServer(t);
   const { link, clock } = await openLink(t, server.port);
   t.equal(link.roundTripMicros, 3_000);
@@ -116,7 +116,7 @@ t.test('the round trip is measured on the clock of the asker, and smoothed', asy
   t.equal(link.roundTripSmoothedMicros, 4_000);
 });
 
-t.test('a PING of a link in use waits for the next message, one tick at most', async (t) => {
+t.test('a busy link delays its PING until the next message, one tick at most', async (t) => {
   const server = await startServer(t);
   const { link, clock } = await openLink(t, server.port);
 
@@ -136,7 +136,7 @@ t.test('a PING of a link in use waits for the next message, one tick at most', a
 });
 
 t.test(
-  'a peer that is not there is redialled with growing pauses, and warned of once when it is late',
+  'an absent peer is redialed with exponential backoff, and causes one warning when overdue',
   async (t) => {
     const [port = 0] = await freePorts(1);
     const { link, clock, signal, lines, transitions } = createLink(t, port);
@@ -166,7 +166,7 @@ t.test(
   },
 );
 
-t.test('a peer that dies is reported once, and found again when it is back', async (t) => {
+t.test('a lost peer is reported once, and reconnected when it returns', async (t) => {
   const server = await startServer(t);
   const { link, clock, signal, transitions, lines } = createLink(t, server.port);
   link.start();
@@ -194,7 +194,7 @@ t.test('a peer that dies is reported once, and found again when it is back', asy
   await again.signal.until(() => again.messages.length === 1);
 });
 
-t.test('a peer that was gone for long is dialled at once when it shows up', async (t) => {
+t.test('wake() dials a long-absent peer immediately', async (t) => {
   const [port = 0] = await freePorts(1);
   const { link, clock, signal, lines } = createLink(t, port);
   link.start();
@@ -209,7 +209,7 @@ t.test('a peer that was gone for long is dialled at once when it shows up', asyn
   t.pass('without any time passing');
 });
 
-t.test('an attempt that hangs is given up for a new one when the peer shows up', async (t) => {
+t.test('wake() replaces a hanging dial, but not a fresh one', async (t) => {
   let accepted = 0;
   const hanging = createServer((socket) => {
     accepted += 1;
@@ -232,7 +232,7 @@ t.test('an attempt that hangs is given up for a new one when the peer shows up',
   t.equal(clock.alarmCount, 2, 'the ticker and the time limit of the new attempt');
 });
 
-t.test('a link that is online asks for a sign of life when its peer shows up', async (t) => {
+t.test('wake() pings the peer of a link that is online', async (t) => {
   const server = await startServer(t);
   const { link, clock, signal } = createLink(t, server.port);
   link.start();
@@ -245,7 +245,7 @@ t.test('a link that is online asks for a sign of life when its peer shows up', a
   t.equal(link.roundTripMicros, 2_000);
 });
 
-t.test('two members find each other within milliseconds of a restart', async (t) => {
+t.test('two members reconnect within 250 ms of a restart', async (t) => {
   const clock = createSystemClock();
   const links: PeerLink[] = [];
   const first = await startServer(t, { onPeer: () => links[0]!.wake() });
@@ -286,7 +286,7 @@ async function startMute(t: Test): Promise<{ port: number; clients: RawClient[] 
   return { port: address !== null && typeof address === 'object' ? address.port : 0, clients };
 }
 
-t.test('a peer that answers no PING is cut when its time is up', async (t) => {
+t.test('a peer that ignores PINGs is disconnected at the silence limit', async (t) => {
   const { port } = await startMute(t);
   const { link, clock, signal, transitions } = createLink(t, port);
   link.start();
@@ -298,7 +298,7 @@ t.test('a peer that answers no PING is cut when its time is up', async (t) => {
   t.strictSame(transitions, ['online', CloseReason.Silence]);
 });
 
-t.test('how long a peer may be silent, or read nothing, is a matter of limits', async (t) => {
+t.test('peerReadMs and peerWriteMs set when a peer is disconnected', async (t) => {
   const { port, clients } = await startMute(t);
   const cutAfter = async (limits: Partial<Limits>, isFilled: boolean): Promise<number> => {
     const { link, clock, signal, transitions } = createLink(t, port, {
@@ -326,7 +326,7 @@ t.test('how long a peer may be silent, or read nothing, is a matter of limits', 
   t.ok(ticks < 100, `${ticks} ticks`);
 });
 
-t.test('a peer that does not read is cut at the limit of what may wait for it', async (t) => {
+t.test('a peer that does not read is disconnected at the queue limit', async (t) => {
   const { port, clients } = await startMute(t);
   const { link, signal, transitions } = createLink(t, port);
   link.start();
@@ -350,8 +350,8 @@ t.test('a peer that does not read is cut at the limit of what may wait for it', 
 
 const refusals: readonly (readonly [string, Partial<PeerLinkOptions>, ErrorCode])[] = [
   ['of another cluster', { clusterId: 5n }, ErrorCode.ClusterMismatch],
-  ['that is another node', { peerId: 3 }, ErrorCode.NodeMismatch],
-  ['that knows this one as removed', { selfId: 9 }, ErrorCode.MemberRemoved],
+  ['with another node id', { peerId: 3 }, ErrorCode.NodeMismatch],
+  ['that has removed this member', { selfId: 9 }, ErrorCode.MemberRemoved],
 ];
 for (const [name, options, code] of refusals) {
   t.test(`a peer ${name} never goes online, and the log says why`, async (t) => {
@@ -367,7 +367,7 @@ for (const [name, options, code] of refusals) {
   });
 }
 
-t.test('a closed link reports nothing and dials no more', async (t) => {
+t.test('a closed link calls no callbacks and stops dialing', async (t) => {
   const server = await startServer(t);
   const { link, clock, signal, transitions } = createLink(t, server.port);
   link.start();
@@ -381,7 +381,7 @@ t.test('a closed link reports nothing and dials no more', async (t) => {
   t.equal(clock.alarmCount, 0);
 });
 
-t.test('a link closed while it dials leaves nothing behind', async (t) => {
+t.test('a link that is closed while dialing leaves no timer', async (t) => {
   const server = await startServer(t);
   const { link, clock } = createLink(t, server.port);
   link.start();

@@ -30,14 +30,14 @@ function gather(): {
   };
 }
 
-t.test('this Node reads sockets into a buffer of ours', async (t) => {
+t.test('this Node version supports reading into the shared buffer', async (t) => {
   t.ok(
     isDirect,
     'a Node that keeps `onread` elsewhere: look at src/rpc/connections/read-socket.ts',
   );
 });
 
-t.test('either end is read to the last byte, and what came stays as it came', async (t) => {
+t.test('both ends read all bytes, and later reads leave earlier chunks intact', async (t) => {
   const sent = Buffer.alloc(300_000);
   for (let at = 0; at < sent.length; at += 4) sent.writeUInt32BE(at, at);
   for (const [reader, writer] of [await openPair(t), (await openPair(t)).toReversed()]) {
@@ -54,7 +54,7 @@ t.test('either end is read to the last byte, and what came stays as it came', as
   }
 });
 
-t.test('a socket is read while it connects', async (t) => {
+t.test('reading can start while a socket is still connecting', async (t) => {
   const server = createServer((socket) => socket.end('hello')).listen(0, 'localhost');
   t.teardown(() => server.close());
   await once(server, 'listening');
@@ -81,7 +81,7 @@ t.test('a paused socket reads nothing until it is resumed', async (t) => {
   t.equal(String(await until(5)), 'first');
 });
 
-t.test('what was given back comes by data', async (t) => {
+t.test('after direct reading stops, chunks arrive as data events', async (t) => {
   const [near, far] = await openPair(t);
   const { chunks, take, until } = gather();
   const giveBack = readSocket(far, take);
@@ -94,7 +94,7 @@ t.test('what was given back comes by data', async (t) => {
   t.equal(chunks.length, 1);
 });
 
-t.test('who listens already is told as well', async (t) => {
+t.test('an existing data listener still receives chunks', async (t) => {
   const [near, far] = await openPair(t);
   const [first, second] = [gather(), gather()];
   far.on('data', first.take);
@@ -104,7 +104,7 @@ t.test('who listens already is told as well', async (t) => {
   t.equal(String(await second.until(4)), 'both');
 });
 
-t.test('any other stream is read by data', async (t) => {
+t.test('a stream that is not a socket is read through data events', async (t) => {
   const stream = new PassThrough();
   const { chunks, take, until } = gather();
   const giveBack = readSocket(stream, take);

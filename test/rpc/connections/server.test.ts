@@ -46,7 +46,7 @@ function helloIn(client: RawClient): Hello {
 }
 
 t.test(
-  'a client is answered with a HELLO that names the node, and the cluster to who knows it',
+  'the HELLO response has the node id, and the cluster id only if the client sent it',
   async (t) => {
     const { port, clients } = await startServer(t);
     const knows = await RawClient.greet(port, { ...CLIENT_HELLO, clusterId: CLUSTER_ID });
@@ -79,17 +79,17 @@ const strangers: readonly (readonly [string, Buffer, ErrorCode])[] = [
   ['speaks HTTP', http, ErrorCode.FrameTooLong],
   ['sends zeros', Buffer.alloc(64), ErrorCode.FrameTooShort],
   ['announces a HELLO above its limit', tooLong, ErrorCode.FrameTooLong],
-  ['asks before it says HELLO', bytesOf((w) => writeStatus(w, 1)), ErrorCode.HelloExpected],
-  ['pings before it says HELLO', bytesOf((w) => writePing(w, 1)), ErrorCode.HelloExpected],
-  ['says HELLO without the magic', wrongMagic, ErrorCode.HelloExpected],
-  ['says HELLO of a version that nobody speaks any more', wrongVersion, ErrorCode.VersionMismatch],
+  ['sends a request before HELLO', bytesOf((w) => writeStatus(w, 1)), ErrorCode.HelloExpected],
+  ['sends a PING before HELLO', bytesOf((w) => writePing(w, 1)), ErrorCode.HelloExpected],
+  ['sends HELLO without the magic', wrongMagic, ErrorCode.HelloExpected],
+  ['sends HELLO with an unsupported version', wrongVersion, ErrorCode.VersionMismatch],
   ['sets a flag that does not exist', withFlags, ErrorCode.FrameMalformed],
-  ['means another cluster', helloOf({ ...CLIENT_HELLO, clusterId: 3n }), ErrorCode.ClusterMismatch],
-  ['means another node', helloOf({ ...CLIENT_HELLO, targetId: 2 }), ErrorCode.NodeMismatch],
-  ['was removed', helloOf({ ...PEER_HELLO, nodeId: 7 }), ErrorCode.MemberRemoved],
+  ['names another cluster', helloOf({ ...CLIENT_HELLO, clusterId: 3n }), ErrorCode.ClusterMismatch],
+  ['names another node', helloOf({ ...CLIENT_HELLO, targetId: 2 }), ErrorCode.NodeMismatch],
+  ['comes from a removed member', helloOf({ ...PEER_HELLO, nodeId: 7 }), ErrorCode.MemberRemoved],
 ];
 for (const [name, bytes, code] of strangers) {
-  t.test(`whoever ${name} is told why and closed, and a client beside is served`, async (t) => {
+  t.test(`only a connection that ${name} is closed, with the reason`, async (t) => {
     const { port, clock, signal, lines, clients } = await startServer(t);
     const beside = await RawClient.greet(port);
     const stranger = await RawClient.connect(port);
@@ -112,7 +112,7 @@ for (const [name, bytes, code] of strangers) {
   });
 }
 
-t.test('a connection without HELLO is closed when its time is up, not before', async (t) => {
+t.test('a connection without HELLO is closed at the timeout, not before', async (t) => {
   const { port, clock, server } = await startServer(t);
   const silent = await RawClient.connect(port);
   while (server.connectionCount === 0) await new Promise(setImmediate);
@@ -124,7 +124,7 @@ t.test('a connection without HELLO is closed when its time is up, not before', a
   t.equal(silent.lastError?.code, ErrorCode.HelloExpected);
 });
 
-t.test('a client that said HELLO is not closed for saying nothing more', async (t) => {
+t.test('an idle client stays connected after its HELLO', async (t) => {
   const { port, clock, clients } = await startServer(t);
   const idle = await RawClient.greet(port);
   clock.advance(10 * 60_000);
@@ -132,7 +132,7 @@ t.test('a client that said HELLO is not closed for saying nothing more', async (
   await idle.close();
 });
 
-t.test('one client above the limit is refused, and served once another has left', async (t) => {
+t.test('a client above the limit is rejected until another one leaves', async (t) => {
   const connectionsMax = { inAll: 2, perAddress: 9 };
   const { port, server, signal, lines } = await startServer(t, { connectionsMax });
   const first = await RawClient.greet(port);
@@ -148,7 +148,7 @@ t.test('one client above the limit is refused, and served once another has left'
   await Promise.all([second.close(), fourth.close()]);
 });
 
-t.test('one address has so many clients and no more, whatever room is left', async (t) => {
+t.test('the per-address limit applies even below the total limit', async (t) => {
   const connectionsMax = { inAll: 9, perAddress: 2 };
   const { port } = await startServer(t, { connectionsMax });
   const taken = [await RawClient.greet(port), await RawClient.greet(port)];
@@ -159,7 +159,7 @@ t.test('one address has so many clients and no more, whatever room is left', asy
   await Promise.all(taken.map((client) => client.close()));
 });
 
-t.test('a member is taken however many clients there are', async (t) => {
+t.test('a peer is accepted when the client limit is reached', async (t) => {
   const connectionsMax = { inAll: 1, perAddress: 1 };
   const { port, peers, signal } = await startServer(t, { connectionsMax });
   const client = await RawClient.greet(port);
@@ -168,7 +168,7 @@ t.test('a member is taken however many clients there are', async (t) => {
   await Promise.all([client.close(), peer.close()]);
 });
 
-t.test('refusals of one cause are one line a period, with their count', async (t) => {
+t.test('rejections are logged once per cause and period, with their count', async (t) => {
   const { port, clock, signal, lines, server } = await startServer(t);
   const refuse = async (): Promise<void> => {
     const stranger = await RawClient.connect(port);
@@ -200,7 +200,7 @@ t.test('messages of a peer arrive in order', async (t) => {
   await peer.close();
 });
 
-t.test('a peer is answered on the connection that it opened', async (t) => {
+t.test('a message can be sent over the connection that the peer opened', async (t) => {
   const { port, server } = await startServer(t);
   const peer = await RawClient.greet(port, PEER_HELLO);
   const answer = { ...drawMessage(createRandom(1), MessageType.AppendReply), from: 1, to: 2 };
@@ -212,7 +212,7 @@ t.test('a peer is answered on the connection that it opened', async (t) => {
   await peer.close();
 });
 
-t.test('a peer that is removed while it is connected is told so, and no other', async (t) => {
+t.test('only the removed peer is disconnected, with MemberRemoved', async (t) => {
   const removed = new Set<number>();
   const { port, server, signal, losses } = await startServer(t, {
     wasRemoved: (id) => removed.has(id),
@@ -231,11 +231,11 @@ t.test('a peer that is removed while it is connected is told so, and no other', 
 });
 
 const impostors = [
-  ['of another member', { from: 3, to: 1 }],
+  ['as another member', { from: 3, to: 1 }],
   ['to another member', { from: 2, to: 3 }],
 ] as const;
 for (const [name, ends] of impostors) {
-  t.test(`a peer that sends a message ${name} is cut`, async (t) => {
+  t.test(`a peer that sends a message ${name} is disconnected`, async (t) => {
     const { port, signal, messages, losses } = await startServer(t);
     const peer = await RawClient.greet(port, PEER_HELLO);
     const message = { ...drawMessage(createRandom(2), MessageType.Vote), ...ends };
@@ -248,7 +248,7 @@ for (const [name, ends] of impostors) {
   });
 }
 
-t.test('a peer whose process dies is lost at once', async (t) => {
+t.test('a peer that closes or resets its connection is reported as lost', async (t) => {
   const { port, signal, losses } = await startServer(t);
   const polite = await RawClient.greet(port, PEER_HELLO);
   polite.socket.end();
@@ -261,7 +261,7 @@ t.test('a peer whose process dies is lost at once', async (t) => {
 });
 
 for (const role of [ConnectionRole.Peer, ConnectionRole.Snapshot]) {
-  t.test(`who claims to be a connected peer is refused (role ${role})`, async (t) => {
+  t.test(`a duplicate peer connection is rejected (role ${role})`, async (t) => {
     const { port, signal, losses, peers, server } = await startServer(t);
     const hello = { ...PEER_HELLO, role };
     const older = await RawClient.greet(port, hello);
@@ -284,7 +284,7 @@ for (const role of [ConnectionRole.Peer, ConnectionRole.Snapshot]) {
   });
 }
 
-t.test('a pong of a peer is no message', async (t) => {
+t.test('a PONG from a peer is not delivered as a message', async (t) => {
   const { port, signal, messages } = await startServer(t);
   const peer = await RawClient.greet(port, PEER_HELLO);
   peer.write((writer) => writePong(writer, 0, 0));
@@ -295,7 +295,7 @@ t.test('a pong of a peer is no message', async (t) => {
   await peer.close();
 });
 
-t.test('peers that are no members have few places, and members theirs', async (t) => {
+t.test('non-member peers are limited, and do not lock out members', async (t) => {
   const { port } = await startServer(t);
   const newcomers = await Promise.all(
     Array.from({ length: NEWCOMER_CONNECTIONS_MAX }, (_, slot) => {
@@ -311,7 +311,7 @@ t.test('peers that are no members have few places, and members theirs', async (t
   await Promise.all([member, ...newcomers].map((client) => client.close()));
 });
 
-t.test('a peer that falls silent is cut after its time, a talking one is not', async (t) => {
+t.test('a silent peer is disconnected at the limit, but an active one is not', async (t) => {
   const { port, clock, signal, losses } = await startServer(t);
   const silent = await RawClient.greet(port, PEER_HELLO);
   const talking = await RawClient.greet(port, { ...PEER_HELLO, nodeId: 3 });
@@ -330,7 +330,7 @@ t.test('a peer that falls silent is cut after its time, a talking one is not', a
   await talking.close();
 });
 
-t.test('closing tells every connection that the node stops', async (t) => {
+t.test('closing the server sends Stopped to every connection', async (t) => {
   const { port, server, losses } = await startServer(t);
   const client = await RawClient.greet(port);
   const peer = await RawClient.greet(port, PEER_HELLO);
@@ -348,7 +348,7 @@ const wrongPlaces = [
   ['a host that does not exist', 'no-such-host.invalid', 0, 'name'],
 ] as const;
 for (const [name, address, port, text] of wrongPlaces) {
-  t.test(`listening on ${name} fails with what, where and what to do`, async (t) => {
+  t.test(`listening on ${name} fails with the address and the reason`, async (t) => {
     const busy = await startServer(t);
     const attempt = listen({
       address,
@@ -375,7 +375,7 @@ for (const [name, address, port, text] of wrongPlaces) {
   });
 }
 
-t.test('ten thousand bytes of noise in any pieces harm nobody', async (t) => {
+t.test('connections that send random bytes are closed without a crash', async (t) => {
   const { port, server } = await startServer(t);
   const random = createRandom(9);
   for (let round = 0; round < 30; round += 1) {

@@ -1,4 +1,4 @@
-/** For tests of how sockets are read and written. */
+/** A pair of connected sockets, for the tests of socket reads and writes. */
 
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';

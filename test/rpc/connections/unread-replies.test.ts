@@ -1,4 +1,4 @@
-/** Clients together leave so much unread and no more. */
+/** The limit on unread replies across all clients. */
 
 import t from 'tap';
 import { ConnectionRole, ErrorCode, FrameType } from '../../../include/rpc.ts';
@@ -11,7 +11,7 @@ function unread(queuedBytes: number, stalledTicks: number, more: Partial<Unread>
   return { hello: CLIENT_HELLO, isClosed: false, queuedBytes, stalledTicks, ...more };
 }
 
-t.test('who has read nothing for the longest is found when all leave too much', async (t) => {
+t.test('above the total limit, the longest-stalled client is chosen', async (t) => {
   const reader = unread(60, 0);
   const sleeper = unread(30, 5);
   const large = unread(900, 1);
@@ -24,7 +24,7 @@ t.test('who has read nothing for the longest is found when all leave too much', 
   t.equal(findSlowest([peer, closed, large], 10), undefined, 'members and the closed do not count');
 });
 
-t.test('it is told why, and closed; the others are not', async (t) => {
+t.test('only one of two stalled clients is disconnected, with SlowReader', async (t) => {
   const FRAME_BYTES = 64 * 1024 * 1024;
   const { port, clock, clients } = await startServer(t, { clientsQueuedBytesMax: 1024 * 1024 });
   const [first, second] = [await RawClient.greet(port), await RawClient.greet(port)];

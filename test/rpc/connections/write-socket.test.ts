@@ -13,7 +13,7 @@ import { openPair } from './socket-pair.ts';
 
 const PARTS = [Buffer.from('ab'), Buffer.from('c'), Buffer.from('def')];
 
-t.test('with this Node the kernel takes bytes at once, and they are counted', async (t) => {
+t.test('this Node version supports direct writes, and their bytes are counted', async (t) => {
   const [near, far] = await openPair(t);
   t.equal(writeAtOnce(far, PARTS), 6);
   far.end('g');
@@ -22,7 +22,7 @@ t.test('with this Node the kernel takes bytes at once, and they are counted', as
   t.equal(String(await buffer(near)), 'abcdefg');
 });
 
-t.test('who reads late gets all, in order', async (t) => {
+t.test('a late reader receives all data in order', async (t) => {
   const [near, far] = await openPair(t);
   let sent = '';
   while (far.writableLength < 100_000) {
@@ -34,14 +34,14 @@ t.test('who reads late gets all, in order', async (t) => {
   t.ok(String(await buffer(near)) === sent);
 });
 
-t.test('nothing overtakes what a socket holds', async (t) => {
+t.test('a direct write never overtakes data buffered in the socket', async (t) => {
   const [, far] = await openPair(t);
   far.cork();
   far.write('first');
   t.equal(writeAtOnce(far, PARTS), 0);
 });
 
-t.test('a socket that is broken says so itself', async (t) => {
+t.test('writing to a broken socket emits its error event', async (t) => {
   const [near, far] = await openPair(t);
   const failing = once(far, 'error');
   near.resetAndDestroy();
@@ -49,7 +49,7 @@ t.test('a socket that is broken says so itself', async (t) => {
   t.match(await failing, [{ code: /^(EPIPE|ECONNRESET)$/ }]);
 });
 
-t.test('the rest begins at any byte', async (t) => {
+t.test('writeRest resumes at any byte offset', async (t) => {
   for (let taken = 0; taken < 6; taken += 1) {
     const stream = new PassThrough();
     writeRest(stream, PARTS, taken, () => stream.end());

@@ -2,7 +2,7 @@ import t from 'tap';
 import { FrameType } from '../../../include/rpc.ts';
 import { commandFromFrame } from '../../../src/rpc/codecs/command.ts';
 
-t.test('entries keep little more memory than they have bytes', async (t) => {
+t.test('entry data pins less than 10 % more memory than its size', async (t) => {
   const entries = Array.from({ length: 5_000 }, (_, number) => {
     const chunk = Buffer.allocUnsafe(2_000).fill(number);
     return commandFromFrame(FrameType.Put, chunk, 0, 299);

@@ -35,7 +35,7 @@ function feed(stream: Buffer, size: () => number): Frame[] {
   return frames;
 }
 
-t.test('a stream fed byte by byte gives the frames of the stream fed whole', async (t) => {
+t.test('a stream gives the same frames byte by byte as in one chunk', async (t) => {
   const stream = createStream(1);
   const whole = framesOf(stream);
   t.ok(whole.length > SAMPLES.length);
@@ -45,7 +45,7 @@ t.test('a stream fed byte by byte gives the frames of the stream fed whole', asy
   );
 });
 
-t.test('a stream fed in random pieces gives the frames of the stream fed whole', async (t) => {
+t.test('a stream gives the same frames in random pieces as in one chunk', async (t) => {
   for (let seed = 2; seed < 40; seed += 1) {
     const stream = createStream(seed);
     const random = createRandom(seed);
@@ -55,7 +55,7 @@ t.test('a stream fed in random pieces gives the frames of the stream fed whole',
   }
 });
 
-t.test('a frame that was handed over is not written to by later chunks', async (t) => {
+t.test('later chunks do not overwrite a delivered frame', async (t) => {
   const stream = createStream(3);
   const kept: Buffer[] = [];
   const copies: Buffer[] = [];
@@ -69,7 +69,7 @@ t.test('a frame that was handed over is not written to by later chunks', async (
   t.strictSame(kept, copies);
 });
 
-t.test('memory grows with the bytes that came, not with the length announced', async (t) => {
+t.test('memory grows with the bytes received, not with the announced length', async (t) => {
   const reader = new FrameReader(0xffff_ffff, () => t.fail('no frame is complete'));
   const header = Buffer.alloc(10);
   header.writeUInt32BE(0xffff_fff0);
@@ -83,7 +83,7 @@ t.test('memory grows with the bytes that came, not with the length announced', a
   }
 });
 
-t.test('a frame whose length is believed is gathered at once, and no more of one', async (t) => {
+t.test('a frame is preallocated only up to the trusted length', async (t) => {
   const believedBytes = 100_000;
   for (const length of [60_000, 900_000]) {
     for (const firstBytes of [2, 10]) {
@@ -101,7 +101,7 @@ t.test('a frame whose length is believed is gathered at once, and no more of one
   }
 });
 
-t.test('nothing is held between whole frames', async (t) => {
+t.test('the reader holds no memory between complete frames', async (t) => {
   const frame = bytesOf((writer) => {
     writer.begin(FrameType.Status, 1);
     writer.end();
@@ -117,7 +117,7 @@ t.test('nothing is held between whole frames', async (t) => {
   t.equal(reader.heldBytes, 0);
 });
 
-t.test('a reader stopped in the middle of a chunk goes on there', async (t) => {
+t.test('a reader stopped in the middle of a chunk resumes there', async (t) => {
   const stream = createStream(4);
   const frames: Frame[] = [];
   const reader = new FrameReader(MAX, (type, _flags, id, buffer, start, end) => {
@@ -143,7 +143,7 @@ const refused = [
   ['too long', MAX + 1, ErrorCode.FrameTooLong],
 ] as const;
 for (const [name, length, code] of refused) {
-  t.test(`a length that is ${name} is refused, also when it comes byte by byte`, async (t) => {
+  t.test(`a length that is ${name} is rejected, also byte by byte`, async (t) => {
     const bytes = Buffer.alloc(4);
     bytes.writeUInt32BE(length);
     const whole = new FrameReader(MAX, () => {});

@@ -15,7 +15,7 @@ function writeBody(writer: FrameWriter, body: Buffer): void {
   writer.end();
 }
 
-t.test('frames of any size come out whole, across any number of segments', async (t) => {
+t.test('frames of any size stay intact across any number of segments', async (t) => {
   const random = createRandom(1);
   const sizes = [0, 1, SEGMENT_SMALL_BYTES, SEGMENT_LARGE_BYTES, 5 * SEGMENT_LARGE_BYTES];
   for (let round = 0; round < 60; round += 1) {
@@ -31,7 +31,7 @@ t.test('frames of any size come out whole, across any number of segments', async
   }
 });
 
-t.test('a field is never torn between two segments', async (t) => {
+t.test('fields are encoded correctly at every segment boundary', async (t) => {
   for (let fill = SEGMENT_SMALL_BYTES - 50; fill <= SEGMENT_SMALL_BYTES; fill += 1) {
     const writer = createWriter();
     writeBody(writer, Buffer.alloc(fill - 10));
@@ -50,7 +50,7 @@ t.test('a field is never torn between two segments', async (t) => {
   }
 });
 
-t.test('a frame at its limit passes, one byte more is taken back and refused', async (t) => {
+t.test('a frame at the limit is written, and a longer one is discarded', async (t) => {
   const lengthMax = 3 * SEGMENT_LARGE_BYTES;
   for (const over of [-1, 0, 1]) {
     const writer = createWriter(lengthMax);
@@ -64,7 +64,7 @@ t.test('a frame at its limit passes, one byte more is taken back and refused', a
   }
 });
 
-t.test('a part travels behind its length, across any number of segments', async (t) => {
+t.test('nested parts get the right length prefix across segments', async (t) => {
   for (const size of [0, 10, SEGMENT_SMALL_BYTES - 30, SEGMENT_SMALL_BYTES, SEGMENT_LARGE_BYTES]) {
     const writer = createWriter();
     writer.begin(FrameType.SnapshotChunk, 7);
@@ -84,7 +84,7 @@ t.test('a part travels behind its length, across any number of segments', async 
   }
 });
 
-t.test('a frame ends behind its parts, and takes them along when abandoned', async (t) => {
+t.test('a frame cannot end with an open part, and abandon() discards parts', async (t) => {
   const writer = createWriter();
   writer.begin(FrameType.SnapshotChunk, 1);
   writer.beginPart();
@@ -113,7 +113,7 @@ t.test('an abandoned frame leaves no trace', async (t) => {
   }
 });
 
-t.test('a segment that was taken is not written to again until it is given back', async (t) => {
+t.test('a taken segment is not reused until it is returned to the pool', async (t) => {
   const pool = new SegmentPool();
   const writer = new FrameWriter(pool, 1 << 20, ErrorCode.RequestTooLarge, () => {});
   writeBody(writer, Buffer.from('in flight'));
@@ -128,7 +128,7 @@ t.test('a segment that was taken is not written to again until it is given back'
   t.equal(writer.take(), inFlight, 'a free segment is used again');
 });
 
-t.test('pending is told once until it was taken', async (t) => {
+t.test('onPending is called once until the pending frames are taken', async (t) => {
   let told = 0;
   const writer = new FrameWriter(new SegmentPool(), 1 << 20, ErrorCode.RequestTooLarge, () => {
     told += 1;
@@ -142,7 +142,7 @@ t.test('pending is told once until it was taken', async (t) => {
   t.equal(told, 2);
 });
 
-t.test('answers are counted, other frames are not', async (t) => {
+t.test('only REPLY, ERROR and REDIRECT frames count as responses', async (t) => {
   const writer = createWriter();
   for (const type of Object.values(FrameType)) {
     writer.begin(type, 1);
@@ -151,7 +151,7 @@ t.test('answers are counted, other frames are not', async (t) => {
   t.equal(writer.answerCount, 3);
 });
 
-t.test('a closed writer drops what is written, and keeps what was', async (t) => {
+t.test('a closed writer drops new frames and keeps earlier ones', async (t) => {
   const writer = createWriter();
   writeBody(writer, Buffer.from('before'));
   writer.close();
@@ -164,7 +164,7 @@ t.test('a closed writer drops what is written, and keeps what was', async (t) =>
   t.equal(writer.pendingBytes, 0);
 });
 
-t.test('a counter that is no safe integer is a bug of the caller', async (t) => {
+t.test('writing a counter that is not a safe integer fails an assertion', async (t) => {
   for (const value of [-1, 0.5, Number.NaN, 2 ** 53]) {
     const writer = createWriter();
     writer.begin(FrameType.Ping, 0);

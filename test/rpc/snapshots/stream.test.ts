@@ -123,13 +123,13 @@ t.test('a snapshot arrives as it was sent, whatever the size of its chunks', asy
   t.strictSame(received.failures, []);
 });
 
-t.test('a snapshot without chunks arrives, too', async (t) => {
+t.test('a snapshot without chunks is delivered', async (t) => {
   const { server, received } = await startReceiver(t);
   t.strictSame(await send(server.port, () => undefined), { bytes: 0, crc32: 0 });
   t.strictSame(received.totals, [{ bytes: 0, crc32: 0 }]);
 });
 
-t.test('no more chunks are asked for than a slow receiver takes', async (t) => {
+t.test('a slow receiver applies backpressure to the sender', async (t) => {
   let release: () => void = () => {};
   let taken = 0;
   const { server } = await startReceiver(t, {
@@ -159,7 +159,7 @@ t.test('no more chunks are asked for than a slow receiver takes', async (t) => {
   t.equal(taken, 100);
 });
 
-t.test('the sender is answered only once the receiver has taken the snapshot over', async (t) => {
+t.test('the sender gets its reply only after the receiver has finished', async (t) => {
   let release: () => void = () => {};
   let isEnding = false;
   const { server } = await startReceiver(t, {
@@ -182,11 +182,11 @@ t.test('the sender is answered only once the receiver has taken the snapshot ove
 });
 
 const refusals: readonly (readonly [string, Partial<SnapshotReceiver>])[] = [
-  ['by a rejection at its begin', { onBegin: () => Promise.reject(new Error('disk full')) }],
-  ['by a rejection of a chunk', { onChunk: () => Promise.reject(new Error('disk full')) }],
-  ['by a rejection at its end', { onEnd: () => Promise.reject(new Error('disk full')) }],
+  ['in onBegin', { onBegin: () => Promise.reject(new Error('disk full')) }],
+  ['in onChunk', { onChunk: () => Promise.reject(new Error('disk full')) }],
+  ['in onEnd', { onEnd: () => Promise.reject(new Error('disk full')) }],
   [
-    'by a throw',
+    'synchronously',
     {
       onChunk: () => {
         throw new KvorumError(ErrorCode.SnapshotFailed, 'disk full');
@@ -195,14 +195,14 @@ const refusals: readonly (readonly [string, Partial<SnapshotReceiver>])[] = [
   ],
 ];
 for (const [name, overrides] of refusals) {
-  t.test(`a snapshot refused ${name} tells its sender why`, async (t) => {
+  t.test(`a receiver that fails ${name} sends the reason`, async (t) => {
     const { server } = await startReceiver(t, overrides);
     const sent = send(server.port, listOf([Buffer.from('chunk')]));
     await t.rejects(sent, { code: ErrorCode.SnapshotFailed, message: 'disk full' });
   });
 }
 
-t.test('a stream whose source fails is broken off on both sides', async (t) => {
+t.test('a failing source aborts the stream on both sides', async (t) => {
   const { server, received, signal } = await startReceiver(t);
   const source = new Error('the store is gone');
   let asked = 0;
@@ -218,7 +218,7 @@ t.test('a stream whose source fails is broken off on both sides', async (t) => {
   t.equal(received.totals.length, 0);
 });
 
-t.test('a stream that is given up is broken off on both sides', async (t) => {
+t.test('the abort signal fails the stream on both sides', async (t) => {
   const { server, received, signal } = await startReceiver(t);
   const abort = new AbortController();
   const sent = send(
@@ -234,14 +234,14 @@ t.test('a stream that is given up is broken off on both sides', async (t) => {
   await signal.until(() => received.failures.length > 0);
 });
 
-t.test('a stream given up before it began does not begin', async (t) => {
+t.test('a stream that is already aborted never begins', async (t) => {
   const { server, received } = await startReceiver(t);
   const sent = send(server.port, () => undefined, { signal: AbortSignal.abort() });
   await t.rejects(sent, { code: ErrorCode.SnapshotFailed });
   t.equal(received.metas.length, 0);
 });
 
-t.test('a peer that dies in the middle fails the stream', async (t) => {
+t.test('a receiver that stops midway fails the stream', async (t) => {
   const { server } = await startReceiver(t, { onChunk: () => void server.server.close() });
   const sent = send(server.port, async () => {
     await turn();
@@ -268,7 +268,7 @@ t.test('a sender that falls silent fails the stream', async (t) => {
   await sender.closed;
 });
 
-t.test('a receiver that does not answer fails the stream', async (t) => {
+t.test('a receiver that never replies fails the stream', async (t) => {
   let isEnding = false;
   const { server } = await startReceiver(t, {
     onEnd: () => {
@@ -283,7 +283,7 @@ t.test('a receiver that does not answer fails the stream', async (t) => {
   await t.rejects(sent, { code: ErrorCode.SnapshotFailed });
 });
 
-t.test('a receiver that owes its answer is pinged: one that is gone would reset', async (t) => {
+t.test('the sender pings the receiver while it waits for the final reply', async (t) => {
   const server = await startServer(t, {
     onSnapshot: (connection) => {
       connection.onFrame = () => {};
@@ -353,7 +353,7 @@ const wrongStreams: readonly (readonly [string, ErrorCode, (client: RawClient) =
   ],
 ];
 for (const [name, code, write] of wrongStreams) {
-  t.test(`a stream that ${name} is refused`, async (t) => {
+  t.test(`a stream that ${name} is rejected`, async (t) => {
     const { server, received } = await startReceiver(t);
     const sender = await RawClient.greet(server.port, HELLO);
     write(sender);
@@ -365,7 +365,7 @@ for (const [name, code, write] of wrongStreams) {
   });
 }
 
-t.test('a stream cut by a reset fails with the loss', async (t) => {
+t.test('a connection reset fails the stream with ConnectionLost', async (t) => {
   const { server, received, signal } = await startReceiver(t);
   const sender = await RawClient.greet(server.port, HELLO);
   sender.write((writer) => writeSnapshotBegin(writer, 1, META));

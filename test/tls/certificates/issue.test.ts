@@ -1,4 +1,4 @@
-/** Certificates that are made: whom they name, who believes them, until when. */
+/** Issuing and renewing certificates: their names, trust and validity. */
 
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -62,7 +62,7 @@ async function shakeHands(
   return String(CN);
 }
 
-t.test('a certificate says what was asked for', async (t) => {
+t.test('a certificate has the requested names, usages and validity', async (t) => {
   const { certificate } = await issueCertificate(NODE, year, authority);
   const { startsAtMs, endsAtMs, serialNumber, ...facts } = describeCertificate(certificate);
   t.strictSame(facts, { ...NODE, issuer: 'some CA' });
@@ -72,7 +72,7 @@ t.test('a certificate says what was asked for', async (t) => {
   t.strictSame(describeCertificate(authority.certificate).usages, ['authority']);
 });
 
-t.test('who believes the authority believes both sides', async (t) => {
+t.test('mTLS succeeds only with the issuing CA and the right key usage', async (t) => {
   const node = await issueCertificate(NODE, year, authority);
   const alice = await issueCertificate(ALICE, year, authority);
   t.equal(await shakeHands(t, node, alice, authority.certificate), 'alice');
@@ -83,13 +83,13 @@ t.test('who believes the authority believes both sides', async (t) => {
   await t.rejects(shakeHands(t, node, alice, other.certificate), /signature|certificate/);
 });
 
-t.test('one without an authority is believed by who was given it', async (t) => {
+t.test('a self-signed certificate is accepted when it is trusted explicitly', async (t) => {
   const own = await issueCertificate(NODE, year);
   t.equal(describeCertificate(own.certificate).issuer, 'node-0');
   t.equal(await shakeHands(t, own, own, own.certificate), 'node-0');
 });
 
-t.test('a renewed certificate differs in its times and number alone', async (t) => {
+t.test('renewal changes only the validity period and the serial number', async (t) => {
   const node = await issueCertificate(NODE, year, authority);
   const later = { nowMs: nowMs + 300 * DAY_MS, days: 365 };
   const renewed = await renewCertificate(node.certificate, later, authority);
@@ -103,7 +103,7 @@ t.test('a renewed certificate differs in its times and number alone', async (t) 
   t.ok(keyOf(renewed).equals(keyOf(node.certificate)));
 });
 
-t.test('what an authority signed outlives its renewal', async (t) => {
+t.test('certificates stay valid when their CA is renewed', async (t) => {
   const node = await issueCertificate(NODE, year, authority);
   const renewed = await renewCertificate(authority.certificate, { nowMs, days: 9_000 }, authority);
   t.equal(daysLeft(describeCertificate(renewed), nowMs), 8_999);
@@ -111,18 +111,18 @@ t.test('what an authority signed outlives its renewal', async (t) => {
   t.equal(await shakeHands(t, node, node, renewed), 'node-0');
 });
 
-t.test('nothing outlives who signed it', async (t) => {
+t.test('a certificate expires no later than its CA', async (t) => {
   const { certificate } = await issueCertificate(NODE, { nowMs, days: 5_000 }, authority);
   const { endsAtMs } = describeCertificate(certificate);
   t.equal(endsAtMs, describeCertificate(authority.certificate).endsAtMs);
 });
 
-t.test('an end behind 2050, which is written otherwise, is an end', async (t) => {
+t.test('an expiry after 2050 (GeneralizedTime) is encoded correctly', async (t) => {
   const { certificate } = await createAuthority('some CA', { nowMs, days: 36_500 });
   t.equal(daysLeft(describeCertificate(certificate), nowMs), 36_499);
 });
 
-t.test('days are counted when they are whole', async (t) => {
+t.test('daysLeft rounds down to whole days', async (t) => {
   const cases = [
     [30 * DAY_MS, 30],
     [30 * DAY_MS - 1, 29],
@@ -133,7 +133,7 @@ t.test('days are counted when they are whole', async (t) => {
   for (const [leftMs, days] of cases) t.equal(daysLeft({ endsAtMs: nowMs + leftMs }, nowMs), days);
 });
 
-t.test('who cannot sign is known before', async (t) => {
+t.test('a non-CA certificate, a wrong key and an expired CA cannot sign', async (t) => {
   const node = await issueCertificate(NODE, year, authority);
   t.equal(findAuthorityFault(authority, nowMs), undefined);
   t.match(findAuthorityFault(node, nowMs), 'not the certificate of an authority');
@@ -141,7 +141,7 @@ t.test('who cannot sign is known before', async (t) => {
   t.match(findAuthorityFault(authority, nowMs + 3_650 * DAY_MS), /^ended on 20\d\d-\d\d-\d\d$/);
 });
 
-t.test('what stands within another name is no host', async (t) => {
+t.test('a host name embedded in a URI SAN is not treated as a host', async (t) => {
   await import('reflect-metadata');
   const x509 = await import('@peculiar/x509');
   const algorithm = { name: 'ECDSA', namedCurve: 'P-256' };
