@@ -1,4 +1,4 @@
-/** Clients of etcd with users: they see the same of kvorum as of etcd. */
+/** With authentication enabled, etcd clients get the same results from kvorum as from etcd. */
 
 import { Etcd3 } from 'etcd3';
 import t from 'tap';
@@ -105,7 +105,7 @@ function comparable({ code, output, errorOutput }: Outcome): object {
 const PATIENT = ['--dial-timeout=60s', '--command-timeout=60s'];
 
 t.test(
-  'etcdctl prints with users what it prints against etcd',
+  'etcdctl prints the same for auth commands as against etcd',
   needs('etcdctl', 'etcd'),
   async (t) => {
     const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
@@ -120,7 +120,7 @@ t.test(
   },
 );
 
-t.test('npm etcd3 logs in, and again when its token has ended', async (t) => {
+t.test('npm etcd3 logs in, and logs in again when its token is invalidated', async (t) => {
   const { clientEndpoints } = await startGateways(t);
   const hosts = `http://${clientEndpoints[0]}`;
   const open = (username: string, password: string): Etcd3 => {

@@ -1,4 +1,4 @@
-/** etcd and etcdctl take the certificates of `kvorum cert`. Only where etcd is installed. */
+/** etcd and etcdctl accept certificates from `kvorum cert`. Needs an installed etcd. */
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -62,7 +62,7 @@ async function end(child: ChildProcess): Promise<void> {
   await ended;
 }
 
-t.test('members of etcd and etcdctl believe each other', needs('etcd', 'etcdctl'), async (t) => {
+t.test('etcd and etcdctl use the certificates for mTLS', needs('etcd', 'etcdctl'), async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-certificates-'));
   t.teardown(() => rm(directory, { recursive: true, force: true }));
   const certs = join(directory, 'certs');

@@ -1,4 +1,4 @@
-/** The npm client etcd3 against kvorum: what programs do with it, the same as against etcd. */
+/** The npm client etcd3 passes the same checks against kvorum and against etcd. */
 
 import { Etcd3, Range } from 'etcd3';
 import t, { type Test } from 'tap';
@@ -147,7 +147,7 @@ async function runTopics(t: Test, endpoint: string): Promise<void> {
   }
 }
 
-t.test('etcd3 of npm works with kvorum', async (t) => {
+t.test('npm etcd3 works with kvorum', async (t) => {
   const { clientEndpoints } = await startGateways(t);
   await runTopics(t, clientEndpoints[0] ?? '');
 });

@@ -1,7 +1,4 @@
-/**
- * Debian's etcdctl in its v2 mode, every command of it: what it prints against kvorum is what it
- * prints against a real etcd. Only where both are installed.
- */
+/** etcdctl in v2 mode prints the same against kvorum as against etcd. Needs both programs. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -110,7 +107,7 @@ async function tryExecWatch(t: Test, port: number): Promise<void> {
 }
 
 t.setTimeout(120_000);
-t.test('etcdctl of v2 prints the same', needs('etcd', 'etcdctl'), async (t) => {
+t.test('etcdctl v2 prints the same as against etcd', needs('etcd', 'etcdctl'), async (t) => {
   const [{ clientEndpoints }, etcd] = await Promise.all([
     startGateways(t),
     startEtcd(t, ['--enable-v2=true']),

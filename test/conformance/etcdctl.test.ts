@@ -1,4 +1,4 @@
-/** Debian's etcdctl against kvorum, and against etcd: both print the same. */
+/** Debian's etcdctl prints the same against kvorum as against etcd. */
 
 import t, { type Test } from 'tap';
 import { needs } from '../requirements.ts';
@@ -110,11 +110,11 @@ t.test('every command prints what it prints against etcd', needs('etcd', 'etcdct
 });
 
 t.test(
-  'who the members are, and changing that, is said in the same shape',
+  'member commands print output in the same format as against etcd',
   needs('etcd', 'etcdctl'),
   membersAreShown,
 );
-t.test('a mirror is kept, from kvorum to etcd', needs('etcd', 'etcdctl'), mirrorIsKept);
+t.test('make-mirror copies keys from kvorum to etcd', needs('etcd', 'etcdctl'), mirrorIsKept);
 t.test('a watch prints events as they come', needs('etcd', 'etcdctl'), async (t) => {
   const { clientEndpoints } = await startGateways(t);
   const endpoint = clientEndpoints[0] ?? '';
@@ -131,12 +131,12 @@ t.test('a watch prints events as they come', needs('etcd', 'etcdctl'), async (t)
 });
 
 t.test(
-  'a lease lives while it is kept alive, and takes its keys with it',
+  'a lease can be kept alive, and revoking it deletes its keys',
   needs('etcd', 'etcdctl'),
   leaseLives,
 );
 t.test(
-  'a lock and an election are waited for in turn',
+  'a lock and an election pass to the next waiter on release',
   needs('etcd', 'etcdctl'),
   contestsAreWaitedFor,
 );

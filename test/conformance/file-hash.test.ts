@@ -1,4 +1,4 @@
-/** The hash of a backup's keys against the one that a real etcd tells. */
+/** Compares the key hash of a snapshot file with the hash that a running etcd reports. */
 
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -58,4 +58,4 @@ async function compare(t: Test): Promise<void> {
   }
 }
 
-t.test("a backup's keys hash as etcd has it", needs('etcd', 'etcdctl'), compare);
+t.test('a snapshot has the same key hash as in etcd', needs('etcd', 'etcdctl'), compare);

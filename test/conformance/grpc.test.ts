@@ -1,4 +1,4 @@
-/** gRPC as etcd's server speaks it: what is wrong in a call is answered in the same words. */
+/** gRPC edge cases and malformed calls get the same status and message as from etcd. */
 
 import t from 'tap';
 import { encode } from '../../src/gateway/protobuf/encode.ts';
@@ -193,7 +193,7 @@ function comparable({ messages, ...told }: Told): object {
   return { ...told, count: messages.length };
 }
 
-t.test('every call is answered as etcd answers it', needs('etcd'), async (t) => {
+t.test('every call gets the same status as from etcd', needs('etcd'), async (t) => {
   const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
   const clients = [clientEndpoints[0] ?? '', etcd].map((endpoint) => new GrpcClient(endpoint));
   for (const each of CASES) {
@@ -206,7 +206,7 @@ t.test('every call is answered as etcd answers it', needs('etcd'), async (t) => 
 });
 
 t.test(
-  'a deadline ends a call, and a cancelled wait leaves nothing behind',
+  'a deadline ends a Lock call and removes its key from the queue',
   needs('etcd'),
   async (t) => {
     const { clientEndpoints } = await startGateways(t);

@@ -1,4 +1,4 @@
-/** The JSON gateway against etcd's: the same requests to both, the same answers. */
+/** Sends the same requests to the JSON gateways of kvorum and etcd, and compares the responses. */
 
 import { request as httpRequest } from 'node:http';
 import t, { type Test } from 'tap';
@@ -175,7 +175,7 @@ function comparable(told: Told, ignores: readonly string[]): object {
 
 const IDENTITY = /"(cluster_id|member_id|raft_term)":"\d+"/g;
 
-t.test('every request is answered as etcd answers it', needs('etcd'), async (t) => {
+t.test('every request gets the same response as from etcd', needs('etcd'), async (t) => {
   const [etcd, { clientEndpoints }] = await Promise.all([
     startEtcd(t),
     startGateways(t, 1, AS_ETCD),

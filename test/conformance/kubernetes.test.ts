@@ -1,7 +1,7 @@
 /**
- * A real kube-apiserver on three members (conda-forge: kubernetes-server). It is their strictest
- * client: guarded updates, pages of one revision, a watch that must not lose an event while the
- * leader dies.
+ * Runs a real kube-apiserver (conda-forge: kubernetes-server) on three members. It is the strictest
+ * client: conditional updates, pagination at one revision, and a watch that must not lose an event
+ * when the leader dies.
  */
 
 import { spawn } from 'node:child_process';
@@ -117,7 +117,7 @@ async function create(ask: Ask, name: string): Promise<void> {
 t.setTimeout(240_000);
 
 t.test(
-  'Kubernetes keeps its objects in kvorum, and loses none with the leader',
+  'Kubernetes stores its objects in kvorum and loses none when the leader dies',
   needs('kube-apiserver'),
   async (t) => {
     const { cluster, clientEndpoints } = await startGateways(t, 3);

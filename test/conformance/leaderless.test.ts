@@ -1,4 +1,4 @@
-/** What a member says that has lost its leader and cannot have another: as etcd does. */
+/** A member that has lost its leader and its quorum responds as etcd does. */
 
 import { connect } from 'node:http2';
 import t from 'tap';
@@ -13,7 +13,7 @@ const key = Buffer.from('a');
 
 t.setTimeout(240_000);
 
-t.test('clients that want a leader are told that there is none, others wait', async (t) => {
+t.test('without a leader, hasleader calls fail and other calls wait', async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 3);
   const endpoint = clientEndpoints[0] ?? '';
   const grpc = new GrpcClient(endpoint);

@@ -1,4 +1,4 @@
-/** etcdctl's maintenance: a store that is full, its alarm, hashes, defragmentation. */
+/** etcdctl's maintenance commands: a full store, its alarm, hashes and defragmentation. */
 
 import t, { type Test } from 'tap';
 import { needs } from '../requirements.ts';
@@ -88,4 +88,4 @@ async function compare(t: Test): Promise<void> {
   t.match(status!.output, /, (memberID:\d+ alarm:NOSPACE )?\n$/);
 }
 
-t.test('both print the same', needs('etcd', 'etcdctl'), compare);
+t.test('maintenance commands print the same as against etcd', needs('etcd', 'etcdctl'), compare);

@@ -1,6 +1,6 @@
 /**
- * A running etcd moves to kvorum and further to another etcd, at once, while its clients write:
- * both etcds have the same history in the end.
+ * Migrates a running etcd to kvorum and on to a second etcd while clients write. Both etcd clusters
+ * must end with the same history.
  */
 
 import { join } from 'node:path';
@@ -127,20 +127,20 @@ async function beFoundOut(t: Test, { cluster, client, endpoint, revision }: Move
   const from = (how: string) =>
     migrate(t, cluster, '--from', endpoint, '--etcd-user=root:secret', how).ended;
 
-  await t.test('another value', async (t) => {
+  await t.test('a differing value is reported', async (t) => {
     await etcd.write([put('a', '2')]);
     await client.put('a', '3');
     const told = `different at revision ${revision + 1}:\n"a": another value\n`;
     t.match(await from('--until-equal'), { exitCode: 1, out: told });
   });
-  await t.test('somebody who writes at the destination', async (t) => {
+  await t.test('a write at the destination fails the migration', async (t) => {
     await client.put('a', '4');
     const { err, exitCode } = await from('--verify');
     const what = `the destination has revision ${revision + 2}, the source only ${revision + 1}`;
     t.match(err, `Error: ${what}: restore a new snapshot`);
     t.equal(exitCode, 1);
   });
-  await t.test('a source that has forgotten what comes next', async (t) => {
+  await t.test('a source that compacted the next revision fails the migration', async (t) => {
     for (const value of ['1', '2', '3']) await etcd.write([put('a', value)]);
     const root = ['--user=root:secret'];
     await etcdctl(endpoint, [...root, 'compaction', String(revision + 4)]);
@@ -159,7 +159,7 @@ type Moved = {
 };
 
 t.test(
-  'a running etcd moves in and out while its clients write',
+  'a running etcd migrates to kvorum and back while its clients write',
   needs('etcd', 'etcdctl'),
   moveTwice,
 );

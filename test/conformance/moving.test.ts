@@ -1,6 +1,6 @@
 /**
- * A cluster of etcd that moves in with its backup, and out again with one that its own tools take:
- * nobody who asks can tell.
+ * Moves an etcd cluster to kvorum by snapshot or by data directory, and back with a snapshot that
+ * etcd's tools accept. Clients must see no difference.
  */
 
 import { cp, mkdtemp, rm } from 'node:fs/promises';
@@ -188,8 +188,8 @@ async function stop(node: NodeProcess): Promise<void> {
   await node.ended;
 }
 
-t.test('a cluster of etcd moves', needs('etcd', 'etcdctl'), async (t) => {
+t.test('an etcd cluster moves to kvorum', needs('etcd', 'etcdctl'), async (t) => {
   const history = await startWithHistory(t);
-  await t.test('by its backup, and back, and nobody can tell', (t) => moveInAndOut(t, history));
-  await t.test('by its directory, killed or stopped', (t) => takeOver(t, history));
+  await t.test('by snapshot, and back, with the same data', (t) => moveInAndOut(t, history));
+  await t.test('by data directory, after a kill or a clean stop', (t) => takeOver(t, history));
 });

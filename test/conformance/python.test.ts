@@ -1,4 +1,4 @@
-/** Debian's clients in Python for v3 and v2: with kvorum they say what they say with etcd. */
+/** Debian's Python clients for v3 and v2 get the same results from kvorum as from etcd. */
 
 import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';

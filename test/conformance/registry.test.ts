@@ -1,4 +1,4 @@
-/** A kvorum node as the registry where members of new clusters find each other: etcd's and ours. */
+/** kvorum as a discovery service, with which etcd and kvorum members bootstrap a cluster. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -56,7 +56,7 @@ t.setTimeout(120_000);
 for (const [whose, program] of Object.entries(PROGRAMS)) {
   const options = whose === 'etcd' ? needs('etcd') : {};
   t.test(
-    `members of ${whose} are born from one URL, and no more than it says`,
+    `${whose} members bootstrap from a discovery URL, up to its cluster size`,
     options,
     async (t) => {
       const { clientEndpoints } = await startGateways(t);

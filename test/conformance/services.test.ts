@@ -1,4 +1,4 @@
-/** Services that Debian's etcd is too old for, and those that every gRPC server may have. */
+/** Services that Debian's etcd is too old to have, and the standard gRPC services. */
 
 import t from 'tap';
 import { decode } from '../../src/gateway/protobuf/decode.ts';
@@ -31,7 +31,7 @@ function answersOf<Q, S>(method: Method<Q, S>, { messages }: Told): S[] {
   return messages.map((message) => decode(method.response, message, 0, message.length));
 }
 
-t.test('a range comes as a stream, of one revision, its head in the last answer', async (t) => {
+t.test('RangeStream reads one revision and sends the header in the last response', async (t) => {
   const { port, client } = await startInProcess(t);
   const grpc = new GrpcClient(`127.0.0.1:${port}`);
   t.teardown(() => grpc.close());
@@ -65,7 +65,7 @@ t.test('a range comes as a stream, of one revision, its head in the last answer'
   }
 });
 
-t.test('reflection shows every service, and the files that define them', async (t) => {
+t.test('reflection lists every service and the files that define them', async (t) => {
   const { port } = await startInProcess(t);
   const grpc = new GrpcClient(`127.0.0.1:${port}`);
   t.teardown(() => grpc.close());
@@ -105,7 +105,7 @@ t.test('reflection shows every service, and the files that define them', async (
   }
 });
 
-t.test('health is served, there are no users at first, and members have URLs', async (t) => {
+t.test('a new node is healthy, has no users and rejects an invalid peer URL', async (t) => {
   const { port } = await startInProcess(t);
   const grpc = new GrpcClient(`127.0.0.1:${port}`);
   t.teardown(() => grpc.close());

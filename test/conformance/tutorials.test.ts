@@ -1,6 +1,6 @@
 /**
- * The lines that courses and tutorials on etcd show, typed in their order: each prints what it
- * prints there, but for ids, indexes and places.
+ * Runs the commands from etcd courses and tutorials in order. Each must print the documented
+ * output, except for IDs, indexes and addresses.
  */
 
 import { spawn } from 'node:child_process';
@@ -179,7 +179,7 @@ const REVISIONS: readonly Shown[] = [
 ];
 
 t.test(
-  'files and directories, by etcdctl of v2 and by curl',
+  'the v2 tutorial commands work with etcdctl and curl',
   needs('etcdctl', 'curl'),
   async (t) => {
     const { HOST, OLD, NATIVE } = await startAlone(t);
@@ -201,7 +201,7 @@ t.test(
 );
 
 t.test(
-  'revisions, transactions and leases, by etcdctl of v3',
+  'the v3 tutorial commands for revisions, transactions and leases work',
   needs('etcdctl', 'curl'),
   async (t) => {
     const { HOST, OLD, NATIVE } = await startAlone(t);
@@ -220,7 +220,7 @@ t.test(
   },
 );
 
-t.test('a vote is in the keys', needs('etcdctl', 'curl'), async (t) => {
+t.test('the voting example stores a session as keys', needs('etcdctl', 'curl'), async (t) => {
   const { HOST, NATIVE } = await startAlone(t);
   const VOTES = await startVoting(t, [NATIVE]);
   const typist = new Typist(t, { VOTES, ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: HOST });

@@ -1,4 +1,4 @@
-/** What a stream of watches says, beside etcd: order and headers. */
+/** Compares the order and headers of Watch responses with etcd's. */
 
 import t, { type Test } from 'tap';
 import { KVService } from '../../src/gateway/schema/kv.ts';
@@ -48,7 +48,7 @@ async function converse(t: Test, endpoint: string): Promise<string[]> {
   return said;
 }
 
-t.test('a stream of watches says what etcd says', needs('etcd'), async (t) => {
+t.test('a Watch stream sends the same responses as etcd', needs('etcd'), async (t) => {
   const [{ clientEndpoints }, etcd] = await Promise.all([startGateways(t), startEtcd(t)]);
   t.strictSame(await converse(t, clientEndpoints[0] ?? ''), await converse(t, etcd));
 });

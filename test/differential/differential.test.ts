@@ -1,9 +1,9 @@
 /**
- * kvorum beside a real etcd: the same sequences of requests to both, every answer compared field by
- * field. Only where an etcd is installed.
+ * Differential test: sends the same request sequences to kvorum and to etcd, and compares each
+ * response field by field. Needs an installed etcd.
  *
- * SEQUENCES=10000 runs that many; SEED=n runs the one sequence of a seed that was printed, and
- * PROTOCOL=client, json or grpc runs one way of asking.
+ * SEQUENCES=10000 sets the number of sequences. SEED=n replays the sequence of a printed seed.
+ * PROTOCOL=client, json or grpc selects one protocol.
  */
 
 import t, { type Test } from 'tap';
@@ -29,7 +29,7 @@ const PARTS: Readonly<Record<Protocol, number>> = { client: 0.7, json: 0.15, grp
 const TIMEOUT_MS = 240_000 + SEQUENCES * 200;
 
 function compareRandom(protocol: Protocol): void {
-  t.test(`kvorum answers as etcd does: ${protocol}`, needs('etcd'), async (t) => {
+  t.test(`kvorum responds as etcd does: ${protocol}`, needs('etcd'), async (t) => {
     const lanes = await Promise.all(Array.from({ length: LANES }, () => Lane.open(t, protocol)));
     const lane = lanes[0]!;
     tell(t, 'stores that were never compacted', await runSequence(lane.sides, NEVER_COMPACTED));

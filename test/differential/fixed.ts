@@ -1,4 +1,4 @@
-/** Sequences that run before the random ones: rules worth a sequence, and what was found. */
+/** Fixed sequences that run before the random ones: specific rules and regressions. */
 
 import type { Operation } from '../../include/client.ts';
 import type { Sequence } from './steps.ts';
@@ -33,7 +33,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
       },
     },
   ],
-  'an absent key compares as 0, its value never': [
+  'an absent key compares as 0, and comparisons of its value fail': [
     {
       txn: {
         when: [
@@ -49,7 +49,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
     { txn: { when: [{ key: 'x', operator: '!=', value: 'v' }], then: [{ get: 'b' }] } },
     { txn: { when: [{ key: 'x', operator: '<', value: 'v' }], then: [{ get: 'b' }] } },
   ],
-  'an answer in a transaction tells the revision of its operation': [
+  'each response in a transaction has the revision of its operation': [
     { put: 'a', value: '1' },
     {
       txn: {
@@ -64,7 +64,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
     },
     { txn: { then: [{ get: 'a' }, { txn: { then: [{ get: 'a' }, { put: 'c', value: '1' }] } }] } },
   ],
-  'operations are counted on the way down': [
+  'nested operations count towards the operation limit': [
     { txn: { then: gets(128) } },
     { txn: { then: gets(129) } },
     { txn: { then: [], otherwise: gets(129) } },
@@ -76,7 +76,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
     { txn: { then: [{ txn: { then: [{ txn: { then: gets(126) } }] } }] } },
     { txn: { then: [{ txn: { then: [{ txn: { then: gets(127) } }] } }] } },
   ],
-  'a key is written once in a branch': [
+  'a branch cannot write a key twice': [
     {
       txn: {
         then: [
@@ -121,7 +121,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
       },
     },
   ],
-  'a refusal in a transaction leaves nothing behind': [
+  'a rejected transaction changes nothing': [
     {
       txn: {
         then: [
@@ -149,7 +149,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
     { txn: { then: [{ put: 'a', value: '1' }, { txn: { then: [{ get: '' }] } }] } },
     { get: '\0', rangeEnd: '\0' },
   ],
-  'a lease takes its keys with it': [
+  'revoking a lease deletes its keys': [
     { grant: 7n, ttlSeconds: 1_000 },
     { grant: 7n, ttlSeconds: 9_000_000_001 },
     { grant: 7n, ttlSeconds: 1_000 },
@@ -171,7 +171,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
     { keepAlive: 7n },
     { leases: true },
   ],
-  'a node that is killed loses nothing, and its watches go on': [
+  'a killed node loses nothing, and its watches resume': [
     { grant: 3n, ttlSeconds: 1_000 },
     { put: 'a', value: '1', lease: 3n },
     { watch: '\0', rangeEnd: '\0', prevKv: true },
@@ -190,7 +190,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
     { revoke: 3n },
     { leases: true },
   ],
-  'a watch is told of more than fits one message': [
+  'a watch receives more events than fit in one message': [
     { watch: 'k', rangeEnd: 'l' },
     { watch: 'k', rangeEnd: 'l', prevKv: true },
     ...Array.from({ length: 12 }, (_, round) => ({
@@ -207,7 +207,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
     { watch: 'k', rangeEnd: 'l', startRevision: 3, prevKv: true },
     { watch: 'k1', startRevision: 2, noDelete: true },
   ],
-  'what can never be applied is refused': [
+  'invalid requests are rejected': [
     { put: '', value: 'v' },
     { put: '', value: 'v', ignoreValue: true },
     { put: 'a', value: 'v', ignoreValue: true },
@@ -218,7 +218,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
     { txn: { when: [{ key: '', version: 0 }] } },
     { txn: { then: [], otherwise: [{ put: '', value: 'v' }] } },
   ],
-  'a request as large as is allowed': [
+  'the request size limit is the same as in etcd': [
     { put: 'a', value: 'x'.repeat(1_572_864 - 100) },
     { put: 'a', value: 'x'.repeat(1_572_864) },
     { get: 'a', keysOnly: true },
@@ -228,7 +228,7 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
     { delete: 'k'.repeat(1_572_865) },
     { get: 'k', rangeEnd: 'l', countOnly: true },
   ],
-  'a watch from the past, the future and before what is compacted': [
+  'watches from past, future and compacted revisions behave as in etcd': [
     { put: 'a', value: '1' },
     { put: 'a', value: '2' },
     { delete: 'a' },
@@ -249,13 +249,13 @@ export const FIXED: Readonly<Record<string, Sequence>> = {
     { watch: 'a', startRevision: 4 },
     { put: 'a', value: '4' },
   ],
-  'a bound below every revision leaves nothing, or everything': [
+  'a negative revision filter matches nothing or everything': [
     { put: 'a', value: '1' },
     { get: '\0', rangeEnd: '\0', maxModRevision: -1 },
     { get: '\0', rangeEnd: '\0', minModRevision: -1, maxCreateRevision: 9 },
     { get: '\0', rangeEnd: '\0', maxCreateRevision: -9 },
   ],
-  'a key put and deleted by one transaction had no pair before': [
+  'a key put and deleted by one transaction has no previous value': [
     { watch: '\0', rangeEnd: '\0', prevKv: true },
     {
       txn: {

@@ -1,4 +1,4 @@
-/** The comparison itself: that it sees what it should, and shows little of it. */
+/** The differential harness finds differences and shrinks them to a minimal sequence. */
 
 import t from 'tap';
 import type { Bytes } from '../../include/client.ts';
@@ -38,14 +38,14 @@ function createFake({ revision: first = 1, deleted, told = {} }: FakeOptions = {
 /** Is wrong about one key. */
 const wrongAboutB = (key: Bytes): number => (key === 'b' ? 1 : 0);
 
-t.test('servers that answer alike do not differ, whatever their revision', async (t) => {
+t.test('servers with equal responses do not differ, whatever their revision', async (t) => {
   const sides = [createFake(), createFake({ revision: 17 })];
   for (let seed = 1; seed <= 20; seed += 1) {
     t.equal(await findDifference(sides, generate(createRandom(seed))), undefined);
   }
 });
 
-t.test('an answer that differs is found at its step', async (t) => {
+t.test('a differing response is reported at its step', async (t) => {
   const sides = [createFake(), createFake({ deleted: wrongAboutB })];
   const sequence = [{ delete: 'a' }, { txn: { then: [{ put: 'a' }, { delete: 'b' }] } }];
   const difference = await findDifference(sides, sequence);
@@ -56,14 +56,14 @@ t.test('an answer that differs is found at its step', async (t) => {
   ]);
 });
 
-t.test('a watch that is told something else is found at the end', async (t) => {
+t.test('differing watch events are reported at the end of the sequence', async (t) => {
   const event = { kind: 'put', kv: { key: 'a', modRevision: 2 } };
   const sides = [createFake({ told: { events: [event] } }), createFake({ told: { events: [] } })];
   const difference = await findDifference(sides, [{ watch: 'a' }, { get: 'a' }]);
   t.equal(difference?.slot, 2);
 });
 
-t.test('a sequence that differs shrinks to what makes it differ', async (t) => {
+t.test('a failing sequence shrinks to the step that causes the difference', async (t) => {
   const sides = [createFake(), createFake({ deleted: wrongAboutB })];
   const isFailing = async (sequence: Sequence): Promise<boolean> =>
     (await findDifference(sides, sequence)) !== undefined;

@@ -1,4 +1,6 @@
-/** Requests of any content to every method: each is answered, and the gateway lives on. */
+/**
+ * Fuzzes every method with random requests. Each must get a response, and the node must survive.
+ */
 
 import t from 'tap';
 import { encode } from '../../src/gateway/protobuf/encode.ts';
@@ -107,7 +109,7 @@ function anyMessage(random: Random, type: MessageType, depth = 1): Message {
   return message;
 }
 
-t.test('every method answers requests of any content', async (t) => {
+t.test('every method responds to random requests', async (t) => {
   const { port, client } = await startInProcess(t);
   const grpc = new GrpcClient(`127.0.0.1:${port}`);
   t.teardown(() => grpc.close());

@@ -1,4 +1,4 @@
-/** The audit log of a node that natives and clients of etcd ask, with users and without. */
+/** The audit log for native and etcd clients, with authentication enabled and disabled. */
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ import { createRandom } from '../../src/random.ts';
 import { addUser, clientOf, guard, PASSWORD } from '../node/clients/guarded.ts';
 import { LoneMember } from '../node/lone-member.ts';
 
-t.test('each line names who asked and where he is, whichever way he came', async (t) => {
+t.test('audit lines have the user and client address, for native and JSON clients', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'kvorum-audit-'));
   t.teardown(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'audit.log');

@@ -1,9 +1,9 @@
-/** Who makes calls, by a sample. */
+/** Sampling of calls by client address. */
 
 import t from 'tap';
 import { CALLS_A_SAMPLE, Callers } from '../../src/gateway/calls/callers.ts';
 
-t.test('who calls most is seen most, and who is gone is forgotten', async (t) => {
+t.test('samples are proportional to calls, and inactive addresses are dropped', async (t) => {
   const callers = new Callers();
   const call = (origin: string, samples: number): void => {
     for (let count = 0; count < samples * CALLS_A_SAMPLE; count += 1) callers.note({ origin });

@@ -1,4 +1,4 @@
-/** Who asks by gRPC with a certificate and no token is the user whom that names. */
+/** A gRPC client with a certificate and no token is the user that the certificate names. */
 
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
@@ -13,7 +13,7 @@ t.setTimeout(120_000);
 
 const KEY = { key: Buffer.from('a').toString('base64') };
 
-t.test('a certificate says who asks by gRPC, a token counts before it', async (t) => {
+t.test('a client certificate identifies a gRPC user, and a token takes precedence', async (t) => {
   const home = t.testdir({ ca: {} });
   const authority = createAuthority(join(home, 'ca'));
   const server = authority.issue('server');

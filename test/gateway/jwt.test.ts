@@ -1,4 +1,4 @@
-/** JWTs at the client port: who has one that has ended logs in again. */
+/** JWT authentication on the client port. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { guard, PASSWORD } from '../node/clients/guarded.ts';
 
 t.setTimeout(120_000);
 
-t.test('an etcd client whose JWT has ended logs in again', async (t) => {
+t.test('an etcd client whose JWT has expired logs in again', async (t) => {
   const { privateKey } = generateKeyPairSync('ed25519');
   const path = join(t.testdir(), 'key.pem');
   writeFileSync(path, privateKey.export({ type: 'pkcs8', format: 'pem' }));

@@ -1,4 +1,4 @@
-/** Ranges end with who asked for them, by whatever way, and wait for who does not read. */
+/** Range reads are cancelled when their call ends, and paused while the client does not read. */
 
 import { connect as connectTcp } from 'node:net';
 import t, { type Test } from 'tap';
@@ -84,13 +84,13 @@ async function leave(
   return started.toldBytes() - before;
 }
 
-t.test('ranges end with who asked', async (t) => {
+t.test('range reads are cancelled when their call ends', async (t) => {
   const started = await start(t);
   const { port } = started;
   const most = (RANGES * ANSWER_BYTES) / 2;
   const tell = (bytes: number): string => `${bytes} of ${RANGES * ANSWER_BYTES} bytes were told`;
 
-  await t.test('by the end of its connection', async (t) => {
+  await t.test('when the connection closes', async (t) => {
     const told = await leave(started, () => {
       const client = open(port, WIDE);
       ask(client, RANGES);
@@ -99,7 +99,7 @@ t.test('ranges end with who asked', async (t) => {
     t.ok(told < most, tell(told));
   });
 
-  await t.test('by RST_STREAM', async (t) => {
+  await t.test('when the client sends RST_STREAM', async (t) => {
     const client = open(port, WIDE);
     t.teardown(() => client.socket.destroy());
     const told = await leave(started, () => {
@@ -111,7 +111,7 @@ t.test('ranges end with who asked', async (t) => {
     t.notOk(client.isClosed);
   });
 
-  await t.test('by its deadline', async (t) => {
+  await t.test('when the deadline expires', async (t) => {
     const client = open(port, WIDE);
     t.teardown(() => client.socket.destroy());
     const told = await leave(started, () => {
@@ -121,7 +121,7 @@ t.test('ranges end with who asked', async (t) => {
     t.ok(told < most, tell(told));
   });
 
-  await t.test('of JSON over HTTP/1.1, by the end of its connection', async (t) => {
+  await t.test('when an HTTP/1.1 JSON connection closes', async (t) => {
     const told = await leave(started, () => {
       const text = '{"key":"ay8=","range_end":"azA="}';
       const length = `Content-Length: ${text.length}`;
@@ -138,7 +138,7 @@ t.test('ranges end with who asked', async (t) => {
   });
 });
 
-t.test('of a client with closed windows no range goes on, and others are served', async (t) => {
+t.test('ranges pause for a client with a zero window, and others are served', async (t) => {
   const started = await start(t);
   const { port, toldBytes } = started;
   const before = toldBytes();

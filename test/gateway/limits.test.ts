@@ -1,4 +1,4 @@
-/** What clients may begin, ask and leave unread before they are ended, or refused. */
+/** Limits on partial requests, pending requests and unread responses. */
 
 import t from 'tap';
 import {
@@ -71,7 +71,7 @@ function jsonCall(budget: Budget) {
   return { exchange, open };
 }
 
-t.test('a message is refused by the length that it announces', async (t) => {
+t.test('an oversized message is rejected from its length prefix', async (t) => {
   const budget = { heldBytes: 0 };
   const reader = new MessageReader(budget, undefined);
   const head = (length: number): Buffer => Buffer.from([0, ...u32(length)]);
@@ -84,7 +84,7 @@ t.test('a message is refused by the length that it announces', async (t) => {
   t.equal(budget.heldBytes, 0);
 });
 
-t.test('messages that never become whole share one budget', async (t) => {
+t.test('partial gRPC messages share one memory budget', async (t) => {
   const budget = { heldBytes: UNFINISHED_BYTES_MAX - 10 };
   const reader = new MessageReader(budget, undefined);
   const half = Buffer.concat([Buffer.from([0, ...u32(100)]), Buffer.alloc(5)]);
@@ -96,7 +96,7 @@ t.test('messages that never become whole share one budget', async (t) => {
   t.equal(budget.heldBytes, UNFINISHED_BYTES_MAX - 10, 'all was given back');
 });
 
-t.test('so do bodies of JSON', async (t) => {
+t.test('partial JSON bodies share one memory budget', async (t) => {
   const budget = { heldBytes: UNFINISHED_BYTES_MAX - 10 };
   const { exchange, open } = jsonCall(budget);
   const call = open('/v3/kv/put');
@@ -113,7 +113,7 @@ t.test('so do bodies of JSON', async (t) => {
   stream.onClosed();
 });
 
-t.test('a body too large is refused before it is whole', async (t) => {
+t.test('an oversized body is rejected before it is complete', async (t) => {
   const budget = { heldBytes: 0 };
   const { exchange, open } = jsonCall(budget);
   const call = open('/v3/kv/put');
@@ -138,7 +138,7 @@ t.test('a client is too fast if it keeps sending while its backlog keeps growing
   t.notOk(isTooFast([full, UNREAD_REQUESTS_MAX], [full - 1, 1], [grown, 1]), 'it reads sometimes');
 });
 
-t.test('a stream whose client reads no answers is ended', async (t) => {
+t.test('a stream whose client reads no responses is ended', async (t) => {
   const { exchange, open } = jsonCall({ heldBytes: 0 });
   const call = open('/v3/lease/keepalive');
   exchange.queuedBytes = STREAM_QUEUED_BYTES_MAX + 1;
@@ -152,7 +152,7 @@ t.test('a stream whose client reads no answers is ended', async (t) => {
   t.match(exchange.text, 'kvorum: too many requests whose answers are not read');
 });
 
-t.test('renewals that the node does not answer have an end', async (t) => {
+t.test('too many pending lease renewals end the stream', async (t) => {
   const methods = new Methods(ADMIT_ALL, new CallMeters(createSystemClock()));
   const node: Pick<NodeClient, 'ask'> = { ask: () => {} };
   addLease(methods, node as NodeClient);
@@ -170,7 +170,7 @@ t.test('renewals that the node does not answer have an end', async (t) => {
   t.equal(ended?.code, GrpcCode.ResourceExhausted);
 });
 
-t.test('requests behind a watch that the node does not answer have an end', async (t) => {
+t.test('too many requests queued behind a pending watch end the stream', async (t) => {
   const methods = new Methods(ADMIT_ALL, new CallMeters(createSystemClock()));
   const router = { start: () => undefined, cancel: () => {} };
   const node = { router, limits: LIMITS, drawWatchId: () => 1 } as unknown as NodeClient;
@@ -201,7 +201,7 @@ function u32(value: number): Buffer {
   return bytes;
 }
 
-t.test('one unary call above the limit is refused at once', async (t) => {
+t.test('a unary call above the limit is rejected immediately', async (t) => {
   const meters = new CallMeters(createSystemClock());
   const methods = new Methods(ADMIT_ALL, meters);
   let handledCount = 0;

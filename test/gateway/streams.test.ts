@@ -1,4 +1,4 @@
-/** Streams of clients that go on for long, and of clients that are gone. */
+/** Long-lived streams, and cleanup after clients that disconnect. */
 
 import { once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
@@ -92,7 +92,7 @@ async function wave({ port, client }: InProcess, restingSockets: number): Promis
   await until(async () => (await client.range('lock/', { prefix: true })).count <= 1);
 }
 
-t.test('clients that vanish in the midst of everything leave nothing behind', async (t) => {
+t.test('clients that disconnect mid-call leak no memory or watches', async (t) => {
   const started = await startInProcess(t);
   const { port, client, toldBytes } = started;
   await client.put('warm', 'up');
@@ -140,7 +140,7 @@ function closeOf(socket: Socket): Promise<void> {
   return new Promise((resolve) => socket.once('close', () => resolve()));
 }
 
-t.test('connections beyond the limit are closed, and those before go on', async (t) => {
+t.test('connections over the limit are closed, and existing ones keep working', async (t) => {
   const { port } = await startInProcess(t, { connectionsMax: { inAll: 2, perAddress: 2 } });
   const open = (): Socket => connectTcp({ host: '127.0.0.1', port });
   const [first, second] = [open(), open()];
@@ -159,7 +159,7 @@ t.test('connections beyond the limit are closed, and those before go on', async 
   t.match(metrics, /^kvorum_gateway_connections_refused_total [1-9]/m);
 });
 
-t.test('a watch of a node that turns out to be corrupt is cancelled with the reason', async (t) => {
+t.test('a CORRUPT alarm cancels watches with the reason', async (t) => {
   const { port } = await startInProcess(t);
   const session = connect(`http://127.0.0.1:${port}`);
   t.teardown(() => session.destroy());
@@ -183,7 +183,7 @@ t.test('a watch of a node that turns out to be corrupt is cancelled with the rea
   });
 });
 
-t.test('on a stream that is not read, new watches are held too, and lose nothing', async (t) => {
+t.test('new watches on an unread stream are paused too and lose no events', async (t) => {
   const { port, client } = await startInProcess(t);
   const keys = 20;
   for (let key = 0; key < keys; key += 1) await client.put(`k/${key}`, 'x'.repeat(300_000));

@@ -1,4 +1,4 @@
-/** The client port with users: who may do what, whichever way he asks. */
+/** Authentication and RBAC on the client port, over gRPC and JSON. */
 
 import { once } from 'node:events';
 import { request as httpRequest } from 'node:http';
@@ -126,7 +126,7 @@ t.test('nothing is served without a login (CVE-2026-33413)', async (t) => {
   }
 });
 
-t.test('what is nested in a transaction needs its rights too (CVE-2026-33343)', async (t) => {
+t.test('operations nested in a transaction need permissions too (CVE-2026-33343)', async (t) => {
   const { ask, ann, root } = await startGuarded(t);
   const a = { key: base64('a') };
   const c = { key: base64('c') };
@@ -155,7 +155,7 @@ t.test('what is nested in a transaction needs its rights too (CVE-2026-33343)', 
 });
 
 t.test(
-  'who may read a key watches that one, and none behind it (GHSA-xg4h-6gfc-h4m8)',
+  'permission to read a key does not allow watching a range (GHSA-xg4h-6gfc-h4m8)',
   async (t) => {
     const { ask, ann } = await startGuarded(t);
     const watch = (key: string, range_end: string): Promise<Json> =>
@@ -179,7 +179,7 @@ t.test(
   },
 );
 
-t.test('a watch ends when its user may not read any more', async (t) => {
+t.test('a watch is cancelled when its user loses read permission', async (t) => {
   const { endpoint, ask, ann, root } = await startGuarded(t);
   const client = new WatchClient(endpoint, { token: ann });
   t.teardown(() => client.close());
@@ -197,7 +197,7 @@ t.test('a watch ends when its user may not read any more', async (t) => {
   t.equal(events.length, 1);
 });
 
-t.test('clients of etcd are told of no rule that forbids', async (t) => {
+t.test('deny rules are enforced but not listed to etcd clients', async (t) => {
   const key = Buffer.from('b');
   const denial = { type: PermissionType.Read, key, rangeEnd: Buffer.alloc(0), isDenial: true };
   const whole = { ...denial, type: PermissionType.ReadWrite, rangeEnd: Buffer.from('d') };
@@ -211,7 +211,7 @@ t.test('clients of etcd are told of no rule that forbids', async (t) => {
   ]);
 });
 
-t.test('a range is answered as far as it may be read, if a role says so', async (t) => {
+t.test('a role that filters ranges gets the readable part of a range', async (t) => {
   const { ask, cluster, ann } = await startGuarded(t);
   const all = { key: base64('a'), range_end: FROM_KEY };
   t.match(await ask('kv/range', all, ann), DENIED);
@@ -221,7 +221,7 @@ t.test('a range is answered as far as it may be read, if a role says so', async 
   t.match(await ask('kv/range', { key: base64('c') }, ann), DENIED);
 });
 
-t.test('a token comes in any header that late releases take', async (t) => {
+t.test('a token is accepted in every header that recent etcd releases accept', async (t) => {
   const { endpoint, ann } = await startGuarded(t);
   const get = async (headers: Readonly<Record<string, string>>): Promise<number> => {
     const body = JSON.stringify({ key: base64('a') });
@@ -254,7 +254,7 @@ t.test('a token comes in any header that late releases take', async (t) => {
   t.notMatch(String(frame), 'canceled');
 });
 
-t.test('what one member was told of users all others know at once', async (t) => {
+t.test('a role added through one member is immediately visible on the others', async (t) => {
   const { callers, root } = await startMembers(t);
   for (let count = 0; count < 30; count += 1) {
     const [told, asked] = [callers[count % 3]!, callers[(count + 1) % 3]!];
@@ -264,7 +264,7 @@ t.test('what one member was told of users all others know at once', async (t) =>
   }
 });
 
-t.test('a token counts at all members, also when their leader has died', async (t) => {
+t.test('a token is valid on all members, even after the leader dies', async (t) => {
   const { cluster, leader, callers, ask, ann } = await startMembers(t);
   const put = { key: base64('a'), value: base64('2') };
   for (const caller of callers) t.notOk('error' in (await caller.ask('/v3/kv/put', put, ann)));
@@ -278,7 +278,7 @@ t.test('a token counts at all members, also when their leader has died', async (
   }
 });
 
-t.test('pages for operators need no login, what changes the node does', async (t) => {
+t.test('health and metrics need no login, but setting the log level needs root', async (t) => {
   const { endpoint, ann, root } = await startGuarded(t);
   for (const path of ['/health', '/livez', '/readyz', '/metrics', '/version']) {
     t.equal((await fetch(`http://${endpoint}${path}`)).status, 200, path);

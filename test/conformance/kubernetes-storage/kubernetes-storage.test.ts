@@ -1,6 +1,6 @@
 /**
- * The load of a control plane of Kubernetes on three members, by the very calls that the storage
- * layer of its API servers makes: whoever watches sees every change once, in order, and what it is.
+ * Runs the load of a Kubernetes control plane on three members, with the calls that the API
+ * server's storage layer makes. Every watcher must see each change exactly once and in order.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -32,7 +32,7 @@ const RATES = {
 
 t.setTimeout(240_000);
 
-t.test('whoever watches everything sees each change once and in order', async (t) => {
+t.test('every watcher sees each change exactly once and in order', async (t) => {
   const { clientEndpoints } = await startGateways(t, 3);
   let failed: (error: Error) => void = () => undefined;
   const broken = new Promise<never>((_, reject) => {

@@ -1,8 +1,8 @@
 /**
- * kvorum beside a real etcd, both with users: the same requests of the same people to both, every
- * answer compared field by field. Only where an etcd is installed.
+ * Differential test of authentication: sends the same requests as the same users to kvorum and to
+ * etcd, and compares each response field by field. Needs an installed etcd.
  *
- * SEQUENCES=10000 runs that many; SEED=n runs the one sequence of a seed that was printed.
+ * SEQUENCES=10000 sets the number of sequences. SEED=n replays the sequence of a printed seed.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -106,5 +106,5 @@ async function compare(t: Test, open: typeof jsonCaller): Promise<void> {
 
 t.setTimeout(240_000 + SEQUENCES * 1_000);
 for (const [name, open] of Object.entries({ JSON: jsonCaller, gRPC: grpcCaller })) {
-  t.test(`with users kvorum answers as etcd does: ${name}`, needs('etcd'), (t) => compare(t, open));
+  t.test(`auth responses match those of etcd: ${name}`, needs('etcd'), (t) => compare(t, open));
 }

@@ -1,4 +1,4 @@
-/** Sequences that run before the random ones: what was found by them. */
+/** Fixed sequences that run before the random ones: regressions that those found. */
 
 import type { Json } from '../etcd-json.ts';
 import type { AuthStep } from './side.ts';
@@ -11,7 +11,7 @@ const grant = (permType: string, range_end: string): AuthStep =>
 
 /** By name. */
 export const FIXED: Readonly<Record<string, readonly AuthStep[]>> = {
-  'permissions that begin with one key are listed as they were granted': [
+  'permissions with the same start key are listed in grant order': [
     ask('add', { name: 'one' }),
     grant('WRITE', E),
     grant('READ', ''),

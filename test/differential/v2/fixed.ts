@@ -1,10 +1,10 @@
-/** Sequences that run before the random ones: rules worth a sequence, and what was found. */
+/** Fixed sequences that run before the random ones: specific rules and regressions. */
 
 import type { V2Sequence } from './steps.ts';
 
 /** By name. */
 export const FIXED: Readonly<Record<string, V2Sequence>> = {
-  'a file is made, replaced, compared and deleted': [
+  'a key is created, replaced, compared and deleted': [
     { method: 'PUT', path: '/a', form: 'value=one' },
     { method: 'PUT', path: '/a', form: 'value=two' },
     { method: 'PUT', path: '/a', query: 'prevValue=one', form: 'value=three' },
@@ -13,7 +13,7 @@ export const FIXED: Readonly<Record<string, V2Sequence>> = {
     { method: 'DELETE', path: '/a' },
     { method: 'GET', path: '/a' },
   ],
-  'who waits is told of what is new, though it is a refresh': [
+  'a watch is notified of a key that a refresh creates': [
     { watch: '/b/x', isRecursive: false, isStream: false, waitIndex: 1 },
     { method: 'PUT', path: '/b/x', query: 'refresh=true&ttl=1000&prevExist=false' },
   ],

@@ -1,8 +1,8 @@
 /**
- * `/v2/keys` of kvorum beside that of a real etcd: the same requests to both, every answer compared
- * header by header and field by field. Only where an etcd is installed that has v2.
+ * Differential test of `/v2/keys`: sends the same requests to kvorum and to etcd, and compares the
+ * headers and fields of each response. Needs an installed etcd that has the v2 API.
  *
- * SEQUENCES=10000 runs that many; SEED=n runs the one sequence of a seed that was printed.
+ * SEQUENCES=10000 sets the number of sequences. SEED=n replays the sequence of a printed seed.
  */
 
 import { inspect } from 'node:util';
@@ -55,7 +55,7 @@ async function report(t: Test, sides: readonly V2Side[], name: string, whole: V2
 }
 
 t.setTimeout(TIMEOUT_MS);
-t.test('kvorum answers v2 as etcd does', needs('etcd'), async (t) => {
+t.test('kvorum responds to v2 requests as etcd does', needs('etcd'), async (t) => {
   const sides = await open(t);
   for (const [name, sequence] of Object.entries(FIXED)) {
     if ((await findV2Difference(sides, sequence)) === undefined) t.pass(name);

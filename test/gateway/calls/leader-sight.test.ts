@@ -1,4 +1,4 @@
-/** Who wants a leader waits while one may be elected, and is refused after too long without. */
+/** A `hasleader` call waits during an election, and is rejected if no leader appears in time. */
 
 import t from 'tap';
 import { NO_NODE } from '../../../include/node.ts';
@@ -129,7 +129,7 @@ t.test('calls and streams outlast an election that succeeds', async (t) => {
   );
 });
 
-t.test('after three elections without a leader all are refused, later ones at once', async (t) => {
+t.test('after three election timeouts without a leader, calls are rejected', async (t) => {
   const node = new FakeNode();
   node.leader = NO_NODE;
   const [open, call] = [node.open(), node.ask()];
@@ -158,7 +158,7 @@ t.test('after three elections without a leader all are refused, later ones at on
 });
 
 t.test(
-  'an election that has just begun counts from its beginning, whatever was before',
+  'the time without a leader restarts at zero with each outage',
   async (t) => {
     const node = new FakeNode();
     node.leader = NO_NODE;
@@ -173,14 +173,14 @@ t.test(
   },
 );
 
-t.test('who does not want a leader is asked nothing of', async (t) => {
+t.test('a call without hasleader proceeds without a status request', async (t) => {
   const node = new FakeNode();
   node.leader = NO_NODE;
   t.equal(node.ask('false').fate, 'proceeds');
   t.equal(node.asked, 0);
 });
 
-t.test('a call that has ended does not go on; nobody is looked for without need', async (t) => {
+t.test('an ended call does not proceed, and polling stops when nothing waits', async (t) => {
   const node = new FakeNode();
   node.leader = NO_NODE;
   const [call, open] = [node.ask(), node.open()];

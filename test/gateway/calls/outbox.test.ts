@@ -1,4 +1,4 @@
-/** What clients of a gateway leave unread: reads wait for it, and all together have a bound. */
+/** Backpressure on reads, and the limit on unread response bytes across connections. */
 
 import t from 'tap';
 import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
@@ -35,14 +35,14 @@ function open(all: Outboxes) {
 
 const still = { nowMs: () => 0 };
 
-t.test('reads of a client that reads all begin at once', async (t) => {
+t.test('all reads start immediately while there is no backlog', async (t) => {
   const { underWay, add, answer } = open(new Outboxes(still));
   for (let count = 0; count < 1_000; count += 1) add();
   t.equal(underWay.length, 1_000);
   while (underWay.length > 0) answer(0);
 });
 
-t.test('of one that does not, none begins, and those under way are taken back', async (t) => {
+t.test('a full backlog cancels in-flight reads and restarts them gradually', async (t) => {
   const { outbox, underWay, begun, add, answer } = open(new Outboxes(still));
   const reads = [add(), add(), add()];
   answer(OUTBOX_BYTES_MAX - 1);
@@ -61,7 +61,7 @@ t.test('of one that does not, none begins, and those under way are taken back', 
   t.strictSame(underWay, more.slice(0, 3), 'one more after each that was taken');
 });
 
-t.test('a read for which nobody waits is taken back, or does not begin', async (t) => {
+t.test('a dropped read is cancelled or never starts', async (t) => {
   const { outbox, underWay, begun, add } = open(new Outboxes(still));
   const first = add();
   outbox.drop(first);
@@ -73,7 +73,7 @@ t.test('a read for which nobody waits is taken back, or does not begin', async (
   t.strictSame(begun, [first]);
 });
 
-t.test('on a connection that has ended none begins', async (t) => {
+t.test('no read starts on a closed connection', async (t) => {
   const { outbox, underWay, add } = open(new Outboxes(still));
   outbox.queued(OUTBOX_BYTES_MAX);
   add();
@@ -82,7 +82,7 @@ t.test('on a connection that has ended none begins', async (t) => {
   t.strictSame(underWay, []);
 });
 
-t.test('who has read nothing for the longest is cut when all leave too much', async (t) => {
+t.test('over the total limit, the longest-stalled client is disconnected', async (t) => {
   let nowMs = 0;
   const all = new Outboxes({ nowMs: () => nowMs });
   const [reader, sleeper, other] = [open(all), open(all), open(all)];

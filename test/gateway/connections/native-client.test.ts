@@ -1,4 +1,4 @@
-/** Native clients at the port of etcd: told where the node listens for them, and they go there. */
+/** A native client that connects to the etcd client port is redirected to the native port. */
 
 import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
@@ -27,7 +27,7 @@ async function readAll(socket: Socket): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-t.test('a client that was given the port of etcd works', async (t) => {
+t.test('a native client works when given the etcd client port', async (t) => {
   const { port } = await startInProcess(t);
   const client = connect({ endpoints: [`127.0.0.1:${port}`] });
   t.teardown(() => client.close());
@@ -35,7 +35,7 @@ t.test('a client that was given the port of etcd works', async (t) => {
   t.equal((await client.get('a'))?.value.toString(), '10');
 });
 
-t.test('a HELLO in single bytes is answered by the place of the node', async (t) => {
+t.test('a HELLO sent byte by byte gets a redirect to the native port', async (t) => {
   const { port, endpoint } = await startInProcess(t);
   const socket = open(t, port);
   const told = readAll(socket);
@@ -50,7 +50,7 @@ t.test('a HELLO in single bytes is answered by the place of the node', async (t)
   t.strictSame(decodeRedirect(body, 0, body.length), { leaderId: 0, address, port: nodePort });
 });
 
-t.test('a peer, and what only begins like a HELLO, is answered in HTTP', async (t) => {
+t.test('a peer HELLO and a malformed HELLO get HTTP 400', async (t) => {
   const { port } = await startInProcess(t);
   const peer = bytesOf((writer) => writeHello(writer, { ...CLIENT_HELLO, role: 1, nodeId: 2 }));
   for (const bytes of [peer, Buffer.alloc(HELLO.length)]) {

@@ -1,4 +1,4 @@
-/** DNS before a node: asked by the system's way, by `dig`, and by who means no good. */
+/** The DNS server, queried by Node's resolver, by `dig` and by misbehaving clients. */
 
 import { execFile } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -21,7 +21,7 @@ import { AskedNames, queryOf } from './ask-names.ts';
 
 const LOCAL = { host: '127.0.0.1', port: 0 };
 
-t.test('names follow what is registered', async (t) => {
+t.test('DNS records follow registrations and removals', async (t) => {
   const { endpoint, client } = await startOneNode(t);
   await client.put('/skydns/com/example/www', '{"host":"1.1.1.1"}');
   const { clusterId } = await client.status();
@@ -65,7 +65,7 @@ function framed(bytes: Buffer): Buffer {
   return Buffer.concat([Buffer.from([bytes.length >> 8, bytes.length & 255]), bytes]);
 }
 
-t.test('a port answers whoever asks, and waits for nobody', async (t) => {
+t.test('the DNS listener keeps serving despite slow and malformed clients', async (t) => {
   const { responder } = new AskedNames();
   const clock = new ManualClock();
   const { port, close } = await openPort(LOCAL, { responder, clock, log: NO_LOG });
@@ -79,7 +79,7 @@ t.test('a port answers whoever asks, and waits for nobody', async (t) => {
   };
   const query = queryOf('0.node.kvorum', 'A');
 
-  await t.test('questions come in pieces, and many at once', async (t) => {
+  await t.test('fragmented and pipelined TCP queries are answered', async (t) => {
     const socket = await dial();
     const all = Buffer.concat([framed(query), framed(query), framed(query)]);
     socket.write(all.subarray(0, 1));
@@ -94,7 +94,7 @@ t.test('a port answers whoever asks, and waits for nobody', async (t) => {
     t.strictSame(received, Buffer.concat([answer, answer, answer]));
   });
 
-  await t.test('who says nothing, or nonsense, is cut', async (t) => {
+  await t.test('an idle or malformed TCP connection is closed', async (t) => {
     const [silent, foolish] = [await dial(), await dial()];
     foolish.write(framed(Buffer.from('nonsense')));
     foolish.resume();
@@ -110,7 +110,7 @@ t.test('a port answers whoever asks, and waits for nobody', async (t) => {
     t.pass('it is closed');
   });
 
-  await t.test('one address has so many connections', async (t) => {
+  await t.test('connections per address are limited', async (t) => {
     const sockets = await Promise.all(
       Array.from({ length: DNS_CONNECTIONS_PER_ADDRESS_MAX + 1 }, dial),
     );
@@ -121,7 +121,7 @@ t.test('a port answers whoever asks, and waits for nobody', async (t) => {
     t.ok(await once(served, 'data'));
   });
 
-  await t.test('datagrams of nonsense are no answer, and no end', async (t) => {
+  await t.test('malformed datagrams are ignored', async (t) => {
     const socket = createSocket('udp4');
     t.teardown(() => void socket.close());
     for (const bytes of [Buffer.alloc(0), Buffer.alloc(2_000, 255), query]) {
@@ -131,7 +131,7 @@ t.test('a port answers whoever asks, and waits for nobody', async (t) => {
     t.equal(answer.readUInt16BE(6), 1, 'the question after them is answered');
   });
 
-  await t.test('a port that is taken is named', async (t) => {
+  await t.test('the error for a port in use names its address', async (t) => {
     const again = openPort({ ...LOCAL, port }, { responder, clock, log: NO_LOG });
     await t.rejects(again, { message: /^the DNS port 127\.0\.0\.1:\d+ cannot be opened: .*EADDR/ });
   });

@@ -1,10 +1,10 @@
-/** What is registered, as records: services, members, keys in the form of SkyDNS. */
+/** DNS records for services, members and SkyDNS keys. */
 
 import t from 'tap';
 import { reverseName } from '../../../src/gateway/dns/entries.ts';
 import { AskedNames, lineOf } from './ask-names.ts';
 
-t.test('a service has addresses, places and tags', async (t) => {
+t.test('a service resolves to address, SRV, TXT and PTR records, also by tag', async (t) => {
   const names = new AskedNames();
   names.register('web', '10.0.0.1:80', { tags: ['V2', 'eu'], weight: 10, priority: 1, ttl: 60 });
   names.register('web', '[2001:db8::1]:81', { text: 'hello' });
@@ -43,7 +43,7 @@ t.test('a service has addresses, places and tags', async (t) => {
   t.equal(reverseName('::ffff:10.0.0.1').slice(0, 15), '1.0.0.0.0.0.a.0');
 });
 
-t.test('members have names, and places that --discovery-srv finds', async (t) => {
+t.test('members have address records, and SRV records for --discovery-srv', async (t) => {
   const names = new AskedNames();
   t.strictSame(names.told('0.node.kvorum', 'A'), ['A 10.0.0.9']);
   t.strictSame(names.told('m0.node.kvorum', 'SRV'), ['SRV 10 100 7001 0a000009.addr.kvorum']);
@@ -59,7 +59,7 @@ t.test('members have names, and places that --discovery-srv finds', async (t) =>
   t.match(soa, { data: { mname: '0.node.kvorum', rname: 'hostmaster.kvorum', serial: 7 } });
 });
 
-t.test('keys of SkyDNS are served as CoreDNS reads them', async (t) => {
+t.test('SkyDNS keys resolve as in CoreDNS', async (t) => {
   const names = new AskedNames();
   names.put('/skydns/com/example/www/x1', { host: '1.1.1.1', port: 80, priority: 20, weight: 5 });
   names.put('/skydns/com/example/www/x2', { host: '1.1.1.2', port: 80, targetstrip: 1 });
@@ -99,7 +99,7 @@ t.test('keys of SkyDNS are served as CoreDNS reads them', async (t) => {
   t.strictSame(ttls, [300, 5], 'what is on a lease may go at any time');
 });
 
-t.test('a chain of names ends, also when it bites its tail', async (t) => {
+t.test('a CNAME chain that loops or is too long yields no records', async (t) => {
   const names = new AskedNames();
   names.put('/skydns/com/example/a', { host: 'b.example.com' });
   names.put('/skydns/com/example/b', { host: 'a.example.com' });
@@ -112,7 +112,7 @@ t.test('a chain of names ends, also when it bites its tail', async (t) => {
   t.equal(names.told('c5.example.com', 'A').length, 8);
 });
 
-t.test('what is not there, what has no such record, and what is no business of ours', async (t) => {
+t.test('unknown names get NXDOMAIN, missing types NODATA, other zones REFUSED', async (t) => {
   const names = new AskedNames();
   names.register('web', '10.0.0.1:80');
   names.put('/skydns/com/example/www', { host: '1.1.1.1' });
@@ -140,7 +140,7 @@ t.test('what is not there, what has no such record, and what is no business of o
 });
 
 t.test(
-  'what cannot be read registers nothing, and nobody takes the names of the cluster',
+  'invalid keys and SkyDNS keys in the cluster domain register nothing',
   async (t) => {
     const names = new AskedNames();
     const { count } = names.table;

@@ -1,4 +1,4 @@
-/** DNS in bytes: sizes, turns, limits, and what comes malformed. */
+/** DNS on the wire: response sizes, round-robin, limits and malformed queries. */
 
 import t from 'tap';
 import {
@@ -16,7 +16,7 @@ function withInstances(count: number): AskedNames {
   return names;
 }
 
-t.test('an answer has the size that its client takes, and says when it is not all', async (t) => {
+t.test('a response fits the size limit of its client and is flagged if truncated', async (t) => {
   const names = withInstances(200);
   for (const [udpBytes, sizeMax] of [
     [undefined, DNS_UDP_BYTES_PLAIN],
@@ -35,13 +35,13 @@ t.test('an answer has the size that its client takes, and says when it is not al
   t.match(whole, { flag_tc: false, flag_aa: true, answers: { length: 200 } });
 });
 
-t.test('addresses beside the answer are left out where they do not fit', async (t) => {
+t.test('additional records that do not fit are dropped without the TC flag', async (t) => {
   const { flag_tc, answers, additionals } = withInstances(11).ask('web.service.kvorum', 'SRV');
   t.match([flag_tc, answers?.length], [false, 11]);
   t.ok((additionals?.length ?? 0) < 11);
 });
 
-t.test('answers go round, until something changes', async (t) => {
+t.test('records rotate round-robin, and a change invalidates the cache', async (t) => {
   const names = withInstances(3);
   names.register('api', 'one.example.org:80');
   names.register('api', 'two.example.org:80');
@@ -53,7 +53,7 @@ t.test('answers go round, until something changes', async (t) => {
   t.notOk(names.told('web.service.kvorum', 'A').includes('A 10.0.0.1'), 'at once');
 });
 
-t.test('the question comes back letter by letter, with its id', async (t) => {
+t.test('a response echoes the ID and the letter case of the question', async (t) => {
   const names = withInstances(1);
   for (const name of ['web.service.kvorum', 'wEb.SERVICE.kvoruM', 'web.service.kvorum']) {
     const { id, questions, answers, flag_rd } = names.ask(name, 'A');
@@ -62,14 +62,14 @@ t.test('the question comes back letter by letter, with its id', async (t) => {
   }
 });
 
-t.test('nothing is told that is too old', async (t) => {
+t.test('a stale name table yields SERVFAIL', async (t) => {
   const names = withInstances(1);
   t.match(names.ask('web.service.kvorum', 'A'), { rcode: 'NOERROR' });
   names.isFresh = false;
   t.match(names.ask('web.service.kvorum', 'A'), { rcode: 'SERVFAIL', answers: [] });
 });
 
-t.test('malformed queries are refused, and answers never answered', async (t) => {
+t.test('malformed queries are rejected, and responses are ignored', async (t) => {
   const { responder } = withInstances(1);
   const query = queryOf('web.service.kvorum', 'A', 1_232);
   const rcodeOf = (bytes: Buffer) => {
@@ -102,7 +102,7 @@ t.test('malformed queries are refused, and answers never answered', async (t) =>
   t.equal(rcodeOf(many), 1, 'a count costs no more than the bytes that are there');
 });
 
-t.test('nobody can be flooded by way of it', async (t) => {
+t.test('large UDP responses are rate-limited per network', async (t) => {
   const names = withInstances(200);
   const ask = (address: string) =>
     names.ask('web.service.kvorum', 'A', { udpBytes: 1_232, address }).answers?.length ?? 0;
@@ -118,7 +118,7 @@ t.test('nobody can be flooded by way of it', async (t) => {
   t.ok(ask('192.0.2.1') > 0, 'in the next second again');
 });
 
-t.test('the table has room for so much', async (t) => {
+t.test('the name table limits its keys and bytes', async (t) => {
   const { table } = new AskedNames();
   const place = [{ name: 'a.example.com', entry: table.find(['kvorum', 'node', '0'])! }];
   const entry = [...(place[0]?.entry.entries?.values() ?? [])][0]!;

@@ -1,4 +1,4 @@
-/** Whose pages may ask a gateway, and by which names, as flags of etcd say it. */
+/** etcd's --cors and --host-whitelist flags, and disabling the JSON gateway. */
 
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
@@ -10,7 +10,7 @@ import { startGateway } from '../../../src/gateway/gateway.ts';
 import { createRandom } from '../../../src/random.ts';
 import { LoneMember } from '../../node/lone-member.ts';
 
-t.test('a gateway answers those pages and names that flags allow', async (t) => {
+t.test('a gateway allows only the configured origins and host names', async (t) => {
   const lone = await LoneMember.start(t);
   const open = async (flags: Readonly<Record<string, string>>, hasJson = true) => {
     const gateway = await startGateway({

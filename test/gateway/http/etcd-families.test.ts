@@ -1,6 +1,6 @@
 /**
- * The families of /metrics, held to those of etcd: etcd-families.txt has name, type and labels of
- * all that 3.5.30 showed under load, and those that the sources of 3.7 have besides.
+ * Compares the metric families of /metrics with etcd's. etcd-families.txt lists the name, type and
+ * labels of each family that 3.5.30 exposed under load, plus those added in the 3.7 sources.
  */
 
 import { readFileSync } from 'node:fs';
@@ -61,7 +61,7 @@ function readFamilies(page: string): Map<string, { type: string; labels: Set<str
   return families;
 }
 
-t.test('every family of etcd is there as etcd has it, or is said to be missing', async (t) => {
+t.test('every etcd metric has the same type and labels or is documented as missing', async (t) => {
   const { client, page } = await startPair(t);
   await client.get('a');
   await t.rejects(client.promoteMember(0), { message: /only promote a learner/ });
@@ -90,7 +90,7 @@ t.test('every family of etcd is there as etcd has it, or is said to be missing',
   t.strictSame(withoutSeries, WITHOUT_SERIES);
 });
 
-t.test('what they count is true', async (t) => {
+t.test('the metrics count the requests that were made', async (t) => {
   const lone = await LoneMember.start(t);
   const page = await openGateway(t, lone.endpoint, lone.member.options.clusterId);
   const ask = async (path: string, request: object, version = '3.6') => {

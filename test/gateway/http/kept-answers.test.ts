@@ -1,4 +1,4 @@
-/** Answers that are given again while the node's state is the same. */
+/** The response cache, which is valid while the node's state is unchanged. */
 
 import t from 'tap';
 import { KEPT_ANSWERS_BYTES_MAX } from '../../../include/gateway.ts';
@@ -15,7 +15,7 @@ function answer(after: string, onAgain = (): void => {}) {
   return { before: 'before ', after, onAgain };
 }
 
-t.test('an answer is given again with the time of now until the mark is raised', (t) => {
+t.test('a cached response is served with the current date until the state changes', (t) => {
   const { kept, mark } = create();
   let againCount = 0;
   const count = (): void => {
@@ -31,7 +31,7 @@ t.test('an answer is given again with the time of now until the mark is raised',
   t.end();
 });
 
-t.test('what was asked before the mark was raised is not kept', (t) => {
+t.test('a response requested before a state change is not cached', (t) => {
   const { kept, mark } = create();
   const asOf = mark.now;
   mark.raise();
@@ -43,7 +43,7 @@ t.test('what was asked before the mark was raised is not kept', (t) => {
   t.end();
 });
 
-t.test('with one answer too many all others are forgotten, and a huge one is not kept', (t) => {
+t.test('an overflow evicts all entries, and an oversized response is not cached', (t) => {
   const { kept, mark } = create();
   const third = answer('x'.repeat(KEPT_ANSWERS_BYTES_MAX / 6));
   for (const head of ['a', 'b']) kept.add(head, mark.now, third);

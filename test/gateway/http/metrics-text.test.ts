@@ -2,7 +2,7 @@ import t from 'tap';
 import { metricsText } from '../../../src/gateway/http/metrics-text.ts';
 import { counter, gauge, Histogram, histogram } from '../../../src/metrics.ts';
 
-t.test('families are written as Prometheus reads them, by name', async (t) => {
+t.test('metric families are written in the Prometheus text format, sorted by name', async (t) => {
   const times = new Histogram([0.001, 2]);
   for (const seconds of [0, 0.5, 3.25]) times.observe(seconds);
   const families = [

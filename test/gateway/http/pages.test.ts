@@ -1,4 +1,4 @@
-/** The pages for operators, on a gateway in front of one node, and of one that is hung. */
+/** The operator endpoints, on a healthy node and on a hung node. */
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -55,7 +55,7 @@ const ALERTED_BY_PEER = [
   'etcd_network_peer_sent_failures_total',
 ];
 
-t.test('every metric that the public alerts for etcd ask for is there', async (t) => {
+t.test('every metric that the etcd mixin alerts use is exposed', async (t) => {
   const { page } = await openLone(t);
   const { status, text } = await page('/metrics');
   t.equal(status, 200);
@@ -71,7 +71,7 @@ t.test('every metric that the public alerts for etcd ask for is there', async (t
   );
 });
 
-t.test('every line of the metrics is one that Prometheus takes', async (t) => {
+t.test('every line of /metrics is valid Prometheus text', async (t) => {
   const { page } = await openLone(t);
   const { text } = await page('/metrics');
   const isSample = /^[a-zA-Z_:][\w:]*(\{(\w+="(\\.|[^"\\\n])*",?)+\})? (-?[\d.]+(e[+-]?\d+)?)$/;
@@ -84,7 +84,7 @@ t.test('every line of the metrics is one that Prometheus takes', async (t) => {
   t.equal(new Set(names).size, names.length, 'no family comes twice');
 });
 
-t.test('a put by the JSON gateway counts everywhere it should', async (t) => {
+t.test('a put through the JSON gateway updates all related metrics', async (t) => {
   const { page } = await openLone(t);
   const body = JSON.stringify({ key: 'YQ==', value: 'MQ==' });
   await page('/v3/kv/put', { method: 'POST', body });
@@ -143,7 +143,7 @@ t.test('a node that serves is healthy, live and ready', async (t) => {
   t.equal((await page('/health', { method: 'POST' })).status, 405);
 });
 
-t.test('pages go by their method and their own path, as in etcd', async (t) => {
+t.test('endpoints check the method and redirect unclean paths, as in etcd', async (t) => {
   const { port } = await startInProcess(t);
   const ask = (path: string, method: string) =>
     fetch(`http://127.0.0.1:${port}${path}`, { method, redirect: 'manual' });
@@ -165,7 +165,7 @@ t.test('pages go by their method and their own path, as in etcd', async (t) => {
   t.equal(headers.get('location'), '/a/b/?c=d');
 });
 
-t.test('a store that is full makes its node unhealthy, unless that is left out', async (t) => {
+t.test('a full store fails /health unless NOSPACE is excluded', async (t) => {
   const { lone, page } = await openLone(t, { upkeep: { quotaBytes: 1 } });
   while (lone.member.store.alarms().length === 0) await nextTick();
   const text = '{"health":"false","reason":"ALARM NOSPACE"}\n';
@@ -176,7 +176,7 @@ t.test('a store that is full makes its node unhealthy, unless that is left out',
   t.match((await page('/metrics')).text, /\netcd_server_health_failures 1\n/);
 });
 
-t.test('of a node that hangs the pages say so, in time', async (t) => {
+t.test('health and metrics endpoints time out with 503 if the node hangs', async (t) => {
   const clock = new ManualClock();
   const page = await openGateway(t, await startHung(t), 7n, clock);
   for (const path of [
@@ -223,7 +223,7 @@ t.test('one connection above the limit is closed at once, and counted', async (t
   }
 });
 
-t.test('the log level is set while the node runs', async (t) => {
+t.test('the log level can be changed at run time', async (t) => {
   const lines: [string, string, LogFields][] = [];
   const tell =
     (level: string) =>

@@ -1,4 +1,4 @@
-/** Plain requests are answered fast; all others go on with node:http, on the same connection. */
+/** The HTTP/1.1 fast path serves simple requests and hands other connections to node:http. */
 
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
@@ -72,7 +72,7 @@ function tell(exchange: Exchange): void {
   };
 }
 
-t.test('requests are answered one behind the other, however their bytes come', async (t) => {
+t.test('pipelined and fragmented requests get their responses in order', async (t) => {
   const { socket, until, given } = await open(t);
   const requests =
     'PUT /mine?q HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nbody' +
@@ -90,7 +90,7 @@ t.test('requests are answered one behind the other, however their bytes come', a
   t.strictSame(given, []);
 });
 
-t.test('what is not plain, or not asked for here, is given away with its socket', async (t) => {
+t.test('an unusual request or another path hands the socket over', async (t) => {
   for (const request of [
     'GET /other HTTP/1.1\r\nHost: a\r\n\r\n',
     'GET /mine HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\n\r\n',
@@ -105,7 +105,7 @@ t.test('what is not plain, or not asked for here, is given away with its socket'
   }
 });
 
-t.test('a stream is sent part by part, and ends when the server stops', async (t) => {
+t.test('a stream is sent in chunks and ends when the server stops', async (t) => {
   const { socket, until, plain } = await open(t, (exchange) => {
     exchange.respond(200, { 'x-index': '5' });
     exchange.write('');
@@ -119,7 +119,7 @@ t.test('a stream is sent part by part, and ends when the server stops', async (t
   await once(socket, 'close');
 });
 
-t.test('who asks in the same words is answered the same, until the mark is raised', async (t) => {
+t.test('an identical request gets the cached response until the state changes', async (t) => {
   const mark = new StateMark();
   let askedCount = 0;
   const answerAndKeep = (exchange: Exchange): void => {
@@ -144,7 +144,7 @@ t.test('who asks in the same words is answered the same, until the mark is raise
   t.equal(askedCount, 5);
 });
 
-t.test('who leaves is no longer answered', async (t) => {
+t.test('the listener is notified when the client disconnects', async (t) => {
   const closed = Promise.withResolvers<void>();
   const { socket } = await open(t, (exchange) => {
     exchange.listener = {
@@ -159,7 +159,7 @@ t.test('who leaves is no longer answered', async (t) => {
   t.pass();
 });
 
-t.test('a head that could be read in two ways is not read', async (t) => {
+t.test('an ambiguous request head is not parsed', async (t) => {
   const plain = 'GET / HTTP/1.1\r\nHost: a';
   t.match(readHead(plain), { method: 'GET', target: '/', bodyBytes: 0 });
   const strange = [
@@ -177,7 +177,7 @@ t.test('a head that could be read in two ways is not read', async (t) => {
   t.ok(HEAD_BYTES_MAX >= 16_384);
 });
 
-t.test('a connection is wanted by the target that it begins with', async (t) => {
+t.test('the first request target selects the fast path', async (t) => {
   const { plain } = await open(t);
   const wants = (head: string): boolean => plain.wants(Buffer.from(head));
   for (const method of ['GET', 'DELETE']) t.ok(wants(`${method} /mine/1 HTTP/1.1\r\n`), method);
@@ -186,7 +186,7 @@ t.test('a connection is wanted by the target that it begins with', async (t) => 
   }
 });
 
-t.test('only spaces and tabs are no part of a value', async (t) => {
+t.test('only spaces and tabs are trimmed from a header value', async (t) => {
   const read = (line: string) => readHead(`PUT / HTTP/1.1\r\nHost: a\r\n${line}`);
   t.equal(read('X: a\xa0 \t')?.headers.at(-1), 'a\xa0');
   t.equal(read('Content-Length: 5\xa0'), undefined);

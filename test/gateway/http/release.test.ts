@@ -1,4 +1,4 @@
-/** The JSON gateway as the release of etcd that it claims to be, and what it says that it has. */
+/** The JSON gateway behaves like the etcd release that it reports, and describes its API. */
 
 import { Validator } from '@seriousme/openapi-schema-validator';
 import t, { type Test } from 'tap';
@@ -45,7 +45,7 @@ t.test('a gateway that claims 3.6 sends the error fields of 3.6 and the older on
   t.strictSame(await ask('/v3/election/observe', {}), { status: 504, body: late });
 });
 
-t.test('one that claims 3.5 tells them, and itself, as 3.5 does', async (t) => {
+t.test('a gateway that claims 3.5 sends the errors and versions of 3.5', async (t) => {
   const ask = await openRelease(t, '3.5.21');
   const told = { error: NO_KEY, message: NO_KEY, code: 3 };
   t.strictSame(await ask('/v3/kv/put', {}), { status: 400, body: told });
@@ -71,7 +71,7 @@ t.test('only releases that have this API can be claimed', async (t) => {
   }
 });
 
-t.test('the OpenAPI document is valid, and all that it names is there', async (t) => {
+t.test('the OpenAPI document is valid, and all its paths exist', async (t) => {
   const ask = await openRelease(t, '3.6.0');
   const { body } = await ask('/openapi.json');
   const document = body as { readonly paths: Readonly<Record<string, object>> };
@@ -86,7 +86,7 @@ t.test('the OpenAPI document is valid, and all that it names is there', async (t
   t.match(schemas, '"sort_order":{"type":"string","enum":["NONE","ASCEND","DESCEND"]}');
 });
 
-t.test('a downgrade is asked for by the versions of etcd, with its answers', async (t) => {
+t.test('Downgrade takes etcd version numbers and returns the errors of etcd', async (t) => {
   const { port, client } = await startInProcess(t, { release: etcdRelease('3.6.0') });
   while ((await client.status()).clusterVersion < PROTOCOL_VERSION) await nextTick();
   const ask = async (action: string, version = ''): Promise<unknown> => {

@@ -96,7 +96,7 @@ for (const path of ['/plain', '/other']) {
     t.equal(await closedAfterMs(), Number.POSITIVE_INFINITY);
   });
 
-  t.test(`${path}: each request has its own time`, async (t) => {
+  t.test(`${path}: the timeout restarts with each request`, async (t) => {
     const { clock, socket, send } = await open(t);
     await send(post(path, 1));
     for (let count = 0; count < 10; count += 1) {

@@ -1,4 +1,4 @@
-/** The JSON gateway's streams over WebSockets: frames, calls, what they hold and how they end. */
+/** JSON gateway calls over WebSockets: framing, streams, limits and closing. */
 
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -35,7 +35,7 @@ function read(chunks: readonly Buffer[]): string {
 
 const { Text, Continuation, Ping, Close, Binary, Pong } = WebSocketOp;
 
-t.test('frames are read the same wherever they are cut', async (t) => {
+t.test('frames parse the same wherever the input is split', async (t) => {
   const bytes = Buffer.concat([
     clientFrame(Text, 'one'),
     clientFrame(Text, ''),
@@ -56,7 +56,7 @@ t.test('frames are read the same wherever they are cut', async (t) => {
   t.equal(read([large]), `${'y'.repeat(70_000)}|`);
 });
 
-t.test('what no client may send is refused', async (t) => {
+t.test('frames that violate RFC 6455 are rejected', async (t) => {
   const unmasked = webSocketFrame(Text, Buffer.from('a'));
   const reserved = clientFrame(Text, 'a');
   reserved[0] = reserved[0]! | 0x40;
@@ -99,7 +99,7 @@ async function open(t: Test, port: number, path: string) {
   return { next, closed, send: (request: object) => socket.send(JSON.stringify(request)) };
 }
 
-t.test('a browser watches', async (t) => {
+t.test('a watch works over a WebSocket', async (t) => {
   const { port, client } = await startInProcess(t);
   const { next, send } = await open(t, port, '/v3/watch');
   send({ create_request: { key: 'YQ==' } });
@@ -112,7 +112,7 @@ t.test('a browser watches', async (t) => {
   t.match(JSON.parse(await next()), { result: { canceled: true } });
 });
 
-t.test('a browser keeps its lease alive', async (t) => {
+t.test('a lease keep-alive works over a WebSocket', async (t) => {
   const { port, client } = await startInProcess(t);
   const { id } = await client.grantLease(60);
   const { next, send } = await open(t, port, '/v3/lease/keepalive');
@@ -122,7 +122,7 @@ t.test('a browser keeps its lease alive', async (t) => {
   }
 });
 
-t.test('a call with one answer closes the connection behind it', async (t) => {
+t.test('a unary call closes the WebSocket after its response', async (t) => {
   const { port, client } = await startInProcess(t);
   await client.put('a', '1');
   const range = await open(t, port, '/v3/kv/range');
@@ -155,7 +155,7 @@ async function readAll(socket: Socket): Promise<string> {
   return text;
 }
 
-t.test('a handshake is RFC 6455’s, and refused when it is none', async (t) => {
+t.test('the handshake follows RFC 6455, and an invalid one gets 400', async (t) => {
   const { port } = await startInProcess(t);
   const socket = await openRaw(t, port);
   socket.write(clientFrame(Close, ''));
@@ -167,7 +167,7 @@ t.test('a handshake is RFC 6455’s, and refused when it is none', async (t) => 
   }
 });
 
-t.test('bytes that are no frames end the connection with 1002', async (t) => {
+t.test('an invalid frame closes the connection with 1002', async (t) => {
   const { port } = await startInProcess(t);
   const socket = await openRaw(t, port);
   socket.write(webSocketFrame(Text, Buffer.from('{}')));
@@ -178,7 +178,7 @@ t.test('bytes that are no frames end the connection with 1002', async (t) => {
   t.ok((await readAll(socket)).endsWith(closing.toString('latin1')));
 });
 
-t.test('a message that never ends is refused at the limit of a body', async (t) => {
+t.test('an unfinished message is rejected at the body size limit', async (t) => {
   const { port } = await startInProcess(t);
   const socket = await openRaw(t, port);
   await once(socket, 'data');
@@ -190,7 +190,7 @@ t.test('a message that never ends is refused at the limit of a body', async (t) 
   t.match(await readAll(socket), 'Request Entity Too Large');
 });
 
-t.test('a gateway that stops says goodbye', async (t) => {
+t.test('a stopping gateway closes its WebSockets with 1001', async (t) => {
   const { port, stop } = await startInProcess(t);
   const { send, next, closed } = await open(t, port, '/v3/watch');
   send({ create_request: { key: 'YQ==' } });

@@ -1,4 +1,4 @@
-/** HTTP/2 connections: with node's own client, byte by byte, and with clients that do wrong. */
+/** HTTP/2 connections with Node's client, with fragmented input and with misbehaving clients. */
 
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
@@ -27,7 +27,7 @@ async function open(t: Test): Promise<RawClient> {
   return client;
 }
 
-t.test("node's client gets back what it sends, of every size, many at once", async (t) => {
+t.test('concurrent requests of all sizes from node:http2 are echoed', async (t) => {
   const { port } = await serve(t, echo);
   const client = connect(`http://127.0.0.1:${port}`);
   t.teardown(() => client.destroy());
@@ -52,7 +52,7 @@ t.test("node's client gets back what it sends, of every size, many at once", asy
   );
 });
 
-t.test('a request is read however its bytes are cut', async (t) => {
+t.test('a request sent byte by byte is parsed', async (t) => {
   const client = await open(t);
   const block = writeHeaderBlock(REQUEST);
   const bytes = Buffer.concat([
@@ -70,7 +70,7 @@ t.test('a request is read however its bytes are cut', async (t) => {
   t.equal(Buffer.concat(data.map(({ payload }) => payload)).toString(), 'onetwo');
 });
 
-t.test('what does not fit the windows waits until they are wider', async (t) => {
+t.test('response data waits until the flow-control window grows', async (t) => {
   const client = await open(t);
   const windows = frame(
     H2Frame.Settings,
@@ -108,15 +108,15 @@ t.test('what does not fit the windows waits until they are wider', async (t) => 
 /** What ends a connection, and the code it is told. */
 const FATAL: readonly (readonly [name: string, code: number, bytes: Buffer])[] = [
   [
-    'a frame too large',
+    'an oversized frame',
     H2Error.FrameSize,
     frame(H2Frame.Data, 0, 1, Buffer.alloc(FRAME_BYTES_MAX + 1)),
   ],
-  ['DATA of the connection', H2Error.Protocol, frame(H2Frame.Data, 0, 0, NONE)],
-  ['DATA of an idle stream', H2Error.Protocol, frame(H2Frame.Data, 0, 1, NONE)],
-  ['a stream of the server', H2Error.Protocol, headersFrame(2)],
-  ['HEADERS of the connection', H2Error.Protocol, headersFrame(0)],
-  ['CONTINUATION of nothing', H2Error.Protocol, frame(H2Frame.Continuation, 4, 1, NONE)],
+  ['DATA on stream 0', H2Error.Protocol, frame(H2Frame.Data, 0, 0, NONE)],
+  ['DATA on an idle stream', H2Error.Protocol, frame(H2Frame.Data, 0, 1, NONE)],
+  ['an even stream ID', H2Error.Protocol, headersFrame(2)],
+  ['HEADERS on stream 0', H2Error.Protocol, headersFrame(0)],
+  ['a stray CONTINUATION', H2Error.Protocol, frame(H2Frame.Continuation, 4, 1, NONE)],
   [
     'a frame within a header block',
     H2Error.Protocol,
@@ -133,27 +133,27 @@ const FATAL: readonly (readonly [name: string, code: number, bytes: Buffer])[] =
     frame(H2Frame.Headers, 13, 1, Buffer.from([5, 0x82])),
   ],
   ['a push', H2Error.Protocol, frame(H2Frame.PushPromise, 4, 1, Buffer.alloc(4))],
-  ['SETTINGS of a stream', H2Error.Protocol, frame(H2Frame.Settings, 0, 1, NONE)],
-  ['SETTINGS that are cut', H2Error.FrameSize, frame(H2Frame.Settings, 0, 0, Buffer.alloc(5))],
+  ['SETTINGS on a stream', H2Error.Protocol, frame(H2Frame.Settings, 0, 1, NONE)],
+  ['truncated SETTINGS', H2Error.FrameSize, frame(H2Frame.Settings, 0, 0, Buffer.alloc(5))],
   [
-    'SETTINGS acknowledged with settings',
+    'a SETTINGS ACK with a payload',
     H2Error.FrameSize,
     frame(H2Frame.Settings, 1, 0, Buffer.alloc(6)),
   ],
   ['a window beyond its limit', H2Error.FlowControl, setting(H2Setting.InitialWindowSize, 2 ** 31)],
-  ['a frame size below the least', H2Error.Protocol, setting(H2Setting.MaxFrameSize, 16_383)],
-  ['push neither on nor off', H2Error.Protocol, setting(H2Setting.EnablePush, 2)],
-  ['PING of a stream', H2Error.Protocol, frame(H2Frame.Ping, 0, 1, Buffer.alloc(8))],
-  ['a PING that is cut', H2Error.FrameSize, frame(H2Frame.Ping, 0, 0, Buffer.alloc(7))],
-  ['WINDOW_UPDATE of nothing', H2Error.Protocol, frame(H2Frame.WindowUpdate, 0, 0, u32(0))],
+  ['a frame size that is too small', H2Error.Protocol, setting(H2Setting.MaxFrameSize, 16_383)],
+  ['an invalid ENABLE_PUSH', H2Error.Protocol, setting(H2Setting.EnablePush, 2)],
+  ['PING on a stream', H2Error.Protocol, frame(H2Frame.Ping, 0, 1, Buffer.alloc(8))],
+  ['a truncated PING', H2Error.FrameSize, frame(H2Frame.Ping, 0, 0, Buffer.alloc(7))],
+  ['a zero WINDOW_UPDATE', H2Error.Protocol, frame(H2Frame.WindowUpdate, 0, 0, u32(0))],
   [
-    'WINDOW_UPDATE too far',
+    'an overflowing WINDOW_UPDATE',
     H2Error.FlowControl,
     frame(H2Frame.WindowUpdate, 0, 0, u32(2 ** 31 - 1)),
   ],
-  ['RST_STREAM of an idle stream', H2Error.Protocol, frame(H2Frame.RstStream, 0, 1, u32(8))],
-  ['a RST_STREAM that is cut', H2Error.FrameSize, frame(H2Frame.RstStream, 0, 1, NONE)],
-  ['a PRIORITY that is cut', H2Error.FrameSize, frame(H2Frame.Priority, 0, 1, NONE)],
+  ['RST_STREAM on an idle stream', H2Error.Protocol, frame(H2Frame.RstStream, 0, 1, u32(8))],
+  ['a truncated RST_STREAM', H2Error.FrameSize, frame(H2Frame.RstStream, 0, 1, NONE)],
+  ['a truncated PRIORITY', H2Error.FrameSize, frame(H2Frame.Priority, 0, 1, NONE)],
   [
     'headers in many frames',
     H2Error.EnhanceYourCalm,
@@ -179,7 +179,7 @@ function setting(name: number, value: number): Buffer {
 }
 
 for (const [name, code, bytes] of FATAL) {
-  t.test(`${name} ends the connection, and says why`, async (t) => {
+  t.test(`the server sends GOAWAY with an error code for ${name}`, async (t) => {
     const client = await open(t);
     client.send(OPENING, bytes);
     const goAway = await client.until(({ type }) => type === H2Frame.GoAway);
@@ -188,7 +188,7 @@ for (const [name, code, bytes] of FATAL) {
   });
 }
 
-t.test('another preface is no HTTP/2', async (t) => {
+t.test('a wrong preface closes the connection', async (t) => {
   const client = await open(t);
   client.send(Buffer.from('GET / HTTP/1.1\r\nhost: x\r\n\r\n'));
   await client.until(({ type }) => type === H2Frame.GoAway);
@@ -200,14 +200,14 @@ const HEADERS_REFUSED: readonly (readonly [name: string, headers: readonly Heade
   ['no path', REQUEST.filter(([name]) => name !== ':path')],
   ['two paths', [...REQUEST, [':path', '/']]],
   ['an unknown pseudo-header', [...REQUEST, [':x', '/']]],
-  ['a pseudo-header behind others', [['a', 'b'], ...REQUEST]],
+  ['a pseudo-header after a regular header', [['a', 'b'], ...REQUEST]],
   ['a name in upper case', [...REQUEST, ['A', 'b']]],
   ['an empty name', [...REQUEST, ['', 'b']]],
-  ['a header of the connection', [...REQUEST, ['connection', 'close']]],
+  ['a connection-specific header', [...REQUEST, ['connection', 'close']]],
   ['a te that is not trailers', [...REQUEST, ['te', 'gzip']]],
 ];
 for (const [name, headers] of HEADERS_REFUSED) {
-  t.test(`a request with ${name} is reset, and the next one answered`, async (t) => {
+  t.test(`a request with ${name} is reset, and the next one is served`, async (t) => {
     const client = await open(t);
     client.send(OPENING, headersFrame(1, headers), headersFrame(3));
     const reset = await client.until(({ type }) => type === H2Frame.RstStream);
@@ -217,7 +217,7 @@ for (const [name, headers] of HEADERS_REFUSED) {
   });
 }
 
-t.test('a stream that sends beyond its window is reset', async (t) => {
+t.test('a zero or overflowing WINDOW_UPDATE resets its stream', async (t) => {
   const { port } = await serve(t, () => undefined);
   const client = new RawClient(port);
   t.teardown(() => client.socket.destroy());
@@ -233,7 +233,7 @@ t.test('a stream that sends beyond its window is reset', async (t) => {
   t.equal(tooFar.payload.readUInt32BE(0), H2Error.FlowControl);
 });
 
-t.test('windows are given again as bytes come', async (t) => {
+t.test('the receive window is replenished as data arrives', async (t) => {
   const client = await open(t);
   client.send(OPENING, headersFrame(1, REQUEST, false));
   const part = frame(H2Frame.Data, 0, 1, Buffer.alloc(FRAME_BYTES_MAX));
@@ -242,7 +242,7 @@ t.test('windows are given again as bytes come', async (t) => {
   t.notOk(client.frames.some(({ type }) => type === H2Frame.RstStream));
 });
 
-t.test('a flood of resets, and of frames that do nothing, is cut', async (t) => {
+t.test('a flood of resets or control frames closes the connection', async (t) => {
   const floods: readonly (readonly [name: string, parts: Buffer[]])[] = [
     [
       'resets',
@@ -277,7 +277,7 @@ t.test('a flood of resets, and of frames that do nothing, is cut', async (t) => 
   }
 });
 
-t.test('pings that come too often are too many', async (t) => {
+t.test('frequent pings close the connection with too_many_pings', async (t) => {
   const client = await open(t);
   const ping = frame(H2Frame.Ping, 0, 0, Buffer.from('12345678'));
   client.send(OPENING, ping, ping, ping);
@@ -288,7 +288,7 @@ t.test('pings that come too often are too many', async (t) => {
   t.equal(goAway.payload.subarray(8).toString(), 'too_many_pings');
 });
 
-t.test('how often that is, and how many streams there are, limits say', async (t) => {
+t.test('the ping interval and the stream limit are configurable', async (t) => {
   const { port } = await serve(t, () => {}, { pingMinMs: 0, streamsMax: 2 });
   const client = new RawClient(port);
   t.teardown(() => client.socket.destroy());
@@ -302,7 +302,7 @@ t.test('how often that is, and how many streams there are, limits say', async (t
   t.notOk(client.isClosed);
 });
 
-t.test('streams of a connection that breaks are told so, and nothing is left', async (t) => {
+t.test('a broken connection notifies and releases all its streams', async (t) => {
   let closedCount = 0;
   const { port, connections } = await serve(t, (stream) => {
     stream.listener = {
@@ -326,7 +326,7 @@ t.test('streams of a connection that breaks are told so, and nothing is left', a
   t.equal(connection?.streamCount, 0);
 });
 
-t.test('a client that does not read holds up nobody but itself', async (t) => {
+t.test('a client that pauses reading gets all the data when it resumes', async (t) => {
   const body = Buffer.alloc(8 * 1024 * 1024);
   let waitingBytes = 0;
   const { port } = await serve(t, (stream) => {
@@ -355,7 +355,7 @@ t.test('a client that does not read holds up nobody but itself', async (t) => {
   t.equal(bytes, body.length);
 });
 
-t.test('a connection that leaves answers what it was asked, and takes no more', async (t) => {
+t.test('a draining connection finishes open streams and refuses new ones', async (t) => {
   let answer = (): void => {};
   const { port, connections } = await serve(t, (stream) => {
     answer = () => echo(stream);

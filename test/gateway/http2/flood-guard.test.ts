@@ -73,7 +73,7 @@ t.test('a client may cancel every stream as soon as it has its first response', 
   t.equal(await send(forStreams(2 * RAPID_RESETS_MAX + 2, call)), 'served');
 });
 
-t.test('a client may give up any number of calls that have waited in vain', async (t) => {
+t.test('a client may cancel any number of calls that have been waiting', async (t) => {
   const { clock, send } = await start(t, () => {});
   const count = 2 * RAPID_RESETS_MAX + 2;
   await send(forStreams(count, (id) => [open(id)]));

@@ -1,4 +1,4 @@
-/** HPACK: the examples of RFC 7541, headers as node's own HTTP/2 writes them, and bad blocks. */
+/** HPACK: the examples of RFC 7541, header blocks from node:http2, and malformed blocks. */
 
 import { once } from 'node:events';
 import { connect } from 'node:http2';
@@ -52,7 +52,7 @@ const EXAMPLES: readonly (readonly [plain: string, huffman: string, headers: rea
     ],
   ];
 
-t.test('the examples of the RFC are read, plain and Huffman coded', async (t) => {
+t.test('the RFC examples decode, both plain and Huffman-coded', async (t) => {
   const [plain, huffman] = [new HpackReader(), new HpackReader()];
   for (const [plainBlock, huffmanBlock, headers] of EXAMPLES) {
     t.strictSame(plain.read(hex(plainBlock)), headers);
@@ -60,7 +60,7 @@ t.test('the examples of the RFC are read, plain and Huffman coded', async (t) =>
   }
 });
 
-t.test('every character is read from what node writes, and the same block again', async (t) => {
+t.test('random header values encoded by node:http2 decode correctly', async (t) => {
   // A server that says nothing: what the client writes is all there is.
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -103,7 +103,7 @@ t.test('every character is read from what node writes, and the same block again'
   server.close();
 });
 
-t.test('what is written is read', async (t) => {
+t.test('encoded headers decode to the same list', async (t) => {
   const headers: Header[] = [
     [':status', '200'],
     [':status', '415'],
@@ -120,22 +120,22 @@ const refused: readonly (readonly [name: string, block: string])[] = [
   ['an index beyond the tables', 'c5'],
   ['a name beyond the tables', '7f8001 0161'],
   ['an integer that never ends', `ff${'ff'.repeat(6)}`],
-  ['an integer that is cut', 'ff'],
-  ['a text that is cut', '4005 6162'],
-  ['a text without its length', '40'],
+  ['a truncated integer', 'ff'],
+  ['a truncated string', '4005 6162'],
+  ['a string without a length', '40'],
   ['padding of more than seven bits', '0081 61 82 ffff'],
   ['padding that is not ones', '0001 61 81 00'],
-  ['the end of a Huffman string within it', '0001 61 84 ffffffff'],
+  ['EOS inside a Huffman string', '0001 61 84 ffffffff'],
   ['a table larger than ours', '3fe21f'],
-  ['a table resized behind a header', '82 20'],
+  ['a table size update after a header', '82 20'],
 ];
 for (const [name, block] of refused) {
-  t.test(`${name} is refused`, async (t) => {
+  t.test(`${name} is rejected`, async (t) => {
     t.throws(() => new HpackReader().read(hex(block)), HpackError);
   });
 }
 
-t.test('the dynamic table drops the oldest, and all when it is resized to nothing', async (t) => {
+t.test('the dynamic table evicts the oldest entry, and all when resized to 0', async (t) => {
   const reader = new HpackReader();
   const add = (name: string): Buffer =>
     Buffer.concat([
@@ -152,7 +152,7 @@ t.test('the dynamic table drops the oldest, and all when it is resized to nothin
   t.throws(() => reader.read(hex('be')), HpackError);
 });
 
-t.test('a list beyond the limit is told apart, and does not hurt the tables', async (t) => {
+t.test('an oversized header list is reported and leaves the table intact', async (t) => {
   const reader = new HpackReader();
   reader.read(Buffer.concat([hex('4001 61 7f9907'), Buffer.alloc(1048, 'v')]));
   const times = Math.floor(HEADER_LIST_BYTES_MAX / (32 + 1 + 1048));
@@ -161,7 +161,7 @@ t.test('a list beyond the limit is told apart, and does not hurt the tables', as
   t.equal(reader.read(hex('be'))?.length, 1);
 });
 
-t.test('random blocks are refused or read, nothing else', async (t) => {
+t.test('random blocks either decode or throw HpackError', async (t) => {
   const random = createRandom(9);
   for (let round = 0; round < 5_000; round += 1) {
     const block = Buffer.from(Array.from({ length: random.below(40) }, () => random.below(256)));

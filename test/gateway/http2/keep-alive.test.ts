@@ -9,7 +9,7 @@ function fakeConnection() {
   return { heard, events, connection };
 }
 
-t.test('who is silent is pinged once, and cut if he does not answer', async (t) => {
+t.test('an idle client is pinged once and disconnected if it does not respond', async (t) => {
   const clock = new ManualClock();
   const keepAlive = new KeepAlive(clock, { pingAfterMs: 8_000, pingTimeoutMs: 4_000 });
   const [talking, silent, waking] = [fakeConnection(), fakeConnection(), fakeConnection()];
@@ -36,7 +36,7 @@ t.test('who is silent is pinged once, and cut if he does not answer', async (t) 
   keepAlive.close();
 });
 
-t.test('nobody is asked where a time is 0', async (t) => {
+t.test('an interval or timeout of 0 disables keepalive pings', async (t) => {
   const clock = new ManualClock();
   for (const limits of [
     { pingAfterMs: 0, pingTimeoutMs: 1_000 },

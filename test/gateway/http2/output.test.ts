@@ -6,7 +6,7 @@ import { createRandom } from '../../../src/random.ts';
 import { SegmentPool } from '../../../src/rpc/frames/segment-pool.ts';
 import { openPair } from '../../rpc/connections/socket-pair.ts';
 
-t.test('what waits for a slow client stays as it is while its segments serve again', async (t) => {
+t.test('bytes queued for a slow client stay intact when segments are reused', async (t) => {
   const [near, far] = await openPair(t);
   const output = new Output(far, new SegmentPool());
   const random = createRandom(1);

@@ -1,4 +1,4 @@
-/** The protobuf codecs: against known bytes, against each other, and cut at every byte. */
+/** The protobuf and JSON codecs: known encodings, round trips and truncated input. */
 
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
@@ -25,7 +25,7 @@ const REQUEST_TXN_TAG = 0x22;
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
-t.test('known messages have known bytes', async (t) => {
+t.test('known messages encode to the expected bytes', async (t) => {
   const put = { ...PutRequest.create(), key: Buffer.from('a'), value: Buffer.from('bc') };
   t.equal(encode(PutRequest, put).toString('hex'), '0a0161 12026263'.replaceAll(' ', ''));
   t.equal(
@@ -43,7 +43,7 @@ t.test('known messages have known bytes', async (t) => {
   t.equal(encode(WatchCreateRequest, watch).toString('hex'), '2a020001');
 });
 
-t.test('a message is its own, with the room asked for, whatever is written next', async (t) => {
+t.test('an encoded message has its headroom and survives later encodes', async (t) => {
   const put = PutRequest.create();
   const sizes = [1, 5_000_000, 300, 20_000, 600_000, 600_000, 70_000];
   const messages = sizes.map((size, fill) => ({ ...put, value: Buffer.alloc(size, fill) }));
@@ -54,7 +54,7 @@ t.test('a message is its own, with the room asked for, whatever is written next'
   }
 });
 
-t.test('a list that is written by itself goes behind any message that leaves it out', async (t) => {
+t.test('a separately encoded repeated field can be appended to a message', async (t) => {
   const random = createRandom(5);
   for (let round = 0; round < 50; round += 1) {
     const message = drawMessage(WatchResponse, random) as WatchResponse;
@@ -65,7 +65,7 @@ t.test('a list that is written by itself goes behind any message that leaves it 
   }
 });
 
-t.test('a zero is written where it says that a member of a oneof is there', async (t) => {
+t.test('a oneof member is encoded even if it is zero', async (t) => {
   for (const member of [{ lease: 0n }, { version: 0 }, { value: Buffer.alloc(0) }]) {
     const compare = { ...Compare.create(), ...member };
     const bytes = encode(Compare, compare);
@@ -75,7 +75,7 @@ t.test('a zero is written where it says that a member of a oneof is there', asyn
   }
 });
 
-t.test('what is written is read again, as bytes and as JSON', async (t) => {
+t.test('random messages round-trip through protobuf and JSON', async (t) => {
   const random = createRandom(7);
   for (const type of MESSAGE_TYPES) {
     for (let round = 0; round < 200; round += 1) {
@@ -87,7 +87,7 @@ t.test('what is written is read again, as bytes and as JSON', async (t) => {
   }
 });
 
-t.test('a message that is cut is refused or shorter, at every byte', async (t) => {
+t.test('a message truncated at any byte decodes or throws ProtobufError', async (t) => {
   const random = createRandom(3);
   const bytes = encode(TxnRequest, drawMessage(TxnRequest, random) as TxnRequest);
   for (let end = 0; end < bytes.length; end += 1) {
@@ -99,7 +99,7 @@ t.test('a message that is cut is refused or shorter, at every byte', async (t) =
   }
 });
 
-t.test('random bytes are refused or read, nothing else', async (t) => {
+t.test('random bytes either decode or throw ProtobufError', async (t) => {
   const random = createRandom(11);
   for (let round = 0; round < 5_000; round += 1) {
     const bytes = Buffer.from(Array.from({ length: random.below(60) }, () => random.below(256)));
@@ -122,13 +122,13 @@ const refused: readonly (readonly [name: string, bytes: string, why: string])[] 
   ['a group that never ends', '7b', 'unexpected EOF'],
 ];
 for (const [name, bytes, why] of refused) {
-  t.test(`${name} is refused`, async (t) => {
+  t.test(`${name} is rejected`, async (t) => {
     const buffer = hex(bytes);
     t.throws(() => decode(PutRequest, buffer, 0, buffer.length), { message: new RegExp(why) });
   });
 }
 
-t.test('messages too deep within each other are refused', async (t) => {
+t.test('messages nested too deeply are rejected', async (t) => {
   let bytes: Buffer = Buffer.alloc(0);
   for (let depth = 0; depth < 60; depth += 1) {
     bytes = sized(SUCCESS_TAG, sized(REQUEST_TXN_TAG, bytes));
@@ -143,7 +143,7 @@ function sized(tag: number, bytes: Buffer): Buffer {
   return Buffer.concat([Buffer.from([tag, ...length, rest]), bytes]);
 }
 
-t.test('unknown fields are skipped, of every wire type', async (t) => {
+t.test('unknown fields of every wire type are skipped', async (t) => {
   const buffer = hex(
     '0a0161 a00601 a1060102030405060708 a50601020304 a206020a0b a306 0801 a406 120162',
   );
@@ -152,7 +152,7 @@ t.test('unknown fields are skipped, of every wire type', async (t) => {
   t.equal(put.value.toString(), 'b');
 });
 
-t.test('of a oneof the last member counts', async (t) => {
+t.test('the last member of a oneof wins', async (t) => {
   const both = Buffer.concat([
     encode(RequestOp, { ...RequestOp.create(), request_range: RangeRequest.create() }),
     encode(RequestOp, { ...RequestOp.create(), request_put: PutRequest.create() }),
@@ -162,7 +162,7 @@ t.test('of a oneof the last member counts', async (t) => {
   t.strictSame(op.request_put, PutRequest.create());
 });
 
-t.test('numbers beyond what is exact are cut', async (t) => {
+t.test('numbers are clamped to the safe integer range', async (t) => {
   const most = hex('20ffffffffffffffff7f');
   t.equal(decode(RangeRequest, most, 0, most.length).revision, Number.MAX_SAFE_INTEGER);
   const least = hex('2080808080808080808001');
@@ -173,7 +173,7 @@ t.test('numbers beyond what is exact are cut', async (t) => {
   t.equal(limit, Number.MIN_SAFE_INTEGER);
 });
 
-t.test('JSON that is no such message is refused', async (t) => {
+t.test('JSON that does not match the message type is rejected', async (t) => {
   const texts = [
     ...['[', '[]', '1', '"a"', 'true', '{"key":1}', '{"key":"a"}', '{"key":["YQ=="]}'],
     ...['{"limit":1.5}', '{"limit":true}', '{"limit":"9223372036854775808"}', '{"limit":"x"}'],
@@ -189,13 +189,13 @@ t.test('JSON that is no such message is refused', async (t) => {
   t.throws(() => fromJson(HashKVResponse, '{"hash":-1}'), JsonError);
 });
 
-t.test('the tables are what proto/ says', async (t) => {
+t.test('the generated schema tables match proto/', async (t) => {
   const script = resolve(import.meta.dirname, '../../../scripts/schema.ts');
   const { status, stdout } = spawnSync(process.execPath, [script, '--check'], { encoding: 'utf8' });
   t.equal(status, 0, stdout);
 });
 
-t.test('bytes are base64 of whole characters, however long', async (t) => {
+t.test('bytes fields accept only valid base64, of any length', async (t) => {
   const read = (value: string) => fromJson(PutRequest, JSON.stringify({ value })).value.length;
   const fine = ['', 'AA', 'AA=', 'AA==', 'AAA', 'AAA=', 'AAA==', 'AAAA', '+/_-AA==', 'AAAAAAA='];
   for (const text of fine)

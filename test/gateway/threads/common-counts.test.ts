@@ -1,10 +1,10 @@
-/** What threads count together. */
+/** Counters shared by gateway threads. */
 
 import t from 'tap';
 import { UNARY_CALLS_MAX } from '../../../include/gateway.ts';
 import { CommonCounts, createPlaces } from '../../../src/gateway/threads/common-counts.ts';
 
-t.test('connections are those of all threads, in all and from each address', async (t) => {
+t.test('connection counts sum over all threads, in total and per address', async (t) => {
   const [one, other] = createPlaces(2, 'a').map((place) => new CommonCounts(place));
   t.strictSame(one?.add('10.0.0.1', 1), { inAll: 1, fromAddress: 1 });
   t.strictSame(other?.add('10.0.0.1', 1), { inAll: 2, fromAddress: 2 });
@@ -12,7 +12,7 @@ t.test('connections are those of all threads, in all and from each address', asy
   t.strictSame(one?.add('10.0.0.1', -1), { inAll: 2, fromAddress: 1 });
 });
 
-t.test('a thread that is started again has none of the connections of the dead one', async (t) => {
+t.test('a restarted thread clears the connection counts of its predecessor', async (t) => {
   const places = createPlaces(2, 'a');
   const [one, dead] = places.map((place) => new CommonCounts(place));
   one?.add('10.0.0.1', 1);
@@ -22,7 +22,7 @@ t.test('a thread that is started again has none of the connections of the dead o
 });
 
 t.test(
-  'one thread may have all calls; full of them, it leaves the others their part',
+  'one thread can use the whole call limit, yet the others keep their share',
   async (t) => {
     const [one, other] = createPlaces(2, 'a').map((place) => new CommonCounts(place));
     one!.callCount = UNARY_CALLS_MAX;

@@ -1,4 +1,4 @@
-/** Threads of a gateway are one to their clients: limits, metrics and watches are those of all. */
+/** Gateway threads look like one server to clients, for limits, metrics and watches. */
 
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
@@ -52,7 +52,7 @@ async function hold(t: Test, endpoint: string): Promise<Socket | undefined> {
   return isServed ? socket : undefined;
 }
 
-t.test('a watch in one sees what clients of the other write', async (t) => {
+t.test('a watch on one thread sees writes made through another', async (t) => {
   const [one, other] = await startTwo(t);
   const watch = new WatchClient(one);
   t.teardown(() => watch.close());
@@ -63,7 +63,7 @@ t.test('a watch in one sees what clients of the other write', async (t) => {
   t.equal(events[0]?.kv?.key.toString(), 'a1');
 });
 
-t.test('metrics and pages tell of both, whichever is asked', async (t) => {
+t.test('metrics and statistics from either thread cover both', async (t) => {
   const [one, other] = await startTwo(t, { hasUi: true, hasV2: true });
   await put(one, 'a');
   await put(other, 'b');
@@ -91,7 +91,7 @@ t.test('metrics and pages tell of both, whichever is asked', async (t) => {
   }
 });
 
-t.test('the limit on connections is that of both together', async (t) => {
+t.test('the connection limit applies to all threads together', async (t) => {
   const [one, other] = await startTwo(t, { connectionsMax: { inAll: 3, perAddress: 3 } });
   const first = await hold(t, one);
   t.ok(await hold(t, other));

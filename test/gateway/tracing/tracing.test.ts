@@ -1,4 +1,4 @@
-/** Spans of calls, as a collector gets them from a node that etcd's flags have started. */
+/** The spans that a collector receives from a node started with etcd's tracing flags. */
 
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -15,7 +15,7 @@ t.setTimeout(120_000);
 const TRACE = '0af7651916cd43dd8448eb211c80319c';
 const PARENT = 'b7ad6b7169203331';
 
-t.test('a collector is told of calls within the spans of their clients', async (t) => {
+t.test('sampled calls are exported as children of the client span', async (t) => {
   const collector = await startCollector(t);
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-tracing-'));
   t.teardown(() => rm(directory, { recursive: true, force: true }));

@@ -1,4 +1,4 @@
-/** What members do, told to who may look on. */
+/** `/ui/live`, the stream of Raft activity for the web UI. */
 
 import t from 'tap';
 import type { RaftView } from '../../../include/raft-view.ts';
@@ -20,7 +20,7 @@ async function watch(place: string, isWanted: (view: RaftView) => boolean): Prom
   throw new Error('the stream has ended');
 }
 
-t.test('members, their logs and what they say are told', async (t) => {
+t.test('the live view shows roles, logs, messages and unreachable members', async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 3);
   const place = `http://${clientEndpoints[1]}`;
   const { nodeId: leader } = await cluster.leader();
@@ -52,7 +52,7 @@ t.test('members, their logs and what they say are told', async (t) => {
   t.ok(await watch(other, isMissed));
 });
 
-t.test('where users count only root is told', async (t) => {
+t.test('with authentication enabled, only root can open the live view', async (t) => {
   const { clientEndpoints } = await startGateways(t, 1, ['--bcrypt-cost', '4']);
   const place = `http://${clientEndpoints[0]}`;
   const ask = async (path: string, body: object) => {

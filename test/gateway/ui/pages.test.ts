@@ -1,11 +1,11 @@
-/** The pages for people, as they are asked for. */
+/** The HTTP endpoints of the web UI. */
 
 import t from 'tap';
 import type { ClusterView, LoadView, MemberLog } from '../../../include/dashboard.ts';
 import { startGateways } from '../../conformance/servers.ts';
 import { freePorts } from '../../free-ports.ts';
 
-t.test('a browser is sent to the pages, and nobody else', async (t) => {
+t.test('only browsers are redirected from / to the web UI', async (t) => {
   const { clientEndpoints } = await startGateways(t);
   const place = `http://${clientEndpoints[0]}`;
   const ask = (path: string, accept: string) =>
@@ -27,7 +27,7 @@ t.test('a browser is sent to the pages, and nobody else', async (t) => {
   for (const name of files) t.equal((await ask(`/ui/${name}`, '*/*')).status, 200, `${name}`);
 });
 
-t.test('how the cluster is, and what its member did', async (t) => {
+t.test('/ui/cluster reports reachable and unreachable members', async (t) => {
   const { cluster, clientEndpoints } = await startGateways(t, 3);
   const place = `http://${clientEndpoints[1]}/ui`;
   await cluster.kill(2);
@@ -44,7 +44,7 @@ t.test('how the cluster is, and what its member did', async (t) => {
   t.match(await (await fetch(`${place}/past`)).json(), []);
 });
 
-t.test('pages have an address of their own, and tell what members log', async (t) => {
+t.test('--listen-ui serves the web UI with its log, load and member endpoints', async (t) => {
   const [port = 0] = await freePorts(1);
   const { cluster } = await startGateways(t, 1, ['--listen-ui', `127.0.0.1:${port}`]);
   const place = `http://127.0.0.1:${port}/ui`;
@@ -70,7 +70,7 @@ t.test('pages have an address of their own, and tell what members log', async (t
   t.equal((await put('member?replace=5&at=a:1')).status, 404, 'no member');
 });
 
-t.test('a node that is told so has none', async (t) => {
+t.test('--no-ui disables the web UI', async (t) => {
   const { clientEndpoints } = await startGateways(t, 1, ['--no-ui']);
   for (const path of ['/', '/ui/', '/ui/cluster', '/ui/session']) {
     const headers = { accept: 'text/html' };
@@ -79,7 +79,7 @@ t.test('a node that is told so has none', async (t) => {
   }
 });
 
-t.test('who has logged in is known by a cookie that only the pages have', async (t) => {
+t.test('the session cookie authenticates only requests under /ui/', async (t) => {
   const { clientEndpoints } = await startGateways(t, 1, ['--bcrypt-cost', '4']);
   const place = `http://${clientEndpoints[0]}`;
   const ask = (path: string, body: object, headers = {}) =>

@@ -1,4 +1,4 @@
-/** What members say of themselves, put together to what is drawn. */
+/** Combining the members' observations into views for the live Raft page. */
 
 import t from 'tap';
 import { MessageType, NO_NODE, Role } from '../../../include/node.ts';
@@ -19,7 +19,7 @@ function seen(id: number, changes: Partial<Observation> = {}, ageMs = 0): Seen {
   return { id, ageMs, seen: { ...said, ...changes } };
 }
 
-t.test('messages are those since the view before', async (t) => {
+t.test('a view counts the messages sent since the previous view', async (t) => {
   const views = new RaftViews();
   const counts = (...rows: ObservedTraffic[]): string[] => {
     const { messages } = views.next(0, [seen(0, { traffic: rows })]);
@@ -41,7 +41,7 @@ t.test('messages are those since the view before', async (t) => {
   t.strictSame(counts(traffic(3), ...heartbeats), ['2 heartbeat'], 'one that wants no answer');
 });
 
-t.test('members are shown as they are by now', async (t) => {
+t.test('a view shows the current role, timer and counts of each member', async (t) => {
   const views = new RaftViews();
   const leader = seen(0, { role: Role.Leader, vote: 0, electionLeftMs: 0, electionTimeoutMs: 0 });
   const away = { id: 3, seen: undefined, ageMs: 900 };

@@ -1,4 +1,4 @@
-/** Events are told as etcd 3.4 tells them, to the byte. */
+/** v2 events are formatted byte for byte as in etcd 3.4. */
 
 import t from 'tap';
 import type { V2Event, V2Node } from '../../../include/kvstore.ts';
@@ -24,13 +24,13 @@ const SET: V2Event = {
 
 const events: readonly (readonly [name: string, event: V2Event, text: string])[] = [
   [
-    'a file and what was there',
+    'a key with its previous node',
     { ...SET, prevNode: { ...FILE, value: Buffer.from('0') } },
     '{"action":"set","node":{"key":"/a","value":"1","modifiedIndex":5,"createdIndex":4},' +
       '"prevNode":{"key":"/a","value":"0","modifiedIndex":5,"createdIndex":4}}\n',
   ],
   [
-    'the root, empty',
+    'the empty root',
     {
       ...SET,
       action: 'get',
@@ -43,7 +43,7 @@ const events: readonly (readonly [name: string, event: V2Event, text: string])[]
     '{"action":"get","node":{"dir":true}}\n',
   ],
   [
-    'a directory that runs out',
+    'a directory with a TTL',
     {
       ...SET,
       node: {
@@ -57,27 +57,27 @@ const events: readonly (readonly [name: string, event: V2Event, text: string])[]
       '"modifiedIndex":5,"createdIndex":4}}\n',
   ],
   [
-    'what has no time left',
+    'a key with no TTL left',
     { ...SET, node: { ...FILE, value: undefined, expirationMs: 1_000_000 } },
     '{"action":"set","node":{"key":"/a","expiration":"1970-01-01T00:16:40Z",' +
       '"modifiedIndex":5,"createdIndex":4}}\n',
   ],
 ];
 for (const [name, event, text] of events) {
-  t.test(`${name} is told`, async (t) => {
+  t.test(`${name} is formatted as in etcd`, async (t) => {
     t.equal(showEvent(event), text);
     t.equal(showAction(event), `{"action":"${event.action}"}\n`);
   });
 }
 
-t.test('what was not there before was created', async (t) => {
+t.test('only a create, or a set without a previous node, is a creation', async (t) => {
   t.ok(isCreation(SET));
   t.ok(isCreation({ ...SET, action: 'create' }));
   t.notOk(isCreation({ ...SET, prevNode: FILE }));
   t.notOk(isCreation({ ...SET, action: 'get' }));
 });
 
-t.test('texts and times are written as Go writes them', async (t) => {
+t.test('strings and times are formatted as in Go', async (t) => {
   t.equal(
     quote('<a>&"\\b\b\f\n\0é\u2028'),
     String.raw`"\u003ca\u003e\u0026\"\\b\u0008\u000c\n\u0000é\u2028"`,

@@ -1,4 +1,4 @@
-/** Parameters are read as Go reads them. */
+/** Form parameters are parsed as in Go. */
 
 import t from 'tap';
 import { FormError, isForm, readForm } from '../../../src/gateway/v2/form.ts';
@@ -12,7 +12,7 @@ const forms: readonly (readonly [query: string, body: string, form: Record<strin
   ['a=\xc3\xa9', '', { a: '\xc3\xa9' }],
 ];
 for (const [query, body, form] of forms) {
-  t.test(`"${query}" and "${body}" are read`, async (t) => {
+  t.test(`query "${query}" with body "${body}" is parsed`, async (t) => {
     t.strictSame(Object.fromEntries(readForm(query, body)), form);
   });
 }
@@ -25,12 +25,12 @@ const refused: readonly (readonly [query: string, body: string, why: string])[] 
   ['b;c&a=%1', '', 'invalid semicolon separator in query'],
 ];
 for (const [query, body, message] of refused) {
-  t.test(`"${query}" and "${body}" are refused in Go's words`, async (t) => {
+  t.test(`query "${query}" with body "${body}" is rejected as in Go`, async (t) => {
     t.throws(() => readForm(query, body), { message });
   });
 }
 
-t.test('a body is a form by its type alone', async (t) => {
+t.test('only the content type decides whether a body is a form', async (t) => {
   const type = 'application/x-www-form-urlencoded';
   for (const each of [type, `${type}; charset=utf-8`, ` ${type.toUpperCase()} ;`]) {
     t.ok(isForm(each), each);

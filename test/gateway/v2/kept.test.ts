@@ -1,4 +1,4 @@
-/** What a gateway keeps of v2 is what its node would say: beside one that keeps nothing. */
+/** Compares a gateway that caches v2 responses with one that does not. */
 
 import t from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
@@ -31,7 +31,7 @@ function timeless({ status, headers, text }: V2Answer): V2Answer {
   return { status, headers: rest, text };
 }
 
-t.test('who asks again is told what the node would tell, whatever changed', async (t) => {
+t.test('cached responses equal uncached ones after any change', async (t) => {
   const mark = createMarkMemory();
   const { endpoint, member } = await LoneMember.start(t, { mark });
   const open = async (more: { readonly mark?: MarkMemory }): Promise<V2Gateway> => {

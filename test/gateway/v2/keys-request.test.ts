@@ -1,4 +1,4 @@
-/** What a request on /v2/keys asks for, and which of its mistakes is told. */
+/** Parsing of /v2/keys requests, and the order in which errors are reported. */
 
 import t from 'tap';
 import { NO_V2_TIME, V2Method } from '../../../include/kvstore.ts';
@@ -19,7 +19,7 @@ const PUT = {
   time: NO_V2_TIME,
 };
 
-t.test('what is not said is left as it is', async (t) => {
+t.test('omitted parameters have their default values', async (t) => {
   const path = '/a';
   const read = { path, isRecursive: false, isLinearizable: false };
   t.strictSame(readKeysRequest('GET', path, '', ''), { kind: 'read', read });
@@ -39,7 +39,7 @@ const writes: readonly (readonly [KeysMethod, query: string, body: string, field
   ['DELETE', 'recursive=true', '', { method: V2Method.Delete, isRecursive: true }],
 ];
 for (const [method, query, body, fields] of writes) {
-  t.test(`${method} "${query}" "${body}" writes what it says`, async (t) => {
+  t.test(`${method} "${query}" "${body}" parses to the expected write`, async (t) => {
     const request = readKeysRequest(method, '/a', query, body);
     t.strictSame(request, { kind: 'write', write: { ...PUT, ...fields }, isQuiet: false });
   });
@@ -72,7 +72,7 @@ const refused: readonly (readonly [KeysMethod, query: string, code: Refused, cau
   ['PUT', 'refresh=true&ttl=', 212, 'No TTL value set'],
 ];
 for (const [method, query, errorCode, cause] of refused) {
-  t.test(`${method} "${query}" is refused with ${errorCode}`, async (t) => {
+  t.test(`${method} "${query}" is rejected with ${errorCode}`, async (t) => {
     const error = new RequestError(errorCode, cause);
     t.throws(() => readKeysRequest(method, '/a', query, ''), error);
   });

@@ -1,4 +1,4 @@
-/** `/v2/keys`: what is asked by HTTP, and what is told. */
+/** `/v2/keys` requests and responses over HTTP. */
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -8,7 +8,7 @@ import t from 'tap';
 import { FORM_BYTES_MAX } from '../../../src/gateway/v2/form.ts';
 import { startV2 } from './ask.ts';
 
-t.test('a file is set, read, compared and deleted, with the headers of etcd', async (t) => {
+t.test('a key is set, read, compared and deleted, with the headers of etcd', async (t) => {
   const { ask } = await startV2(t);
   const created = await ask('PUT', '/v2/keys/message', 'value=one');
   t.match(created, {
@@ -37,7 +37,7 @@ t.test('a file is set, read, compared and deleted, with the headers of etcd', as
   });
 });
 
-t.test('a wait is told the index at once, the event when it comes, and ends', async (t) => {
+t.test('a wait gets the index immediately, then one event, and ends', async (t) => {
   const { ask, open } = await startV2(t);
   const waiting = await open('/v2/keys/a?wait=true&recursive=true');
   t.match(waiting.headers, { 'x-etcd-index': '0' });
@@ -48,7 +48,7 @@ t.test('a wait is told the index at once, the event when it comes, and ends', as
   t.equal(late.text, line);
 });
 
-t.test('a stream tells one event behind the other, each when it comes', async (t) => {
+t.test('a stream delivers each event as it occurs', async (t) => {
   const { ask, open } = await startV2(t);
   const stream = await open('/v2/keys/a?wait=true&stream=true');
   const lines = createInterface(stream)[Symbol.asyncIterator]();
@@ -60,7 +60,7 @@ t.test('a stream tells one event behind the other, each when it comes', async (t
   stream.destroy();
 });
 
-t.test('what nobody can mean is refused in words, and the next request served', async (t) => {
+t.test('invalid paths and parameters are rejected, and the next request is served', async (t) => {
   const { ask, open } = await startV2(t);
   await ask('PUT', '/v2/keys/a%2Fb', 'value=%00%FF');
   t.match((await ask('GET', '/v2/keys/a/b')).text, /"value":"\\u0000\ufffd"/);
@@ -85,7 +85,7 @@ t.test('what nobody can mean is refused in words, and the next request served', 
   t.match(await ask('GET', '/v2/keys/a/b'), { status: 200 });
 });
 
-t.test('a form is at most 10 MiB, as etcd has it, however much is announced', async (t) => {
+t.test('a form over 10 MiB is rejected as in etcd, whatever its Content-Length', async (t) => {
   const { ask, port } = await startV2(t);
   const socket = connect(port, '127.0.0.1');
   socket.on('error', () => undefined);
@@ -100,7 +100,7 @@ t.test('a form is at most 10 MiB, as etcd has it, however much is announced', as
   t.match(await ask('GET', '/v2/keys/a'), { status: 404 });
 });
 
-t.test('who does not read is told all of it later, and holds up nobody', async (t) => {
+t.test('a slow stream reader gets every event later and does not block writes', async (t) => {
   const { ask, port } = await startV2(t);
   const socket = connect(port, '127.0.0.1');
   socket.write('GET /v2/keys/a?wait=true&stream=true HTTP/1.1\r\nHost: a\r\n\r\n');

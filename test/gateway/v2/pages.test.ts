@@ -1,4 +1,4 @@
-/** What v2 has beside keys: members, machines, statistics, users and roles, and a registry. */
+/** The v2 endpoints other than keys: members, machines, statistics, auth and discovery. */
 
 import { text as readText } from 'node:stream/consumers';
 import t from 'tap';
@@ -29,7 +29,7 @@ t.test('members are listed, added, moved and removed', async (t) => {
   t.match(await ask('DELETE', '/v2/members/ff'), { status: 404, text: /No such member: ff/ });
 });
 
-t.test('statistics tell who leads and what was asked', async (t) => {
+t.test('statistics report the leader and the operation counts', async (t) => {
   const { ask, open } = await startV2(t);
   await ask('GET', '/v2/keys/nothing');
   await ask('PUT', '/v2/keys/a', 'value=1');
@@ -45,7 +45,7 @@ t.test('statistics tell who leads and what was asked', async (t) => {
   t.match(await ask('POST', '/v2/stats/self'), { status: 405, headers: { allow: 'GET' } });
 });
 
-t.test('users of v2 are those of v3, known by basic authentication', async (t) => {
+t.test('v2 users and roles are enforced with basic authentication', async (t) => {
   const { clientEndpoints } = await startGateways(t, 1, ['--bcrypt-cost', '4']);
   const [endpoint = ''] = clientEndpoints;
   const { ask } = v2At(t, Number(endpoint.split(':')[1]));
@@ -75,7 +75,7 @@ t.test('users of v2 are those of v3, known by basic authentication', async (t) =
   t.match(await ask('GET', '/v2/auth/enable'), { text: '{"enabled":false}\n' });
 });
 
-t.test('a registry gives a new cluster a place to meet', async (t) => {
+t.test('/new creates a discovery URL that stores the cluster size', async (t) => {
   const { ask, port } = await startV2(t);
   const { status, text: url } = await ask('GET', '/new?size=5');
   t.equal(status, 200);
@@ -89,7 +89,7 @@ t.test('a registry gives a new cluster a place to meet', async (t) => {
   }
 });
 
-t.test('every member answers, and a write at one is told at the others', async (t) => {
+t.test('a write through any member reaches the watches on all members', async (t) => {
   const { clientEndpoints } = await startGateways(t, 3);
   const members = clientEndpoints.map((endpoint) => v2At(t, Number(endpoint.split(':')[1])));
   for (const [index, { ask }] of members.entries()) {

@@ -1,4 +1,4 @@
-/** A compaction that waits for the removal takes as long as it takes. */
+/** A physical compaction is exempt from the usual request timeout. */
 
 import t from 'tap';
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
@@ -6,7 +6,7 @@ import { nextTick } from '../../cluster/processes.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { during, openGateway, startHung } from '../ask-gateway.ts';
 
-t.test('a physical compaction is not given up like others', async (t) => {
+t.test('a physical compaction outlasts the usual request timeout', async (t) => {
   const clock = new ManualClock();
   const ask = await openGateway(t, await startHung(t), 7n, clock);
   const compact = (physical: boolean) =>

@@ -1,4 +1,4 @@
-/** etcd's Snapshot call, message by message. */
+/** The messages of etcd's Snapshot call. */
 
 import { createHash } from 'node:crypto';
 import t from 'tap';
@@ -11,7 +11,7 @@ import { envelope, GrpcClient } from '../../conformance/grpc-client.ts';
 import { sourceOf } from '../../etcd-files/memory-source.ts';
 import { startInProcess } from '../in-process.ts';
 
-t.test('a snapshot says from its first message on how much remains', async (t) => {
+t.test('every snapshot message reports the remaining bytes', async (t) => {
   const { port, client } = await startInProcess(t);
   for (let count = 0; count < 20; count += 1) await client.put(`k${count}`, 'x'.repeat(50_000));
   const grpc = new GrpcClient(`127.0.0.1:${port}`);

@@ -1,4 +1,4 @@
-/** What a stream of watches says, in which order, and at which revision. */
+/** The order and header revisions of the responses on a Watch stream. */
 
 import t, { type Test } from 'tap';
 import type { Client } from '../../../include/client.ts';
@@ -24,7 +24,7 @@ async function allSaid(watches: WatchClient): Promise<string[]> {
   return seen.slice(0, -1).map(show);
 }
 
-t.test('requests in one write are answered one by one, in their order', async (t) => {
+t.test('pipelined requests get their responses in order', async (t) => {
   const { watches, client } = await start(t);
   await client.put('k', '1');
   await client.put('k', '2');
@@ -48,7 +48,7 @@ t.test('requests in one write are answered one by one, in their order', async (t
   ]);
 });
 
-t.test('every header is at the revision of the store, and none goes back', async (t) => {
+t.test('every header has the current store revision', async (t) => {
   const { watches, client } = await start(t);
   await client.put('k', '1');
   await client.put('k', '2');
@@ -61,7 +61,7 @@ t.test('every header is at the revision of the store, and none goes back', async
   t.equal(show(await watches.next()), `0 at ${revision}: canceled`);
 });
 
-t.test('progress comes behind the events, and never before what a watch starts at', async (t) => {
+t.test('progress follows the events and waits for a future start revision', async (t) => {
   const { watches, client } = await start(t);
   const { revision } = await client.put('k', '1');
   watches.send(create({ ...ALL, start_revision: 2 }), PROGRESS);
@@ -77,7 +77,7 @@ t.test('progress comes behind the events, and never before what a watch starts a
   t.ok((later.at(-1)?.header?.revision ?? 0) >= revision + 2);
 });
 
-t.test('a quiet watch outlives a compaction while another holds its stream up', async (t) => {
+t.test('an idle watch survives a compaction while another watch stalls its stream', async (t) => {
   const { watches, client } = await start(t);
   watches.send(create(QUIET));
   await watches.next();
