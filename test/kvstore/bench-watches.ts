@@ -1,6 +1,6 @@
 /**
- * What watches cost: `node --expose-gc test/kvstore/bench-watches.ts`. Times are processor time of
- * the calling thread, memory is what the heap grew by.
+ * Benchmarks watches: `node --expose-gc test/kvstore/bench-watches.ts`. Times are CPU time of the
+ * calling thread, and memory is heap growth.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,7 +1,7 @@
 /**
- * What transactions, leases, sessions and pages cost the store: `node
- * test/kvstore/bench-writes.ts [keys]`, 100,000 keys by default, values of 256 bytes. Processor
- * time of the calling thread; flushes are shown by themselves.
+ * Benchmarks transactions, leases, sessions and pagination: `node test/kvstore/bench-writes.ts
+ * [keys]`. The default is 100,000 keys, with values of 256 bytes. Times are CPU time of the calling
+ * thread. Flushes are reported separately.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';

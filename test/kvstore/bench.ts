@@ -1,7 +1,7 @@
 /**
- * What the store costs: `node test/kvstore/bench.ts [keys]`, 100,000 keys by default, values of 256
- * bytes. Times an operation are processor time, of the thread that calls and of all threads, means
- * over many rounds.
+ * Benchmarks the store: `node test/kvstore/bench.ts [keys]`. The default is 100,000 keys, with
+ * values of 256 bytes. Each operation reports the elapsed time of the calling thread in its best
+ * round, and the mean CPU time of all threads.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Entries made from a seed and their index, so that any state can be made again from its applied
- * index.
+ * Generates entries from a seed and their index, so that any state can be reproduced from its
+ * applied index.
  */
 
 import type { PutRequest, Store } from '../../include/kvstore.ts';

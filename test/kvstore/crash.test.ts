@@ -1,4 +1,4 @@
-/** Death and disks that fail: what is found afterwards is a state that was flushed, whole. */
+/** After a crash or a disk failure, the store holds exactly one of its flushed states. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -61,7 +61,7 @@ t.test('after kill -9 the store is in the state of its applied index', async (t)
   t.ok(underWay > 0, 'deletions were found under way');
 });
 
-t.test('a file that cannot grow rejects the flush, with path and remedy', async (t) => {
+t.test('a flush fails with the path and a remedy if the file cannot grow', async (t) => {
   const directory = await temporaryDirectory(t);
   const script = join(import.meta.dirname, 'full-disk-child.ts');
   // Without what the test runner would add, which ends a process at the signal of the limit.
@@ -83,7 +83,7 @@ t.test('a file that cannot grow rejects the flush, with path and remedy', async 
   await store.close();
 });
 
-t.test('a store that cannot be opened says where and what to do', async (t) => {
+t.test('a store that cannot be opened reports its path and the cause', async (t) => {
   const directory = await temporaryDirectory(t);
   const good = await openStore(createLmdbHome(directory));
   for (let count = 0; count < 50; count += 1) applyEntry(good, 1);

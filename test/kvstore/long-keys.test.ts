@@ -1,4 +1,4 @@
-/** Keys up to what a request has room for, in all that a store does with keys. */
+/** Long keys, up to the request size limit, in all store operations. */
 
 import t from 'tap';
 import {
@@ -57,7 +57,7 @@ async function copyOf(source: Store): Promise<Store> {
 for (const { name, create } of HOMES) {
   const open = (home: StoreHome): Promise<Store> => openStore(home, LIMITS);
 
-  t.test(`${name}: long keys are kept, counted, leased, deleted and remembered`, async (t) => {
+  t.test(`${name}: long keys work with leases, deletions, restarts and history`, async (t) => {
     const home = await create(t);
     let store = await open(home);
     apply(store, () => store.leaseGrant({ id: 5n, ttlSeconds: 60 }));
@@ -93,7 +93,7 @@ for (const { name, create } of HOMES) {
   });
 }
 
-t.test('a role may name long keys, up to a sum', async (t) => {
+t.test('a role may have permissions on long keys, up to a total size', async (t) => {
   const home = createMemoryHome();
   const store = await openStore(home);
   const grant = (key: string) => {

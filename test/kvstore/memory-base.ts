@@ -1,7 +1,6 @@
 /**
- * The durable base in memory, and a home made of it: a disk for the simulator and for tests. What
- * was flushed stays when the maps over it are dropped; a crash loses the rest and the flush in
- * flight.
+ * An in-memory MapBase and StoreHome: the disk of the simulator and of tests. Flushed data outlives
+ * the maps on top of it. A crash loses everything else, including the flush in flight.
  */
 
 import {

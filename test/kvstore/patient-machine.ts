@@ -1,4 +1,4 @@
-/** A store that is asked as a member asks it: what a deletion under way holds up waits for it. */
+/** Applies entries as a member does: an entry that a deletion in progress blocks waits for it. */
 
 import type {
   CompactRequest,

@@ -1,4 +1,4 @@
-/** Random entries of a log, for a store and for whatever it is compared with. */
+/** Generates random log entries, for a store and for the models that it is compared with. */
 
 import {
   type Compare,

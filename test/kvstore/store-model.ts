@@ -1,6 +1,6 @@
 /**
- * etcd's data model, as dumb as it can be written: every version of every key, searched from one
- * end. The store and etcd itself are compared with it.
+ * A deliberately simple model of etcd's data: every version of every key, searched linearly. The
+ * store and etcd itself are compared with it.
  */
 
 import type {

@@ -1,4 +1,4 @@
-/** Requests with their defaults, random ones, and answers as text that can be compared. */
+/** Test helpers: requests with defaults, random requests, and responses as comparable text. */
 
 import {
   type Compare,

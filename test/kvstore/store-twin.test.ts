@@ -1,6 +1,6 @@
 /**
- * The store against a dumb model of etcd: random entries, reads of old revisions, compactions,
- * restarts, crashes and snapshots. A seed makes a whole history again.
+ * Compares the store with a simple model of etcd under random entries, reads of old revisions,
+ * compactions, restarts, crashes and snapshots. A seed reproduces a whole history.
  */
 
 import t from 'tap';
@@ -272,7 +272,7 @@ t.test(
 
 for (const home of HOMES) {
   const seeds = home.name === 'memory' ? 150 : 16;
-  t.test(`${home.name}: the store answers as a dumb model of etcd does`, async (t) => {
+  t.test(`${home.name}: the store responds like a simple model of etcd`, async (t) => {
     for (let seed = 1; seed <= seeds; seed += 1) {
       const random = createRandom(seed);
       const place = await home.create(t);

@@ -1,4 +1,4 @@
-/** The rules of the store, one by one, on both kinds of map. */
+/** The semantics of the store, rule by rule, on LMDB and in memory. */
 
 import t from 'tap';
 import {
@@ -77,7 +77,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: a put gives the pair before it, keeps a value or a lease`, async (t) => {
+  t.test(`${home.name}: a put honours prevKv, ignoreValue and ignoreLease`, async (t) => {
     const store = await openStore(await home.create(t));
     const put = (value: string, more: object) => {
       const result = store.put(putOf('a', value, more));
@@ -98,7 +98,7 @@ for (const home of HOMES) {
   });
 
   t.test(
-    `${home.name}: a deletion of a range is one revision, its pairs in key order`,
+    `${home.name}: a range deletion is one revision, and returns its pairs in key order`,
     async (t) => {
       const store = await openStore(await home.create(t));
       apply(store, 'put c 3', 'put a 1', 'put b 2');
@@ -114,7 +114,7 @@ for (const home of HOMES) {
     },
   );
 
-  t.test(`${home.name}: a compaction refuses at once and removes in steps`, async (t) => {
+  t.test(`${home.name}: compaction rejects old reads at once and removes in steps`, async (t) => {
     const store = await openStore(await home.create(t));
     const puts = Array.from({ length: 1200 }, (_, slot) => `put k${slot % 3} ${slot}`);
     apply(store, ...puts, 'del k0');
@@ -151,7 +151,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: a restart goes on with a compaction where it was`, async (t) => {
+  t.test(`${home.name}: a compaction resumes after a restart`, async (t) => {
     const place = await home.create(t);
     let store = await openStore(place);
     apply(store, ...Array.from({ length: 1500 }, (_, slot) => `put k${slot % 7} ${slot}`));
@@ -171,7 +171,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: a restart knows what was applied`, async (t) => {
+  t.test(`${home.name}: the applied position survives a restart`, async (t) => {
     const place = await home.create(t);
     let store = await openStore(place);
     t.strictSame(store.applied(), {
@@ -194,7 +194,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: a limit cuts what filters and an order leave`, async (t) => {
+  t.test(`${home.name}: a limit applies after filtering and sorting`, async (t) => {
     const store = await openStore(await home.create(t));
     apply(store, 'put a 3', 'put b 1', 'put c 2', 'put b 9', 'put d 0', 'del d');
     const all = (more: Partial<RangeRequest>) => {
@@ -232,7 +232,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: keys only has all but the value`, async (t) => {
+  t.test(`${home.name}: keysOnly returns everything but the value`, async (t) => {
     const store = await openStore(await home.create(t));
     apply(store, 'put a 1', 'put a 2');
     t.equal(read(store, 'a', '', { keysOnly: true }), '@3 count=1 [a= 2/3/2]');
@@ -240,7 +240,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: ranges follow the bytes of the keys`, async (t) => {
+  t.test(`${home.name}: ranges use bytewise key order`, async (t) => {
     const store = await openStore(await home.create(t));
     apply(store, 'put a 1', 'put a\0 2', 'put a\xff 3', 'put b 4', 'put \xff 5', 'put \0 6');
     const keys = (key: string, end: string) => {
@@ -255,7 +255,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: an answer beyond its bytes is refused`, async (t) => {
+  t.test(`${home.name}: a response above the size limit is rejected`, async (t) => {
     const store = await openStore(await home.create(t));
     for (let count = 0; count < 20; count += 1) apply(store, `put k${count} ${'v'.repeat(1000)}`);
     const ask = (more: Partial<RangeRequest>, bytesMax: number) =>
@@ -270,7 +270,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: a sort by value counts the whole records that it holds`, async (t) => {
+  t.test(`${home.name}: a sort by value counts whole records against the limit`, async (t) => {
     const store = await openStore(await home.create(t));
     // A record has its key again: 20 of them and their keys are 40 kB, keys and values 20.
     for (let count = 0; count < 20; count += 1) apply(store, `put ${'k'.repeat(1000)}${count} v`);
@@ -285,7 +285,7 @@ for (const home of HOMES) {
   });
 }
 
-t.test('a read of the past visits few of the revisions of a key', async (t) => {
+t.test('a read at an old revision visits few of the revisions of a key', async (t) => {
   let gets = 0;
   const memory = createMemoryHome();
   const counting = (map: ByteMap): ByteMap => ({
@@ -315,7 +315,7 @@ t.test('a read of the past visits few of the revisions of a key', async (t) => {
   await store.close();
 });
 
-t.test('a flush is due by bytes or by time, and never twice at once', async (t) => {
+t.test('a flush is triggered by size or by time, and only one runs at a time', async (t) => {
   const store = await openStore(createMemoryHome());
   t.equal(store.flushIfDue(0), undefined, 'nothing to flush');
   apply(store, 'put a 1');
@@ -336,7 +336,7 @@ t.test('a flush is due by bytes or by time, and never twice at once', async (t) 
   await store.close();
 });
 
-t.test('a flush between effects and their position is caught', async (t) => {
+t.test('a flush before setApplied, or a skipped index, fails an assertion', async (t) => {
   const store = await openStore(createMemoryHome());
   store.put(putOf('a', '1'));
   t.throws(() => store.flush(), /every effect belongs to an applied entry/);
@@ -348,7 +348,7 @@ t.test('a flush between effects and their position is caught', async (t) => {
   await store.close();
 });
 
-t.test('a crash of the disk in memory loses what no flush covers', async (t) => {
+t.test('a simulated crash loses the writes that no completed flush covers', async (t) => {
   const home = createMemoryHome();
   let store = await openStore(home);
   apply(store, 'put a 1');

@@ -1,4 +1,4 @@
-/** Stores with users and roles, and requests about them. */
+/** Test helpers: stores with users and roles, and auth requests. */
 
 import {
   AuthAction,

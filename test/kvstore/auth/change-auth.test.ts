@@ -1,6 +1,6 @@
 /**
- * Changes of users and roles: what is refused, and what counts. The table is what etcd 3.5.30
- * answers, and its auth revision behind each.
+ * Auth changes: their errors, limits and effect on the auth revision. The table holds the responses
+ * of etcd 3.5.30, and its auth revision after each request.
  */
 
 import t from 'tap';
@@ -90,7 +90,7 @@ const STEPS: readonly (readonly [request: AuthRequest, answer: string, revision:
   [disable, 'ok', 18],
 ];
 
-t.test("refusals and the auth revision are etcd's", async (t) => {
+t.test('errors and the auth revision match etcd', async (t) => {
   const store = await openStore(createMemoryHome());
   for (const [slot, [request, answer, revision]] of STEPS.entries()) {
     const result = change(store, request);
@@ -102,7 +102,7 @@ t.test("refusals and the auth revision are etcd's", async (t) => {
   t.equal(store.auth.passwordHash('np'), undefined, 'who has no password gets none');
 });
 
-t.test('a rule takes the place of the one about the same keys', async (t) => {
+t.test('a permission replaces an earlier permission on the same keys', async (t) => {
   const store = await guardedStore();
   addUser(store, 'ann', 'read a c', 'write a', 'readwrite a c', 'deny read a');
   const answer = store.auth.ask('cluster', { question: 4, name: 'ann' });
@@ -111,7 +111,7 @@ t.test('a rule takes the place of the one about the same keys', async (t) => {
   t.strictSame(answer.permissions, left, 'as they were granted, where they begin with one key');
 });
 
-t.test('names are listed by their bytes', async (t) => {
+t.test('user names are listed in byte order', async (t) => {
   const store = await guardedStore();
   // UTF-16 has the last two the other way round.
   for (const user of ['\u{1f600}', '\uffee', 'b', 'B']) change(store, add(user));
@@ -119,7 +119,7 @@ t.test('names are listed by their bytes', async (t) => {
   t.match(answer, { names: ['B', 'b', ROOT, '\uffee', '\u{1f600}'] });
 });
 
-t.test('a name is bound in bytes, not in letters', async (t) => {
+t.test('the name length limit counts bytes, not characters', async (t) => {
   const store = await openStore(createMemoryHome());
   const longest = 'é'.repeat(AUTH_NAME_BYTES_MAX / 2);
   t.equal(nameOf(change(store, add(longest))), 'ok');
@@ -127,7 +127,7 @@ t.test('a name is bound in bytes, not in letters', async (t) => {
   t.equal(nameOf(change(store, { action: RoleAdd, role: `${longest}.` })), 'AuthNameTooLong');
 });
 
-t.test('users, roles and what they have are bound', async (t) => {
+t.test('users, roles, roles per user and permissions per role are limited', async (t) => {
   const map = await createMemoryHome().open();
   const limits = { ...AUTH_LIMITS, usersMax: 2, rolesMax: 3, userRolesMax: 2 };
   const { auth } = loadState(map, 'test');

@@ -1,4 +1,4 @@
-/** What each request needs of who makes it. */
+/** RBAC: the permissions that each request needs. */
 
 import t from 'tap';
 import {
@@ -56,51 +56,51 @@ const leaseKeys = (id: bigint): OwnRequest => {
 const renewal = (id: bigint): OwnRequest => ({ type: FrameType.LeaseKeepAlive, body: { id } });
 
 const PERMITTED: readonly (readonly [name: string, request: OwnRequest])[] = [
-  ['a put of a key to write', put('c')],
-  ['a put that answers the pair before, of a key to read and write', put('b', { prevKv: true })],
-  ['a put on a lease whose keys are all to write', put('c', { lease: 1n })],
-  ['a put on a lease that is not there', put('c', { lease: 9n })],
-  ['a range to read', range('a', 'c')],
-  ['a deletion of a range to write', remove('b', 'd')],
-  ['a watch of a range to read', watch('a', 'c')],
+  ['a put of a writable key', put('c')],
+  ['a put with prevKv of a readable and writable key', put('b', { prevKv: true })],
+  ['a put with a lease whose keys are all writable', put('c', { lease: 1n })],
+  ['a put with a lease that does not exist', put('c', { lease: 9n })],
+  ['a read of a readable range', range('a', 'c')],
+  ['a deletion of a writable range', remove('b', 'd')],
+  ['a watch of a readable range', watch('a', 'c')],
   [
-    'the end of a lease whose keys are all to write',
+    'a revocation of a lease whose attached keys are all writable',
     { type: FrameType.LeaseRevoke, body: { id: 1n } },
   ],
-  ['a renewal of a lease whose keys are all to write', renewal(1n)],
-  ['a transaction of what is permitted', txn({ compares: [compare('a')], success: [putOp('b')] })],
-  ['one within another', nested({ success: [putOp('b', 'v', { prevKv: true }), rangeOp('a')] })],
-  ['a grant of a lease', { type: FrameType.LeaseGrant, body: { id: 0n, ttlSeconds: 9 } }],
-  ['the time of any lease', { type: FrameType.LeaseTimeToLive, body: { id: 2n, keys: false } }],
-  ['the status', { type: FrameType.Status }],
+  ['a renewal of a lease whose keys are all writable', renewal(1n)],
+  ['a transaction on permitted keys', txn({ compares: [compare('a')], success: [putOp('b')] })],
+  ['a nested transaction', nested({ success: [putOp('b', 'v', { prevKv: true }), rangeOp('a')] })],
+  ['a lease grant', { type: FrameType.LeaseGrant, body: { id: 0n, ttlSeconds: 9 } }],
+  ['the TTL of any lease', { type: FrameType.LeaseTimeToLive, body: { id: 2n, keys: false } }],
+  ['a status request', { type: FrameType.Status }],
 ];
 
 const REFUSED: readonly (readonly [name: string, request: OwnRequest])[] = [
-  ['a put of a key to read only', put('a')],
-  ['a put that answers the pair before, of a key to write only', put('c', { prevKv: true })],
-  ['a put on a lease that has a key of others', put('c', { lease: 2n })],
+  ['a put of a read-only key', put('a')],
+  ['a put with prevKv of a write-only key', put('c', { prevKv: true })],
+  ['a put with a lease that has an unwritable key', put('c', { lease: 2n })],
   ['a range that is to read in part', range('a', 'd')],
   ['all keys from one to read on', range('b', '\0')],
-  ['a deletion of a range to write in part', remove('a', 'd')],
-  ['a deletion that answers the pairs before, to write only', remove('b', 'd', true)],
-  ['a watch of a range to read in part', watch('a', 'd')],
-  ['a watch of all keys, by an empty one', watch('', '\0')],
+  ['a deletion of a partly writable range', remove('a', 'd')],
+  ['a deletion with prevKv of a partly readable range', remove('b', 'd', true)],
+  ['a watch of a partly readable range', watch('a', 'd')],
+  ['a watch of all keys, starting at the empty key', watch('', '\0')],
   [
-    'the end of a lease that has a key of others',
+    'a revocation of a lease that has an unwritable key',
     { type: FrameType.LeaseRevoke, body: { id: 2n } },
   ],
-  ['a renewal of a lease that has a key of others', renewal(2n)],
-  ['the keys of a lease that are not all to read', leaseKeys(2n)],
-  ['a compare of a key to write only', txn({ compares: [compare('c')] })],
-  ['a compare of a range to read in part', txn({ compares: [compare('a', 'd')] })],
-  ['a transaction whose other branch writes', txn({ failure: [putOp('a')] })],
-  ['a transaction whose other branch reads', txn({ failure: [rangeOp('c')] })],
+  ['a renewal of a lease that has an unwritable key', renewal(2n)],
+  ['listing the keys of a lease that has an unreadable key', leaseKeys(2n)],
+  ['a compare of a write-only key', txn({ compares: [compare('c')] })],
+  ['a compare of a partly readable range', txn({ compares: [compare('a', 'd')] })],
+  ['a failure branch that puts a read-only key', txn({ failure: [putOp('a')] })],
+  ['a failure branch that reads a write-only key', txn({ failure: [rangeOp('c')] })],
   ['a compaction', { type: FrameType.Compact, body: { revision: 1, physical: false } }],
   ['a snapshot', { type: FrameType.SnapshotSave }],
   ['a hash', { type: FrameType.HashKv, body: { revision: 0 } }],
-  ['a change of the leader', { type: FrameType.MoveLeader, body: { target: 1 } }],
+  ['a leadership transfer', { type: FrameType.MoveLeader, body: { target: 1 } }],
   ['the metrics', { type: FrameType.Metrics }],
-  ['what a member does', { type: FrameType.Observe }],
+  ['observing a member', { type: FrameType.Observe }],
 ];
 
 const ann = userNow(store, 'ann');
@@ -112,10 +112,10 @@ for (const [name, request] of PERMITTED) {
   t.test(`permitted: ${name}`, async (t) => t.equal(answerTo(request), 'ok'));
 }
 for (const [name, request] of REFUSED) {
-  t.test(`refused: ${name}`, async (t) => t.equal(answerTo(request), 'PermissionDenied'));
+  t.test(`denied: ${name}`, async (t) => t.equal(answerTo(request), 'PermissionDenied'));
 }
 
-t.test('root and the cluster may do all of it, nobody nothing', async (t) => {
+t.test('root and the cluster may make every request, and anonymous clients none', async (t) => {
   for (const [name, request] of [...PERMITTED, ...REFUSED]) {
     t.equal(answerTo(request, userNow(store, 'root')), 'ok', `root: ${name}`);
     t.equal(answerTo(request, CLUSTER), 'ok', `the cluster: ${name}`);
@@ -123,7 +123,7 @@ t.test('root and the cluster may do all of it, nobody nothing', async (t) => {
   }
 });
 
-t.test('where a role says so a range may be read in part, and nothing else', async (t) => {
+t.test('a role that filters ranges allows partly readable ranges, and nothing else', async (t) => {
   const filter = (filtersRanges: boolean): void => {
     change(store, { action: AuthAction.RoleFilterRanges, role: 'ann', filtersRanges });
   };
@@ -140,7 +140,7 @@ t.test('where a role says so a range may be read in part, and nothing else', asy
 });
 
 /** CVE-2026-33343: of a transaction within another nothing was looked at. */
-t.test('a nested transaction is looked at like any other', async (t) => {
+t.test('a nested transaction is authorized like a top-level one', async (t) => {
   const hidden: readonly Partial<TxnRequest>[] = [
     { success: [putOp('a')] },
     { failure: [putOp('a')] },
@@ -153,7 +153,7 @@ t.test('a nested transaction is looked at like any other', async (t) => {
   }
 });
 
-t.test('a nested put may neither tell the pair before nor take a lease of others', async (t) => {
+t.test('a nested put needs permission for its prevKv and for the keys of its lease', async (t) => {
   t.equal(answerTo(nested({ success: [putOp('c')] })), 'ok');
   const prevKv = nested({ success: [putOp('c', 'v', { prevKv: true })] });
   t.equal(answerTo(prevKv), 'PermissionDenied');
@@ -162,12 +162,12 @@ t.test('a nested put may neither tell the pair before nor take a lease of others
 });
 
 /** GHSA-xg4h-6gfc-h4m8: such a watch was judged as one of its first key, and showed all behind. */
-t.test('a watch with an open end needs all keys behind its first', async (t) => {
+t.test('an open-ended watch needs read permission for all keys from its start on', async (t) => {
   t.equal(answerTo(watch('b')), 'ok');
   t.equal(answerTo(watch('b', '\0')), 'PermissionDenied');
 });
 
-t.test('users are changed by root alone, tokens by the cluster alone', async (t) => {
+t.test('only root may change roles, and only the cluster may change tokens', async (t) => {
   const root = userNow(store, 'root');
   const add = { action: AuthAction.RoleAdd, role: 'x' } as const;
   const end = { action: AuthAction.TokenEnd, digests: [] } as const;
@@ -177,7 +177,7 @@ t.test('users are changed by root alone, tokens by the cluster alone', async (t)
   t.strictSame([check(CLUSTER, end), check(root, end)], ['ok', 'PermissionDenied']);
 });
 
-t.test('while auth is off nobody is asked who he is', async (t) => {
+t.test('with authentication disabled, anonymous requests are allowed', async (t) => {
   const open = await guardedStore();
   change(open, { action: AuthAction.Disable });
   for (const [name, request] of REFUSED) {

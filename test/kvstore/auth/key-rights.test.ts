@@ -1,4 +1,4 @@
-/** Merged intervals against a twin that looks at every rule for every key. */
+/** Compares merged permission intervals with a model that checks every rule for every key. */
 
 import t from 'tap';
 import {
@@ -55,7 +55,7 @@ function mayRead(roles: readonly Role[], key: string): boolean {
   return rules.length > 0 && rules.every(({ isDenial }) => !isDenial);
 }
 
-t.test('merged intervals hold what each key by itself may be', async (t) => {
+t.test('merged intervals permit the same keys as a check of each key', async (t) => {
   let coveredCount = 0;
   for (let seed = 1; seed <= 4_000; seed += 1) {
     const random = createRandom(seed);
@@ -82,14 +82,14 @@ t.test('merged intervals hold what each key by itself may be', async (t) => {
 /** Rules, what is asked, and what of it may be read. */
 const CASES: readonly (readonly [name: string, rules: string[], asked: string, parts: string[]])[] =
   [
-    ['ranges that touch are one', ['read a b', 'read b c'], 'read a c', ['read a c']],
-    ['a gap of one key counts', ['read a b', 'read b\0 c'], 'read a c', ['read a b', 'read b\0 c']],
-    ['a key closes the gap', ['read a b', 'read b', 'read b\0 c'], 'read a c', ['read a c']],
-    ['an open end holds all', ['read b *'], 'read a *', ['read b *']],
-    ['a denial cuts a hole', ['read a *', 'deny read b c'], 'read a *', ['read a b', 'read c *']],
-    ['a denial of a key', ['read a c', 'deny read b'], 'read a c', ['read a b', 'read b\0 c']],
-    ['who may write may not read', ['write a c'], 'read a c', []],
-    ['a key alone is said to be one', ['read b'], 'read a c', ['read b']],
+    ['adjacent ranges are merged', ['read a b', 'read b c'], 'read a c', ['read a c']],
+    ['a one-key gap stays', ['read a b', 'read b\0 c'], 'read a c', ['read a b', 'read b\0 c']],
+    ['a key closes a gap', ['read a b', 'read b', 'read b\0 c'], 'read a c', ['read a c']],
+    ['an open end covers all later keys', ['read b *'], 'read a *', ['read b *']],
+    ['a denial leaves a gap', ['read a *', 'deny read b c'], 'read a *', ['read a b', 'read c *']],
+    ['a key can be denied', ['read a c', 'deny read b'], 'read a c', ['read a b', 'read b\0 c']],
+    ['write permission does not allow reads', ['write a c'], 'read a c', []],
+    ['a single key is returned without a range end', ['read b'], 'read a c', ['read b']],
   ];
 
 for (const [name, rules, asked, parts] of CASES) {

@@ -1,4 +1,4 @@
-/** Users, roles, tokens and owners of sessions in a store: what lasts, and what is the same. */
+/** Users, roles, tokens and session owners in a store: persistence, snapshots and checks. */
 
 import t from 'tap';
 import {
@@ -74,7 +74,7 @@ async function streamOf(store: Store): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-t.test('what a store knows of users survives a restart', async (t) => {
+t.test('users, roles and tokens survive a restart', async (t) => {
   const home = createMemoryHome();
   const store = await fullStore(home);
   const [before, hash] = [describe(store), store.hash()];
@@ -85,7 +85,7 @@ t.test('what a store knows of users survives a restart', async (t) => {
   t.match(before, { token: 'ann', secret: SECRET, hash: 'hash of ann' });
 });
 
-t.test('and travels in a snapshot', async (t) => {
+t.test('a snapshot carries users, roles and tokens', async (t) => {
   const source = await fullStore();
   const target = await openStore(createMemoryHome());
   const writer = await target.importSnapshot();
@@ -97,7 +97,7 @@ t.test('and travels in a snapshot', async (t) => {
   t.equal(nameOf(target.auth.checkKeys(undefined, Read, span('a'))), 'UserEmpty');
 });
 
-t.test('a cluster restored from a backup knows neither tokens nor the old secret', async (t) => {
+t.test('a cluster restored from a backup has neither tokens nor the old secret', async (t) => {
   const source = await fullStore();
   const stream = await streamOf(source);
   const home = createMemoryHome();
@@ -116,7 +116,7 @@ t.test('a cluster restored from a backup knows neither tokens nor the old secret
   t.strictSame(store.auth.secret(), Buffer.alloc(32, 9), 'enabling again brings another');
 });
 
-t.test('the hash tells a difference in any of it', async (t) => {
+t.test('a change to a role, token or password changes the hash', async (t) => {
   const hashes = new Set<number>();
   const changes: readonly ((store: Store) => unknown)[] = [
     (store) => change(store, { action: AuthAction.RoleAdd, role: 'x' }),
@@ -132,7 +132,7 @@ t.test('the hash tells a difference in any of it', async (t) => {
   t.equal(hashes.size, changes.length);
 });
 
-t.test('a record that is cut, or names who is not there, is refused', async (t) => {
+t.test('an auth record that is truncated or has a dangling reference is rejected', async (t) => {
   const home = createMemoryHome();
   await (await fullStore(home)).close();
   const map = await home.open();
@@ -154,7 +154,7 @@ t.test('a record that is cut, or names who is not there, is refused', async (t) 
   }
 });
 
-t.test('who got another password has to log in again', async (t) => {
+t.test('a user must log in again after a password change', async (t) => {
   const store = await fullStore();
   const before = userNow(store, 'ann');
   const check = (asker: Identity): string => nameOf(store.auth.checkKeys(asker, Read, span('a')));
@@ -167,7 +167,7 @@ t.test('who got another password has to log in again', async (t) => {
   t.equal(check(userNow(store, 'ann')), 'ok');
 });
 
-t.test('a user made anew is another one', async (t) => {
+t.test('a recreated user does not inherit the logins or tokens of the old one', async (t) => {
   const store = await fullStore();
   const before = userNow(store, 'ann');
   change(store, { action: AuthAction.UserDelete, user: 'ann' });
@@ -179,7 +179,7 @@ t.test('a user made anew is another one', async (t) => {
   t.equal(store.session(store.applied().index), undefined, 'the sessions of the old one ended');
 });
 
-t.test('a right that is revoked is gone at once', async (t) => {
+t.test('revoking a permission takes effect immediately', async (t) => {
   const store = await fullStore();
   const ann = userNow(store, 'ann');
   const may = (): string => nameOf(store.auth.checkKeys(ann, Write, span('b')));
@@ -189,7 +189,7 @@ t.test('a right that is revoked is gone at once', async (t) => {
   t.equal(may(), 'PermissionDenied');
 });
 
-t.test('tokens end with auth, and those of a user with him alone', async (t) => {
+t.test('deleting a user revokes only its tokens, and disabling auth revokes all', async (t) => {
   const store = await fullStore();
   addUser(store, 'bob');
   const other = Buffer.alloc(32, 2);
@@ -202,7 +202,7 @@ t.test('tokens end with auth, and those of a user with him alone', async (t) => 
   t.equal(login(store, 'bob', other), 'AuthNotEnabled');
 });
 
-t.test('a range may be answered in part where a role says so', async (t) => {
+t.test('a role that filters ranges yields the readable parts of a range', async (t) => {
   const { auth }: { auth: Auth } = await fullStore();
   const ann = { user: 'ann', authRevision: auth.status().revision, isVouchedFor: false };
   const bounds = (text: string) => ({ key: span(text).key, rangeEnd: span(text).rangeEnd });
@@ -213,7 +213,7 @@ t.test('a range may be answered in part where a role says so', async (t) => {
   t.equal(nameOf(auth.readableParts(undefined, bounds('a b'))), 'UserEmpty');
 });
 
-t.test('a session is written in by its owner alone', async (t) => {
+t.test('only the owner of a session may write in it', async (t) => {
   const store = await fullStore();
   addUser(store, 'bob', 'readwrite a *');
   const [ann, bob] = [userNow(store, 'ann'), userNow(store, 'bob')];
@@ -238,7 +238,7 @@ t.test('a session is written in by its owner alone', async (t) => {
   t.equal(claim(bob, 1_000_000), 'ok', 'of one that is gone the write says so');
 });
 
-t.test('users may ask about themselves, root about all', async (t) => {
+t.test('users may query their own record and roles, and root may query all', async (t) => {
   const store = await fullStore();
   addUser(store, 'bob');
   const { UserGet, RoleGet, UserList, Status } = AuthQuestion;
@@ -252,7 +252,7 @@ t.test('users may ask about themselves, root about all', async (t) => {
   t.equal(nameOf(store.auth.ask(undefined, { question: Status, name: '' })), 'ok');
 });
 
-t.test('a key that a deletion under way removes is no key of its lease any more', async (t) => {
+t.test('the lease permission check ignores keys of a deletion in progress', async (t) => {
   const limits = { deleteAtOnceKeysMax: 1, deleteStepKeysMax: 1 };
   const home = createMemoryHome();
   await (await guardedStore(home)).close();

@@ -1,9 +1,9 @@
-/** Which token ends when there are too many: a user's own first. */
+/** The token set, and which token is evicted at a limit. */
 
 import t from 'tap';
 import { createTokens } from '../../../src/kvstore/state/tokens.ts';
 
-t.test('who has too many loses his oldest, else the oldest of all goes', async (t) => {
+t.test('the oldest token is evicted, per user first and then overall', async (t) => {
   const tokens = createTokens();
   for (const digest of ['a1', 'b1', 'a2', 'b2']) tokens.add(digest, digest.slice(0, 1));
   t.equal(tokens.oldestBeyond('b', 2, 4), undefined);

@@ -44,7 +44,7 @@ t.test('a map covers the file and leaves most of the spare address space', async
   });
 });
 
-t.test('meta pages that would crash LMDB stop the start with a message', async (t) => {
+t.test('meta pages that would crash LMDB fail the open with an error', async (t) => {
   const path = join(await temporaryDirectory(t), 'store.lmdb');
   await openLmdbTrees(path).root.close();
   const sound = readFileSync(path);

@@ -1,4 +1,4 @@
-/** Damage to a store's file, and the file as it was before records were sealed. */
+/** Test helpers that corrupt a store file, or convert it to the format without checksums. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'lmdb';

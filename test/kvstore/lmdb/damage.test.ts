@@ -1,6 +1,6 @@
 /**
- * Bits that flip in the store's file: whatever reads them says so, and nothing that rests on them
- * is told, applied or made durable.
+ * Bit flips in the store file. Every read detects them, and corrupt data is never returned, applied
+ * or made durable.
  */
 
 import { readFileSync } from 'node:fs';
@@ -49,7 +49,7 @@ async function openRotten(test: Test, bytes: Buffer, at = 0): Promise<Store> {
   return store;
 }
 
-t.test('a value with a flipped bit is not told, by any read', async (t) => {
+t.test('every kind of read fails with DataLoss on a corrupt value', async (t) => {
   const reads: readonly [string, (store: Store) => unknown][] = [
     ['of its key', (store) => store.range(rangeOf('precious'))],
     ['of a range', (store) => store.range(rangeOf('a', 'zz'))],
@@ -66,12 +66,12 @@ t.test('a value with a flipped bit is not told, by any read', async (t) => {
   }
 });
 
-t.test('a flipped bit in a key is found by who comes across it', async (t) => {
+t.test('a range read fails with DataLoss on a corrupt key', async (t) => {
   const store = await openRotten(t, Buffer.from('precious'), 3);
   t.equal(store.range(rangeOf('a', 'zz')), ErrorCode.DataLoss);
 });
 
-t.test('no snapshot is made of a damaged store', async (t) => {
+t.test('a corrupt store cannot export a snapshot', async (t) => {
   const store = await openRotten(t, Buffer.from(PRECIOUS));
   const reader = await store.exportSnapshot();
   t.throws(() => reader.next(), { code: ErrorCode.DataLoss });
@@ -79,7 +79,7 @@ t.test('no snapshot is made of a damaged store', async (t) => {
   await t.rejects(store.exportSnapshot(), { code: ErrorCode.DataLoss });
 });
 
-t.test('a watch that catches up comes across it', async (t) => {
+t.test('a watch that is catching up detects a corrupt value', async (t) => {
   const store = await openRotten(t, Buffer.from(PRECIOUS));
   const listener = new Listener();
   const stream = store.watches.open(listener.sink);
@@ -92,7 +92,7 @@ t.test('a watch that catches up comes across it', async (t) => {
   t.strictSame(listener.lines, ['1: DataLoss 0']);
 });
 
-t.test('a write that comes across it halts the store', async (t) => {
+t.test('a write that encounters corruption halts the store', async (t) => {
   const writes: readonly [string, (store: Store) => unknown][] = [
     ['a put', (store) => store.put(putOf('precious', 'new', { prevKv: true }))],
     ['a deletion', (store) => store.deleteRange(deleteOf('a', 'zz', true))],
@@ -121,7 +121,7 @@ function compactAll(store: Store): void {
   while (store.compactStep());
 }
 
-t.test('a snapshot in its place makes a halted store whole', async (t) => {
+t.test('installing a snapshot repairs a halted store', async (t) => {
   const source = await openStore(createMemoryHome());
   apply(source, () => source.put(putOf('precious', 'sound')));
   const store = await openRotten(t, Buffer.from(PRECIOUS));
@@ -141,7 +141,7 @@ t.test('a snapshot in its place makes a halted store whole', async (t) => {
   await source.close();
 });
 
-t.test('no flipped bit of a record is told as if it were right', async (t) => {
+t.test('no bit flip in a record goes undetected', async (t) => {
   const random = createRandom(2);
   let told = 0;
   for (let round = 0; round < 300; round += 1) {
@@ -168,7 +168,7 @@ function hashOf(store: Store): number | undefined {
   }
 }
 
-t.test('a file of an older kvorum is sealed when it is opened', async (t) => {
+t.test('a file from an older release gets checksums when it is opened', async (t) => {
   const directory = await temporaryDirectory(t);
   const path = join(directory, 'store', 'store.lmdb');
   const filled = await openStore(createLmdbHome(directory));

@@ -1,4 +1,4 @@
-/** A flush takes its room on the disk before LMDB begins, and waits for it where it may. */
+/** A flush preallocates disk space before LMDB writes, and can wait for free space. */
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -38,7 +38,7 @@ function drawOverlay(random: Random): Overlay {
   return overlay;
 }
 
-t.test('no transaction takes more of the file than was reserved for it', async (t) => {
+t.test('no transaction grows the file beyond its preallocated size', async (t) => {
   const random = createRandom(8);
   const path = join(await temporaryDirectory(t), 'store.lmdb');
   const base = createLmdbBase(path, openLmdbTrees(path), ONCE);
@@ -57,7 +57,7 @@ t.test('no transaction takes more of the file than was reserved for it', async (
   await again.close();
 });
 
-t.test('a flush that finds no room waits, and the store serves meanwhile', async (t) => {
+t.test('a flush waits for disk space while the store keeps serving', async (t) => {
   const directory = await temporaryDirectory(t);
   let again = (): void => {};
   const home = createLmdbHome(directory, async (attempt) => {
@@ -86,7 +86,7 @@ t.test('a flush that finds no room waits, and the store serves meanwhile', async
   await next.close();
 });
 
-t.test('a flush that may not wait fails before LMDB begins', async (t) => {
+t.test('on a full disk, a flush that may not wait fails before LMDB writes', async (t) => {
   const home = createLmdbHome(await temporaryDirectory(t), async () => {
     throw noRoom();
   });
@@ -99,7 +99,7 @@ t.test('a flush that may not wait fails before LMDB begins', async (t) => {
 });
 
 t.test(
-  'on a disk that is really full a flush waits until there is room',
+  'on a real full disk, a flush waits until space has been freed',
   needsMounts,
   async (t) => {
     const place = join(await temporaryDirectory(t), 'mount');
@@ -132,7 +132,7 @@ t.test(
 );
 
 t.test(
-  'on a disk that is really full a store is not opened, and says why',
+  'on a real full disk, creating an incoming store fails with an error about space',
   needsMounts,
   async (t) => {
     const place = join(await temporaryDirectory(t), 'mount');

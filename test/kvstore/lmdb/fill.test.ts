@@ -1,4 +1,4 @@
-/** A file that was filled without LMDB is one of LMDB's. */
+/** A file that was bulk-loaded without LMDB is a valid LMDB file. */
 
 import { join } from 'node:path';
 import t from 'tap';
@@ -25,7 +25,7 @@ const SHAPES: readonly (readonly [string, Shape])[] = [
   ['the longest keys', { count: 700, keyBytes: WHOLE_KEY_BYTES_MAX, valueBytes: () => 0 }],
   // About where a value no longer has room beside its key.
   ['values of half a page', { count: 200, keyBytes: 8, valueBytes: (slot) => 1_914 + slot }],
-  ['values of pages', { count: 60, keyBytes: 8, valueBytes: (slot) => 4_040 * (slot % 5) + slot }],
+  ['overflow values', { count: 60, keyBytes: 8, valueBytes: (slot) => 4_040 * (slot % 5) + slot }],
   ['a value above a MiB', { count: 3, keyBytes: 8, valueBytes: (slot) => slot * 1_500_000 }],
 ];
 
@@ -35,7 +35,7 @@ function pairOf({ keyBytes, valueBytes }: Shape, slot: number): [key: Buffer, va
 }
 
 for (const [name, shape] of SHAPES) {
-  t.test(`LMDB reads and writes a file that was filled with ${name}`, async (t) => {
+  t.test(`LMDB reads and writes a file bulk-loaded with ${name}`, async (t) => {
     const home = createLmdbHome(await temporaryDirectory(t));
     const fill = await home.createIncoming();
     for (let slot = 0; slot < shape.count; slot += 1) {
@@ -75,7 +75,7 @@ for (const [name, shape] of SHAPES) {
   });
 }
 
-t.test('a file whose filling was broken off is empty', async (t) => {
+t.test('an interrupted bulk load leaves an empty store', async (t) => {
   const path = join(await temporaryDirectory(t), 'store.lmdb');
   const fill = await createFill(path);
   for (let slot = 0; slot < 20_000; slot += 1) {

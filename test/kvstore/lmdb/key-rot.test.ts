@@ -1,7 +1,6 @@
 /**
- * A bit that flips in a key, of a record or of a page that leads to others, may lead a read of one
- * key astray: what is there is not found. A scrub finds each that does, and no start takes a store
- * for another one.
+ * A bit flip in a key of a leaf or branch page can make a point read miss an existing key. A scrub
+ * detects every such flip, and a corrupt store is never mistaken for an empty or older one.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -75,7 +74,7 @@ function isDamaged(store: Store): boolean {
   }
 }
 
-t.test('what is not found any more since a bit of a key flipped, a scrub finds', async (t) => {
+t.test('a scrub detects every bit flip in a key that makes a read miss', async (t) => {
   const { directory, path } = await fill(t);
   const sound = readFileSync(path);
   const random = createRandom(5);
@@ -98,7 +97,7 @@ t.test('what is not found any more since a bit of a key flipped, a scrub finds',
   t.ok(missedCount > 0, 'some are not found');
 });
 
-t.test('a store is not taken for another one since a bit of a name flipped', async (t) => {
+t.test('a bit flip in a tree name or a Meta key fails the open', async (t) => {
   for (const name of ['format\0', 'sessions\0', 'keys\0', 'state', 'version']) {
     const { directory, path } = await fill(t);
     const store = await openStore(createLmdbHome(directory));

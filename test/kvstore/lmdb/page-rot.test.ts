@@ -1,6 +1,6 @@
 /**
- * Damaged pages, under a process of their own: it may die of them once. The next one says what is
- * wrong before LMDB sees it; one that was merely killed is told nothing.
+ * Corrupt pages, read in a child process. They may crash it once; the next start reports the
+ * corruption before LMDB reads it. A process that was only killed starts normally.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -71,12 +71,12 @@ function scrubAll(store: Store): void {
   }
 }
 
-t.test('a sound file has no fault, in any state that it was left in', async (t) => {
+t.test('an intact file passes the page check however its process ended', async (t) => {
   const { directory, path } = await fill(t);
   t.equal(findPageFault(path), undefined);
   t.strictSame(readAll(directory), { status: 0, signal: null, stdout: 'all was read\n' });
 
-  await t.test('a process that was killed, however often, is not held up', async (t) => {
+  await t.test('repeated exits without a close do not prevent a start', async (t) => {
     for (let times = 0; times < 3; times += 1) {
       t.ok(existsSync(`${path}-unproven`), 'it did not close the store');
       t.equal(readAll(directory).status, 0);
@@ -86,7 +86,7 @@ t.test('a sound file has no fault, in any state that it was left in', async (t) 
     t.notOk(existsSync(`${path}-unproven`), 'closed in order');
   });
 
-  await t.test('a store that has served is proven', async (t) => {
+  await t.test('confirming a store removes the crash-loop marker', async (t) => {
     const store = await openStore(createLmdbHome(directory));
     t.ok(existsSync(`${path}-unproven`));
     await store.confirm();
@@ -95,7 +95,7 @@ t.test('a sound file has no fault, in any state that it was left in', async (t) 
   });
 });
 
-t.test('of a damaged page a process may die once, and the next one says so', async (t) => {
+t.test('a corrupt page may crash one process, and the next start reports it', async (t) => {
   const { directory, path } = await fill(t);
   const sound = readFileSync(path);
   const random = createRandom(3);
@@ -119,7 +119,7 @@ t.test('of a damaged page a process may die once, and the next one says so', asy
   t.equal(deaths.length, 1, `by ${deaths}`);
 });
 
-t.test('each flipped bit of a tree that could mislead LMDB is found', async (t) => {
+t.test('the page check detects a bit flip in the number, kind or bounds of a page', async (t) => {
   const { path } = await fill(t);
   const sound = readFileSync(path);
   const pages = livePages(sound, path);
@@ -140,7 +140,7 @@ t.test('each flipped bit of a tree that could mislead LMDB is found', async (t) 
   t.ok(readMeta(file).pageCount > pages.length);
 });
 
-t.test('a scrub finds what nobody reads', async (t) => {
+t.test('a scrub detects corrupt records that no request reads', async (t) => {
   const damages: readonly [string, (path: string) => number][] = [
     ['a value', (path) => flipAll(path, Buffer.from('vvvv'), 2)],
     ['a value in pages of its own', (path) => flipAll(path, Buffer.from('llll'), 3)],
@@ -160,7 +160,7 @@ t.test('a scrub finds what nobody reads', async (t) => {
   }
 });
 
-t.test('a flush that comes across damaged pages halts the store, and ends nothing', async (t) => {
+t.test('a flush that encounters corrupt pages halts the store without throwing', async (t) => {
   const { directory, path } = await fill(t);
   const sound = readFileSync(path);
   const isBranch = (page: number): boolean => sound[page * PAGE_BYTES + 18] === BRANCH;

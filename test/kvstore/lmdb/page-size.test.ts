@@ -23,7 +23,7 @@ async function createFile(directory: string, pageSize: number): Promise<string> 
 const keyOf = (slot: number): Buffer => Buffer.from(String(slot).padStart(8, '0'));
 
 for (const pageBytes of [16_384, 65_536]) {
-  t.test(`a store with pages of ${pageBytes} bytes is sound`, async (t) => {
+  t.test(`a store with ${pageBytes}-byte pages is readable and passes its checks`, async (t) => {
     const directory = await temporaryDirectory(t);
     const path = await createFile(directory, pageBytes);
     const home = createLmdbHome(directory);
@@ -55,7 +55,7 @@ for (const pageBytes of [16_384, 65_536]) {
   });
 }
 
-t.test('a corrupt page size stops the start with a message', async (t) => {
+t.test('a corrupt page size fails the open with an error', async (t) => {
   const directory = await temporaryDirectory(t);
   const path = await createFile(directory, 4_096);
   const sound = readFileSync(path);

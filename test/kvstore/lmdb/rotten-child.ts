@@ -1,4 +1,4 @@
-/** Opens the store of a directory and reads all of it: in a process of its own, which may die. */
+/** A child process that opens the store in a directory and reads all of it. It may crash. */
 
 import { StoreDamage, StoreError, TABLE_COUNT, type Table } from '../../../include/kvstore.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';

@@ -1,4 +1,4 @@
-/** What iterations over the file hand out. */
+/** The buffers that iterators over an LMDB tree return. */
 
 import { join } from 'node:path';
 import t from 'tap';
@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../map/map-homes.ts';
 /** In the place of a record's seal. */
 const NO_SEAL = Buffer.alloc(SEAL_BYTES);
 
-t.test('values of an iteration are copies that share memory', async (t) => {
+t.test('an iterator returns its values as copies in pooled memory', async (t) => {
   const { root, trees } = openLmdbTrees(join(await temporaryDirectory(t), 'store.lmdb'));
   t.teardown(() => root.close());
   const tree = trees[Table.Keys]!;

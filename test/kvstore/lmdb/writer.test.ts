@@ -1,4 +1,4 @@
-/** The thread that writes the store's file: all of an overlay or nothing, whatever its order. */
+/** The writer thread commits an overlay atomically, whatever the order of its records. */
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ function recordsOf(written: Written) {
   return overlay.share();
 }
 
-t.test('revisions in any order are all there', async (t) => {
+t.test('revisions are stored correctly in whatever order they are written', async (t) => {
   const path = join(await temporaryDirectory(t), 'file');
   const base = createLmdbBase(path, openLmdbTrees(path), ONCE);
   t.teardown(() => base.close());
@@ -53,7 +53,7 @@ t.test('revisions in any order are all there', async (t) => {
   t.strictSame([...found], [...twin].sort());
 });
 
-t.test('an order that fails leaves nothing behind, and the next one is carried out', async (t) => {
+t.test('a failed write stores nothing, and the next write succeeds', async (t) => {
   const path = join(await temporaryDirectory(t), 'file');
   const { root, trees } = openLmdbTrees(path);
   const writer = new LmdbWriter(path);
@@ -73,7 +73,7 @@ t.test('an order that fails leaves nothing behind, and the next one is carried o
   t.equal([...trees[Table.Leases]!.getKeys({})].length, 1);
 });
 
-t.test('where the file cannot be opened, every order fails and says why', async (t) => {
+t.test('if the file cannot be opened, every write fails with the reason', async (t) => {
   const notDirectory = join(await temporaryDirectory(t), 'file');
   await writeFile(notDirectory, 'x');
   const writer = new LmdbWriter(join(notDirectory, 'file'));

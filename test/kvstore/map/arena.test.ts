@@ -1,4 +1,4 @@
-/** The room that records are made in: how long a piece holds, and whose memory it is. */
+/** The scratch buffer for encoding records: how long a piece is valid, and what is reused. */
 
 import t from 'tap';
 import { Arena } from '../../../src/kvstore/map/arena.ts';
@@ -11,7 +11,7 @@ function take(arena: Arena, sizeBytes: number, fill: number): Buffer {
   return arena.piece().fill(fill);
 }
 
-t.test('a piece holds while others have room beside it', async (t) => {
+t.test('a piece stays intact until the buffer wraps around', async (t) => {
   const arena = new Arena(ROOM);
   const pieces = [1, 2, 3, 4].map((fill) => take(arena, 250, fill));
   t.strictSame(
@@ -20,14 +20,14 @@ t.test('a piece holds while others have room beside it', async (t) => {
   );
 });
 
-t.test('a piece too large for the room has memory of its own', async (t) => {
+t.test('a large piece gets its own allocation', async (t) => {
   const arena = new Arena(ROOM);
   const first = take(arena, 5_000, 1);
   take(arena, 5_000, 2);
   t.equal(first[4_999], 1);
 });
 
-t.test('where large memory is kept, pieces of any size leave none behind', async (t) => {
+t.test('with keepsLarge, large pieces reuse one allocation', async (t) => {
   const arena = new Arena({ ...ROOM, keepsLarge: true });
   const memories = new Set<unknown>();
   for (const sizeBytes of [9_000, 400, 8_000, 9_000, 251]) {

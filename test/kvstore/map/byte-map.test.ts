@@ -1,6 +1,6 @@
 /**
- * The contract of ByteMap, held by LMDB and by memory: random operations against a dumb sorted
- * array.
+ * The ByteMap contract suite, on LMDB and in memory. It includes random operations that are
+ * compared with a sorted array.
  */
 
 import t from 'tap';
@@ -26,7 +26,7 @@ function randomKey(random: Random): Buffer {
 }
 
 for (const home of HOMES) {
-  t.test(`${home.name}: a map agrees with a sorted array whatever is flushed when`, async (t) => {
+  t.test(`${home.name}: a map agrees with a sorted array across random flushes`, async (t) => {
     for (let seed = 1; seed <= 12; seed += 1) {
       const place = await home.create(t);
       t.equal(
@@ -51,7 +51,7 @@ for (const home of HOMES) {
     await map.close();
   });
 
-  t.test(`${home.name}: a scan that writes is caught`, async (t) => {
+  t.test(`${home.name}: writing during a scan fails an assertion`, async (t) => {
     const map = await (await home.create(t)).open();
     map.put(Table.Keys, Buffer.from('a'), Buffer.from('1'));
     const bounds = { from: Buffer.from('a'), to: undefined, reverse: false };
@@ -66,7 +66,7 @@ for (const home of HOMES) {
     await map.close();
   });
 
-  t.test(`${home.name}: unflushed bytes start anew with each flush`, async (t) => {
+  t.test(`${home.name}: each flush resets the count of unflushed bytes`, async (t) => {
     const map = await (await home.create(t)).open();
     t.equal(map.unflushedBytes(), 0);
     map.put(Table.Keys, Buffer.from('a'), Buffer.alloc(100));
@@ -81,7 +81,7 @@ for (const home of HOMES) {
     await map.close();
   });
 
-  t.test(`${home.name}: values that are lent hold while few more are`, async (t) => {
+  t.test(`${home.name}: lent values stay intact while they fit in the buffer`, async (t) => {
     const map = await (await home.create(t)).open();
     const values = Array.from({ length: 64 }, (_, slot) => Buffer.alloc(LENT_BYTES / 128, slot));
     for (const value of values) map.put(Table.Revisions, value.subarray(0, 1), value);
@@ -96,7 +96,7 @@ for (const home of HOMES) {
     await map.close();
   });
 
-  t.test(`${home.name}: what is read ahead of a scan is told by the key behind it`, async (t) => {
+  t.test(`${home.name}: read-ahead returns the first key that it did not prefetch`, async (t) => {
     const map = await (await home.create(t)).open();
     for (const key of ['a', 'b', 'c', 'd']) {
       map.put(Table.Revisions, Buffer.from(key), Buffer.alloc(10_000, key));
@@ -112,7 +112,7 @@ for (const home of HOMES) {
     t.equal(await reading, undefined, 'a map that closes waits for what is being read');
   });
 
-  t.test(`${home.name}: the incoming map takes the place of the other`, async (t) => {
+  t.test(`${home.name}: installing the incoming map replaces the current one`, async (t) => {
     const place = await home.create(t);
     const map = await place.open();
     map.put(Table.Keys, Buffer.from('a'), Buffer.from('old'));
@@ -133,7 +133,7 @@ for (const home of HOMES) {
     await installed.close();
   });
 
-  t.test(`${home.name}: an incoming map takes only what comes in order`, async (t) => {
+  t.test(`${home.name}: an incoming map accepts keys only in ascending order`, async (t) => {
     const incoming = await (await home.create(t)).createIncoming();
     const put = (table: Table, key: string): boolean =>
       incoming.put(table, Buffer.from(key), Buffer.from(key));

@@ -1,4 +1,4 @@
-/** The index of a table by hashes: it finds every entry, and grows by little at a time. */
+/** The hash index of an overlay table finds every entry, and grows incrementally. */
 
 import t from 'tap';
 import { EntryIndex, SHARDS } from '../../../src/kvstore/map/entry-index.ts';
@@ -27,14 +27,14 @@ t.test('every entry is found, and no other key', async (t) => {
   }
 });
 
-t.test('keys with the same hash are told apart', async (t) => {
+t.test('keys with the same hash are distinguished', async (t) => {
   const keys = createKeys(40);
   const index = new EntryIndex((entry, key) => keys[entry]!.equals(key));
   for (const entry of keys.keys()) index.add(entry, 0x7fff_ffff);
   for (const [entry, key] of keys.entries()) t.equal(index.find(key, 0x7fff_ffff), entry);
 });
 
-t.test('an addition moves a small part of the entries at most', async (t) => {
+t.test('one insertion rehashes only a small share of the entries', async (t) => {
   const keys = createKeys(ENTRIES);
   const index = new EntryIndex((entry, key) => keys[entry]!.equals(key));
   const made: number[] = [];

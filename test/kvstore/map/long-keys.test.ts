@@ -1,4 +1,4 @@
-/** Keys longer than a page takes: in their order among the others, whatever they share. */
+/** Keys that are too long for an LMDB page sort correctly among others, whatever their prefixes. */
 
 import { join } from 'node:path';
 import t from 'tap';
@@ -31,14 +31,14 @@ function drawKey(random: Random): Buffer {
 t.setTimeout(240_000);
 
 for (const home of HOMES) {
-  t.test(`${home.name}: keys of up to 20,000 bytes lie as in a sorted array`, async (t) => {
+  t.test(`${home.name}: keys of up to 20,000 bytes behave as in a sorted array`, async (t) => {
     for (let seed = 1; seed <= 3; seed += 1) {
       const place = await home.create(t);
       t.equal(await findDifference(place, createRandom(seed), 250, drawKey), undefined, `${seed}`);
     }
   });
 
-  t.test(`${home.name}: nothing is left of long keys that are deleted`, async (t) => {
+  t.test(`${home.name}: deleting long keys removes all their pieces`, async (t) => {
     const place = await home.create(t);
     let map = await place.open();
     const random = createRandom(1);
@@ -62,7 +62,7 @@ for (const home of HOMES) {
   });
 }
 
-t.test('a flipped bit is found by who comes across it, in a piece as in a value', async (t) => {
+t.test('a scan and a scrub detect a bit flip in a long key or its value', async (t) => {
   const key = Buffer.alloc(5_000, 'long');
   key.write('precious', 2_500);
   for (const bytes of ['precious', 'a value']) {

@@ -1,4 +1,4 @@
-/** The two kinds of home that every contract of the store is held to. */
+/** The two StoreHome implementations that the contract suites run against. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** A map against a dumb sorted array: random operations, flushes, restarts and snapshots. */
+/** Compares a map with a sorted array under random operations, flushes, restarts and snapshots. */
 
 import {
   type ByteMap,

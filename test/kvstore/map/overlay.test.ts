@@ -1,4 +1,4 @@
-/** The write buffer: what it costs to find a key among many, and the memory it takes. */
+/** The write buffer: its lookup cost and its memory use. */
 
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
@@ -23,7 +23,7 @@ function countLooks(test: { readonly teardown: (run: () => void) => void }): () 
   return () => looks;
 }
 
-t.test('a revision that changes many keys is written at the same cost a key', async (t) => {
+t.test('the cost per key stays low in a revision that changes many keys', async (t) => {
   const overlay = new Overlay();
   const table = overlay.tables[Table.Revisions]!;
   const looks = countLooks(t);
@@ -46,7 +46,7 @@ t.test('a revision that changes many keys is written at the same cost a key', as
   t.equal(table.count, changes + 2);
 });
 
-t.test('its size is what its records take, stale ones too', async (t) => {
+t.test('the size of an overlay includes its stale records', async (t) => {
   const overlay = new Overlay();
   overlay.write(Table.Keys, Buffer.from('key'), Buffer.from('value'));
   t.equal(overlay.sizeBytes, 12 + 8);
@@ -55,7 +55,7 @@ t.test('its size is what its records take, stale ones too', async (t) => {
   t.equal(overlay.tables[Table.Keys]!.count, 1);
 });
 
-t.test('what is shared is the newest record of each key, in the order of writing', async (t) => {
+t.test('an overlay shares the newest record of each key, in write order', async (t) => {
   const overlay = new Overlay();
   const large = Buffer.alloc(SLAB_BYTES / 2, 'x');
   overlay.write(Table.Keys, Buffer.from('a'), Buffer.from('old'));
@@ -75,7 +75,7 @@ t.test('what is shared is the newest record of each key, in the order of writing
   ]);
 });
 
-t.test('a value longer than memory is in one piece comes back whole', async (t) => {
+t.test('a value that spans several slabs is read back intact', async (t) => {
   const overlay = new Overlay();
   const random = createRandom(2);
   const table = overlay.tables[Table.Keys]!;
@@ -101,7 +101,7 @@ t.test('a value longer than memory is in one piece comes back whole', async (t) 
   }
 });
 
-t.test('the same memory is used again, however large the values are', async (t) => {
+t.test('slabs are reused, however large the values are', async (t) => {
   const pool = new SlabPool();
   const overlays = [new Overlay(pool), new Overlay(pool)];
   const random = createRandom(3);
@@ -123,7 +123,7 @@ t.test('the same memory is used again, however large the values are', async (t) 
   t.ok(seen.size < 3 * most, `${seen.size} slabs, of which ${most} were in use`);
 });
 
-t.test('memory that nobody needs any more is given back', async (t) => {
+t.test('slabs that stay unused are released', async (t) => {
   const pool = new SlabPool();
   const overlay = new Overlay(pool);
   const slabsOf = (sizeBytes: number): ReadonlySet<unknown> => {
@@ -138,7 +138,7 @@ t.test('memory that nobody needs any more is given back', async (t) => {
   t.ok(kept.length < 3, `${kept.length} of ${first.size} were kept`);
 });
 
-t.test('memory that is used again shows nothing of what it held', async (t) => {
+t.test('a reused overlay returns none of its old contents', async (t) => {
   const overlay = new Overlay();
   const random = createRandom(1);
   const keyOf = (number: number): Buffer => Buffer.from(`key ${number}`);

@@ -1,4 +1,4 @@
-/** Entries sorted four bytes at a time are in the order of their keys. */
+/** Sorting entries four bytes at a time yields bytewise key order. */
 
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
@@ -8,11 +8,11 @@ import { createRandom, type Random } from '../../../src/random.ts';
 
 /** Kinds of keys that are hard to sort, each with what makes one from a number. */
 const KINDS: readonly (readonly [string, (random: Random) => Buffer])[] = [
-  ['with a long common start', (random) => Buffer.from(`registry/pods/${random.below(90_000)}`)],
+  ['with a long common prefix', (random) => Buffer.from(`registry/pods/${random.below(90_000)}`)],
   ['of equal length', (random) => Buffer.from(`key-${`${random.below(1e6)}`.padStart(15, '0')}`)],
-  ['that start each other', (random) => Buffer.alloc(random.below(3_000), 'a')],
-  ['of zeros and few others', (random) => drawBytes(random, [0, 0, 0, 1, 255])],
-  ['of all bytes', (random) => drawBytes(random, [0, 1, 127, 128, 254, 255])],
+  ['that are prefixes of each other', (random) => Buffer.alloc(random.below(3_000), 'a')],
+  ['of mostly zero bytes', (random) => drawBytes(random, [0, 0, 0, 1, 255])],
+  ['of extreme byte values', (random) => drawBytes(random, [0, 1, 127, 128, 254, 255])],
 ];
 
 function drawBytes(random: Random, values: readonly number[]): Buffer {
@@ -22,7 +22,7 @@ function drawBytes(random: Random, values: readonly number[]): Buffer {
 }
 
 for (const [kind, draw] of KINDS) {
-  t.test(`keys ${kind}`, async (t) => {
+  t.test(`keys ${kind} are sorted bytewise`, async (t) => {
     for (const count of [0, 1, 2, 16, 17, 300, 5_000]) {
       const random = createRandom(count + 1);
       const keys = new Map<string, Buffer>();

@@ -1,4 +1,4 @@
-/** Entries sorted as walks need them: in the order of their keys, and no more than is needed. */
+/** Lazy sorting of overlay entries: scans see key order, and only what they need is sorted. */
 
 import t from 'tap';
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';
@@ -68,7 +68,7 @@ function drawBounds(random: Random, numberMax: number): ScanBounds {
   return { from, to, reverse: random.below(2) === 0 };
 }
 
-t.test('walks agree with a sorted array, whatever was walked and written before', async (t) => {
+t.test('scans agree with a sorted array after any mix of scans and writes', async (t) => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const random = createRandom(seed);
     const { table } = createTable();
@@ -95,7 +95,7 @@ t.test('walks agree with a sorted array, whatever was walked and written before'
   }
 });
 
-t.test('a walk goes on while others sort what lies around it', async (t) => {
+t.test('a scan stays correct while other scans sort the entries around it', async (t) => {
   const { table } = createTable();
   const random = createRandom(7);
   const known = new Set<string>();
@@ -115,7 +115,7 @@ t.test('a walk goes on while others sort what lies around it', async (t) => {
   t.strictSame(found, [...known].sort());
 });
 
-t.test('the first walk after very many writes sorts what it walks over', async (t) => {
+t.test('the first scan after many writes sorts only the part that it visits', async (t) => {
   const { table, takeLooks } = createTable();
   const random = createRandom(1);
   const writes = 40_000;
@@ -135,7 +135,7 @@ t.test('the first walk after very many writes sorts what it walks over', async (
   }
 });
 
-t.test('a removal from the front, step by step, sorts nothing of what it wrote', async (t) => {
+t.test('a stepwise deletion from the front never sorts its own writes', async (t) => {
   const step = 250;
   for (const steps of [40, 160]) {
     const { table, takeLooks } = createTable();
@@ -150,7 +150,7 @@ t.test('a removal from the front, step by step, sorts nothing of what it wrote',
   }
 });
 
-t.test('a compaction removes behind its place, at the same cost a step', async (t) => {
+t.test('the cost per compaction step does not grow with earlier deletions', async (t) => {
   const step = 250;
   const { table, takeLooks } = createTable(Table.Revisions);
   const random = createRandom(3);

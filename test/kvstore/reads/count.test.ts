@@ -1,4 +1,4 @@
-/** The pages of a list are told how many keys are left, without a look at all of them each. */
+/** Each page of a list reports the remaining key count without visiting all remaining keys. */
 
 import t from 'tap';
 import type { Store } from '../../../include/kvstore.ts';
@@ -29,7 +29,7 @@ function page(store: Store, from: number, to: number, revision: number) {
   }
 }
 
-t.test('a later page does not visit what is left, however much has changed', async (t) => {
+t.test('a later page does not visit the remaining keys, even after many changes', async (t) => {
   const store = await createFilled();
   const revision = store.revision();
   for (let number = 0; number < KEYS; number += 5) store.deleteRange(deleteOf(keyOf(number)));
@@ -38,7 +38,7 @@ t.test('a later page does not visit what is left, however much has changed', asy
   t.ok(later.turns < first.turns / 5, 'it takes few turns', { first, later });
 });
 
-t.test('counts are right for pages in any order, of several revisions and ends', async (t) => {
+t.test('counts are correct for pages in any order, at several revisions and ends', async (t) => {
   const store = await createFilled();
   const filled = store.revision();
   const random = createRandom(1);
@@ -56,7 +56,7 @@ t.test('counts are right for pages in any order, of several revisions and ends',
   t.strictSame(wrong, []);
 });
 
-t.test('the oldest of too many counts is forgotten, and none of a long key is kept', async (t) => {
+t.test('the count cache evicts its oldest entry, and skips ranges with long keys', async (t) => {
   const counts = new RecentCounts();
   const range = { from: Buffer.from('a'), to: undefined, reverse: false };
   for (let revision = 1; revision <= 65; revision += 1) counts.add(range, revision, 7);

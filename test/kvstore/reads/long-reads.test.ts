@@ -1,4 +1,4 @@
-/** Reads that take several turns: they come to what they would have come to at once. */
+/** A read that spans several event-loop iterations returns the same as a synchronous read. */
 
 import t from 'tap';
 import {
@@ -117,7 +117,7 @@ for (const home of HOMES) {
   });
 }
 
-t.test('a transaction that reads sees one revision in all its ranges', async (t) => {
+t.test('a read-only transaction sees one revision in all its ranges', async (t) => {
   const store = await openStore(createMemoryHome(), LIMITS);
   for (let count = 0; count < 50; count += 1) {
     store.put(putOf(keyOf(count), 'old'));
@@ -139,7 +139,7 @@ t.test('a transaction that reads sees one revision in all its ranges', async (t)
   await store.close();
 });
 
-t.test('a short read needs no step', async (t) => {
+t.test('a short read completes in its first step', async (t) => {
   const store = await openStore(createMemoryHome());
   store.put(putOf('a', '1'));
   account(store);
@@ -150,7 +150,7 @@ t.test('a short read needs no step', async (t) => {
   await store.close();
 });
 
-t.test('a read that grows too large is refused, however many steps it took', async (t) => {
+t.test('a stepwise read fails with ReplyTooLarge once it exceeds its size limit', async (t) => {
   const store = await openStore(createMemoryHome(), LIMITS);
   for (let count = 0; count < 50; count += 1) {
     store.put(putOf(keyOf(count), 'v'.repeat(100)));

@@ -1,4 +1,4 @@
-/** Pages of a range: where they are cut, and that they cost what they answer. */
+/** Pagination of ranges: where a page ends, and that its cost depends on its size. */
 
 import t from 'tap';
 import {
@@ -33,7 +33,7 @@ function page(store: Store, more: Partial<RangeRequest>): string {
 }
 
 for (const home of HOMES) {
-  t.test(`${home.name}: a page is cut by its bytes, as by a limit`, async (t) => {
+  t.test(`${home.name}: pageBytes ends a page in the same way as a limit`, async (t) => {
     const store = await openStore(await home.create(t));
     for (const key of ['a', 'b', 'c', 'd']) put(store, key, 'v'.repeat(9));
     put(store, 'e', 'v'.repeat(99));
@@ -103,7 +103,7 @@ function countingHome(): { home: StoreHome; take: () => number } {
   return { home, take };
 }
 
-t.test('an uncounted page visits what it answers, of the past too', async (t) => {
+t.test('an uncounted page visits few more keys than it returns, at any revision', async (t) => {
   const { home, take } = countingHome();
   const store = await openStore(home);
   const keys = 2_000;
@@ -127,7 +127,7 @@ t.test('an uncounted page visits what it answers, of the past too', async (t) =>
   await store.close();
 });
 
-t.test('pages one behind the other are the range', async (t) => {
+t.test('consecutive pages add up to the whole range', async (t) => {
   const store = await openStore(createMemoryHome());
   for (let count = 0; count < 500; count += 1) put(store, `k${count}`, 'v'.repeat(count % 50));
   const revision = store.revision();
@@ -150,7 +150,7 @@ t.test('pages one behind the other are the range', async (t) => {
   await store.close();
 });
 
-t.test('a page of the past takes no turns for what has changed elsewhere', async (t) => {
+t.test('changes to other keys add no steps to a page at an old revision', async (t) => {
   const store = await openStore(createMemoryHome());
   for (let count = 0; count < 5_000; count += 1) put(store, `leases/${count}`, '');
   for (const key of ['pods/a', 'pods/b', 'pods/c']) put(store, key, '');

@@ -1,4 +1,4 @@
-/** Ranges that are answered as far as somebody may read them: as if there were no other keys. */
+/** Range reads that are filtered to the keys that a user may read. */
 
 import t from 'tap';
 import {
@@ -127,7 +127,7 @@ function readParts(
   }
 }
 
-t.test('parts of a range are read as if there were no other keys', async (t) => {
+t.test('a filtered range read behaves as if the unreadable keys did not exist', async (t) => {
   let pairs = 0;
   let cut = 0;
   for (let seed = 1; seed <= 60; seed += 1) {

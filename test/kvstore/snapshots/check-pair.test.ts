@@ -1,4 +1,4 @@
-/** What a table may hold: whatever the store writes, nothing that its readers would trip over. */
+/** Validation of snapshot pairs: what the store writes is accepted, and malformed pairs are not. */
 
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
@@ -35,7 +35,7 @@ function first(table: Table): Pair {
   return pair;
 }
 
-t.test('whatever the store writes is of its table', async (t) => {
+t.test('every pair that the store writes is accepted', async (t) => {
   for (const [name, table] of Object.entries(Table)) {
     if (table === Table.LongKeys) continue;
     const pairs = ALL.get(table) ?? [];
@@ -55,7 +55,7 @@ const COUNTERS: readonly (readonly [table: Table, offsets: readonly number[]])[]
   [Table.Leases, [0, 8, 16]],
 ];
 
-t.test('a record of another length is not', async (t) => {
+t.test('a record of the wrong length is rejected', async (t) => {
   for (const table of [Table.Keys, Table.Tombstones, Table.Leases, Table.LeaseKeys]) {
     const [key, value] = first(table);
     for (let end = 0; end < value.length; end += 1) {
@@ -74,7 +74,7 @@ t.test('a record of another length is not', async (t) => {
   }
 });
 
-t.test('a key of another length is not', async (t) => {
+t.test('a key of the wrong length is rejected', async (t) => {
   for (const table of [Table.Revisions, Table.Leases]) {
     const [key, value] = first(table);
     t.notOk(isPair(table, key.subarray(1), value));
@@ -87,7 +87,7 @@ t.test('a key of another length is not', async (t) => {
 /** The key of the newest revision that there can be. */
 const NEWEST = encodeRevisionKey(Number.MAX_SAFE_INTEGER, 0xffff_ffff);
 
-t.test('a number that no counter reaches is not, nor a change of no kind', async (t) => {
+t.test('a record with an out-of-range counter or a wrong first byte is rejected', async (t) => {
   for (const [table, offsets] of COUNTERS) {
     const [firstKey, value] = first(table);
     const key = table === Table.Revisions ? NEWEST : firstKey;
@@ -108,7 +108,7 @@ t.test('a number that no counter reaches is not, nor a change of no kind', async
 /** Offsets in a revision's record of the keys of older ones. */
 const LINKS = { prev: 3, jump: 15 };
 
-t.test('a revision that does not lead to older ones is not: its chain has no end', async (t) => {
+t.test('a revision that links to itself or to a newer revision is rejected', async (t) => {
   const pairs = ALL.get(Table.Revisions) ?? [];
   for (const [name, offset] of Object.entries(LINKS)) {
     const linked = pairs.find(([, value]) => value.readUIntBE(offset + 2, 6) > 0);
@@ -124,7 +124,7 @@ t.test('a revision that does not lead to older ones is not: its chain has no end
   }
 });
 
-t.test('a key whose landmarks do not ascend is not', async (t) => {
+t.test('a key record whose landmarks do not ascend is rejected', async (t) => {
   const [key, value] = (ALL.get(Table.Keys) ?? []).find(([, value]) => value.length > 40)!;
   t.ok(isPair(Table.Keys, key, value));
   const older = value.subarray(28, 40);

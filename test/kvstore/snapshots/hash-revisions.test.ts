@@ -1,4 +1,4 @@
-/** The checksum of the history of keys: by steps, as of a revision, however it came about. */
+/** HashKV: the hash of the key history at a revision, computed in steps. */
 
 import t from 'tap';
 import type { HashResult, LongRead, Store } from '../../../include/kvstore.ts';
@@ -60,7 +60,7 @@ function fill(store: Store, seed: number): void {
 
 for (const { name, create } of HOMES) {
   t.test(
-    `equal histories come to equal hashes, whatever is removed already (${name})`,
+    `equal histories have equal hashes, however far compaction has got (${name})`,
     async (t) => {
       const stores = await Promise.all(
         [LIMITS, undefined].map(async (limits) => openStore(await create(t), limits)),
@@ -81,7 +81,7 @@ for (const { name, create } of HOMES) {
   );
 }
 
-t.test('a hash is as of its revision, whatever is written meanwhile', async (t) => {
+t.test('concurrent writes do not change the hash at a revision', async (t) => {
   const store = await openStore(createMemoryHome(), LIMITS);
   fill(store, 7);
   const before = hash(store) as HashResult;
@@ -95,7 +95,7 @@ t.test('a hash is as of its revision, whatever is written meanwhile', async (t) 
   t.notSame((hash(store) as HashResult).hash, before.hash);
 });
 
-t.test('a compaction in the middle lets it start anew', async (t) => {
+t.test('a compaction during hashing restarts the hash', async (t) => {
   const store = await openStore(createMemoryHome(), LIMITS);
   fill(store, 9);
   const revision = store.revision();
@@ -108,7 +108,7 @@ t.test('a compaction in the middle lets it start anew', async (t) => {
   t.strictSame(result, hash(store));
 });
 
-t.test('what is compacted, or not there yet, is refused', async (t) => {
+t.test('hashing a compacted or future revision is rejected', async (t) => {
   const store = await openStore(createMemoryHome(), LIMITS);
   for (let number = 0; number < 9; number += 1) put(store, 'a', String(number));
   compact(store, 5);
@@ -123,7 +123,7 @@ t.test('what is compacted, or not there yet, is refused', async (t) => {
   t.type(gone, 'object');
 });
 
-t.test('a revision that is compacted in the middle is refused', async (t) => {
+t.test('hashing fails if its revision is compacted meanwhile', async (t) => {
   const store = await openStore(createMemoryHome(), LIMITS);
   fill(store, 11);
   const revision = store.revision();
@@ -134,7 +134,7 @@ t.test('a revision that is compacted in the middle is refused', async (t) => {
   t.equal(result, ErrorCode.Compacted);
 });
 
-t.test('a hash waits for a compaction, as who asks for a physical one does', async (t) => {
+t.test('a hash waits for the sweep, as a physical compaction does', async (t) => {
   const store = await openStore(createMemoryHome(), LIMITS);
   for (let count = 0; count < 30; count += 1) put(store, 'k', `v${count}`);
   compact(store, 10);

@@ -1,4 +1,4 @@
-/** A snapshot summed up from its stream, and made into the store of another cluster. */
+/** Summarizing a snapshot from its stream, and restoring it as the store of a new cluster. */
 
 import t from 'tap';
 import {
@@ -64,7 +64,7 @@ function fillOf(stream: Buffer): FillStore {
   return fillFromSnapshot(cut(stream, 50), summarize(stream).hash);
 }
 
-t.test('a summary says what the store said, however the stream is cut', async (t) => {
+t.test('a summary matches the store, however the stream is chunked', async (t) => {
   const source = await createSource();
   const stream = await streamOf(source);
   const facts = summarize(stream);
@@ -72,7 +72,7 @@ t.test('a summary says what the store said, however the stream is cut', async (t
   for (const sizeBytes of [1, 7, 100]) t.strictSame(summarize(stream, sizeBytes), facts);
 });
 
-t.test('a damaged stream is refused, whichever byte it is', async (t) => {
+t.test('a stream that is corrupt or truncated at any byte is rejected', async (t) => {
   const stream = await streamOf(await createSource());
   for (let offset = 0; offset < stream.length; offset += 1) {
     const damaged = Buffer.from(stream);
@@ -92,7 +92,7 @@ function isRefused(stream: Buffer): boolean {
   }
 }
 
-t.test('a restored store is the old one with other members', async (t) => {
+t.test('a restored store has the same data and the new membership', async (t) => {
   const source = await createSource();
   const stream = await streamOf(source);
   const home = createMemoryHome();
@@ -113,7 +113,7 @@ t.test('a restored store is the old one with other members', async (t) => {
   t.strictSame(store.leaseKeys(77n).map(String), ['leased']);
 });
 
-t.test('alarms of the old members are none of the new cluster', async (t) => {
+t.test('a restore drops the alarms of the old cluster', async (t) => {
   const source = await createSource();
   for (const kind of [AlarmKind.NoSpace, AlarmKind.Corrupt]) {
     source.setAlarm({ nodeId: 1, kind, action: AlarmAction.Raise });
@@ -126,7 +126,7 @@ t.test('alarms of the old members are none of the new cluster', async (t) => {
   t.strictSame((await openStore(home)).alarms(), []);
 });
 
-t.test('a bumped revision goes on above all that the old cluster may have had', async (t) => {
+t.test('after a revision bump, writes continue above the bumped revision', async (t) => {
   const stream = await streamOf(await createSource());
   const home = createMemoryHome();
   const changes = { configuration: NEW, bumpRevision: 1_000, marksCompacted: true };

@@ -1,4 +1,4 @@
-/** Snapshots: out of one store, into another, while both go on; damage; what is left behind. */
+/** Snapshot export and import while both stores keep serving, corrupt snapshots, and cleanup. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -64,7 +64,7 @@ async function readAll(store: Store): Promise<Buffer[]> {
 }
 
 for (const home of HOMES) {
-  t.test(`${home.name}: a snapshot makes another store the same`, async (t) => {
+  t.test(`${home.name}: installing a snapshot reproduces the source store`, async (t) => {
     const source = await openStore(await home.create(t));
     fill(source);
     const hash = source.hash();
@@ -144,7 +144,7 @@ for (const home of HOMES) {
   );
 }
 
-t.test('a snapshot may be cut into chunks anywhere', async (t) => {
+t.test('a snapshot may be split into chunks at any byte', async (t) => {
   const source = await openStore(createMemoryHome());
   for (let count = 0; count < 5; count += 1) {
     source.put(putOf(`k${count}`, 'v'.repeat(count * 3)));
@@ -164,7 +164,7 @@ t.test('a snapshot may be cut into chunks anywhere', async (t) => {
   t.pass('all sizes of chunks');
 });
 
-t.test('a damaged snapshot is never taken', async (t) => {
+t.test('a corrupt or truncated snapshot is always rejected', async (t) => {
   const source = await openStore(createMemoryHome());
   for (let count = 0; count < 5; count += 1) {
     source.put(putOf(`k${count}`, 'value'));
@@ -189,7 +189,7 @@ t.test('a damaged snapshot is never taken', async (t) => {
   await t.rejects(take(longer), /bytes follow its end/);
 });
 
-t.test('a snapshot whose pairs are out of order is refused', async (t) => {
+t.test('a snapshot whose pairs are out of order is rejected', async (t) => {
   const target = await openStore(createMemoryHome());
   const writer = await target.importSnapshot();
   const pairs = ['b', 'a'].map((key) =>
@@ -234,7 +234,7 @@ const LATER: Readonly<Record<string, (map: ByteMap) => void>> = {
 };
 
 for (const [where, spoil] of Object.entries(LATER)) {
-  t.test(`a snapshot whose ${where} are later than its state is refused`, async (t) => {
+  t.test(`a snapshot whose ${where} are newer than its state is rejected`, async (t) => {
     const source = await behindItself(spoil);
     const bytes = Buffer.concat(await readAll(source));
     const target = await openStore(createMemoryHome());
@@ -247,13 +247,13 @@ for (const [where, spoil] of Object.entries(LATER)) {
   });
 }
 
-t.test('a revision is not written over one that it would lead to', async (t) => {
+t.test('writing a revision older than the newest of its key fails an assertion', async (t) => {
   const store = await behindItself();
   // It would be 6, and lead to 8: a read of the past went from one to the other for ever.
   t.throws(() => store.put(putOf('k', 'v')), /a revision leads to older ones/);
 });
 
-t.test('an empty store has a snapshot too', async (t) => {
+t.test('the snapshot of an empty store can be installed', async (t) => {
   const source = await openStore(createMemoryHome());
   const target = await openStore(createMemoryHome());
   const writer = await target.importSnapshot();
@@ -263,7 +263,7 @@ t.test('an empty store has a snapshot too', async (t) => {
   t.equal(target.revision(), 1);
 });
 
-t.test('a reader of a store that was replaced is closed, not wrong', async (t) => {
+t.test('installing a snapshot closes the open snapshot readers', async (t) => {
   const source = await openStore(createMemoryHome());
   fill(source);
   const target = await openStore(createLmdbHome(await temporaryDirectory(t)));
@@ -277,7 +277,7 @@ t.test('a reader of a store that was replaced is closed, not wrong', async (t) =
   await target.close();
 });
 
-t.test('a store closed in the midst of its replacement holds what replaced it', async (t) => {
+t.test('a store that is closed during a snapshot install keeps the snapshot', async (t) => {
   const source = await openStore(createMemoryHome());
   fill(source);
   const directory = await temporaryDirectory(t);
@@ -295,7 +295,7 @@ t.test('a store closed in the midst of its replacement holds what replaced it', 
   await again.close();
 });
 
-t.test('nothing of a received snapshot stays beside the store', async (t) => {
+t.test('installing a snapshot removes the incoming directory', async (t) => {
   const directory = await temporaryDirectory(t);
   const target = await openStore(createLmdbHome(directory));
   const writer = await target.importSnapshot();

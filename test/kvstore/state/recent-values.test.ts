@@ -7,7 +7,7 @@ const MOST = RECENT_BYTES_MAX / VALUE_BYTES;
 
 const bytesOf = (main: number): Buffer => Buffer.alloc(VALUE_BYTES, String(main));
 
-t.test('values are kept up to a limit, and those longest that are asked for', async (t) => {
+t.test('the cache stays within its limit, and keeps recently read values', async (t) => {
   const recent = new RecentValues();
   const given = bytesOf(1);
   recent.add(1, given);
@@ -27,7 +27,7 @@ t.test('values are kept up to a limit, and those longest that are asked for', as
   t.ok(keptCount >= 0.45 * MOST, `${keptCount} of ${MOST} are kept`);
 });
 
-t.test('a large value is not kept', async (t) => {
+t.test('a large value is not cached', async (t) => {
   const recent = new RecentValues();
   recent.add(7, Buffer.alloc(1_000_000));
   t.equal(recent.get(7), undefined);

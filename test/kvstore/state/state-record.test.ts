@@ -1,4 +1,4 @@
-/** The record of a store's state, which may come from another node: damaged ones are refused. */
+/** The state record of a store may come from another member, so malformed ones are rejected. */
 
 import t from 'tap';
 import { StoreError, Table } from '../../../include/kvstore.ts';
@@ -27,7 +27,7 @@ const deletion = {
   prevBytes: 0,
 };
 
-t.test('deletions are read as they were written, and no part of their bytes is', async (t) => {
+t.test('encoded deletions round-trip, and truncated or extended ones are rejected', async (t) => {
   const bytes = encodeDeletions([deletion, { ...deletion, to: undefined }]);
   t.strictSame(decodeDeletions(bytes), [deletion, { ...deletion, to: undefined }]);
   for (let end = 0; end < bytes.length; end += 1) {
@@ -36,11 +36,11 @@ t.test('deletions are read as they were written, and no part of their bytes is',
   t.equal(decodeDeletions(Buffer.concat([bytes, Buffer.alloc(1)])), undefined);
 });
 
-t.test('a count of deletions that are not there is refused before it is believed', async (t) => {
+t.test('a deletion count that exceeds the data is rejected', async (t) => {
   t.equal(decodeDeletions(Buffer.from('ffffffff', 'hex')), undefined);
 });
 
-t.test('a state that is cut anywhere is refused with a remedy', async (t) => {
+t.test('a state record that is truncated at any byte is rejected', async (t) => {
   const home = createMemoryHome();
   const store = await openStore(home);
   store.put(putOf('a', '1'));
@@ -60,7 +60,7 @@ t.test('a state that is cut anywhere is refused with a remedy', async (t) => {
   await map.close();
 });
 
-t.test('a deletion under way that is newer than the state is refused', async (t) => {
+t.test('a deletion in progress that is newer than the state is rejected', async (t) => {
   const home = createMemoryHome();
   const store = await openStore(home, { ...STORE_LIMITS, deleteAtOnceKeysMax: 1 });
   const configuration = { voters: [0], outgoing: [], learners: [] };
@@ -77,7 +77,7 @@ t.test('a deletion under way that is newer than the state is refused', async (t)
   await map.close();
 });
 
-t.test('a table of sessions that is cut anywhere is refused', async (t) => {
+t.test('a session record that is truncated at any byte is rejected', async (t) => {
   const home = createMemoryHome();
   const store = await openStore(home);
   const configuration = { voters: [0], outgoing: [], learners: [] };
@@ -108,14 +108,14 @@ t.test('a table of sessions that is cut anywhere is refused', async (t) => {
   await map.close();
 });
 
-t.test('a record of alarms that is cut is refused', async (t) => {
+t.test('a truncated alarms record is rejected', async (t) => {
   const map = await createMemoryHome().open();
   map.put(Table.Meta, Buffer.from('alarms'), Buffer.alloc(4));
   t.throws(() => loadState(map, 'of the test'), StoreError);
   await map.close();
 });
 
-t.test('a state whose numbers no counter reaches is refused', async (t) => {
+t.test('a state with an out-of-range counter is rejected', async (t) => {
   const home = createMemoryHome();
   const store = await openStore(home);
   store.put(putOf('a', '1'));

@@ -1,4 +1,4 @@
-/** The limits of the tree of v2, each reached. */
+/** The limits of the v2 tree, each tested at its boundary. */
 
 import t from 'tap';
 import {
@@ -48,7 +48,7 @@ function oldest({ v2 }: Store): number {
   }
 }
 
-t.test('so many events are kept, and so many bytes of them, but always the last', async (t) => {
+t.test('the event history is limited by count and size, but keeps the newest event', async (t) => {
   const { store, write } = await open({ v2HistoryEventsMax: 3, v2HistoryBytesMax: 1_000 });
   for (let count = 0; count < 5; count += 1) write(treePut('/a', 'x'));
   t.equal(oldest(store), 3);
@@ -62,7 +62,7 @@ t.test('so many events are kept, and so many bytes of them, but always the last'
   t.equal(oldest(store), 9);
 });
 
-t.test('so many wait, whoever they are; who gives up leaves his place', async (t) => {
+t.test('the number of waits is limited, and ending a wait frees its slot', async (t) => {
   const { store } = await open();
   const request = { path: '/a', isRecursive: false, fromIndex: 0, eventsMax: 1 };
   const waiters = Array.from({ length: V2_WAITS_MAX }, () => ({ onAnswer: () => {} }));
@@ -74,7 +74,7 @@ t.test('so many wait, whoever they are; who gives up leaves his place', async (t
   t.match(store.v2.wait(request, late), { events: [] });
 });
 
-t.test('a directory with more in it than an answer has room for is refused', async (t) => {
+t.test('reading a directory that exceeds the response size limit is rejected', async (t) => {
   const { store, write } = await open();
   const fitting = Math.floor(V2_ANSWER_BYTES_MAX / (MIB.length + 100));
   for (let count = 0; count < fitting; count += 1) write(treePut(`/d/${count}`, MIB));
@@ -92,7 +92,7 @@ t.test('a directory with more in it than an answer has room for is refused', asy
   );
 });
 
-t.test('so many names are in an answer, however short they are', async (t) => {
+t.test('a response is limited to V2_ANSWER_NODES_MAX nodes, however small', async (t) => {
   const { store, write } = await open();
   for (let count = 0; count < V2_ANSWER_NODES_MAX; count += 1) {
     write(treePut(`/${count % 1_000}/${count}`));
@@ -101,7 +101,7 @@ t.test('so many names are in an answer, however short they are', async (t) => {
   t.match(store.v2.read(treeGet('/', false), 0), { refusal: undefined });
 });
 
-t.test('so many run out with an entry, the next one ends the others', async (t) => {
+t.test('one entry expires V2_EXPIRE_NODES_MAX nodes, and the next expires the rest', async (t) => {
   const { store, write } = await open();
   for (let count = 0; count <= V2_EXPIRE_NODES_MAX; count += 1) {
     write(treePut(`/${count}`, '', { ttlSeconds: 1 }));
@@ -118,7 +118,7 @@ t.test('so many run out with an entry, the next one ends the others', async (t) 
   t.equal(store.v2.nextExpirationMs(), Number.POSITIVE_INFINITY);
 });
 
-t.test('nothing runs out within the millisecond that was promised', async (t) => {
+t.test('a node does not expire until its last millisecond has passed', async (t) => {
   const { store, write } = await open();
   write(treePut('/a', '', { ttlSeconds: 1 }));
   store.v2.expire({ time: timeAt(1_000) });

@@ -1,6 +1,6 @@
 /**
- * For tests: the tree of v2 as etcd has it, objects within objects, told as text. A dumb twin for
- * the one that lies in a map of bytes.
+ * A simple model of etcd's v2 tree, made of nested objects, that reports its results as text. The
+ * store's v2 tree is compared with it.
  */
 
 import {

@@ -1,4 +1,4 @@
-/** For tests: requests to the tree of v2, with their defaults and random ones. */
+/** Test helpers: v2 requests with defaults, and random ones. */
 
 import {
   type V2ExpireRequest,

@@ -1,4 +1,4 @@
-/** The tree of v2 in snapshots, restored stores and hashes, and beside the keys of v3. */
+/** The v2 tree in snapshots, restored stores and hashes, and alongside the v3 keys. */
 
 import t from 'tap';
 import { type Store, V2ErrorCode } from '../../../include/kvstore.ts';
@@ -53,7 +53,7 @@ function show({ v2 }: Store): string[] {
   );
 }
 
-t.test('a member that gets a snapshot has tree, events and times of it', async (t) => {
+t.test('a snapshot carries the v2 tree, its events and its time', async (t) => {
   const source = await createSource();
   const store = await openStore(createMemoryHome());
   const told: unknown[] = [];
@@ -73,7 +73,7 @@ t.test('a member that gets a snapshot has tree, events and times of it', async (
   t.equal(store.v2.waitsCount(), 1, 'who waits for what is to come waits on');
 });
 
-t.test('who waited for an event that a snapshot does not have is told so', async (t) => {
+t.test('a wait for an event that a snapshot lacks ends with WatcherCleared', async (t) => {
   const source = await openStore(createMemoryHome(), undefined);
   for (let count = 0; count < 10_002; count += 1) {
     entry(source, () => source.v2.write(treePut('/a', `${count}`)));
@@ -89,7 +89,7 @@ t.test('who waited for an event that a snapshot does not have is told so', async
   t.match(told, [{ refusal: { errorCode: V2ErrorCode.WatcherCleared }, events: [] }]);
 });
 
-t.test('a restored store has the tree, and time goes on from the last that was said', async (t) => {
+t.test('a restored store keeps the v2 tree and its latest time', async (t) => {
   const source = await createSource();
   const chunks = await streamOf(source);
   const home = createMemoryHome();
@@ -105,7 +105,7 @@ t.test('a restored store has the tree, and time goes on from the last that was s
   t.strictSame(store.v2.time(), timeAt(300));
 });
 
-t.test('a hash tells two trees apart, two times, and nothing else of v3', async (t) => {
+t.test('the hash changes with the v2 tree and with its time', async (t) => {
   const [one, other] = [await createSource(), await createSource()];
   t.equal(one.hash(), other.hash());
   entry(one, () => one.v2.write(treePut('/app/a', '1', { time: timeAt(400) })));
@@ -116,7 +116,7 @@ t.test('a hash tells two trees apart, two times, and nothing else of v3', async 
   t.not(one.hash(), other.hash());
 });
 
-t.test('a compaction of v3 leaves the tree and its events alone', async (t) => {
+t.test('a v3 compaction does not change the v2 tree or its events', async (t) => {
   const store = await createSource();
   for (let count = 0; count < 9; count += 1) entry(store, () => store.put(putOf('/app/a', 'v3')));
   const before = show(store);
@@ -133,7 +133,7 @@ t.test('a compaction of v3 leaves the tree and its events alone', async (t) => {
   t.strictSame(events(), told);
 });
 
-t.test('members have the same events, whenever they flush and start again', async (t) => {
+t.test('members have the same events, whenever they flush and restart', async (t) => {
   const limits = { ...STORE_LIMITS, v2HistoryEventsMax: 60, v2HistoryBytesMax: 150_000 };
   const random = createRandom(5);
   const home = createMemoryHome();

@@ -1,4 +1,4 @@
-/** The tree of v2 beside a dumb twin, through random sequences; SEQUENCES=10000 runs more. */
+/** Compares the v2 tree with a simple model on random sequences. SEQUENCES=10000 runs more. */
 
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
@@ -20,7 +20,7 @@ const SEQUENCES = Number(process.env.SEQUENCES ?? 150);
 const WRITES = 60;
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
-t.test('whatever is written, the tree is what etcd would have', async (t) => {
+t.test('the v2 tree matches a model of etcd after random writes', async (t) => {
   for (let seed = 1; seed <= SEQUENCES; seed += 1) await runSequence(seed);
   t.pass(`${SEQUENCES} sequences`);
 

@@ -1,4 +1,4 @@
-/** Watches while a large deletion is under way: who waits for it, and who does not. */
+/** Watches during a stepwise deletion: which ones wait for it, and which do not. */
 
 import t, { type Test } from 'tap';
 import type { Store, WatchStream } from '../../../include/kvstore.ts';
@@ -55,7 +55,7 @@ function finish({ store }: Stage): void {
   catchUp(store);
 }
 
-t.test('a deletion is told when it is whole, before what comes later', async (t) => {
+t.test('a deletion is delivered once it is complete, and before later events', async (t) => {
   const stage = await createStage(t);
   const { store, stream, listener, apply, put } = stage;
   stream.create(1, watchOf('b2'));
@@ -109,7 +109,7 @@ for (const [name, deletion] of [
   });
 }
 
-t.test('a watch of a key of no lease does not wait for that between them', async (t) => {
+t.test('a watch of a key without the lease does not wait for its revocation', async (t) => {
   const stage = await createStage(t);
   const { store, stream, listener, apply, put } = stage;
   stream.create(1, watchOf('b3'));
@@ -120,7 +120,7 @@ t.test('a watch of a key of no lease does not wait for that between them', async
   t.strictSame(listener.take(), ['2: delete b2 8']);
 });
 
-t.test('a watch begun meanwhile is told the past, the deletion, and what follows', async (t) => {
+t.test('a watch created during a deletion gets all its events in order', async (t) => {
   const stage = await createStage(t);
   const { store, stream, listener, apply, put } = stage;
   apply(() => store.deleteRange(deleteOf('b', 'c')), put('c1'), put('c1'));
@@ -160,7 +160,7 @@ t.test('a watch begun meanwhile is told the past, the deletion, and what follows
   );
 });
 
-t.test('a stream with a watch that waits is not in sync', async (t) => {
+t.test('a stream is not synced while one of its watches waits for a deletion', async (t) => {
   const stage = await createStage(t);
   const { store, stream, apply } = stage;
   stream.create(1, watchOf('b2'));
@@ -174,7 +174,7 @@ t.test('a stream with a watch that waits is not in sync', async (t) => {
   t.equal(inSync, 8);
 });
 
-t.test('a compaction meanwhile ends no watch that was in sync', async (t) => {
+t.test('a compaction during a deletion does not cancel a synced watch', async (t) => {
   const stage = await createStage(t);
   const { store, stream, listener, apply, put } = stage;
   stream.create(1, watchOf('b', 'c'));
@@ -190,7 +190,7 @@ t.test('a compaction meanwhile ends no watch that was in sync', async (t) => {
   t.equal(store.compactedPhysically(), 9);
 });
 
-t.test('thousands of watches are sorted out in steps, and all are told', async (t) => {
+t.test('thousands of watches are held back in steps, and all get their events', async (t) => {
   const stage = await createStage(t);
   const { store, stream, listener, apply, put } = stage;
   const watchers = 2_500;

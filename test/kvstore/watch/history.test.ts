@@ -1,4 +1,4 @@
-/** Long histories and large revisions: told in pieces, order and wholeness kept. */
+/** Long histories and large revisions are delivered in batches, in order and without loss. */
 
 import t from 'tap';
 import {
@@ -13,7 +13,7 @@ import { putOf } from '../store-requests.ts';
 import { type Listener, watchOf } from './watch-requests.ts';
 import { apply, applyTogether, catchUp, openWatched } from './watched-store.ts';
 
-t.test('catching up tells whole revisions, WATCH_BATCH_EVENTS_MAX events at a time', async (t) => {
+t.test('catch-up delivers whole revisions, in batches of WATCH_BATCH_EVENTS_MAX', async (t) => {
   const { store, listener, stream } = await openWatched();
   for (let round = 0; round < 30; round += 1) {
     const ops = Array.from({ length: 100 }, (_, slot): TxnOp => {
@@ -44,7 +44,7 @@ function wholeCounts(listener: Listener, watchId: number): number[] {
   return counts;
 }
 
-t.test('a revision of more than WATCH_BATCH_BYTES comes in fragments', async (t) => {
+t.test('a revision larger than WATCH_BATCH_BYTES is delivered in fragments', async (t) => {
   const value = 'v'.repeat(WATCH_BATCH_BYTES / 4);
   const ops = Array.from({ length: 10 }, (_, slot): TxnOp => {
     return { kind: OpKind.Put, request: putOf(`k${slot}`, value) };
@@ -67,7 +67,7 @@ t.test('a revision of more than WATCH_BATCH_BYTES comes in fragments', async (t)
   }
 });
 
-t.test('a revision too large for one step is told in several', async (t) => {
+t.test('a revision too large for one step is delivered in several', async (t) => {
   const count = 5 * CATCH_UP_STEP_REVISIONS_MAX;
   const keys = Array.from({ length: count }, (_, slot) => `k${String(slot).padStart(5, '0')}`);
   for (const startRevision of [0, 2]) {
@@ -97,7 +97,7 @@ t.test('a revision too large for one step is told in several', async (t) => {
   }
 });
 
-t.test('a client that fills up within a revision goes on within it', async (t) => {
+t.test('a watch that is blocked within a revision resumes where it stopped', async (t) => {
   const count = 6 * CATCH_UP_STEP_REVISIONS_MAX;
   const keys = Array.from({ length: count }, (_, slot) => `k${String(slot).padStart(5, '0')}`);
   for (const own of [count, count / 2 + 500]) {
@@ -122,7 +122,7 @@ t.test('a client that fills up within a revision goes on within it', async (t) =
   }
 });
 
-t.test('the history of one key is read without reading everybody else’s', async (t) => {
+t.test('a single-key watch catches up without reading the history of other keys', async (t) => {
   const { store, listener, stream } = await openWatched('put a 1');
   for (let round = 0; round < 20_000; round += 1) apply(store, `put b${round % 100} ${round}`);
   apply(store, 'put a 2', 'del a');
@@ -137,7 +137,7 @@ t.test('the history of one key is read without reading everybody else’s', asyn
   await store.close();
 });
 
-t.test('the long history of one key comes in pieces, oldest first', async (t) => {
+t.test('a long history of one key is delivered completely, oldest first', async (t) => {
   const { store, listener, stream } = await openWatched();
   const large = 'v'.repeat(100_000);
   for (let round = 0; round < 3000; round += 1) {
@@ -156,7 +156,7 @@ t.test('the long history of one key comes in pieces, oldest first', async (t) =>
   await store.close();
 });
 
-t.test('more starts than are read from at once are all told everything', async (t) => {
+t.test('all watches catch up when they have more start revisions than cohorts', async (t) => {
   const { store, listener, stream } = await openWatched();
   const distance = CATCH_UP_STEP_REVISIONS_MAX + 500;
   const starts = Array.from({ length: 2 * CATCH_UP_COHORTS_MAX }, (_, at) => 2 + at * distance);

@@ -1,4 +1,4 @@
-/** The tree of ranges against a list of them. */
+/** Compares the interval tree with a linear search. */
 
 import t from 'tap';
 import { IntervalTree } from '../../../src/kvstore/watch/interval-tree.ts';
@@ -42,7 +42,7 @@ function findDifference(seed: number): string | undefined {
   return undefined;
 }
 
-t.test('it finds what a search through all ranges finds, whatever was removed', async (t) => {
+t.test('the tree agrees with a linear search after random inserts and deletes', async (t) => {
   for (let seed = 1; seed <= 60; seed += 1) {
     const difference = findDifference(seed);
     if (difference !== undefined) t.fail(`seed ${seed}: ${difference}`);
@@ -50,7 +50,7 @@ t.test('it finds what a search through all ranges finds, whatever was removed', 
   t.pass('no difference found');
 });
 
-t.test('ranges in order make no deep tree', async (t) => {
+t.test('inserting 200,000 ranges in order does not overflow the stack', async (t) => {
   const tree = new IntervalTree<number>();
   for (let at = 0; at < 200_000; at += 1) {
     const start = String(at).padStart(6, '0');

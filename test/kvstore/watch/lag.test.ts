@@ -1,4 +1,4 @@
-/** Watches that lag: full clients, old revisions, compactions, snapshots. */
+/** Lagging watches: backpressure, old start revisions, compactions and snapshots. */
 
 import t from 'tap';
 import { OpKind } from '../../../include/kvstore.ts';
@@ -15,7 +15,7 @@ import {
   write,
 } from './watched-store.ts';
 
-t.test('the pair before: none at a creation, none when it is compacted', async (t) => {
+t.test('prevKv is omitted for a creation, and if it is compacted', async (t) => {
   for (const end of ['', 'b']) {
     const { store, listener, stream } = await openWatched();
     stream.create(1, watchOf('a', end, { prevKv: true }));
@@ -44,7 +44,7 @@ t.test('the pair before: none at a creation, none when it is compacted', async (
   }
 });
 
-t.test('all watches are ended, wherever they are, step by step', async (t) => {
+t.test('endAll cancels synced, lagging and blocked watches, in steps', async (t) => {
   const { store, listener, stream } = await openWatched('put a 1', 'put b 1');
   const other = new Listener();
   const full = store.watches.open(other.sink);
@@ -79,7 +79,7 @@ t.test('all watches are ended, wherever they are, step by step', async (t) => {
   await store.close();
 });
 
-t.test('the pair before is that of the revision before, not of an operation before', async (t) => {
+t.test('prevKv comes from the previous revision, not from an earlier operation', async (t) => {
   for (const end of ['', '\0']) {
     const { store, listener, stream } = await openWatched('put a 1');
     stream.create(1, watchOf('a', end, { prevKv: true }));
@@ -103,7 +103,7 @@ t.test('the pair before is that of the revision before, not of an operation befo
   }
 });
 
-t.test('a client that does not read is passed over, and catches up later', async (t) => {
+t.test('a client that does not read is skipped, and catches up later', async (t) => {
   for (const end of ['', 'b']) {
     const { store, listener, stream } = await openWatched();
     const other = new Listener();
@@ -135,7 +135,7 @@ t.test('a client that does not read is passed over, and catches up later', async
   }
 });
 
-t.test('a start below the compact revision ends the watch; from it all is told', async (t) => {
+t.test('a watch may start at the compact revision, but is cancelled below it', async (t) => {
   for (const end of ['', 'b']) {
     for (const isSwept of [false, true]) {
       const { store, listener, stream } = await openWatched(
@@ -159,7 +159,7 @@ t.test('a start below the compact revision ends the watch; from it all is told',
   }
 });
 
-t.test('what the compact revision itself deleted is told from there', async (t) => {
+t.test('a watch from the compact revision gets the deletions of that revision', async (t) => {
   for (const end of ['', 'c']) {
     const { store, listener, stream } = await openWatched('put a 1', 'put b 1', 'del a', 'put b 2');
     const told = (startRevision: number) => {
@@ -185,7 +185,7 @@ t.test('what the compact revision itself deleted is told from there', async (t) 
   }
 });
 
-t.test('both changes of a key in the compact revision are told from there', async (t) => {
+t.test('a watch from the compact revision gets both changes of a key in it', async (t) => {
   for (const end of ['', 'b']) {
     const { store, listener, stream } = await openWatched('put a 1');
     applyTogether(store, [
@@ -205,7 +205,7 @@ t.test('both changes of a key in the compact revision are told from there', asyn
   }
 });
 
-t.test('a watch that lags behind a compaction ends when its client reads again', async (t) => {
+t.test('a blocked watch that is compacted is cancelled when its client reads again', async (t) => {
   for (const end of ['', 'b']) {
     const { store, listener, stream } = await openWatched();
     stream.create(1, watchOf('a', end));
@@ -221,7 +221,7 @@ t.test('a watch that lags behind a compaction ends when its client reads again',
   }
 });
 
-t.test('no compaction comes between a watch in sync and what was applied', async (t) => {
+t.test('a synced watch gets all applied events before compaction removes them', async (t) => {
   const { store, listener, stream } = await openWatched();
   stream.create(1, watchOf('a'));
   stream.create(2, watchOf('a', 'b'));
@@ -232,7 +232,7 @@ t.test('no compaction comes between a watch in sync and what was applied', async
   await store.close();
 });
 
-t.test('a watch in sync is known to be at once, a lagging one once it has caught up', async (t) => {
+t.test('whenInSync fires at once if synced, and otherwise after catching up', async (t) => {
   const { store, listener, stream } = await openWatched('put a 1', 'put a 2');
   const said: string[] = [];
   const ask = (name: string) => stream.whenInSync((revision) => said.push(`${name} ${revision}`));
@@ -263,7 +263,7 @@ t.test('a watch in sync is known to be at once, a lagging one once it has caught
   await store.close();
 });
 
-t.test('a snapshot brings what the watches missed, or ends them', async (t) => {
+t.test('after a snapshot install, watches get their missed events or are cancelled', async (t) => {
   for (const end of ['', 'b']) {
     const { store, listener, stream } = await openWatched('put a 1');
     const { store: ahead } = await openWatched('put a 1', 'put a 2', 'put a 3', 'put c 1');

@@ -1,6 +1,6 @@
 /**
- * Watches as dumb as they can be: a list of all that ever happened, and each watch's place in it.
- * What a watch is told is compared with the list, event by event.
+ * A deliberately simple model of watches: a list of all events, and each watch's position in it.
+ * The events that a watch receives are compared with the list one by one.
  */
 
 import {

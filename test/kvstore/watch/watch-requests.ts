@@ -1,4 +1,4 @@
-/** Requests for watches with their defaults, and a sink that writes down what it is told. */
+/** Test helpers: watch requests with defaults, and a sink that records what it receives. */
 
 import {
   EventKind,

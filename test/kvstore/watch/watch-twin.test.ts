@@ -1,6 +1,6 @@
 /**
- * Watches against a list of all that happened: random writes, compactions, snapshots, watches with
- * random starts, clients that fill up and drain. No gap, no repeat, order, whole revisions.
+ * Compares watches with a list of all events, under random writes, compactions, snapshots, start
+ * revisions and backpressure. Events must arrive in order, exactly once, and in whole revisions.
  */
 
 import t from 'tap';
@@ -266,7 +266,7 @@ function drawShape(random: Random): Shape {
 }
 
 for (const home of HOMES) {
-  t.test(`${home.name}: watches are told what a list of all events says`, async (t) => {
+  t.test(`${home.name}: watches get exactly the events that a model predicts`, async (t) => {
     const seeds = home.name === 'memory' ? 150 : 20;
     for (let seed = 1; seed <= seeds; seed += 1) {
       const random = createRandom(seed);

@@ -1,4 +1,4 @@
-/** The rules of watches, one by one. */
+/** The semantics of watches, rule by rule. */
 
 import t from 'tap';
 import { OpKind, STREAM_WATCHES_MAX, WATCH_BYTES } from '../../../include/kvstore.ts';
@@ -10,7 +10,7 @@ import { deleteOf, putOf } from '../store-requests.ts';
 import { Listener, watchOf } from './watch-requests.ts';
 import { apply, applyTogether, catchUp, openWatched, write } from './watched-store.ts';
 
-t.test('a watch is told of its key, range, prefix, or all from a key on', async (t) => {
+t.test('a watch gets the events of its key, range, prefix or open-ended range', async (t) => {
   const { store, listener, stream } = await openWatched('put a 0');
   const watches = [
     watchOf('b'),
@@ -45,7 +45,7 @@ t.test('a watch is told of its key, range, prefix, or all from a key on', async 
   await store.close();
 });
 
-t.test('events come by revision, then in the order of the operations, all at once', async (t) => {
+t.test('events arrive in one batch, ordered by revision and then by operation', async (t) => {
   const { store, listener, stream } = await openWatched('put a 1', 'put b 1', 'put d 1');
   stream.create(7, watchOf('a', 'z'));
   applyTogether(store, [
@@ -69,7 +69,7 @@ t.test('events come by revision, then in the order of the operations, all at onc
 });
 
 t.test(
-  'a watch from an old revision is told all since, then goes on without a repeat',
+  'a watch from an old revision gets all later events, and continues without duplicates',
   async (t) => {
     for (const end of ['', 'b']) {
       const { store, listener, stream } = await openWatched(
@@ -91,7 +91,7 @@ t.test(
   },
 );
 
-t.test('a watch that starts in the future is told nothing before', async (t) => {
+t.test('a watch with a future start revision gets no earlier events', async (t) => {
   for (const end of ['', 'b']) {
     const { store, listener, stream } = await openWatched();
     stream.create(1, watchOf('a', end, { startRevision: 5, progressNotify: true }));
@@ -110,7 +110,7 @@ t.test('a watch that starts in the future is told nothing before', async (t) => 
   }
 });
 
-t.test('a negative start is an old one', async (t) => {
+t.test('a negative start revision is treated as an old one', async (t) => {
   for (const end of ['', 'b']) {
     for (const startRevision of [-1, -7]) {
       const { store, listener, stream } = await openWatched('put a 1');
@@ -126,7 +126,7 @@ t.test('a negative start is an old one', async (t) => {
   }
 });
 
-t.test('filters leave out puts or deletions; what is left empty is not sent', async (t) => {
+t.test('filters drop puts or deletions, and empty batches are not sent', async (t) => {
   for (const startRevision of [0, 1]) {
     const { store, listener, stream } = await openWatched();
     stream.create(1, watchOf('a', '', { startRevision, noPut: true }));
@@ -140,7 +140,7 @@ t.test('filters leave out puts or deletions; what is left empty is not sent', as
   }
 });
 
-t.test('what cannot be watched is refused, and nothing changes', async (t) => {
+t.test('a duplicate watch ID or an empty range is rejected without effect', async (t) => {
   const { store, listener, stream } = await openWatched();
   t.equal(stream.create(1, watchOf('a')), 0);
   t.equal(stream.create(1, watchOf('b')), ErrorCode.WatchExists);
@@ -153,7 +153,7 @@ t.test('what cannot be watched is refused, and nothing changes', async (t) => {
   await store.close();
 });
 
-t.test('a stream has STREAM_WATCHES_MAX watches, not one more', async (t) => {
+t.test('a stream can have at most STREAM_WATCHES_MAX watches', async (t) => {
   const { store, stream } = await openWatched();
   const request = watchOf('a', '', { startRevision: 10 });
   let refused = 0;
@@ -170,7 +170,7 @@ t.test('a stream has STREAM_WATCHES_MAX watches, not one more', async (t) => {
   await store.close();
 });
 
-t.test('all watches have a bound in bytes, whoever has them', async (t) => {
+t.test('the watches of all streams share one memory limit', async (t) => {
   const watchesBytesMax = 3 * (WATCH_BYTES + 100);
   const store = await openStore(createMemoryHome(), { ...STORE_LIMITS, watchesBytesMax });
   const [first, second] = [0, 1].map(() => store.watches.open(new Listener().sink));
@@ -203,7 +203,7 @@ t.test('watches with equal keys and options share a batch, whatever their stream
   await store.close();
 });
 
-t.test('progress is told to those who asked, are in sync, and had no news', async (t) => {
+t.test('progress is reported only to synced, idle watches that requested it', async (t) => {
   const { store, listener, stream } = await openWatched('put a 1');
   stream.create(1, watchOf('a', '', { progressNotify: true }));
   stream.create(2, watchOf('b', '', { progressNotify: true }));
@@ -226,7 +226,7 @@ t.test('progress is told to those who asked, are in sync, and had no news', asyn
   await store.close();
 });
 
-t.test('many notes of progress are told in steps, each watch once', async (t) => {
+t.test('many progress notifications are sent in steps, once per watch', async (t) => {
   const { store, listener, stream } = await openWatched('put a 1');
   const ids = Array.from({ length: 5000 }, (_, id) => id);
   for (const id of ids) stream.create(id, watchOf('a', '', { progressNotify: true }));
@@ -239,7 +239,7 @@ t.test('many notes of progress are told in steps, each watch once', async (t) =>
   await store.close();
 });
 
-t.test('a watch that is cancelled or closed hears no more', async (t) => {
+t.test('a cancelled or closed watch gets no more events', async (t) => {
   const { store, listener, stream } = await openWatched('put a 1');
   stream.create(1, watchOf('a'));
   stream.create(2, watchOf('a', 'b', { startRevision: 1 }));
@@ -255,7 +255,7 @@ t.test('a watch that is cancelled or closed hears no more', async (t) => {
   await store.close();
 });
 
-t.test('a closed stream of many watches is forgotten in steps, and hears no more', async (t) => {
+t.test('a closed stream with many watches is removed in steps, and gets no events', async (t) => {
   const { store, listener, stream } = await openWatched('put a 1');
   for (let id = 0; id < 10_000; id += 1) stream.create(id, watchOf('a', id % 2 === 0 ? '' : 'b'));
   stream.close();

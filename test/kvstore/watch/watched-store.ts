@@ -1,4 +1,4 @@
-/** A store that is watched: requests as text, and the work that its owner would do. */
+/** Test helpers for a watched store: requests as text, and the background work of a member. */
 
 import type { Store, TxnOp, WatchStream } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';

@@ -1,4 +1,4 @@
-/** What all sessions remember has a bound, and the log's order says what is forgotten. */
+/** The cached responses of all sessions have a shared limit, and are evicted in log order. */
 
 import t from 'tap';
 import {
@@ -71,7 +71,7 @@ async function copy(store: Store): Promise<Store> {
 }
 
 for (const home of HOMES) {
-  t.test(`${home.name}: the oldest answers are forgotten, whosever they are`, async (t) => {
+  t.test(`${home.name}: the oldest responses are evicted, across all sessions`, async (t) => {
     const place = await home.create(t);
     const { store: first, sessions } = await begin(place, 2);
     const [a = 0, b = 0] = sessions;
@@ -102,7 +102,7 @@ for (const home of HOMES) {
   });
 }
 
-t.test('what is acknowledged makes room', async (t) => {
+t.test('acknowledging responses frees cache space', async (t) => {
   const { store, sessions } = await begin(createMemoryHome(), 1);
   const [a = 0] = sessions;
   raise(store);
@@ -113,7 +113,7 @@ t.test('what is acknowledged makes room', async (t) => {
   await store.close();
 });
 
-t.test('a cluster that an older release may be in forgets nothing', async (t) => {
+t.test('no response is evicted until the cluster version supports the limit', async (t) => {
   const home = createMemoryHome();
   const { store: first, sessions } = await begin(home, 2);
   const [a = 0, b = 0] = sessions;
@@ -147,7 +147,7 @@ t.test('a cluster that an older release may be in forgets nothing', async (t) =>
   await other.close();
 });
 
-t.test('of too many answers, the session with the oldest ends', async (t) => {
+t.test('above the response count limit, the session with the oldest response ends', async (t) => {
   const { store, sessions } = await begin(createMemoryHome(), 3);
   const [a = 0, b = 0, c = 0] = sessions;
   raise(store);
@@ -166,7 +166,7 @@ t.test('of too many answers, the session with the oldest ends', async (t) => {
   await store.close();
 });
 
-t.test('a session that somebody ends forgets all', async (t) => {
+t.test('ending a session drops its cached responses', async (t) => {
   const { store, sessions } = await begin(createMemoryHome(), 2);
   const [a = 0, b = 0] = sessions;
   write(store, a, 1);
@@ -181,7 +181,7 @@ t.test('a session that somebody ends forgets all', async (t) => {
   await store.close();
 });
 
-t.test('members agree however often each starts anew', async (t) => {
+t.test('members evict the same responses, however often each restarts', async (t) => {
   for (let seed = 1; seed <= 60; seed += 1) {
     const random = createRandom(seed);
     const home = createMemoryHome();

@@ -1,4 +1,4 @@
-/** What is refused before it is proposed: each limit met at -1, 0 and +1. */
+/** Request validation before a proposal. Each limit is tested at -1, 0 and +1. */
 
 import t from 'tap';
 import {
@@ -20,7 +20,7 @@ const longest = 'k'.repeat(KEY_BYTES_MAX);
 // As etcd counts: 18 bytes of envelope, 3 for a key of one byte, 4 before the value.
 const largest = 'v'.repeat(REQUEST_BYTES_MAX - 18 - 3 - 4);
 
-t.test('a put is refused for its key, its flags or its size', (t) => {
+t.test('a put with an invalid key, flags or size is rejected', (t) => {
   const table: readonly [string, PutRequest, string][] = [
     ['a key and no value', putOf('k', ''), 'fine'],
     ['no key', putOf('', 'v'), 'KeyEmpty'],
@@ -48,7 +48,7 @@ t.test('a put is refused for its key, its flags or its size', (t) => {
   t.end();
 });
 
-t.test('a range or deletion is refused for its bounds', (t) => {
+t.test('a range or deletion with invalid bounds is rejected', (t) => {
   const table: readonly [string, string, string, string][] = [
     ['one key', 'k', '', 'fine'],
     ['no key', '', '', 'KeyEmpty'],
@@ -70,7 +70,7 @@ t.test('a range or deletion is refused for its bounds', (t) => {
   t.end();
 });
 
-t.test('a range is refused for an order that does not exist', (t) => {
+t.test('a range with an unknown sort order or target is rejected', (t) => {
   // A decoder hands enums on as numbers.
   const ask = (more: object) => {
     const body: RangeRequest = { ...rangeOf('k'), ...more };
@@ -82,7 +82,7 @@ t.test('a range is refused for an order that does not exist', (t) => {
   t.end();
 });
 
-t.test('requests without limits of their own are left to the store', (t) => {
+t.test('requests that have no stateless checks are accepted', (t) => {
   const body = { revision: -5, physical: true };
   t.equal(checkRequest({ type: FrameType.Compact, body }), 0);
   t.equal(checkRequest({ type: FrameType.Status }), 0);
@@ -90,7 +90,7 @@ t.test('requests without limits of their own are left to the store', (t) => {
   t.end();
 });
 
-t.test('the codes of refusals are those of the header', (t) => {
+t.test('a rejection is returned as an ErrorCode value', (t) => {
   t.equal(checkRequest({ type: FrameType.Put, body: putOf('', '') }), ErrorCode.KeyEmpty);
   t.end();
 });

@@ -1,4 +1,4 @@
-/** Transactions refused before they are proposed: limits at -1, 0, +1; keys written twice. */
+/** Transaction validation before a proposal: limits at -1, 0 and +1, and duplicate keys. */
 
 import t from 'tap';
 import {
@@ -48,7 +48,7 @@ function gets(count: number): TxnOp[] {
   return repeat(count, () => rangeOp('k'));
 }
 
-t.test('the operations of a transaction are checked as they are alone', (t) => {
+t.test('the operations of a transaction are validated like standalone requests', (t) => {
   const table: readonly [string, TxnOp, string][] = [
     ['a put without key', putOp('', 'v'), 'KeyEmpty'],
     ['a put with a value to ignore', putOp('k', 'v', { ignoreValue: true }), 'ValueProvided'],
@@ -88,7 +88,7 @@ t.test('compares are checked before operations', (t) => {
   t.end();
 });
 
-t.test('a transaction has so many operations, and one in it what is left', (t) => {
+t.test('operations are limited, and a nested transaction gets the rest of the limit', (t) => {
   t.equal(check(gets(TXN_OPS_MAX)), 'fine');
   t.equal(check(gets(TXN_OPS_MAX + 1)), 'TooManyOperations');
   t.equal(check([], gets(TXN_OPS_MAX + 1)), 'TooManyOperations');
@@ -106,7 +106,7 @@ t.test('a transaction has so many operations, and one in it what is left', (t) =
   t.end();
 });
 
-t.test('transactions within each other are so deep, and so many parts in all', (t) => {
+t.test('the nesting depth and the total number of parts are limited', (t) => {
   const nest = (depth: number): TxnRequest =>
     depth === 1 ? txnOf([], gets(1)) : txnOf([], [{ kind: OpKind.Txn, request: nest(depth - 1) }]);
   t.equal(show({ type: FrameType.Txn, body: nest(TXN_DEPTH_MAX) }), 'fine');
@@ -119,7 +119,7 @@ t.test('transactions within each other are so deep, and so many parts in all', (
   t.end();
 });
 
-t.test('a transaction has so many bytes', (t) => {
+t.test('the size of a transaction is limited to REQUEST_BYTES_MAX', (t) => {
   const half = 'v'.repeat(REQUEST_BYTES_MAX / 2);
   // 64 bytes for the request, 16 and a key of 1 for each put.
   const room = REQUEST_BYTES_MAX / 2 - 64 - 2 * 17;
@@ -133,7 +133,7 @@ t.test('a transaction has so many bytes', (t) => {
   t.end();
 });
 
-t.test('a key is written once in a revision', (t) => {
+t.test('a transaction that writes a key twice is rejected', (t) => {
   const table: readonly [string, readonly TxnOp[], string][] = [
     ['two puts', [putOp('a'), putOp('b')], 'fine'],
     ['two puts of a key', [putOp('a'), putOp('a')], 'DuplicateKey'],
@@ -217,7 +217,7 @@ function clash(a: Write, b: Write): boolean {
   return put.request.key.compare(key) >= 0 && put.request.key.compare(rangeEnd) < 0;
 }
 
-t.test('keys written twice are found as by comparing all writes with each other', async (t) => {
+t.test('duplicate key detection agrees with a pairwise comparison of all writes', async (t) => {
   let refused = 0;
   const rounds = 20_000;
   for (let seed = 1; seed <= rounds; seed += 1) {
@@ -234,7 +234,7 @@ t.test('keys written twice are found as by comparing all writes with each other'
   t.ok(refused < rounds - rounds / 10);
 });
 
-t.test('intervals hold the keys that were added', async (t) => {
+t.test('an interval set contains exactly the keys that were added', async (t) => {
   const letters = 'abcdefghij'.split('');
   for (let seed = 1; seed <= 2_000; seed += 1) {
     const random = createRandom(seed);
@@ -255,7 +255,7 @@ t.test('intervals hold the keys that were added', async (t) => {
   t.pass('no difference found');
 });
 
-t.test('a transaction only reads if nothing in it writes, whichever branch', (t) => {
+t.test('a transaction is read-only only if neither branch writes', (t) => {
   t.ok(isReadOnly(txnOf()));
   t.ok(isReadOnly(txnOf([], [rangeOp('a')], [rangeOp('b')])));
   t.ok(isReadOnly(txnOf([], [txnOp([], [rangeOp('a')])])));
@@ -265,7 +265,7 @@ t.test('a transaction only reads if nothing in it writes, whichever branch', (t)
   t.end();
 });
 
-t.test('a grant is refused for its time, a write of a session for what it is', (t) => {
+t.test('a lease TTL is limited, and a session write is validated like the write it wraps', (t) => {
   const grant = (ttlSeconds: number): Request => ({
     type: FrameType.LeaseGrant,
     body: { id: 1n, ttlSeconds },

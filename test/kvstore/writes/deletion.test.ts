@@ -1,4 +1,4 @@
-/** Deletions of many keys: gone at once, removed step by step. */
+/** Deletions of many keys take effect at once, and remove their keys in steps. */
 
 import t, { type Test } from 'tap';
 import {
@@ -110,10 +110,10 @@ const KEYS = [put('a1'), put('a2', 2n), put('b1', 1n), put('b2', 1n), put('b3', 
 const deletions = [
   ['a range', remove('b', 'c')],
   ['everything', remove('\0', '\0')],
-  ['what hangs on a lease', revoke(1n)],
+  ['the keys of a lease', revoke(1n)],
 ] as const;
 for (const [name, deletion] of deletions) {
-  t.test(`of ${name}: whoever looks sees it whole after each step`, async (t) => {
+  t.test(`deleting ${name} appears atomic to reads after every step`, async (t) => {
     const pair = await Pair.open(t);
     pair.apply(grant(1n), grant(2n), ...KEYS, put('c1'), put('d1'), deletion);
     t.equal(pair.steps.deletions.count(), 1);
@@ -131,7 +131,7 @@ for (const [name, deletion] of deletions) {
   });
 }
 
-t.test('what is compacted meanwhile is removed when the deletion has ended', async (t) => {
+t.test('a compaction sweep waits for a deletion in progress', async (t) => {
   const pair = await Pair.open(t);
   pair.apply(grant(1n), grant(2n), ...KEYS, ...KEYS, remove('b', 'c'), put('c1'));
   pair.steps.deletions.step();
@@ -146,7 +146,7 @@ t.test('what is compacted meanwhile is removed when the deletion has ended', asy
   t.equal(look(pair.steps), look(pair.atOnce));
 });
 
-t.test('what would write keys of a deletion under way must wait for it', async (t) => {
+t.test('a write to the keys of a deletion in progress must wait for it', async (t) => {
   const store = await openStore(createMemoryHome(), SMALL);
   t.teardown(() => store.close());
   for (const entry of [grant(1n), grant(2n), grant(3n), ...KEYS, put('x1', 3n)]) {
@@ -194,7 +194,7 @@ t.test('what would write keys of a deletion under way must wait for it', async (
   t.ok(touches('b7'));
 });
 
-t.test('the answer comes when the deletion has ended', async (t) => {
+t.test('the response is available once the deletion has ended', async (t) => {
   const store = await openStore(createMemoryHome(), SMALL);
   t.teardown(() => store.close());
   for (const key of ['a', 'b', 'c']) {
@@ -213,7 +213,7 @@ t.test('the answer comes when the deletion has ended', async (t) => {
   t.strictSame(store.deletions.takeEnded(), [], 'it is taken once');
 });
 
-t.test('pairs beyond the limit of an answer are not gathered', async (t) => {
+t.test('previous pairs that exceed the response limit are dropped', async (t) => {
   const store = await openStore(createMemoryHome(), SMALL);
   t.teardown(() => store.close());
   const value = 'v'.repeat(1_500_000);
@@ -230,7 +230,7 @@ t.test('pairs beyond the limit of an answer are not gathered', async (t) => {
   t.strictSame(store.deletions.takeEnded(), ended);
 });
 
-t.test('a session remembers how a deletion ended, and before, that it is under way', async (t) => {
+t.test('a session caches a deletion as in progress, and then caches its result', async (t) => {
   const store = await openStore(createMemoryHome(), SMALL);
   t.teardown(() => store.close());
   store.sessionOpen({ ttlSeconds: 60 });
@@ -278,7 +278,7 @@ t.test('a session remembers how a deletion ended, and before, that it is under w
   t.equal(send(4, 3, false), ErrorCode.SessionExpired);
 });
 
-t.test('as many keys as go at once, and one more', async (t) => {
+t.test('a deletion is stepwise only above DELETE_AT_ONCE_KEYS_MAX keys', async (t) => {
   for (const [count, underWay] of [
     [DELETE_AT_ONCE_KEYS_MAX, 0],
     [DELETE_AT_ONCE_KEYS_MAX + 1, 1],

@@ -1,4 +1,4 @@
-/** A store of a cluster that goes back to the release before. */
+/** The store during a cluster downgrade to an earlier release. */
 
 import t from 'tap';
 import {
@@ -51,7 +51,7 @@ async function openNewest(): Promise<Store> {
   return store;
 }
 
-t.test('what the release before does not know is refused, or gone from all tables', async (t) => {
+t.test('a downgrade to 0.1 rejects roles and v2 keys, and clears their tables', async (t) => {
   const store = await openNewest();
   apply(store, () => store.auth.apply({ action: AuthAction.RoleAdd, role: 'r' }));
   t.equal(ask(store, DowngradeAction.Validate), ErrorCode.DowngradeHasUsers);
@@ -124,7 +124,7 @@ t.test('a member that catches up from snapshots follows the state of a downgrade
   t.notOk(follower.isDowngrading(), 'after the version was raised again');
 });
 
-t.test('keys and pairs that are too large are to be gone from the history too', async (t) => {
+t.test('oversized keys and pairs block a downgrade until they are compacted away', async (t) => {
   const home = createMemoryHome();
   let store = await openStore(home);
   apply(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
@@ -174,7 +174,7 @@ t.test('keys and pairs that are too large are to be gone from the history too', 
   t.notOk(pairs.some(([table, key]) => table === Table.Meta && key === 'outsized'));
 });
 
-t.test('a write is answered as before when it is repeated behind a downgrade', async (t) => {
+t.test('a write that is retried after a downgrade gets its original response', async (t) => {
   const home = createMemoryHome();
   const store = await openStore(home);
   apply(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));

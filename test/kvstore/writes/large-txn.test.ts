@@ -130,7 +130,7 @@ t.test('the deletions of a transaction continue after a restart', async (t) => {
   await second.close();
 });
 
-t.test('members with different response limits remember the same in a session', async (t) => {
+t.test('members with different response limits cache the same session responses', async (t) => {
   const sorted = { sortTarget: SortTarget.Mod, sortOrder: SortOrder.Descend };
   const forgotten = showAnswer(ErrorCode.AnswerForgotten);
   const [small, large] = [await filled(t, STEPPED, 2_500), await filled(t, AT_ONCE, 2_500)];

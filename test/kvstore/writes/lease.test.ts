@@ -1,4 +1,4 @@
-/** The rules of leases, one by one, on both kinds of map. */
+/** The semantics of leases, rule by rule, on LMDB and in memory. */
 
 import t from 'tap';
 import { KEY_BYTES_MAX, type Lease, type Store } from '../../../include/kvstore.ts';
@@ -38,7 +38,7 @@ function idsOf(store: Store): bigint[] {
 }
 
 for (const home of HOMES) {
-  t.test(`${home.name}: a lease is granted once, and makes no revision`, async (t) => {
+  t.test(`${home.name}: a lease is granted once, and creates no revision`, async (t) => {
     const place = await home.create(t);
     let store = await openStore(place);
     for (const id of LEASES) t.equal(grant(store, id), `{id:${id}n revision:1 ttlSeconds:60}`);
@@ -54,7 +54,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: keys hang on the lease of their last put`, async (t) => {
+  t.test(`${home.name}: a key is attached to the lease of its last put`, async (t) => {
     const store = await openStore(await home.create(t));
     t.equal(put(store, 'a', 1n), 'LeaseNotFound');
     grant(store, 1n);
@@ -91,7 +91,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: what ran out ends, unless it was granted anew`, async (t) => {
+  t.test(`${home.name}: an expiry ends a lease unless it was granted again`, async (t) => {
     const store = await openStore(await home.create(t));
     for (const id of [1n, 2n, 3n, 4n]) grant(store, id);
     for (const id of [1n, 2n, 3n]) put(store, `of-${id}`, id);
@@ -108,7 +108,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: a checkpoint says what is left, until the next`, async (t) => {
+  t.test(`${home.name}: a checkpoint sets the remaining TTL until the next one`, async (t) => {
     const store = await openStore(await home.create(t));
     grant(store, 1n);
     const left = (remainingSeconds: number) => {
@@ -122,7 +122,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: the longest key hangs on a lease`, async (t) => {
+  t.test(`${home.name}: the longest key can be attached to a lease`, async (t) => {
     const place = await home.create(t);
     let store = await openStore(place);
     grant(store, -1n);
@@ -137,7 +137,7 @@ for (const home of HOMES) {
   });
 }
 
-t.test('a grant that was not made ready to be applied is caught', async (t) => {
+t.test('applying a grant without an ID or a TTL fails an assertion', async (t) => {
   const store = await openStore(createMemoryHome());
   t.throws(() => store.leaseGrant({ id: 0n, ttlSeconds: 5 }), /id of a lease is chosen/);
   t.throws(() => store.leaseGrant({ id: 1n, ttlSeconds: 0 }), /at least a second/);

@@ -1,4 +1,4 @@
-/** A compaction that reads ahead removes the same as one that does not, whatever comes between. */
+/** Compaction removes the same revisions with and without read-ahead. */
 
 import t from 'tap';
 import { COMPACT_STEP_REVISIONS_MAX, type Store } from '../../../include/kvstore.ts';
@@ -30,7 +30,7 @@ function writeSome(stores: readonly Store[], seed: number, count: number): void 
 }
 
 for (const home of HOMES) {
-  t.test(`${home.name}: what is read ahead changes nothing of what is removed`, async (t) => {
+  t.test(`${home.name}: read-ahead does not change what a compaction removes`, async (t) => {
     const ahead = await openStore(await home.create(t));
     const plain = await openStore(await home.create(t));
     const stores = [ahead, plain];
@@ -63,7 +63,7 @@ for (const home of HOMES) {
     }
   });
 
-  t.test(`${home.name}: a step ends where what was read does`, async (t) => {
+  t.test(`${home.name}: a compaction step ends where the prefetched range ends`, async (t) => {
     const store = await openStore(await home.create(t));
     writeSome([store], 5, REVISIONS);
     await store.flush();

@@ -1,4 +1,4 @@
-/** Writes of a session take effect once: the rules, one by one. */
+/** Client sessions apply each write exactly once, rule by rule. */
 
 import t from 'tap';
 import {
@@ -53,7 +53,7 @@ function sessionsOf(store: Store): Session[] {
 }
 
 for (const home of HOMES) {
-  t.test(`${home.name}: a write of a session takes effect once`, async (t) => {
+  t.test(`${home.name}: a retried session write takes effect once`, async (t) => {
     const place = await home.create(t);
     let store = await openStore(place);
     const session = open(store);
@@ -70,7 +70,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: answers are forgotten once they are acknowledged`, async (t) => {
+  t.test(`${home.name}: cached responses are dropped once they are acknowledged`, async (t) => {
     const place = await home.create(t);
     let store = await openStore(place);
     const session = open(store);
@@ -91,7 +91,7 @@ for (const home of HOMES) {
     await store.close();
   });
 
-  t.test(`${home.name}: a session ends when it was not used`, async (t) => {
+  t.test(`${home.name}: an expiry ends a session unless it was used since`, async (t) => {
     const place = await home.create(t);
     let store = await openStore(place);
     const used = open(store, 5);
@@ -127,7 +127,7 @@ for (const home of HOMES) {
   });
 }
 
-t.test('a refusal is an answer that is remembered', async (t) => {
+t.test('an error response is cached like any other', async (t) => {
   const store = await openStore(createMemoryHome());
   const session = open(store);
   t.equal(put(store, session, 1, 0, '', { ignoreValue: true }), 'KeyNotFound');
@@ -136,7 +136,7 @@ t.test('a refusal is an answer that is remembered', async (t) => {
   await store.close();
 });
 
-t.test('every kind of answer is remembered as it was given', async (t) => {
+t.test('a retry gets the original response, for every kind of write', async (t) => {
   const store = await openStore(createMemoryHome());
   const session = open(store);
   const lease = { id: -5n, ttlSeconds: 7 };
@@ -168,7 +168,7 @@ t.test('every kind of answer is remembered as it was given', async (t) => {
   await store.close();
 });
 
-t.test('answers to transactions come back from their bytes', async (t) => {
+t.test('transaction responses round-trip through their encoding', async (t) => {
   for (let seed = 1; seed <= 500; seed += 1) {
     const random = createRandom(seed);
     const store = await openStore(createMemoryHome());
@@ -186,7 +186,7 @@ t.test('answers to transactions come back from their bytes', async (t) => {
   t.pass('no difference found');
 });
 
-t.test('of an answer that is too large only the fact is remembered', async (t) => {
+t.test('a response that is too large is cached only as a placeholder', async (t) => {
   const store = await openStore(createMemoryHome());
   const session = open(store);
   // An answer to a put with the pair before it takes 50 bytes besides key and value.
@@ -202,7 +202,7 @@ t.test('of an answer that is too large only the fact is remembered', async (t) =
   await store.close();
 });
 
-t.test('of answers that are too much together only the facts are remembered', async (t) => {
+t.test('responses beyond the size limit of a session are cached as placeholders', async (t) => {
   const store = await openStore(createMemoryHome());
   const session = open(store);
   const value = 'v'.repeat(SESSION_ANSWER_BYTES_MAX - 51);
@@ -218,7 +218,7 @@ t.test('of answers that are too much together only the facts are remembered', as
   await store.close();
 });
 
-t.test('a write too far ahead of what is acknowledged is refused', async (t) => {
+t.test('a write too far ahead of the acknowledged sequence number is rejected', async (t) => {
   const store = await openStore(createMemoryHome());
   const session = open(store);
   t.equal(put(store, session, SESSION_ANSWERS_MAX + 1), 'SessionFull');
@@ -227,7 +227,7 @@ t.test('a write too far ahead of what is acknowledged is refused', async (t) => 
   await store.close();
 });
 
-t.test('a time out of bounds is brought within them', async (t) => {
+t.test('an out-of-range session TTL is clamped', async (t) => {
   const store = await openStore(createMemoryHome());
   for (const [asked, given] of [
     [0, 1],
@@ -243,7 +243,7 @@ t.test('a time out of bounds is brought within them', async (t) => {
   await store.close();
 });
 
-t.test('there are so many sessions and no more', async (t) => {
+t.test('at most SESSIONS_MAX sessions can be open', async (t) => {
   const store = await openStore(createMemoryHome());
   const configuration = { voters: [0], outgoing: [], learners: [] };
   for (let index = 1; index <= SESSIONS_MAX; index += 1) {
@@ -257,7 +257,7 @@ t.test('there are so many sessions and no more', async (t) => {
   t.match(refused(), /session:1000003/);
 });
 
-t.test('a session that is used again and again is flushed once', async (t) => {
+t.test('a busy session adds no map writes until the flush', async (t) => {
   const store = await openStore(createMemoryHome());
   const session = open(store);
   const unflushed = store.unflushedBytes();
@@ -270,7 +270,7 @@ t.test('a session that is used again and again is flushed once', async (t) => {
   await store.close();
 });
 
-t.test('of very many sessions that write, a flush has few left to save', async (t) => {
+t.test('changed sessions beyond CHANGED_SESSIONS_MAX are saved before the flush', async (t) => {
   const place = createMemoryHome();
   let store = await openStore(place);
   const ended: { session: number; lastIndex: number }[] = [];

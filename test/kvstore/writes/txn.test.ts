@@ -1,4 +1,4 @@
-/** The rules of transactions, one by one. */
+/** The semantics of transactions, rule by rule. */
 
 import t from 'tap';
 import {
@@ -79,7 +79,7 @@ t.test('all writes of a transaction share a revision, and reads see them', async
   await store.close();
 });
 
-t.test('a read of an old revision in a transaction sees nothing of it', async (t) => {
+t.test('a read at an old revision does not see the writes of its transaction', async (t) => {
   const store = await openFilled();
   const ops = [putOp('a', 'x'), putOp('n', 'x'), rangeOp('a', 'z', { revision: 4 })];
   const answer = apply(store, txnOf([], ops));
@@ -87,7 +87,7 @@ t.test('a read of an old revision in a transaction sees nothing of it', async (t
   await store.close();
 });
 
-t.test('without a change there is no revision', async (t) => {
+t.test('a transaction that changes nothing creates no revision', async (t) => {
   const store = await openFilled();
   t.equal(apply(store, txnOf()), '@4 succeeded');
   t.equal(
@@ -98,7 +98,7 @@ t.test('without a change there is no revision', async (t) => {
   await store.close();
 });
 
-t.test('compares look at what a key has', async (t) => {
+t.test('compares evaluate the version, revisions, value and lease of keys', async (t) => {
   const store = await openFilled();
   const holds = (...compare: Parameters<typeof compareOf>): boolean => {
     const result = store.readTxn(txnOf([compareOf(...compare)]));
@@ -137,7 +137,7 @@ t.test('compares look at what a key has', async (t) => {
   await store.close();
 });
 
-t.test('all compares must hold, else the other branch runs', async (t) => {
+t.test('the failure branch runs unless all compares hold', async (t) => {
   const store = await openFilled();
   const good = compareOf('a', Value, Equal, '1');
   const bad = compareOf('b', Value, Equal, '1');
@@ -160,7 +160,7 @@ t.test('nested compares see the state before the transaction', async (t) => {
   await store.close();
 });
 
-t.test('a refusal on the branch taken leaves nothing behind', async (t) => {
+t.test('an error in the selected branch leaves the store unchanged', async (t) => {
   const store = await openFilled();
   store.compact({ revision: 3, physical: false });
   account(store);
@@ -187,7 +187,7 @@ t.test('a refusal on the branch taken leaves nothing behind', async (t) => {
   await store.close();
 });
 
-t.test('what a deletion from a key on has deleted cannot be kept', async (t) => {
+t.test('a put with ignoreValue fails after an open-ended deletion of its key', async (t) => {
   const store = await openFilled();
   const keep = putOp('b', '', { ignoreValue: true });
   t.equal(apply(store, txnOf([], [delOp('a', '\0'), keep])), 'KeyNotFound');
@@ -197,7 +197,7 @@ t.test('what a deletion from a key on has deleted cannot be kept', async (t) => 
   await store.close();
 });
 
-t.test('a key deleted and put in one transaction is created anew', async (t) => {
+t.test('a key that one transaction deletes and then puts is recreated', async (t) => {
   const store = await openFilled();
   const ops = [delOp('\0', '\0'), putOp('a', '9'), rangeOp('\0', '\0')];
   const answer = '@5 succeeded; delete 2 []; put; range 1 [a=9 5/5/1]';
@@ -212,7 +212,7 @@ t.test('a key deleted and put in one transaction is created anew', async (t) => 
   await store.close();
 });
 
-t.test('a transaction that only reads is bounded by what it may answer', async (t) => {
+t.test('a read-only transaction is subject to the response size limit', async (t) => {
   const store = await openFilled();
   put(store, 'large', 'v'.repeat(1000));
   const reads = txnOf([], [rangeOp('large'), txnOp([], [rangeOp('large'), rangeOp('a')])]);
@@ -227,7 +227,7 @@ t.test('a transaction that only reads is bounded by what it may answer', async (
   await store.close();
 });
 
-t.test('a transaction whose answer is too large takes effect all the same', async (t) => {
+t.test('a transaction whose response is too large still takes effect', async (t) => {
   const store = await openStore(createMemoryHome());
   const value = 'v'.repeat(1024 * 1024);
   put(store, 'large', value);
@@ -238,7 +238,7 @@ t.test('a transaction whose answer is too large takes effect all the same', asyn
   await store.close();
 });
 
-t.test('a read of what is compacted ends a transaction alike on every member', async (t) => {
+t.test('a transaction that reads a compacted revision fails alike on every member', async (t) => {
   const home = createMemoryHome();
   const eager = await openFilled();
   const lazy = await openFilled();
