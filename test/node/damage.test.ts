@@ -1,4 +1,4 @@
-/** A bit flips in the store's file of a member: it says so, and tells nothing that rests on it. */
+/** A member detects a bit flip in its store file, reports it, and serves no corrupt data. */
 
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -40,7 +40,7 @@ async function rot(cluster: GrowingCluster, id: number): Promise<void> {
   await cluster.startNode(id);
 }
 
-t.test('a read that comes across damage is refused, and the member is reported', async (t) => {
+t.test('a read that hits corruption fails and raises a CORRUPT alarm', async (t) => {
   const [cluster, odd] = await startThree(t);
   const others = [0, 1, 2].filter((id) => id !== odd);
   const own = cluster.client([odd]);
@@ -51,14 +51,14 @@ t.test('a read that comes across damage is refused, and the member is reported',
   t.strictSame(await alarmsOf(cluster, others), corrupt, 'the others are told');
   await t.rejects(own.get('other'), { code: ErrorCode.CorruptCluster });
 
-  await t.test('disarmed while it is so, it comes back', async (t) => {
+  await t.test('the alarm is raised again if it is disarmed before a repair', async (t) => {
     const client = cluster.client(others);
     await client.disarmAlarm({ nodeId: odd, kind: AlarmKind.Corrupt });
     t.strictSame(await alarmsOf(cluster, others), corrupt);
   });
 });
 
-t.test('an entry that comes across damage is not applied, nor is any behind it', async (t) => {
+t.test('apply halts at an entry that hits corruption', async (t) => {
   const [cluster, odd] = await startThree(t);
   const others = [0, 1, 2].filter((id) => id !== odd);
   const client = cluster.client(others);
@@ -74,7 +74,7 @@ t.test('an entry that comes across damage is not applied, nor is any behind it',
   t.strictSame((await own.alarms()).alarms, [{ nodeId: odd, kind: AlarmKind.Corrupt }]);
   t.equal((await client.get('other'))?.value.toString(), 'newer');
 
-  await t.test('nor after a restart, since the log leads there again', async (t) => {
+  await t.test('apply halts again after a restart replays that entry', async (t) => {
     await cluster.stopNode(odd);
     const { member } = await cluster.startNode(odd);
     while (!member.serving.isCorrupt) await nextTick();
@@ -82,7 +82,7 @@ t.test('an entry that comes across damage is not applied, nor is any behind it',
   });
 });
 
-t.test('a leader that comes across damage leads no more', async (t) => {
+t.test('a leader that hits corruption gives up leadership', async (t) => {
   const [cluster, odd] = await startThree(t);
   await cluster.client().moveLeader(odd);
   while ((await cluster.leader()) !== odd) await nextTick();

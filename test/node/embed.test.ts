@@ -36,7 +36,7 @@ async function rejectsWith(
   t.equal(fault?.kind, kind);
 }
 
-t.test('a node alone keeps what it was given when it is started again', async (t) => {
+t.test('a standalone node keeps its data across restarts', async (t) => {
   const dataDir = await makeDirectory(t);
   for (const expected of [undefined, '1', '2']) {
     const node = await createNode({ dataDir, ...FAST });
@@ -49,7 +49,7 @@ t.test('a node alone keeps what it was given when it is started again', async (t
   }
 });
 
-t.test('a node alone opens no port', async (t) => {
+t.test('a standalone node opens no port', async (t) => {
   const before = process.getActiveResourcesInfo().filter((name) => name === 'TCPServerWrap').length;
   const node = await createNode({ dataDir: await makeDirectory(t), ...FAST });
   const client = node.client();
@@ -87,7 +87,7 @@ t.test('transactions, watches and leases work within the process', async (t) => 
   await node.stop();
 });
 
-t.test('many large values go through the pair in memory unharmed', async (t) => {
+t.test('many large values pass intact through the in-memory connection', async (t) => {
   const node = await createNode({ dataDir: await makeDirectory(t), ...FAST });
   const client = node.client();
   const values = Array.from({ length: 20 }, (_, id) => Buffer.alloc(300_000 + id, id));
@@ -98,14 +98,14 @@ t.test('many large values go through the pair in memory unharmed', async (t) => 
   await node.stop();
 });
 
-t.test('a directory is one node’s at a time', async (t) => {
+t.test('a second node cannot open a data directory that is in use', async (t) => {
   const dataDir = await makeDirectory(t);
   const node = await createNode({ dataDir, ...FAST });
   await rejectsWith(t, createNode({ dataDir, ...FAST }), FaultKind.DirectoryLocked);
   await node.stop();
 });
 
-t.test('the directory of one cluster is not taken for another', async (t) => {
+t.test('the data directory of another cluster is rejected', async (t) => {
   const dataDir = await makeDirectory(t);
   await (await createNode({ dataDir, ...FAST })).stop();
   const [port] = await freePorts(1);
@@ -114,7 +114,7 @@ t.test('the directory of one cluster is not taken for another', async (t) => {
   await rejectsWith(t, started, FaultKind.DirectoryForeign);
 });
 
-t.test('a cluster that cannot be is refused before anything is made', async (t) => {
+t.test('an invalid cluster option is rejected with a configuration fault', async (t) => {
   const dataDir = await makeDirectory(t);
   const refused = [
     [[{ id: 0, address: 'not a host', port: 1 }], 0, /"not" is not|not a port/],
@@ -144,7 +144,7 @@ async function startMembers(t: Test): Promise<{ nodes: EmbeddedNode[]; endpoints
   return { nodes, endpoints: ports.map((port) => `127.0.0.1:${port}`) };
 }
 
-t.test('members within one process are a cluster, and each one’s client can write', async (t) => {
+t.test('members in one process form a cluster, and the client of each can write', async (t) => {
   const { nodes, endpoints } = await startMembers(t);
   const clients = nodes.map((node) => node.client());
   for (const [id, client] of clients.entries()) {
@@ -178,7 +178,7 @@ t.test('a cluster can be given as the text of a nodes.conf', async (t) => {
   await node.stop();
 });
 
-t.test('a client of a node that has stopped is told so', async (t) => {
+t.test('a client of a stopped node fails with Unreachable', async (t) => {
   const node = await createNode({ dataDir: await makeDirectory(t), ...FAST });
   const client = node.client();
   await client.put('a', '1');
@@ -209,13 +209,13 @@ async function fillDisk(
   return { code, output, errorOutput };
 }
 
-t.test('a program is told when its node’s disk fails, and can end', async (t) => {
+t.test('onFatal is called when the disk of an embedded node fails', async (t) => {
   const { code, output } = await fillDisk(await makeDirectory(t), 'told');
   t.equal(code, 3);
   t.match(output, /told (NodeFault|StoreError): .*EFBIG/);
 });
 
-t.test('a failed disk ends a program that did not ask to be told; nothing is lost', async (t) => {
+t.test('without onFatal a disk failure ends the program and loses no write', async (t) => {
   const dataDir = await makeDirectory(t);
   const { code, output, errorOutput } = await fillDisk(dataDir, 'untold');
   t.equal(code, 1);

@@ -1,6 +1,6 @@
 /**
- * A program with a node inside that writes until its disk takes no more. Arguments: the data
- * directory, and `told` if it wants to be told by onFatal. Prints each count that was acknowledged.
+ * A program that writes to an embedded node until its disk is full. It prints each
+ * acknowledged count. Arguments: the data directory, and `told` to install an onFatal handler.
  */
 
 import { createNode } from '../../src/kvorum.ts';

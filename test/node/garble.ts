@@ -1,4 +1,4 @@
-/** A store that holds another value than it should, as if it had been written so: for tests. */
+/** Test helper that changes a stored value and recomputes its checksum. */
 
 import { join } from 'node:path';
 import { Table } from '../../include/kvstore.ts';

@@ -1,7 +1,4 @@
-/**
- * A cluster within the process, on real ports, that begins with one node and whose members come
- * and go. Removed with the test.
- */
+/** Test helper: an in-process cluster on real ports that starts with one node. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** A leader that stops waits for its successor, as long as there is one. */
+/** A stopping leader waits for its successor for as long as that is online. */
 
 import t from 'tap';
 import { HANDOVER_TIMEOUT_MS } from '../../include/node.ts';
@@ -22,14 +22,14 @@ function beginTransfer() {
   return { clock, state, over };
 }
 
-t.test('another leads', async (t) => {
+t.test('the wait ends when another member is the leader', async (t) => {
   const { clock, state, over } = beginTransfer();
   state.asker!.redirect(0, undefined as never);
   await over;
   t.equal(clock.alarmCount, 0, 'nothing is left to wait for');
 });
 
-t.test('the successor stops as well, in the midst of its election', async (t) => {
+t.test('the wait ends when the successor goes offline during its election', async (t) => {
   const { clock, state, over } = beginTransfer();
   clock.advance(HANDOVER_TIMEOUT_MS / 4);
   await Promise.resolve();
@@ -40,7 +40,7 @@ t.test('the successor stops as well, in the midst of its election', async (t) =>
   t.equal(clock.alarmCount, 0);
 });
 
-t.test('nobody takes over in time', async () => {
+t.test('the wait ends at the timeout if no member takes over', async () => {
   const { clock, over } = beginTransfer();
   clock.advance(HANDOVER_TIMEOUT_MS);
   await over;

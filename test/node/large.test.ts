@@ -1,4 +1,4 @@
-/** Many keys at once, through a node alone: one revision, and nobody else waits. */
+/** Operations on many keys use one revision and do not block other requests. */
 
 import t from 'tap';
 import { type KeyValue, OpKind } from '../../include/kvstore.ts';
@@ -32,7 +32,7 @@ async function fill(lone: LoneMember, value = 'v'): Promise<void> {
   await Promise.all(writes);
 }
 
-t.test('a large deletion is one revision to whoever looks, from its entry on', async (t) => {
+t.test('a large deletion is visible as one revision once its entry is applied', async (t) => {
   const lone = await LoneMember.start(t);
   await fill(lone);
   const watcher = lone.watcher();
@@ -65,7 +65,7 @@ t.test('a large deletion is one revision to whoever looks, from its entry on', a
   t.match(await lone.read(range(name(3))), { kvs: [{ version: 1, createRevision: 54 }] });
 });
 
-t.test('a restart goes on with a large deletion', async (t) => {
+t.test('a large deletion resumes after a restart', async (t) => {
   const lone = await LoneMember.start(t);
   await fill(lone);
   lone.write(removeAll).catch(() => {});
@@ -79,7 +79,7 @@ t.test('a restart goes on with a large deletion', async (t) => {
   t.match(await lone.read(range('big/', 'big0', { revision: 51, limit: 1 })), { count: KEYS });
 });
 
-t.test('thousands of pairs are read as of one revision, while others write', async (t) => {
+t.test('thousands of keys are read at one revision during concurrent writes', async (t) => {
   const lone = await LoneMember.start(t);
   await fill(lone);
   let hasEnded = false;

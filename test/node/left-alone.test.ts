@@ -1,4 +1,4 @@
-/** What a native client asked ends with it, with its CANCEL, and waits while it does not read. */
+/** Requests of a native client end on disconnect or CANCEL, and pause under backpressure. */
 
 import t, { type Test } from 'tap';
 import { NO_RANGE_END, type RangeRequest, SortOrder, SortTarget } from '../../include/kvstore.ts';
@@ -61,7 +61,7 @@ function codeOf({ type, body }: { readonly type: number; readonly body: Buffer }
   return type === FrameType.Error ? body.readUInt16BE(0) : 0;
 }
 
-t.test('ranges end when their client is gone', async (t) => {
+t.test('range reads end when their client disconnects', async (t) => {
   const { lone, server } = await start(t);
   const { serving, metrics } = lone.member;
   const client = await RawClient.greet(server.port);
@@ -74,7 +74,7 @@ t.test('ranges end when their client is gone', async (t) => {
   await lone.read(ONE);
 });
 
-t.test('a request that is taken back is answered so, once', async (t) => {
+t.test('a cancelled request fails once with Cancelled', async (t) => {
   const { lone, server } = await start(t);
   const client = await RawClient.greet(server.port);
   const hash = { type: FrameType.HashKv, body: { revision: 0 } } as const;
@@ -95,7 +95,7 @@ t.test('a request that is taken back is answered so, once', async (t) => {
   t.equal(lone.member.serving.readingsCount, 0);
 });
 
-t.test('a CANCEL that crosses the answer concerns nobody', async (t) => {
+t.test('a CANCEL that crosses the response does not affect a reused id', async (t) => {
   const { server } = await start(t);
   const client = await RawClient.greet(server.port);
   ask(client, [ONE]);
@@ -108,7 +108,7 @@ t.test('a CANCEL that crosses the answer concerns nobody', async (t) => {
   t.equal(decodeReply(FrameType.Range, body, 0, body.length).body.kvs.length, KEYS);
 });
 
-t.test('a write that is in the log takes effect although it is taken back', async (t) => {
+t.test('a write that is in the log takes effect although it is cancelled', async (t) => {
   const { lone, server } = await start(t);
   const client = await RawClient.greet(server.port);
   const flags = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
@@ -120,7 +120,7 @@ t.test('a write that is in the log takes effect although it is taken back', asyn
   t.equal((await lone.read(rangeOf('w', NO_RANGE_END))).kvs.length, 1);
 });
 
-t.test('nothing more is read for a client that does not read, and others are served', async (t) => {
+t.test('reads pause for a client that does not read, and others are served', async (t) => {
   const { lone, server } = await start(t);
   const { serving, metrics } = lone.member;
   const client = await RawClient.greet(server.port);

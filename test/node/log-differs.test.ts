@@ -1,4 +1,4 @@
-/** An entry that a member holds otherwise than its leader: found by the next Append, and told. */
+/** A log entry that differs from the leader's is detected by the next Append and reported. */
 
 import t from 'tap';
 import { AlarmKind } from '../../include/kvstore.ts';
@@ -24,7 +24,7 @@ function garble(member: Member, from: string, to: string): void {
   member.receive = (message) => receive({ ...message, entries: message.entries.map(garbled) });
 }
 
-t.test('a member that holds another entry does not serve, and the others know', async (t) => {
+t.test('a member with a diverged entry stops serving and raises an alarm', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   const ids = [await cluster.addVoter(client), await cluster.addVoter(client)];

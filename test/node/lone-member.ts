@@ -1,4 +1,4 @@
-/** For tests: a cluster of one member in this process, asked without a socket. */
+/** Test helper: an in-process single-member cluster that is called without a socket. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

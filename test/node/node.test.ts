@@ -46,7 +46,7 @@ async function withNode<T>(
   }
 }
 
-t.test('a store that was lost is built anew from a log that goes back to the start', async (t) => {
+t.test('a lost store is rebuilt from a complete WAL', async (t) => {
   const home = await createHome(t);
   await withNode(home, async (client) => {
     for (let i = 0; i < 20; i += 1) await client.put(`k${i}`, `v${i}`);
@@ -59,7 +59,7 @@ t.test('a store that was lost is built anew from a log that goes back to the sta
   });
 });
 
-t.test('a store behind what the log has dropped is refused, with the remedy', async (t) => {
+t.test('a store older than the start of the WAL is refused with a remedy', async (t) => {
   const home = await createHome(t);
   const kept = { entriesMax: 5, bytesMax: 1024 };
   const trimming = { ...home, options: { ...home.options, logKept: kept } };
@@ -75,7 +75,7 @@ t.test('a store behind what the log has dropped is refused, with the remedy', as
   t.match(String(refused), /the store ends at entry 0, the log starts behind \d+/);
 });
 
-t.test('a log that was lost is refused: a member that forgets its vote is unsafe', async (t) => {
+t.test('a node that lost its WAL, and so its vote, refuses to start', async (t) => {
   const home = await createHome(t);
   await withNode(home, async (client) => client.put('a', '1'));
   await rm(join(home.options.dataDir, 'wal'), { recursive: true });
@@ -83,7 +83,7 @@ t.test('a log that was lost is refused: a member that forgets its vote is unsafe
   t.equal(refused instanceof NodeFault && refused.kind, FaultKind.LogMissing);
 });
 
-t.test('a store whose log and identity were lost is refused, again and again', async (t) => {
+t.test('a store without its WAL and identity is refused at every start', async (t) => {
   const home = await createHome(t);
   await withNode(home, async (client) => client.put('a', '1'));
   await rm(join(home.options.dataDir, 'wal'), { recursive: true });
@@ -95,7 +95,7 @@ t.test('a store whose log and identity were lost is refused, again and again', a
   }
 });
 
-t.test('what is asked of a stopped node is refused, never left open', async (t) => {
+t.test('every pending request settles when the node stops', async (t) => {
   const home = await createHome(t);
   const node = await startNode(home.options);
   const client = connect({ endpoints: [home.endpoint], requestTimeoutMs: 500 });

@@ -1,4 +1,4 @@
-/** The tree of etcd's v2 API at a node, through the library. */
+/** The keyspace of etcd's v2 API on a node, through the client library. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -23,7 +23,7 @@ async function startNode(t: Test): Promise<EmbeddedNode> {
   return node;
 }
 
-t.test('what is written is read, and told to who waits', async (t) => {
+t.test('a written value is readable and is delivered to a wait', async (t) => {
   const client = (await startNode(t)).client();
   t.teardown(() => client.close());
   const waiting = client.v2.wait('/app', { recursive: true });
@@ -39,7 +39,7 @@ t.test('what is written is read, and told to who waits', async (t) => {
   t.match(refused, { events: [], refusal: { errorCode: V2ErrorCode.CompareFailed, cause } });
 });
 
-t.test('what runs out is ended by the leader, not before its time', async (t) => {
+t.test('the leader expires a v2 directory, and not before its TTL', async (t) => {
   const client = (await startNode(t)).client();
   t.teardown(() => client.close());
   const beganMs = performance.now();
@@ -55,7 +55,7 @@ t.test('what runs out is ended by the leader, not before its time', async (t) =>
   t.equal((await client.v2.get('/d/a')).refusal?.cause, '/d');
 });
 
-t.test('a path beyond its limits is refused with the limit', async (t) => {
+t.test('a path beyond its limits is rejected with the limit', async (t) => {
   const client = (await startNode(t)).client();
   t.teardown(() => client.close());
   const deep = '/a'.repeat(10_000);
@@ -65,7 +65,7 @@ t.test('a path beyond its limits is refused with the limit', async (t) => {
   t.match(await client.v2.post(`/${'x'.repeat(1_799)}`, '1'), { index: 2 });
 });
 
-t.test('a tree that outgrows the quota of its store is full, and shrinks again', async (t) => {
+t.test('a v2 keyspace over its quota rejects puts and accepts deletes', async (t) => {
   const lone = await LoneMember.start(t, { upkeep: { quotaBytes: 1_000_000 } });
   const { store } = lone.member;
   const write = (body: ReturnType<typeof treePut>) => lone.write({ type: FrameType.V2Write, body });

@@ -1,4 +1,4 @@
-/** Entries are judged where they are applied, by whom they name. */
+/** Authorization at apply time, against the principal that the entry records. */
 
 import t from 'tap';
 import {
@@ -43,7 +43,7 @@ function openSession(store: Store, asker: Asker): number {
   return result.session;
 }
 
-t.test('a write is judged by the rights as of its place in the log', async (t) => {
+t.test('a write is authorized by the permissions at its log position', async (t) => {
   const store = await guardedStore();
   addUser(store, 'ann', 'readwrite a');
   const ann = userNow(store, 'ann');
@@ -56,7 +56,7 @@ t.test('a write is judged by the rights as of its place in the log', async (t) =
   t.equal(store.revision(), revision);
 });
 
-t.test('a write sent again tells what it did, though it is forbidden by now', async (t) => {
+t.test('a retried write returns its first result after permissions are revoked', async (t) => {
   const store = await guardedStore();
   addUser(store, 'ann', 'readwrite a');
   const ann = userNow(store, 'ann');
@@ -68,7 +68,7 @@ t.test('a write sent again tells what it did, though it is forbidden by now', as
   t.equal(nameOf(apply(store, once(session, 2, put('a')), ann)), 'PermissionDenied');
 });
 
-t.test('nobody is told the answers to writes of others', async (t) => {
+t.test('a user cannot get the results of writes in another session', async (t) => {
   const store = await guardedStore();
   addUser(store, 'ann', 'readwrite a');
   addUser(store, 'bob', 'readwrite b');
@@ -93,7 +93,7 @@ t.test('a session is ended by its owner or by root', async (t) => {
   t.equal(end('bob', 'ann'), 'PermissionDenied');
 });
 
-t.test('while auth is off an entry needs to name nobody', async (t) => {
+t.test('an entry needs no principal while authentication is disabled', async (t) => {
   const store = await guardedStore();
   change(store, { action: AuthAction.Disable });
   const session = openSession(store, undefined);
@@ -101,7 +101,7 @@ t.test('while auth is off an entry needs to name nobody', async (t) => {
 });
 
 t.test(
-  'a write to the tree of v2 needs the right to its path, and to all that it touches',
+  'a v2 write needs permission for its path and for every path that it affects',
   async (t) => {
     const store = await guardedStore();
     apply(store, v2(treePut('/own/dir/a', '1')), CLUSTER);
@@ -123,7 +123,7 @@ t.test(
   },
 );
 
-t.test('a store that is full takes nothing into the tree of v2, and gives more time', async (t) => {
+t.test('a full store rejects v2 growth but accepts TTL refreshes and deletes', async (t) => {
   const store = await guardedStore();
   const write = (request: V2WriteRequest): string => nameOf(apply(store, v2(request), CLUSTER));
   write(treePut('/a', '1', { ttlSeconds: 5 }));

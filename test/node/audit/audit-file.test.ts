@@ -1,4 +1,4 @@
-/** The file of an audit log: whole lines, put aside by size, and nobody waits for its disk. */
+/** The audit log file: complete lines, rotation by size, and writes that never block. */
 
 import { spawnSync } from 'node:child_process';
 import {
@@ -48,7 +48,7 @@ function keptLog() {
 }
 
 t.test(
-  'lines are whole, in order, behind those of an earlier run, for the owner only',
+  'lines are complete, ordered, appended across runs and readable only by the owner',
   async (t) => {
     const path = join(directory, 'plain.log');
     for (const run of [1, 2]) {
@@ -69,7 +69,7 @@ t.test(
   },
 );
 
-t.test('a file that is full is put aside, and the oldest goes', async (t) => {
+t.test('a full file is rotated and the oldest file is dropped', async (t) => {
   const path = join(directory, 'turned.log');
   for (const run of [1, 2, 3, 4]) {
     const file = await openAuditFile(settingsOf(path, 50), clock, NO_LOG);
@@ -82,7 +82,7 @@ t.test('a file that is full is put aside, and the oldest goes', async (t) => {
   t.throws(() => statSync(`${path}.3`));
 });
 
-t.test('a full disk is told once, and lines go on being taken', async (t) => {
+t.test('a full disk is logged once and further lines are accepted', async (t) => {
   const { log, told, kept } = keptLog();
   const failed = told('audit log not written');
   const file = await openAuditFile(settingsOf('/dev/full'), clock, log);
@@ -93,7 +93,7 @@ t.test('a full disk is told once, and lines go on being taken', async (t) => {
   t.strictSame(kept, ['audit log not written']);
 });
 
-t.test('what a slow disk does not take is dropped, counted and told', async (t) => {
+t.test('lines that a slow disk cannot accept are dropped, counted and reported', async (t) => {
   const path = join(directory, 'slow');
   spawnSync('mkfifo', [path]);
   // Both ends: a pipe that nobody reads holds 64 KiB.
@@ -116,7 +116,7 @@ t.test('what a slow disk does not take is dropped, counted and told', async (t) 
   closeSync(pipe);
 });
 
-t.test('a file that cannot be opened is refused with what to do', async (t) => {
+t.test('a file that cannot be opened fails with a remedy', async (t) => {
   const opened = openAuditFile(settingsOf(join(directory, 'none', 'audit.log')), clock, NO_LOG);
   await t.rejects(opened, { message: /none\/audit.log: cannot be opened .*ENOENT.*; give a file/ });
 });

@@ -1,4 +1,4 @@
-/** What the audit log says of a request: everything that tells what it was about, and no secret. */
+/** Audit lines identify the request and its principal, and contain no secrets. */
 
 import t from 'tap';
 import {
@@ -69,11 +69,11 @@ const cases: readonly (readonly [string, OwnRequest, object])[] = [
   ['a put', put('a'), { method: 'put', key: 'a' }],
   ['a put with a lease', put('a', 0x1fn), { method: 'put', key: 'a', lease: '1f' }],
   ['a key with a quote', put('a"b\\'), { method: 'put', key: 'a"b\\' }],
-  ['a key of other letters', put('schlüssel'), { method: 'put', key: 'schlüssel' }],
+  ['a non-ASCII key', put('schlüssel'), { method: 'put', key: 'schlüssel' }],
   ['a key with a line feed', put('a\nb'), { method: 'put', key_base64: 'YQpi' }],
-  ['a key that is no text', put(Buffer.from([0xff])), { method: 'put', key_base64: '/w==' }],
+  ['a binary key', put(Buffer.from([0xff])), { method: 'put', key_base64: '/w==' }],
   [
-    'a write of a session',
+    'a session write',
     {
       type: FrameType.Once,
       mark: { session: 1, sequence: 1, acknowledged: 0 },
@@ -87,17 +87,17 @@ const cases: readonly (readonly [string, OwnRequest, object])[] = [
     { method: 'get', key: 'a', range_end: 'b' },
   ],
   [
-    'a deletion of all',
+    'a deletion of all keys',
     { type: FrameType.DeleteRange, body: deleteRequest('', { prefix: true }) },
     { method: 'del', key_base64: 'AA==', range_end_base64: 'AA==' },
   ],
   [
-    'a lease',
+    'a lease grant',
     { type: FrameType.LeaseGrant, body: grantRequest(10, { id: 0xabn }) },
     { method: 'lease-grant', lease: 'ab' },
   ],
   [
-    'a user',
+    'a new user',
     {
       type: FrameType.Auth,
       body: { action: AuthAction.UserAdd, user: 'bob', passwordHash: 'SECRET' },
@@ -105,7 +105,7 @@ const cases: readonly (readonly [string, OwnRequest, object])[] = [
     { method: 'user-add', name: 'bob' },
   ],
   [
-    'a rule',
+    'a permission grant',
     {
       type: FrameType.Auth,
       body: { action: AuthAction.RoleGrantPermission, role: 'r', permission },
@@ -115,27 +115,27 @@ const cases: readonly (readonly [string, OwnRequest, object])[] = [
       ...{ key: 'a', range_end: 'b' },
     },
   ],
-  ['a status', { type: FrameType.Status }, { method: 'endpoint-status' }],
+  ['a status request', { type: FrameType.Status }, { method: 'endpoint-status' }],
 ];
 for (const [name, request, expected] of cases) {
-  t.test(name, async (t) => {
+  t.test(`${name} is logged with its identifying fields`, async (t) => {
     t.strictSame(linesOf(request, denied), [
       { user: 'ann', from: '10.0.0.9:5', ...expected, outcome: 'PermissionDenied' },
     ]);
   });
 }
 
-t.test('an answer has its revision', async (t) => {
+t.test('the line of a successful request has its revision', async (t) => {
   const line = { user: 'ann', from: '10.0.0.9:5', method: 'put', key: 'a' };
   t.strictSame(linesOf(put('a'), { reply: putReply }), [{ ...line, revision: 7, outcome: 'ok' }]);
 });
 
-t.test('who asks is a user, the cluster or nobody', async (t) => {
+t.test('a line marks the cluster principal and names no user if anonymous', async (t) => {
   t.notMatch(linesOf(put('a'), denied, 'reads', 'nobody')[0], { user: /./ });
   t.match(linesOf(put('a'), denied, 'reads', CLUSTER)[0], { cluster: true });
 });
 
-t.test('a login names who it wants to be, and no password', async (t) => {
+t.test('a login is logged with the claimed user and without the password', async (t) => {
   const body = {
     ...{ method: LoginMethod.Password, user: 'bob', password: 'SECRET' },
     ...{ origin: '', wantsToken: false },
@@ -161,7 +161,7 @@ t.test('a transaction has the operations of the branch taken', async (t) => {
   t.match(linesOf(txn, denied), [{ ops: [...ops, { op: 2, method: 'get', key: 'b' }] }]);
 });
 
-t.test('that a client ends its own session is no news, that of another is', async (t) => {
+t.test('ending a session is logged unless the connection opened it', async (t) => {
   const { lines, notes } = keepNotes('writes');
   const { SessionOpen, SessionEnd } = FrameType;
   notes.begin(1, { type: SessionOpen, body: { ttlSeconds: 60 } }, ANN);
@@ -174,7 +174,7 @@ t.test('that a client ends its own session is no news, that of another is', asyn
   t.equal(lines.length, 1);
 });
 
-t.test('each level has the lines of those before it', async (t) => {
+t.test('each audit level includes the lines of the lower levels', async (t) => {
   const read: OwnRequest = { type: FrameType.Range, body: rangeRequest('a', {}) };
   const found: Reply = {
     type: FrameType.Range,

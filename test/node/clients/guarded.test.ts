@@ -1,4 +1,4 @@
-/** Who may do what at the native port, over real connections. */
+/** Authentication and authorization on the native port, over real connections. */
 
 import t from 'tap';
 import type { RangeOptions } from '../../../include/client.ts';
@@ -66,7 +66,7 @@ t.test('CVE-2026-33413: nothing is served without a login', async (t) => {
   t.strictSame(new Set(Object.values(answers)), new Set(['UserEmpty']), JSON.stringify(answers));
 });
 
-t.test('a user may do what his roles permit, and administrates nothing', async (t) => {
+t.test('a user can do what the roles permit, and no admin operation', async (t) => {
   const lone = await LoneMember.start(t);
   const root = await guard(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
@@ -96,7 +96,7 @@ t.test('GHSA-xg4h-6gfc-h4m8: a watch from one readable key on shows no others', 
   }
 });
 
-t.test('a range is answered as far as it may be read, if a role says so', async (t) => {
+t.test('a range returns only readable keys if a role filters ranges', async (t) => {
   const lone = await LoneMember.start(t);
   const root = await guard(t, [lone.endpoint]);
   await addUser(root, 'ann', 'b', 'd');
@@ -121,7 +121,7 @@ t.test('a range is answered as far as it may be read, if a role says so', async 
   });
 });
 
-t.test('a watch ends when its user may not see its keys any more', async (t) => {
+t.test('a watch is cancelled when its user loses read permission', async (t) => {
   const lone = await LoneMember.start(t);
   const root = await guard(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
@@ -148,7 +148,7 @@ t.test('a watch ends when its user may not see its keys any more', async (t) => 
   }
 });
 
-t.test('who gets another password has to log in again, and is not cut off', async (t) => {
+t.test('after a password change a client logs in again or fails with AuthFailed', async (t) => {
   const lone = await LoneMember.start(t);
   const root = await guard(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
@@ -164,7 +164,7 @@ t.test('who gets another password has to log in again, and is not cut off', asyn
   t.equal(String((await root.get('a'))?.value), '2');
 });
 
-t.test('who is no user any more is nobody, and has to log in again', async (t) => {
+t.test('requests of a deleted user fail with AuthFailed', async (t) => {
   const lone = await LoneMember.start(t);
   const root = await guard(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
@@ -175,7 +175,7 @@ t.test('who is no user any more is nobody, and has to log in again', async (t) =
   await t.rejects(ann.get('a'), { code: ErrorCode.AuthFailed });
 });
 
-t.test('a wrong password, an unknown user and a wrong token are refused', async (t) => {
+t.test('a wrong password, an unknown user and a wrong token are rejected', async (t) => {
   const lone = await LoneMember.start(t, { gate: { bcryptCost: 4 } });
   await guard(t, [lone.endpoint]);
   const refused = [

@@ -1,4 +1,4 @@
-/** For tests: a cluster in which users count, and clients of it. */
+/** Test helpers that enable authentication, add users and create clients. */
 
 import type { Test } from 'tap';
 import {

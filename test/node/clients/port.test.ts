@@ -44,7 +44,7 @@ function ask(client: RawClient, id: number, request: Request): void {
   client.write((writer) => writeRequest(writer, id, request));
 }
 
-t.test('where users count, a client is whom its certificate names', async (t) => {
+t.test('with auth enabled, a client is the user that its certificate names', async (t) => {
   const lone = await LoneMember.start(t);
   const root = await guard(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
@@ -66,7 +66,7 @@ t.test('where users count, a client is whom its certificate names', async (t) =>
   t.equal(client.lastError?.code, ErrorCode.PermissionDenied);
 });
 
-t.test('what only a leader may propose is no request, alone or in a session', async (t) => {
+t.test('a client cannot send an internal command, even in a session', async (t) => {
   const lone = await LoneMember.start(t);
   const { port } = await startServer(t, { onClient: (each) => serveClient(lone.member, each) });
   const expire = { type: FrameType.Expire, body: { leases: [], sessions: [] } } as const;
@@ -90,7 +90,7 @@ t.test('what only a leader may propose is no request, alone or in a session', as
   }
 });
 
-t.test('a watcher that stands still for a while is not cut, and misses nothing', async (t) => {
+t.test('a briefly stalled watcher stays connected and misses no event', async (t) => {
   const lone = await LoneMember.start(t);
   const { port, clock, clients } = await startServer(t, {
     onClient: (each) => {
@@ -120,7 +120,7 @@ t.test('a watcher that stands still for a while is not cut, and misses nothing',
   await client.close();
 });
 
-t.test('a watcher that stands still for too long is cut', async (t) => {
+t.test('a watcher that stalls for too long is disconnected', async (t) => {
   const lone = await LoneMember.start(t);
   const { port, clock, clients, signal } = await startServer(t, {
     onClient: (each) => {
@@ -139,7 +139,7 @@ t.test('a watcher that stands still for too long is cut', async (t) => {
   await client.close();
 });
 
-t.test('a lost connection takes its watches along', async (t) => {
+t.test('watches on a connection share one event frame and end when it closes', async (t) => {
   const lone = await LoneMember.start(t);
   const { port } = await startServer(t, { onClient: (each) => serveClient(lone.member, each) });
   const client = await RawClient.greet(port);

@@ -1,4 +1,4 @@
-/** Tokens: known to every member, for as long as somebody uses them. */
+/** Stored auth tokens are valid on every member and expire when unused. */
 
 import t from 'tap';
 import { AuthAction, ROOT } from '../../../include/kvstore.ts';
@@ -10,7 +10,7 @@ import { addUser, clientOf, guard, PASSWORD } from './guarded.ts';
 
 t.setTimeout(240_000);
 
-t.test('a token is taken by every member, and lives through a change of leader', async (t) => {
+t.test('a token is accepted by every member and survives a leader change', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const second = await cluster.addVoter(cluster.client());
   const third = await cluster.addVoter(cluster.client());
@@ -32,7 +32,7 @@ t.test('a token is taken by every member, and lives through a change of leader',
   for (const endpoint of endpoints) await clientOf(t, [endpoint], { token }).get('a');
 });
 
-t.test('a token lives through a restart, and ends with its user’s password', async (t) => {
+t.test('a token survives a restart and ends with a password change', async (t) => {
   const lone = await LoneMember.start(t);
   const root = await guard(t, [lone.endpoint]);
   const { token } = await root.logIn(ROOT, PASSWORD);
@@ -44,7 +44,7 @@ t.test('a token lives through a restart, and ends with its user’s password', a
   await t.rejects(late.put('a', '2'), { code: ErrorCode.InvalidAuthToken });
 });
 
-t.test('a token ends when nobody uses it', async (t) => {
+t.test('an unused token expires', async (t) => {
   const lone = await LoneMember.start(t, { gate: { tokenTtlMs: 400 } });
   const root = await guard(t, [lone.endpoint]);
   const { token } = await root.logIn(ROOT, PASSWORD);

@@ -1,4 +1,4 @@
-/** Waits of one client for what happens in the tree of v2. */
+/** The v2 waits (long-poll watches) of one client. */
 
 import t from 'tap';
 import { NO_V2_TIME, type V2Answer } from '../../../include/kvstore.ts';
@@ -55,7 +55,7 @@ async function start(t: Parameters<typeof LoneMember.start>[0]) {
   return { lone, waiter, set };
 }
 
-t.test('a wait is told one event, and is over', async (t) => {
+t.test('a wait delivers one event and ends', async (t) => {
   const { lone, waiter, set } = await start(t);
   waiter.wait(1, '/a');
   waiter.wait(1, '/b');
@@ -67,7 +67,7 @@ t.test('a wait is told one event, and is over', async (t) => {
   t.equal(waiter.told.at(-1), '1 answer /a/b@1 /a/b@2', 'what is there already is the answer');
 });
 
-t.test('a client that does not read is told what it missed once it has read', async (t) => {
+t.test('a backpressured client receives missed events after it drains', async (t) => {
   const { lone, waiter, set } = await start(t);
   waiter.wait(1, '/a');
   waiter.wait(2, '/a');
@@ -81,7 +81,7 @@ t.test('a client that does not read is told what it missed once it has read', as
   t.strictSame(waiter.told.slice(2), ['1 told /a@1', '2 told /a@1']);
 });
 
-t.test('who gives up, or is gone, is told nothing and takes no place', async (t) => {
+t.test('a cancelled or closed wait delivers nothing and is released', async (t) => {
   const { lone, waiter, set } = await start(t);
   for (const watchId of [1, 2, 3]) waiter.wait(watchId, '/a');
   waiter.waits.cancel(2);
@@ -92,7 +92,7 @@ t.test('who gives up, or is gone, is told nothing and takes no place', async (t)
   t.strictSame(waiter.told, ['1 answer', '2 answer', '3 answer']);
 });
 
-t.test('a wait of number 0 is answered, and nothing follows', async (t) => {
+t.test('a wait with id 0 gets a response and is not registered', async (t) => {
   const { lone, waiter } = await start(t);
   waiter.wait(0, '/a');
   t.strictSame(waiter.told, ['0 answer']);

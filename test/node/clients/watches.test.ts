@@ -1,4 +1,4 @@
-/** Watches while rights change. */
+/** Reauthorization of watches after a permission change. */
 
 import t from 'tap';
 import { AuthAction, CLUSTER, ROOT } from '../../../include/kvstore.ts';
@@ -10,7 +10,7 @@ import { addUser, clientOf } from './guarded.ts';
 const WATCHES = 3_500;
 
 t.test(
-  'rights change: watches are looked at some a turn, none tells what it may not',
+  'watches are reauthorized in batches and deliver no denied event',
   async (t) => {
     const lone = await LoneMember.start(t);
     const { proposer } = lone.member;

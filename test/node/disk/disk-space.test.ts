@@ -51,7 +51,7 @@ t.test('a disk is low below the margin, and each change is logged once', async (
   t.strictSame(events, ['disk space low', 'disk space sufficient']);
 });
 
-t.test('a store of many keys keeps the space to delete them all', async (t) => {
+t.test('a store with many keys reserves the space to delete them all', async (t) => {
   const { isLowWith } = start();
   t.ok(await isLowWith({ free: 380, keys: 1_000_000 }));
   t.notOk(await isLowWith({ allocated: 50 }), 'space that its file has allocated counts');
@@ -82,7 +82,7 @@ t.test('the WAL is shortened before the disk is low', async (t) => {
   t.equal(space.logBytesMax, 8 * MIB);
 });
 
-t.test('a hung disk holds only one measurement', async (t) => {
+t.test('a hung disk has only one measurement in flight', async (t) => {
   const { isLowWith, measuredCount } = start();
   for (let count = 0; count < 3; count += 1) await isLowWith({ isHung: true });
   t.equal(measuredCount(), 1);

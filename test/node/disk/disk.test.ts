@@ -1,4 +1,4 @@
-/** The disk of the machine and the fault disk keep the same promises. */
+/** The system disk and the fault-injecting disk meet the same contract. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -41,7 +41,7 @@ for (const [name, make] of [
   ['the system disk', system],
   ['the fault disk', faulty],
 ] as const) {
-  t.test(`${name} writes, reads, renames and removes at once`, async (t) => {
+  t.test(`${name} writes, reads, renames and removes synchronously`, async (t) => {
     const subject = make(t);
     const { disk, directory } = subject;
     const [one, two] = [join(directory, 'one'), join(directory, 'two')];
@@ -63,7 +63,7 @@ for (const [name, make] of [
     t.throws(() => disk.openNow(two), { code: 'ENOENT' });
   });
 
-  t.test(`${name} writes, renames and removes and calls back`, async (t) => {
+  t.test(`${name} writes, renames and removes asynchronously`, async (t) => {
     const subject = make(t);
     const { disk, directory } = subject;
     const [one, two] = [join(directory, 'one'), join(directory, 'two')];
@@ -86,7 +86,7 @@ for (const [name, make] of [
   });
 }
 
-t.test('what was synced over a failed write survives a power failure', async (t) => {
+t.test('data synced over a failed write survives a power failure', async (t) => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const fault = createDisk(seed);
     const subject = { disk: fault.disk, directory: '/d', settle: fault.finishAll };
@@ -102,7 +102,7 @@ t.test('what was synced over a failed write survives a power failure', async (t)
   }
 });
 
-t.test('the system disk reports what failed', async (t) => {
+t.test('the system disk passes errors to the callback', async (t) => {
   const { disk, directory } = system(t);
   const missing = join(directory, 'no', 'where');
   const subject = { disk, directory, settle: () => {} };
@@ -121,7 +121,7 @@ t.test('the system disk reports what failed', async (t) => {
   }
 });
 
-t.test('more pieces than one system call takes are written all the same', async (t) => {
+t.test('more chunks than one system call accepts are all written', async (t) => {
   const { disk, directory } = system(t);
   const path = join(directory, 'many');
   const file = disk.createNow(path);
@@ -132,7 +132,7 @@ t.test('more pieces than one system call takes are written all the same', async 
   disk.closeNow(file);
 });
 
-t.test('a log on the system disk rolls over, is cut, and comes back', async (t) => {
+t.test('a WAL on the system disk rolls over, is truncated and recovers', async (t) => {
   const directory = t.testdir();
   const open = (onSynced: (ticket: number) => void) =>
     openWal({
@@ -168,7 +168,7 @@ t.test('a log on the system disk rolls over, is cut, and comes back', async (t) 
   await new Promise<void>((done) => again.wal.close(done));
 });
 
-t.test('a full disk is fatal, and the log comes back when there is room', async (t) => {
+t.test('a full disk is fatal to a bare WAL, which recovers once there is space', async (t) => {
   const directory = t.testdir();
   const system = createSystemDisk();
   let isFull = true;
@@ -204,7 +204,7 @@ t.test('a full disk is fatal, and the log comes back when there is room', async 
   await new Promise<void>((done) => wal.close(done));
 });
 
-t.test('a disk that syncs nothing opens its files without O_DSYNC', async (t) => {
+t.test('a disk with syncing disabled opens its files without O_DSYNC', async (t) => {
   const flagsOf = (disk: Disk): number => {
     const file = disk.createNow(join(t.testdir(), 'file'));
     const info = fs.readFileSync(`/proc/self/fdinfo/${file}`, 'utf8');
@@ -215,7 +215,7 @@ t.test('a disk that syncs nothing opens its files without O_DSYNC', async (t) =>
   t.equal(flagsOf(createSystemDisk(false)) & fs.constants.O_DSYNC, 0);
 });
 
-t.test('a large file gives its bytes back by pieces, unless it has another name', async (t) => {
+t.test('a removed large file is freed gradually, unless it has a hard link', async (t) => {
   const subject = system(t);
   const [one, two] = [join(subject.directory, 'one'), join(subject.directory, 'two')];
   const sizeBytes = 5 * 1024 * 1024;

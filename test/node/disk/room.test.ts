@@ -1,4 +1,4 @@
-/** What finds no room on the disk waits for some; every other failure is passed on at once. */
+/** Operations that fail on a full disk are retried; other failures are returned at once. */
 
 import t from 'tap';
 import type { Disk, DiskDone } from '../../../src/node/disk/disk.ts';
@@ -17,7 +17,7 @@ function createRoom() {
   return { clock, room, events };
 }
 
-t.test('an attempt that finds no room is made again until it comes through', async (t) => {
+t.test('an operation that fails on a full disk is retried until it succeeds', async (t) => {
   for (const code of ['ENOSPC', 'EDQUOT']) {
     const { clock, room, events } = createRoom();
     const outcomes = [codeOf(code), codeOf(code), null];
@@ -35,7 +35,7 @@ t.test('an attempt that finds no room is made again until it comes through', asy
   }
 });
 
-t.test('any other failure is never tried again', async (t) => {
+t.test('any other failure is never retried', async (t) => {
   const { clock, room } = createRoom();
   const outcomes = [codeOf('ENOSPC'), codeOf('EIO'), null];
   const done: (Error | null)[] = [];
@@ -49,7 +49,7 @@ t.test('any other failure is never tried again', async (t) => {
   t.notOk(room.isFull);
 });
 
-t.test('when it is closed, what waits fails, and so does what comes', async (t) => {
+t.test('after close, waiting and new operations fail on a full disk', async (t) => {
   const { room } = createRoom();
   const failing = async (): Promise<void> => {
     throw codeOf('ENOSPC');
@@ -64,7 +64,7 @@ t.test('when it is closed, what waits fails, and so does what comes', async (t) 
   t.notOk(room.isFull);
 });
 
-t.test('a disk creates, writes and renames when there is room, with the same bytes', async (t) => {
+t.test('create, write and rename complete intact once space is available', async (t) => {
   const { clock, room } = createRoom();
   const fault = createFaultDisk(createRandom(1));
   let isFull = true;

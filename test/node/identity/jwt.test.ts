@@ -1,4 +1,4 @@
-/** Tokens that say who somebody is: made and read as etcd's. */
+/** JWT auth tokens, compatible with those of etcd. */
 
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -39,7 +39,7 @@ function keysFor(method: string): { readonly privateKey: KeyFile; readonly publi
 }
 
 for (const signMethod of JWT_METHODS) {
-  t.test(`a token signed by ${signMethod} names its user until it ends`, async (t) => {
+  t.test(`a token signed with ${signMethod} names its user until it expires`, async (t) => {
     const keys = keysFor(signMethod);
     const jwt = new Jwt({ signMethod, ttlMs: 60_000, ...keys });
     const token = (await jwt.sign(ANN, NOW)) ?? '';
@@ -55,7 +55,7 @@ for (const signMethod of JWT_METHODS) {
   });
 }
 
-t.test('keys that are none, missing, or of another method are said at once', async (t) => {
+t.test('invalid, missing or mismatched keys are rejected at start-up', async (t) => {
   const [rsa, other, p256] = [keysFor('RS256'), keysFor('RS256'), keysFor('ES256')];
   const short = generateKeyPairSync('rsa', { modulusLength: 1_024 }).privateKey;
   const weak = file(short.export({ type: 'pkcs8', format: 'pem' }));
@@ -73,7 +73,7 @@ t.test('keys that are none, missing, or of another method are said at once', asy
   }
 });
 
-t.test('a node gives and takes them, until the password changes', async (t) => {
+t.test('a node issues tokens and accepts them until the password changes', async (t) => {
   const jwt = new Jwt({ signMethod: 'ES256', ttlMs: 60_000, ...keysFor('ES256') });
   const lone = await LoneMember.start(t, { gate: { jwt } });
   const root = await guard(t, [lone.endpoint]);
@@ -89,7 +89,7 @@ t.test('a node gives and takes them, until the password changes', async (t) => {
   });
 });
 
-t.test('keys follow their file, and with a new one the old tokens end', async (t) => {
+t.test('keys are reloaded from their file, and a new key invalidates tokens', async (t) => {
   const path = join(t.testdir({ 'key.pem': '' }), 'key.pem');
   const [first, second] = [keysFor('EdDSA'), keysFor('EdDSA')];
   const put = (content: string | Buffer): void => writeFileSync(path, content);
@@ -122,7 +122,7 @@ t.test('keys follow their file, and with a new one the old tokens end', async (t
   following.cancel();
 });
 
-t.test('who has logged in by a token is nobody any more when it has ended', async (t) => {
+t.test('a connection loses its login when its token expires', async (t) => {
   let aheadMs = 0;
   const clock = createSystemClock();
   const jwt = new Jwt({ signMethod: 'ES256', ttlMs: 60_000, ...keysFor('ES256') });
@@ -141,7 +141,7 @@ t.test('who has logged in by a token is nobody any more when it has ended', asyn
   await client.put('a', '3');
 });
 
-t.test('one node signs, who has the public key verifies, another key takes nothing', async (t) => {
+t.test('a node with the public key verifies tokens; another key rejects them', async (t) => {
   const { privateKey, publicKey } = keysFor('RS256');
   const how = { signMethod: 'RS256', ttlMs: 60_000 };
   const cluster = await GrowingCluster.start(t, {

@@ -1,4 +1,4 @@
-/** Passwords: right ones cost little from the second time on, wrong ones are slow to guess. */
+/** Password checks: correct logins are cached, and wrong ones are rate-limited. */
 
 import t from 'tap';
 import { ErrorCode } from '../../../include/rpc.ts';
@@ -36,7 +36,7 @@ function create(users: Record<string, string>) {
   return { clock, seen, logins, check, users };
 }
 
-t.test('a login that was right is remembered until the password changes', async (t) => {
+t.test('a successful login is cached until the password changes', async (t) => {
   const { seen, check, users } = create({ ann: 'geheim' });
   const checksOf = async (password: string): Promise<[ErrorCode | 0, number]> => {
     seen.checks = 0;
@@ -51,7 +51,7 @@ t.test('a login that was right is remembered until the password changes', async 
   t.strictSame(await checksOf('geheim'), [0, 1], 'it was forgotten');
 });
 
-t.test('a remembered login takes a tenth of a millisecond at most', async (t) => {
+t.test('a cached login takes at most 0.1 ms of CPU time', async (t) => {
   const { logins, check } = create({ ann: 'geheim' });
   await check('ann', 'geheim');
   const login = { user: 'ann', password: 'geheim', origin: HOME };
@@ -66,7 +66,7 @@ t.test('a remembered login takes a tenth of a millisecond at most', async (t) =>
   t.ok(user + system < 1_000_000, `10,000 took ${(user + system) / 1_000} ms`);
 });
 
-t.test('what is remembered of a user is no quick way to guess his password', async (t) => {
+t.test('the login cache does not speed up password guessing', async (t) => {
   const { logins, check } = create({ ann: 'geheim' });
   await check('ann', 'geheim');
   const told: string[] = [];
@@ -86,7 +86,7 @@ t.test('what is remembered of a user is no quick way to guess his password', asy
   t.equal(told.length, 1, 'nor while wrong ones rest');
 });
 
-t.test('nobody learns from the work whether there is such a user', async (t) => {
+t.test('an unknown user costs the same hash check as a known one', async (t) => {
   const { check, seen } = create({ ann: 'geheim', bob: '' });
   t.equal(await check('ann', 'wrong'), ErrorCode.AuthFailed);
   t.equal(await check('nobody', 'wrong'), ErrorCode.AuthFailed);
@@ -96,7 +96,7 @@ t.test('nobody learns from the work whether there is such a user', async (t) => 
   t.equal(await check('ann', 'x'.repeat(73)), ErrorCode.PasswordTooLong);
 });
 
-t.test('wrong passwords rest longer each time, for that user from there only', async (t) => {
+t.test('wrong passwords cause a backoff for that user and origin only', async (t) => {
   const { clock, check } = create({ ann: 'geheim', bob: 'bobs' });
   for (let count = 0; count < 4; count += 1) await check('ann', 'wrong');
   let isAnswered = false;
@@ -110,7 +110,7 @@ t.test('wrong passwords rest longer each time, for that user from there only', a
   await late;
 });
 
-t.test('origins take turns, and each has a limited share of those that wait', async (t) => {
+t.test('origins are served round-robin, each with a limited share of the queue', async (t) => {
   const lanes = new LoginLanes(new ManualClock());
   const begun: string[] = [];
   const ends: (() => void)[] = [];
@@ -126,7 +126,7 @@ t.test('origins take turns, and each has a limited share of those that wait', as
   t.strictSame(begun.slice(0, 4), ['guess0', 'guess1', 'ann', 'guess2']);
 });
 
-t.test('what is remembered of wrong passwords is bounded', async (t) => {
+t.test('the number of tracked login failures is bounded', async (t) => {
   const lanes = new LoginLanes(new ManualClock());
   const fail = (user: string): void => void lanes.add(user, HOME, (done) => done(false));
   for (let count = 0; count < 4; count += 1) fail('first');

@@ -1,11 +1,11 @@
-/** What a member remembers of tokens that others say were used. */
+/** How a member handles the token uses that its peers report. */
 
 import t from 'tap';
 import { Role } from '../../../include/node.ts';
 import type { MemberReport } from '../../../include/rpc.ts';
 import { digestOf, TokenClock } from '../../../src/node/identity/token-clock.ts';
 
-t.test('what is no token is neither kept nor told on, whoever says it was used', async (t) => {
+t.test('a reported use of an unknown token is not forwarded to the leader', async (t) => {
   const known = digestOf('known');
   const told: MemberReport[] = [];
   const clock = new TokenClock({

@@ -1,10 +1,10 @@
-/** A log whose level can be set, and what it remembers. */
+/** The logger with a runtime level, and its buffer of recent events. */
 
 import t from 'tap';
 import { LOG_TAIL_EACH_MAX, NO_LOG } from '../../../include/log.ts';
 import { createLevelledLog } from '../../../src/node/member/levelled-log.ts';
 
-t.test('many events of a kind push out none of another', async (t) => {
+t.test('a flood of one kind of event does not evict other kinds', async (t) => {
   let nowMs = 0;
   const log = createLevelledLog(NO_LOG, 'error', () => nowMs);
   log.info('leader elected', { term: 3 });
@@ -23,7 +23,7 @@ t.test('many events of a kind push out none of another', async (t) => {
   t.equal(events.at(-1)?.fields, '{"tookMs":100}');
 });
 
-t.test('whatever belongs to an event travels as JSON', async (t) => {
+t.test('event fields are returned as JSON, and oversized ones are omitted', async (t) => {
   const log = createLevelledLog(NO_LOG, 'info', () => 0);
   log.info('ids', { id: 5n });
   log.info('long', { text: 'x'.repeat(10_000) });

@@ -1,4 +1,4 @@
-/** When older members may come, once a cluster goes back to their release. */
+/** Log trimming during a downgrade and with little memory. */
 
 import t from 'tap';
 import { DowngradeAction } from '../../../include/kvstore.ts';
@@ -10,7 +10,7 @@ import { LogTrim } from '../../../src/node/member/log-trim.ts';
 import { putOf } from '../../kvstore/store-requests.ts';
 import { LoneMember } from '../lone-member.ts';
 
-t.test('older members stay out while the tables have what was compacted', async (t) => {
+t.test('older members are refused until compacted data is physically removed', async (t) => {
   const lone = await LoneMember.start(t);
   const version = releaseBefore(PROTOCOL_VERSION)?.protocolVersion ?? 0;
   await lone.write({

@@ -1,4 +1,4 @@
-/** The beat of a member: what it sleeps through, and what it counts when it wakes. */
+/** The ticker: which ticks a member sleeps through, and how it counts them on waking. */
 
 import t from 'tap';
 import {
@@ -44,14 +44,14 @@ function start({
 
 const SLEPT_MS = TICKS_SLEPT_MAX * TICK_MS;
 
-t.test('a member at rest wakes for the check of deadlines, not for each tick', async (t) => {
+t.test('an idle member wakes for deadline checks, not for each tick', async (t) => {
   const { raft, clock, lateness } = start();
   clock.advance(10 * (SLEPT_MS + 1));
   t.equal(lateness.length, 10);
   t.equal(raft.electionElapsedTicks, 10 * TICKS_SLEPT_MAX, 'all ticks were counted');
 });
 
-t.test('an election comes with the tick that it is due at', async (t) => {
+t.test('an election starts at the tick at which it is due', async (t) => {
   const { raft, clock } = start({ electionTicks: 25 });
   clock.advance(24 * TICK_MS);
   t.equal(raft.role, Role.Follower);
@@ -59,7 +59,7 @@ t.test('an election comes with the tick that it is due at', async (t) => {
   t.equal(raft.role, Role.PreCandidate);
 });
 
-t.test('what was slept through is counted before a message is heard', async (t) => {
+t.test('skipped ticks are counted before a message is handled', async (t) => {
   const { raft, clock, ticker } = start();
   clock.advance(4 * TICK_MS + 3);
   ticker.catchUp();
@@ -71,7 +71,7 @@ t.test('what was slept through is counted before a message is heard', async (t) 
   t.equal(raft.electionElapsedTicks, 1, 'and the rest of the tick afterwards');
 });
 
-t.test('what comes to be due sooner wakes sooner', async (t) => {
+t.test('work that becomes due earlier moves the wake-up forward', async (t) => {
   const { clock, ticker, lateness, elsewhere } = start();
   clock.advance(2 * TICK_MS);
   elsewhere.ticks = 1;
@@ -81,7 +81,7 @@ t.test('what comes to be due sooner wakes sooner', async (t) => {
   t.equal(lateness.length, 1);
 });
 
-t.test('a process that was stopped counts no more than it had planned to sleep', async (t) => {
+t.test('a paused process counts no more ticks than it had planned to sleep', async (t) => {
   for (const wake of ['catchUp', 'visit'] as const) {
     const { raft, clock, ticker } = start();
     // Ticks that no timer rang for: the message is heard first.
@@ -93,7 +93,7 @@ t.test('a process that was stopped counts no more than it had planned to sleep',
   }
 });
 
-t.test('a member that others wake often enough does not wake by itself', async (t) => {
+t.test('a member that other events wake often enough needs no timer wake-up', async (t) => {
   const { raft, clock, ticker, lateness, looks } = start();
   for (let beat = 1; beat <= 10; beat += 1) {
     clock.advance(DEADLINE_CHECK_MS + 3);
@@ -104,7 +104,7 @@ t.test('a member that others wake often enough does not wake by itself', async (
   t.equal(raft.electionElapsedTicks, Math.floor((10 * (DEADLINE_CHECK_MS + 3)) / TICK_MS));
 });
 
-t.test('a ticker that has stopped is silent', async (t) => {
+t.test('a stopped ticker never fires', async (t) => {
   const { clock, ticker, lateness } = start();
   ticker.stop();
   ticker.catchUp();
@@ -120,7 +120,7 @@ function heartbeat(): Parameters<typeof core.step>[1] {
   };
 }
 
-t.test('a member that ends by what is due is not woken again', async (t) => {
+t.test('a ticker that is stopped from onDue never fires again', async (t) => {
   for (const wake of ['ring', 'visit'] as const) {
     const { clock, ticker, looks } = start({ onDue: (own) => own.stop() });
     if (wake === 'ring') {

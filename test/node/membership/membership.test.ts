@@ -1,11 +1,11 @@
-/** Members come and go while a cluster runs, on real nodes in this process. */
+/** Membership changes in a running cluster of real in-process nodes. */
 
 import t from 'tap';
 import { MemberGoal } from '../../../include/node.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
-t.test('a cluster is born with the members that nodes.conf names', async (t) => {
+t.test('a new cluster has the members that nodes.conf lists', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   const { members } = await client.members();
@@ -38,7 +38,7 @@ t.test('one node becomes three, each voting once it has caught up', async (t) =>
   });
 });
 
-t.test('a node joins by a snapshot when the log is gone', async (t) => {
+t.test('a node joins by snapshot when the log is compacted', async (t) => {
   const cluster = await GrowingCluster.start(t, { logKept: { entriesMax: 5, bytesMax: 1_000 } });
   const client = cluster.client();
   for (let i = 0; i < 200; i += 1) await client.put(`k${i}`, 'v'.repeat(100));
@@ -51,7 +51,7 @@ t.test('a node joins by a snapshot when the log is gone', async (t) => {
   t.ok(cluster.nodes.get(id)!.member.raft.log.startIndex > 0, 'it did not replay the log');
 });
 
-t.test('a joining node that was told nothing yet does not say that nobody is there', async (t) => {
+t.test('a joining node without a configuration returns no empty member list', async (t) => {
   const cluster = await GrowingCluster.start(t);
   cluster.ports.set(7, await cluster.choosePort());
   await cluster.startNode(7);
@@ -69,7 +69,7 @@ t.test('a node that joined is a member again when it is started again', async (t
   t.equal((await cluster.client([id]).range('a')).revision, revision);
 });
 
-t.test('a removed node stops and says why', async (t) => {
+t.test('a removed node stops with a member-removed fault', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client([0]);
   await cluster.addVoter(client);
@@ -82,19 +82,19 @@ t.test('a removed node stops and says why', async (t) => {
   t.equal(fault.kind, 'member-removed');
   t.match(fault.message, `node ${id} was removed from the cluster`);
 
-  await t.test('and is refused when it comes back', async (t) => {
+  await t.test('it is refused when it restarts', async (t) => {
     cluster.faults.delete(id);
     await cluster.startNode(id).catch(() => {});
     t.equal((await cluster.fault(id).catch(() => fault)).kind, 'member-removed');
   });
 
-  await t.test('its id is not given again', async (t) => {
+  await t.test('its id is not reused', async (t) => {
     const { added } = await client.addMember({ address: '127.0.0.1', port: 1, isLearner: true });
     t.strictSame(added, [3]);
   });
 });
 
-t.test('a leader that is removed hands over first', async (t) => {
+t.test('a leader that is removed transfers leadership first', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   await cluster.addVoter(client);
@@ -175,7 +175,7 @@ t.test('a member moves to another port', async (t) => {
   );
 });
 
-t.test('what is not safe is refused, and what makes no sense', async (t) => {
+t.test('unsafe and invalid membership changes are rejected', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client([0]);
   const second = await cluster.addVoter(client);
@@ -210,7 +210,7 @@ t.test('what is not safe is refused, and what makes no sense', async (t) => {
   t.equal((await client.members()).members.length, 3);
 });
 
-t.test('a node that was away follows a leader that it does not know', async (t) => {
+t.test('a restarted node follows a leader that joined while it was down', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   await cluster.addVoter(client);
@@ -226,7 +226,7 @@ t.test('a node that was away follows a leader that it does not know', async (t) 
   t.equal((await own.status()).leader, id);
 });
 
-t.test('changes that are asked for at the same time are made one after the other', async (t) => {
+t.test('concurrent membership changes are applied one after the other', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   const ports = [1, 2, 3, 4];
@@ -237,7 +237,7 @@ t.test('changes that are asked for at the same time are made one after the other
   t.equal((await client.members()).members.length, 5);
 });
 
-t.test('a learner stays one until it is promoted', async (t) => {
+t.test('a learner stays a learner until it is promoted', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   const id = await cluster.add(client, true);
@@ -252,7 +252,7 @@ t.test('a learner stays one until it is promoted', async (t) => {
   t.equal(members.find((member) => member.id === id)?.isLearner, false);
 });
 
-t.test('a follower sends who would change the members to the leader', async (t) => {
+t.test('a follower redirects a membership change to the leader', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   const id = await cluster.addVoter(client);
@@ -262,7 +262,7 @@ t.test('a follower sends who would change the members to the leader', async (t) 
   t.equal(nodeId, leader);
 });
 
-t.test('a leader says how far its peers are', async (t) => {
+t.test('only the leader reports the match index of its peers', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client([0]);
   const id = await cluster.addVoter(client);
@@ -275,7 +275,7 @@ t.test('a leader says how far its peers are', async (t) => {
   t.match(follower.peers, [{ matchIndex: 0 }]);
 });
 
-t.test('who knows only a leader that is removed, or stops, is told of the next', async (t) => {
+t.test('a client that knows only the leader survives its removal or shutdown', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client([0]);
   await client.put('before', '1');

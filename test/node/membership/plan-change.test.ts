@@ -1,4 +1,4 @@
-/** What changes of members lead to, and which are refused: all decided without a cluster. */
+/** Planning of membership changes, without a cluster: their results and their rejections. */
 
 import t from 'tap';
 import { type Configuration, MemberGoal, type NodeId, type Roster } from '../../../include/node.ts';
@@ -74,7 +74,7 @@ function goalOf({ roster }: Configuration, id: NodeId): MemberGoal | undefined {
   return roster?.members.find((member) => member.id === id)?.goal;
 }
 
-t.test('who is to vote learns first', async (t) => {
+t.test('a new voter starts as a learner', async (t) => {
   const { target, added } = planned(clusterOf(1), [add(1)]);
   t.strictSame(added, [1]);
   t.match(target, { voters: [0], learners: [1], outgoing: [] });
@@ -82,25 +82,25 @@ t.test('who is to vote learns first', async (t) => {
   t.equal(target.roster?.nextId, 2);
 });
 
-t.test('forced, it votes at once', async (t) => {
+t.test('with force, a new voter votes at once', async (t) => {
   const { target } = planned(clusterOf(3), [add(1)], down(3), true);
   t.match(target, { voters: [0, 1, 2, 3], learners: [] });
 });
 
-t.test('a learner that has caught up is promoted by itself, unless it is to learn', async (t) => {
+t.test('a caught-up learner is promoted automatically unless it is permanent', async (t) => {
   const cluster = clusterOf(1, [MemberGoal.Voter, MemberGoal.Learner]);
   t.equal(nextStep(cluster, down(1)), undefined, 'not before it has');
   t.match(nextStep(cluster, WELL), { voters: [0, 1], learners: [2] });
   t.equal(nextStep(clusterOf(1, [MemberGoal.Learner]), WELL), undefined);
 });
 
-t.test('several that join are promoted together', async (t) => {
+t.test('several joining learners are promoted together', async (t) => {
   const cluster = clusterOf(1, [MemberGoal.Voter, MemberGoal.Voter]);
   t.equal(nextStep(cluster, down(2)), undefined);
   t.match(nextStep(cluster, WELL), { voters: [0, 1, 2], learners: [] });
 });
 
-t.test('a voter that is replaced goes when the new one is ready', async (t) => {
+t.test('a replaced voter is removed when its replacement has caught up', async (t) => {
   const { target } = planned(clusterOf(3), [add(1), remove(1)]);
   t.match(target, { voters: [0, 1, 2], learners: [3] });
   t.equal(goalOf(target, 1), MemberGoal.Gone);
@@ -108,7 +108,7 @@ t.test('a voter that is replaced goes when the new one is ready', async (t) => {
   t.match(next, { voters: [0, 2, 3], learners: [] });
   t.equal(goalOf(next!, 1), undefined);
 
-  await t.test('and stays when the new one is taken back', async (t) => {
+  await t.test('it stays if the replacement is removed', async (t) => {
     const { target: back } = planned(target as Known, [remove(3)]);
     t.match(back, { voters: [0, 1, 2], learners: [] });
     t.equal(goalOf(back, 1), MemberGoal.Voter);
@@ -116,12 +116,12 @@ t.test('a voter that is replaced goes when the new one is ready', async (t) => {
   });
 });
 
-t.test('a voter that is only removed goes at once, whoever joins', async (t) => {
+t.test('a voter that is not replaced is removed at once, even during a join', async (t) => {
   const { target } = planned(clusterOf(3, [MemberGoal.Voter]), [remove(1)]);
   t.match(target, { voters: [0, 2], learners: [3] });
 });
 
-t.test('a member is moved and named; what is not said stays', async (t) => {
+t.test('an update changes the given fields and keeps the others', async (t) => {
   const { target } = planned(clusterOf(2), [update(1, { port: 5, clientPort: 6 })]);
   const [, moved] = target.roster?.members ?? [];
   t.match(moved, { name: 'n1', address: '10.0.0.1', port: 5, clientPort: 6 });
@@ -131,37 +131,37 @@ t.test('a member is moved and named; what is not said stays', async (t) => {
 
 const three = clusterOf(3);
 const refusals: readonly (readonly [string, Known, MemberStep[], Health, ErrorCode])[] = [
-  ['of nobody', three, [remove(9)], WELL, ErrorCode.MemberNotFound],
+  ['of an unknown member', three, [remove(9)], WELL, ErrorCode.MemberNotFound],
   ['that promotes a voter', three, [promote(1)], WELL, ErrorCode.MemberNotLearner],
   [
-    'that promotes who lags',
+    'that promotes a lagging learner',
     clusterOf(1, [MemberGoal.Learner]),
     [promote(1)],
     down(1),
     ErrorCode.LearnerNotReady,
   ],
-  ['to a place that is taken', three, [add(7_001)], WELL, ErrorCode.PeerUrlExists],
+  ['to an address in use', three, [add(7_001)], WELL, ErrorCode.PeerUrlExists],
   [
-    'that moves to a place that is taken',
+    'that moves a member to an address in use',
     three,
     [update(0, { port: 7_001 })],
     WELL,
     ErrorCode.PeerUrlExists,
   ],
-  ['to no place', three, [{ ...add(1), address: 'no place' }], WELL, ErrorCode.InvalidPeerUrl],
+  ['to a bad host', three, [{ ...add(1), address: 'no place' }], WELL, ErrorCode.InvalidPeerUrl],
   ['to port 0', three, [add(0)], WELL, ErrorCode.InvalidPeerUrl],
-  ['with one port for all', three, [{ ...add(1), clientPort: 1 }], WELL, ErrorCode.InvalidPeerUrl],
+  ['with two equal ports', three, [{ ...add(1), clientPort: 1 }], WELL, ErrorCode.InvalidPeerUrl],
   [
-    'with an endless name',
+    'with an overlong name',
     three,
     [{ ...add(1), name: 'x'.repeat(256) }],
     WELL,
     ErrorCode.InvalidPeerUrl,
   ],
-  ['that leaves nobody', clusterOf(1), [remove(0)], WELL, ErrorCode.NotEnoughStarted],
+  ['that leaves no voter', clusterOf(1), [remove(0)], WELL, ErrorCode.NotEnoughStarted],
   ['that costs the majority', three, [remove(0)], down(1), ErrorCode.NotEnoughStarted],
   [
-    'that makes a member which is down decisive',
+    'that leaves no fault tolerance while a voter is down',
     clusterOf(5),
     [remove(0), remove(1)],
     down(2),
@@ -177,21 +177,21 @@ const refusals: readonly (readonly [string, Known, MemberStep[], Health, ErrorCo
   ['with a member too many', clusterOf(MEMBERS_MAX), [add(1)], WELL, ErrorCode.TooManyMembers],
 ];
 for (const [name, from, steps, health, code] of refusals) {
-  t.test(`a change ${name} is refused`, async (t) => {
+  t.test(`a change ${name} is rejected`, async (t) => {
     t.match(plan(from, steps, health), { code });
   });
 }
 
-t.test('a learner and a member less than too many are taken', async (t) => {
+t.test('the last learner and the last member within the limits are accepted', async (t) => {
   const learners = Array<MemberGoal>(LEARNERS_MAX - 1).fill(MemberGoal.Learner);
   t.equal(planned(clusterOf(1, learners), [add(1, true)]).target.learners.length, LEARNERS_MAX);
   t.equal(planned(clusterOf(MEMBERS_MAX - 1), [add(1)]).target.roster?.members.length, MEMBERS_MAX);
 });
 
 const unsafe: readonly (readonly [string, Known, MemberStep[], Health])[] = [
-  ['leaves fewer to fail', clusterOf(5), [remove(0), remove(1)], down(2)],
+  ['lowers fault tolerance', clusterOf(5), [remove(0), remove(1)], down(2)],
   [
-    'promotes who lags',
+    'promotes a lagging learner',
     clusterOf(3, [MemberGoal.Learner]),
     [promote(3)],
     { ...WELL, isInSync: () => false },
@@ -205,29 +205,29 @@ for (const [name, from, steps, health] of unsafe) {
 }
 
 const fatal: readonly (readonly [string, Known, MemberStep[], Health])[] = [
-  ['adds a voter that does not run to one that does', clusterOf(1), [add(1)], down(1)],
-  ['removes what keeps the majority', three, [remove(0)], down(1)],
+  ['adds a stopped voter to a single voter', clusterOf(1), [add(1)], down(1)],
+  ['removes a voter that the majority needs', three, [remove(0)], down(1)],
   [
-    'promotes who is down beside one voter',
+    'promotes a stopped learner next to a single voter',
     clusterOf(1, [MemberGoal.Learner]),
     [promote(1)],
     down(1),
   ],
 ];
 for (const [name, from, steps, health] of fatal) {
-  t.test(`a change that ${name} is refused, even forced`, async (t) => {
+  t.test(`a change that ${name} is rejected, even with force`, async (t) => {
     t.match(plan(from, steps, health, true), { code: ErrorCode.NotEnoughStarted });
   });
 }
 
-t.test('who is down may always be removed, or replaced', async (t) => {
+t.test('a member that is down can be removed or replaced', async (t) => {
   t.match(planned(three, [remove(1)], down(1)).target, { voters: [0, 2] });
   const { target } = planned(three, [add(1), remove(1)], down(1, 3));
   t.equal(nextStep(target as Known, down(1, 3)), undefined, 'not before the new one runs');
   t.match(nextStep(target as Known, down(1)), { voters: [0, 2, 3] });
 });
 
-t.test('no plan costs a healthy cluster its majority, whatever is asked', async (t) => {
+t.test('no random change costs a healthy cluster its majority', async (t) => {
   const random = createRandom(1);
   let plannedCount = 0;
   for (let round = 0; round < 20_000; round += 1) {

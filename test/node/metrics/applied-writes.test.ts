@@ -1,4 +1,4 @@
-/** What applied writes are counted as. */
+/** How applied writes are counted. */
 
 import t from 'tap';
 import { type Command, FrameType } from '../../../include/rpc.ts';
@@ -9,7 +9,7 @@ import { entry } from '../../kvstore/auth/auth-requests.ts';
 import { createMemoryHome } from '../../kvstore/memory-base.ts';
 import { delOp, putOf, putOp, rangeOp, txnOf, txnOp } from '../../kvstore/store-requests.ts';
 
-t.test('operations of the branch taken count, nested ones too; refusals do not', async (t) => {
+t.test('operations of the branch taken count, even nested; rejections do not', async (t) => {
   const store = await openStore(createMemoryHome());
   const writes = new AppliedWrites();
   const apply = (command: Command): void => {

@@ -2,7 +2,7 @@ import t from 'tap';
 import { PeerSnapshots } from '../../../src/node/metrics/peer-snapshots.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 
-t.test('a snapshot is under way until it has arrived or failed, and counts once', async (t) => {
+t.test('a snapshot is in flight until it is delivered or fails, and counts once', async (t) => {
   const clock = new ManualClock();
   const snapshots = new PeerSnapshots();
   const numbers = () =>

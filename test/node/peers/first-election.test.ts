@@ -1,4 +1,4 @@
-/** When the members of a cluster that starts ask for votes. */
+/** When the members of a starting cluster begin to campaign. */
 
 import t from 'tap';
 import type { PeerStatus } from '../../../include/node.ts';
@@ -36,19 +36,19 @@ function ticksToCampaign(raft: Raft): number {
   return ticks;
 }
 
-t.test('whoever reaches a majority first asks at once, whoever is still missing', async (t) => {
+t.test('a member that reaches a majority does not wait for missing members', async (t) => {
   const { raft, reach } = start(2);
   reach(3);
   t.equal(ticksToCampaign(raft), 1);
 });
 
-t.test('those that are there ask one after the other', async (t) => {
+t.test('reachable members stagger their campaigns', async (t) => {
   const { raft, reach } = start(2);
   reach(1, 3);
   t.equal(ticksToCampaign(raft), 1 + SETTINGS.lostLeaderStaggerTicks);
 });
 
-t.test('a leader that cannot be reached yet, and was heard of, goes on leading', async (t) => {
+t.test('a member that has heard from a leader does not campaign early', async (t) => {
   const { raft, reach } = start(2);
   const nothing = { index: 0, logTerm: 0, commit: 0, context: 0, reject: false, hint: 0 };
   const heartbeat = { type: MessageType.Heartbeat, from: 1, to: 2, term: 1, ...nothing };
@@ -58,7 +58,7 @@ t.test('a leader that cannot be reached yet, and was heard of, goes on leading',
   t.ok(ticksToCampaign(raft) >= SETTINGS.electionTicks);
 });
 
-t.test('without a majority nobody is in a hurry', async (t) => {
+t.test('a member without a reachable majority does not campaign early', async (t) => {
   const { raft, reach } = start(1);
   reach();
   t.ok(ticksToCampaign(raft) >= SETTINGS.electionTicks);

@@ -6,11 +6,11 @@ import { rosterOfNodes } from '../../../src/node/peers/roster.ts';
 
 const refused: readonly (readonly [name: string, text: string, message: string])[] = [
   ['a line of two fields', '0 127.0.0.1', 'c:1: 2 of 3 fields'],
-  ['an id that is no number', '# x\nzero 127.0.0.1 7001', 'c:2: "zero" is not a node id'],
+  ['a non-numeric id', '# x\nzero 127.0.0.1 7001', 'c:2: "zero" is not a node id'],
   ['a negative id', '-1 127.0.0.1 7001', 'c:1: "-1" is not a node id'],
   ['an id beyond u32', '4294967295 127.0.0.1 7001', 'c:1: "4294967295" is not a node id'],
   [
-    'an address that is none',
+    'an invalid address',
     '0 not/a/host 7001',
     'c:1: "not/a/host" is not an IP address or host name',
   ],
@@ -46,7 +46,7 @@ const refused: readonly (readonly [name: string, text: string, message: string])
 ];
 
 for (const [name, text, message] of refused) {
-  t.test(`${name} is refused with the place and what is expected`, async (t) => {
+  t.test(`${name} is rejected with its location and the reason`, async (t) => {
     try {
       parseNodesConf('c', text);
       t.fail('it was taken');
@@ -60,7 +60,7 @@ for (const [name, text, message] of refused) {
 const NO_LIMITS = { clientPortConnectionsMax: { inAll: 9, perAddress: 9 } };
 
 t.test(
-  'nodes come ascending by id with their attributes, comments and blanks ignored',
+  'nodes are sorted by id with their attributes; comments and blanks are ignored',
   async (t) => {
     const text =
       '# a cluster\n2 b.example 7000 role=learner # late\n\n 0\t::1 7001 client=2379\r\n';
@@ -73,7 +73,7 @@ t.test(
   },
 );
 
-t.test('a node that is not listed is refused with those that are', async (t) => {
+t.test('an unlisted id is rejected with the listed ids', async (t) => {
   const config = parseNodesConf('c', '0 h 1\n5 h 2');
   t.throws(() => nodeOf(config, 3), { message: 'c: no node with id 3; choose one of 0, 5' });
 });
@@ -87,7 +87,7 @@ t.test(
   },
 );
 
-t.test('a client port of 0 is any, of each node, and is told to nobody', async (t) => {
+t.test('several nodes may have client port 0, which is not advertised', async (t) => {
   const { nodes } = parseNodesConf('c', '0 h 7000 client=0\n1 h 7001 client=0\n');
   t.strictSame(
     nodes.map(({ clientPort }) => clientPort),
@@ -96,7 +96,7 @@ t.test('a client port of 0 is any, of each node, and is told to nobody', async (
   t.ok(rosterOfNodes(nodes).members.every(({ clientPort }) => clientPort === undefined));
 });
 
-t.test('clients may be served at a socket in the file system', async (t) => {
+t.test('the client address may be a Unix socket', async (t) => {
   const { nodes } = parseNodesConf('c', '0 h 7000 client=unix:///run/k.sock\n');
   t.match(nodes, [{ clientPath: '/run/k.sock', clientPort: undefined }]);
   const settings = { cluster: { path: 'c', nodes, clusterId: 7n }, electionMs: 1_000 };

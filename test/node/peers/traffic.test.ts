@@ -1,4 +1,4 @@
-/** Messages are counted while somebody looks. */
+/** Raft messages are counted only while there is an observer. */
 
 import t from 'tap';
 import { type Message, MessageType, NO_ENTRIES } from '../../../include/node.ts';
@@ -10,7 +10,7 @@ const message = (changes: Partial<Message>): Message => ({
   ...{ context: 0, reject: false, hint: 0, entries: NO_ENTRIES, ...changes },
 });
 
-t.test('messages are counted by peer and kind, and not while nobody looks', async (t) => {
+t.test('messages are counted by peer and type, and only while observed', async (t) => {
   let ring = (): void => undefined;
   let isRunning = false;
   const traffic = new Traffic({

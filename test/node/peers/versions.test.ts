@@ -1,4 +1,4 @@
-/** Members of two versions in one cluster: what is held back, until all know it. */
+/** Mixed-version clusters: new features wait until all members support them. */
 
 import t from 'tap';
 import {
@@ -49,7 +49,7 @@ async function untilVersion(cluster: GrowingCluster, version: number): Promise<v
 }
 
 t.test(
-  'while one member is older the cluster is; nothing that it does not know is sent',
+  'the cluster version and its features wait for the last member to upgrade',
   async (t) => {
     const cluster = await GrowingCluster.start(t, { protocolVersion: OLDER });
     const client = cluster.client();
@@ -121,7 +121,7 @@ t.test('a member older than its cluster is refused, and does not start', async (
   });
 });
 
-t.test('what is newer is not put behind a downgrade in the log, applied or not', async (t) => {
+t.test('a newer command is rejected after a downgrade entry, applied or not', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   await untilVersion(cluster, PROTOCOL_VERSION);
@@ -183,7 +183,7 @@ t.test('cancelling a downgrade succeeds when it has ended already', async (t) =>
   }
 });
 
-t.test('the version of a command is that of its type, within a session too', async (t) => {
+t.test('a command needs the version of its type, also within a session', async (t) => {
   const body = { nodeId: 0, kind: AlarmKind.NoSpace, action: AlarmAction.Raise } as const;
   t.equal(versionOfCommand({ type: FrameType.AlarmSet, body }), 2);
   const command = { type: FrameType.LeaseRevoke, body: { id: 1n } } as const;
@@ -197,7 +197,7 @@ t.test('the version of a command is that of its type, within a session too', asy
 });
 
 t.test(
-  'a write of longer keys than older members take is of the version that they came with',
+  'a write with keys too long for older members needs LONG_KEYS_VERSION',
   (t) => {
     const longest = 'k'.repeat(OLD_KEY_BYTES_MAX);
     const versions = (...commands: Command[]): number[] => commands.map(versionOfCommand);

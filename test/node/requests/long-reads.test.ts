@@ -1,4 +1,4 @@
-/** Reads that take several turns: none starves, and little is gathered at once. */
+/** Reads that take several event-loop iterations: none starves, and buffering is bounded. */
 
 import t from 'tap';
 import { ErrorCode } from '../../../include/rpc.ts';
@@ -17,7 +17,7 @@ function readOf(steps: number) {
   };
 }
 
-t.test('what is known at once is told at once', async (t) => {
+t.test('a read that completes at once returns its result synchronously', async (t) => {
   const longReads = new LongReads();
   const told: unknown[] = [];
   longReads.add<object>(
@@ -37,7 +37,7 @@ t.test('what is known at once is told at once', async (t) => {
   longReads.step();
 });
 
-t.test('a long read holds up no short one, and goes on every other turn', async (t) => {
+t.test('a long read blocks no short one and gets every second step', async (t) => {
   const longReads = new LongReads();
   const ended: string[] = [];
   const long = readOf(1_000);
@@ -67,7 +67,7 @@ t.test('a long read holds up no short one, and goes on every other turn', async 
   t.equal(long.taken(), 1_000);
 });
 
-t.test('of all but the oldest only so much is gathered, however many begin', async (t) => {
+t.test('buffering is bounded for all reads but the oldest, however many start', async (t) => {
   for (const [count, steps] of [
     [10, 500],
     [300, 70],
@@ -104,7 +104,7 @@ function createReader() {
   return { state, reader: { isGone: () => state.isGone, isFull: () => state.isFull } };
 }
 
-t.test('a read for which nobody waits ends, wherever it stands', async (t) => {
+t.test('a cancelled read ends at the next step', async (t) => {
   const longReads = new LongReads();
   const { state, reader } = createReader();
   const left = readOf(1_000);
@@ -130,7 +130,7 @@ t.test('a read for which nobody waits ends, wherever it stands', async (t) => {
   t.equal(longReads.count, 1);
 });
 
-t.test('no read begins, and none goes on, for a client that does not read', async (t) => {
+t.test('no read starts or continues for a backpressured client', async (t) => {
   const longReads = new LongReads();
   const { state, reader } = createReader();
   const long = readOf(4);
@@ -168,7 +168,7 @@ t.test('no read begins, and none goes on, for a client that does not read', asyn
 });
 
 t.test(
-  'what is made of a result goes on in its place, so that results do not gather',
+  'follow-up work takes the queue position of its read, so results do not pile up',
   async (t) => {
     const longReads = new LongReads();
     let held = 0;

@@ -2,7 +2,7 @@ import t from 'tap';
 import { MILESTONES_MAX } from '../../../include/node.ts';
 import { Milestones } from '../../../src/node/requests/milestones.ts';
 
-t.test('an index was reached with the first batch that holds it', async (t) => {
+t.test('an index has the time of the first batch that contains it', async (t) => {
   const milestones = new Milestones();
   milestones.reach(3, 10);
   milestones.reach(7, 20);
@@ -13,7 +13,7 @@ t.test('an index was reached with the first batch that holds it', async (t) => {
   t.equal(milestones.when(8), undefined, 'it has not come so far');
 });
 
-t.test("what a new leader's log replaces counts from then on", async (t) => {
+t.test('indexes that a new leader overwrites get the new time', async (t) => {
   const milestones = new Milestones();
   milestones.reach(3, 10);
   milestones.reach(7, 20);
@@ -23,7 +23,7 @@ t.test("what a new leader's log replaces counts from then on", async (t) => {
   t.equal(milestones.when(6), undefined);
 });
 
-t.test('of more batches than are remembered the oldest are forgotten', async (t) => {
+t.test('the oldest batches are dropped beyond the limit', async (t) => {
   const milestones = new Milestones();
   for (let index = 1; index <= MILESTONES_MAX + 2; index += 1) milestones.reach(index, index * 10);
   t.equal(milestones.when(3), 30, 'the oldest one kept');

@@ -1,4 +1,4 @@
-/** A member with more to do than it can: who is too many is told so at once. */
+/** An overloaded member rejects excess requests at once. */
 
 import t from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
@@ -37,7 +37,7 @@ function createCounter() {
   return { asker, told };
 }
 
-t.test('one write above the limit is refused at once, the others are carried out', async (t) => {
+t.test('a write above the limit is rejected at once, and the others are not', async (t) => {
   const lone = await LoneMember.start(t);
   const { asker, told } = createCounter();
   const data = encodeCommand(put);
@@ -52,7 +52,7 @@ t.test('one write above the limit is refused at once, the others are carried out
   t.ok(told.refused.slice(1).every((code) => code === ErrorCode.TimedOut));
 });
 
-t.test('while too many committed entries wait to be applied, writes are refused', async (t) => {
+t.test('writes are rejected while the apply backlog is too long', async (t) => {
   const lone = await LoneMember.start(t);
   const { asker, told } = createCounter();
   const data = encodeCommand(put);
@@ -65,7 +65,7 @@ t.test('while too many committed entries wait to be applied, writes are refused'
   t.match(await lone.write(put), { nodeId: 0 }, 'and taken again behind that');
 });
 
-t.test('one read above the limit is refused at once', async (t) => {
+t.test('a read above the limit is rejected at once', async (t) => {
   const lone = await LoneMember.start(t);
   const { asker, told } = createCounter();
   for (let count = 0; count < READS_WAITING_MAX; count += 1) {
@@ -78,7 +78,7 @@ t.test('one read above the limit is refused at once', async (t) => {
 });
 
 t.test(
-  'while a write waits for long, further ones are refused instead of waiting too',
+  'new writes are rejected while an earlier write has waited too long',
   async (t) => {
     const clock = createSystemClock();
     let skippedMs = 0;
@@ -96,7 +96,7 @@ t.test(
   },
 );
 
-t.test('one read of several turns above the limit is refused at once', async (t) => {
+t.test('a long read above the limit is rejected at once', async (t) => {
   const longReads = new LongReads();
   const ends: unknown[] = [];
   const reading = { step: () => undefined };

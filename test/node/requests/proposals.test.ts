@@ -26,7 +26,7 @@ t.test('an applied entry settles the proposal of its index and term', async (t) 
   t.strictSame(lost, []);
 });
 
-t.test('a proposal whose entry was overwritten is lost, not answered', async (t) => {
+t.test('a proposal whose entry was overwritten is reported as lost', async (t) => {
   const proposals = new Proposals();
   const { lost, onLost } = collector();
   for (const index of [4, 5, 6]) proposals.add(proposal(index, 2), onLost);
@@ -44,7 +44,7 @@ t.test('an entry proposed elsewhere leaves later proposals waiting', async (t) =
   t.equal(proposals.count, 1);
 });
 
-t.test('a leader again proposes over what it once proposed: those are given up', async (t) => {
+t.test('a re-elected leader fails old proposals whose indexes it reuses', async (t) => {
   const proposals = new Proposals();
   const { lost, onLost } = collector();
   for (const index of [4, 5, 6]) proposals.add(proposal(index, 2), onLost);
@@ -54,7 +54,7 @@ t.test('a leader again proposes over what it once proposed: those are given up',
   t.equal(proposals.take(5, 4, onLost)?.id, 504);
 });
 
-t.test('those that a snapshot took the place of are given up, the others wait', async (t) => {
+t.test('proposals that a snapshot covers fail, and later ones keep waiting', async (t) => {
   const proposals = new Proposals();
   const { lost, onLost } = collector();
   for (const index of [4, 5, 6]) proposals.add(proposal(index, 2), onLost);
@@ -63,7 +63,7 @@ t.test('those that a snapshot took the place of are given up, the others wait', 
   t.equal(proposals.take(6, 2, onLost)?.id, 602);
 });
 
-t.test('those whose time is up are given up, the others wait', async (t) => {
+t.test('timed-out proposals fail, and the others keep waiting', async (t) => {
   const proposals = new Proposals();
   const { lost, onLost } = collector();
   proposals.add(proposal(1, 1, 10), onLost);

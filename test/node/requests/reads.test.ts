@@ -45,7 +45,7 @@ t.test('a granted read waits until the store has reached its index', async (t) =
   t.strictSame(ids(reads.takeReady(7)), [1]);
 });
 
-t.test('a refused round is asked again with the reads that came since', async (t) => {
+t.test('a rejected round is retried with the reads that arrived since', async (t) => {
   const reads = new Reads({ nowMs: () => 0 });
   reads.add(read(1));
   const round = reads.beginRound();
@@ -57,7 +57,7 @@ t.test('a refused round is asked again with the reads that came since', async (t
   t.strictSame(ids(reads.takeReady(1)), [1, 2]);
 });
 
-t.test('a grant of a round given up answers nobody', async (t) => {
+t.test('a grant for an abandoned round releases no read', async (t) => {
   const reads = new Reads({ nowMs: () => 0 });
   reads.add(read(1));
   const round = reads.beginRound();
@@ -68,7 +68,7 @@ t.test('a grant of a round given up answers nobody', async (t) => {
 });
 
 t.test(
-  'reads expire wherever they wait, and a round nobody waits for frees its place',
+  'reads time out in every stage, and an empty round is abandoned',
   async (t) => {
     let nowMs = 11;
     const reads = new Reads({ nowMs: () => nowMs });

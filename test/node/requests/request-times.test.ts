@@ -55,7 +55,7 @@ const entry = (index: number): Entry => ({
   ...{ index, term: 1, type: EntryType.Command, data: Buffer.alloc(0) },
 });
 
-t.test('a slow write is logged with its parts', async (t) => {
+t.test('a slow write is logged with its phases', async (t) => {
   const { at, lines, metrics, times } = createStage();
   at(110);
   times.appended([entry(6), entry(7)], 3);
@@ -81,7 +81,7 @@ t.test('a write below the threshold counts and is not logged', async (t) => {
   t.equal(metrics.requests.of(FrameType.Put)?.count, 1);
 });
 
-t.test('a slow linearizable read is logged with its parts', async (t) => {
+t.test('a slow linearizable read is logged with its phases', async (t) => {
   const { lines, times } = createStage();
   const round = { index: 1, askedMs: 20, grantedMs: 320, reads: [] };
   times.read(read(point, 10), round, 321);
@@ -95,22 +95,22 @@ const givenUp: readonly (readonly [
   reached: readonly ('appended' | 'synced' | 'committed')[],
   parts: LogFields,
 ])[] = [
-  ['not in the log', [], { queueMs: 4000 }],
-  ['not synced and without a majority', ['appended'], { syncMs: 3990, replicationMs: 3990 }],
+  ['before it is appended', [], { queueMs: 4000 }],
+  ['unsynced and without a majority', ['appended'], { syncMs: 3990, replicationMs: 3990 }],
   ['without a majority', ['appended', 'synced'], { syncMs: 10, replicationMs: 3990 }],
   [
-    'not synced here',
+    'before the local sync',
     ['appended', 'committed'],
     { syncMs: 3990, replicationMs: 10, applyMs: 3980 },
   ],
   [
-    'not applied',
+    'before it is applied',
     ['appended', 'synced', 'committed'],
     { syncMs: 10, replicationMs: 10, applyMs: 3980 },
   ],
 ];
 for (const [what, reached, parts] of givenUp) {
-  t.test(`a write that is given up ${what} is logged with what it waits for`, async (t) => {
+  t.test(`a write that times out ${what} is logged with its phases`, async (t) => {
     const { at, events, lines, metrics, times } = createStage();
     at(110);
     if (reached.includes('appended')) times.appended([entry(7)], 3);
@@ -125,7 +125,7 @@ for (const [what, reached, parts] of givenUp) {
   });
 }
 
-t.test('a read that is given up is logged with what it waits for', async (t) => {
+t.test('a read that times out is logged with its phases', async (t) => {
   const { events, lines, times } = createStage();
   const given = read(point, 100);
   times.gaveUpRead(given, {}, 4_100);
@@ -140,7 +140,7 @@ t.test('a read that is given up is logged with what it waits for', async (t) => 
   t.strictSame(new Set(events), new Set(['request timed out']));
 });
 
-t.test('a flood of slow requests is logged a few a second, the others are counted', async (t) => {
+t.test('logging of slow requests is rate-limited, and the rest are counted', async (t) => {
   const { lines, metrics, times } = createStage();
   const count = SLOW_REQUESTS_LOGGED_MAX + 5;
   for (let each = 0; each < count; each += 1) times.wrote(proposal(each, 0), 1_000);
@@ -151,7 +151,7 @@ t.test('a flood of slow requests is logged a few a second, the others are counte
   t.equal(metrics.slowRequests, count + 1);
 });
 
-t.test('of reads of a key that are answered at once one in some is timed for all', async (t) => {
+t.test('local single-key reads are sampled and weighted', async (t) => {
   const { metrics, times } = createStage();
   for (let each = 0; each < 3 * LOCAL_READS_A_TIMING; each += 1) {
     const receivedMs = times.beginLocal(point);

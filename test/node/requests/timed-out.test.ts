@@ -1,4 +1,4 @@
-/** A request that nobody can answer is given up, and the log says what it waited for. */
+/** A request that cannot complete times out, and the log shows what it waited for. */
 
 import t from 'tap';
 import { type LogFields, NO_LOG } from '../../../include/log.ts';
@@ -11,7 +11,7 @@ import { GrowingCluster } from '../growing-cluster.ts';
 
 t.setTimeout(240_000);
 
-t.test('a write without a majority is logged when it is given up', async (t) => {
+t.test('a write without a majority is logged when it times out', async (t) => {
   const lines: LogFields[] = [];
   const warn = (event: string, fields: LogFields = {}): void => {
     if (event === 'request timed out') lines.push(fields);

@@ -1,6 +1,6 @@
 /**
- * What was proposed, and may have taken effect where this member does not see it: its client must
- * not be sent to the leader, since that says that it had none.
+ * A proposal with an unknown outcome must not be redirected to the leader, because a redirect
+ * tells the client that it had no effect.
  */
 
 import t from 'tap';
@@ -26,7 +26,7 @@ function createAsker(): { readonly asker: Asker; readonly told: string[] } {
   return { asker, told };
 }
 
-t.test('a write whose place in the log a leader gives to another one', async (t) => {
+t.test('a write whose log index is reused fails with LeaderChanged', async (t) => {
   const { member } = await LoneMember.start(t);
   const { asker, told } = createAsker();
   const { raft, proposals, proposer } = member;
@@ -37,7 +37,7 @@ t.test('a write whose place in the log a leader gives to another one', async (t)
   t.strictSame(told, [`1 refused ${ErrorCode.LeaderChanged}`]);
 });
 
-t.test('a change of the members that came with a snapshot', async (t) => {
+t.test('a membership change that a snapshot covers fails with LeaderChanged', async (t) => {
   const { member } = await LoneMember.start(t);
   const { asker, told } = createAsker();
   const place = { name: '', address: '127.0.0.1', port: 1, clientPort: 0 };

@@ -1,4 +1,4 @@
-/** What a member answers to a read while the rights of who asks change. */
+/** Reads whose principal gains or loses permissions while they are in progress. */
 
 import t from 'tap';
 import { AuthAction, type AuthRequest, NO_V2_TIME, type Store } from '../../../include/kvstore.ts';
@@ -88,14 +88,14 @@ const filter = (filtersRanges: boolean): AuthRequest => {
   return { action: AuthAction.RoleFilterRanges, role: 'ann', filtersRanges };
 };
 
-t.test('a range under way is refused when a part of what is read is forbidden', async (t) => {
+t.test('a range in progress fails when a part that it reads is denied', async (t) => {
   const whole = await readWhile([filter(false)], [filter(true), rule('deny read c50 d')]);
   t.equal(whole, 'denied', 'of the whole');
   const part = await readWhile([rule('deny read b c')], [rule('deny read c50 d')]);
   t.equal(part, 'denied', 'of a part');
 });
 
-t.test('what is not read of it may be forbidden or permitted meanwhile', async (t) => {
+t.test('a range in progress ignores permission changes for keys that it skips', async (t) => {
   const before = [rule('deny read b c')];
   t.equal(await readWhile(before, [rule('deny read b b50')]), '200 200');
   t.equal(await readWhile(before, [rule('read b c')]), '200 200');

@@ -98,7 +98,7 @@ function put(key: string, lease = 0n): LoggedCommand {
   };
 }
 
-t.test('a slice ends after so many entries', async (t) => {
+t.test('a slice ends after APPLY_SLICE_ENTRIES entries', async (t) => {
   const { applier, commit } = await createStage(t);
   for (let i = 0; i < APPLY_SLICE_ENTRIES + 10; i += 1) commit(put(`k${i}`));
   applier.run();
@@ -109,7 +109,7 @@ t.test('a slice ends after so many entries', async (t) => {
   t.notOk(applier.canRun);
 });
 
-t.test('a slice ends after so much time, with one entry applied at least', async (t) => {
+t.test('a slice ends after APPLY_SLICE_MS, and applies at least one entry', async (t) => {
   const { applier, commit, store } = await createStage(t, APPLY_SLICE_MS);
   for (let i = 0; i < 10; i += 1) commit(put(`k${i}`));
   applier.run();
@@ -117,7 +117,7 @@ t.test('a slice ends after so much time, with one entry applied at least', async
   t.equal(store.applied().index, 1);
 });
 
-t.test('leases that end in an entry, and those granted in one, reach the lessor', async (t) => {
+t.test('the lessor is notified of applied grants, revocations and expiries', async (t) => {
   const { applier, commit, lessor, store } = await createStage(t);
   lessor.follow(TERM);
   for (const id of [1n, 2n, 3n]) {
@@ -138,7 +138,7 @@ t.test('leases that end in an entry, and those granted in one, reach the lessor'
   t.equal(store.lease(3n)?.id, 3n);
 });
 
-t.test('a renewal that waited for its checkpoint is answered when that is cleared', async (t) => {
+t.test('a keep-alive gets its response when its checkpoint is cleared', async (t) => {
   const { applier, commit, lessor, told, replies } = await createStage(t);
   lessor.follow(TERM);
   commit({ type: FrameType.LeaseGrant, body: { id: 7n, ttlSeconds: 1_000 } });
@@ -149,7 +149,7 @@ t.test('a renewal that waited for its checkpoint is answered when that is cleare
   t.match(replies, [{ type: FrameType.LeaseKeepAlive, body: { id: 7n, ttlSeconds: 1_000 } }]);
 });
 
-t.test('a renewal is not answered by who lost leadership meanwhile', async (t) => {
+t.test('a member that lost leadership does not complete a keep-alive', async (t) => {
   const { applier, commit, lessor, told } = await createStage(t);
   lessor.follow(TERM);
   commit({ type: FrameType.LeaseGrant, body: { id: 7n, ttlSeconds: 1_000 } });
@@ -174,7 +174,7 @@ function deletion(from: string, end: string) {
   return { type: FrameType.DeleteRange, body: { key, rangeEnd, prevKv: false } } as const;
 }
 
-t.test('a large deletion is answered when it has ended, others go on meanwhile', async (t) => {
+t.test('a large deletion responds when it ends, and other writes continue', async (t) => {
   const { applier, commit, told, replies, store, count } = await createLargeStage(t);
   commit(deletion('big/', 'big0'), 1);
   commit(put('other'), 2);
@@ -186,7 +186,7 @@ t.test('a large deletion is answered when it has ended, others go on meanwhile',
   t.match(replies[1], { type: FrameType.DeleteRange, body: { deleted: count } });
 });
 
-t.test('what would write its keys waits, and all behind it', async (t) => {
+t.test('a write to keys being deleted waits, and so do all later entries', async (t) => {
   const { applier, commit, told, store } = await createLargeStage(t);
   commit(deletion('big/', 'big0'), 1);
   commit(put('big/7'), 2);
@@ -201,7 +201,7 @@ t.test('what would write its keys waits, and all behind it', async (t) => {
   t.equal(store.deletions.count(), 0);
 });
 
-t.test('a deletion sent again while it is under way is answered with the first', async (t) => {
+t.test('a deletion retried while in progress gets the result of the first', async (t) => {
   const { applier, commit, told, replies, store, count } = await createLargeStage(t);
   commit({ type: FrameType.SessionOpen, body: { ttlSeconds: 60 } });
   applier.run();
@@ -223,7 +223,7 @@ t.test('a deletion sent again while it is under way is answered with the first',
   t.match(replies[3], { body });
 });
 
-t.test('of a write that came with a snapshot nobody says that it had no effect', async (t) => {
+t.test('a write that a snapshot covers fails with LeaderChanged', async (t) => {
   const { applier, commit, told, store } = await createStage(t);
   const ahead = await openStore(createMemoryHome());
   t.teardown(() => ahead.close());
@@ -236,7 +236,7 @@ t.test('of a write that came with a snapshot nobody says that it had no effect',
   t.strictSame(told, [`1 ${unknown}`, `2 ${unknown}`], 'the third is behind it');
 });
 
-t.test('nor of a deletion that a snapshot brought to its end', async (t) => {
+t.test('a deletion that a snapshot completes fails with LeaderChanged', async (t) => {
   const { applier, commit, told, store } = await createLargeStage(t);
   const ahead = await openStore(createMemoryHome());
   t.teardown(() => ahead.close());
@@ -292,7 +292,7 @@ const held: readonly (readonly [string, LoggedCommand, boolean])[] = [
   ['a downgrade, which depends on all keys', DOWNGRADE, true],
 ];
 
-t.test('what a deletion under way holds up', async (t) => {
+t.test('a deletion in progress blocks only the commands that depend on its keys', async (t) => {
   const { applier, commit, store } = await createLargeStage(t);
   for (const id of [1n, 2n]) {
     commit({ type: FrameType.LeaseGrant, body: { id, ttlSeconds: 9 } });
@@ -333,7 +333,7 @@ t.test('further large deletions wait when there are many', async (t) => {
 });
 
 t.test(
-  'a large transaction is prepared in steps and answered when its keys are gone',
+  'a large transaction is prepared in steps and responds when its keys are gone',
   async (t) => {
     const { store, applier, commit, told } = await createStage(t);
     for (let i = 0; i < 2 * DELETE_AT_ONCE_KEYS_MAX; i += 1) commit(put(`k${i}`));

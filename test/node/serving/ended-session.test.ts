@@ -1,11 +1,11 @@
-/** A session that did not end by its time is nothing that the lessor counts on. */
+/** The lessor drops a session that was ended explicitly. */
 
 import t from 'tap';
 import type { Session } from '../../../include/kvstore.ts';
 import { FrameType, type InternalCommand } from '../../../include/rpc.ts';
 import { Lessor } from '../../../src/node/serving/lessor.ts';
 
-t.test('a session that was ended is not proposed to end', async (t) => {
+t.test('no expiry is proposed for a session that has ended', async (t) => {
   const sessions = new Map<number, Session>();
   const proposed: InternalCommand[] = [];
   let nowMs = 0;

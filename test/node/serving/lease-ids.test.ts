@@ -1,4 +1,4 @@
-/** The ids that a leader draws for leases. */
+/** The lease ids that a leader generates. */
 
 import t from 'tap';
 import { FrameType } from '../../../include/rpc.ts';
@@ -10,7 +10,7 @@ async function grant(lone: LoneMember): Promise<bigint> {
   return (await lone.write({ type: FrameType.LeaseGrant, body })).id;
 }
 
-t.test('either half of an id is chance', async (t) => {
+t.test('both halves of a lease id are random', async (t) => {
   const lone = await LoneMember.start(t);
   const ids: bigint[] = [];
   for (let drawn = 0; drawn < 100; drawn += 1) ids.push(await grant(lone));
@@ -22,7 +22,7 @@ t.test('either half of an id is chance', async (t) => {
   }
 });
 
-t.test('an id that a lease has, and none, are not drawn', async (t) => {
+t.test('a generated id is never 0 or the id of an existing lease', async (t) => {
   const drawn = [1, 5, 1, 5, 0, 0, 1, 6];
   const random: Random = { below: () => drawn.shift()! };
   const lone = await LoneMember.start(t);

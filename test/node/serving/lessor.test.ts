@@ -139,7 +139,7 @@ function leading(): Stage {
   return stage;
 }
 
-t.test('a lease is proposed to end when its time is up, not before, and once', async (t) => {
+t.test('a lease expiry is proposed once, and not before the TTL has passed', async (t) => {
   const stage = leading();
   stage.grant(7n, 10);
   stage.pass(9.99);
@@ -153,7 +153,7 @@ t.test('a lease is proposed to end when its time is up, not before, and once', a
   t.equal(stage.lessor.count, 0);
 });
 
-t.test('a renewed lease lives its full time from the renewal on', async (t) => {
+t.test('a renewal restores the full TTL', async (t) => {
   const stage = leading();
   stage.grant(7n, 10);
   for (let i = 0; i < 5; i += 1) {
@@ -167,7 +167,7 @@ t.test('a renewed lease lives its full time from the renewal on', async (t) => {
   t.strictSame(stage.expiring(), [7n]);
 });
 
-t.test('a lease that is not there, or whose end is proposed, is renewed to 0', async (t) => {
+t.test('renewing a missing or expiring lease returns a TTL of 0', async (t) => {
   const stage = leading();
   t.equal(stage.lessor.renew(7n), 0);
   t.equal(stage.lessor.secondsLeft(7n), -1);
@@ -179,7 +179,7 @@ t.test('a lease that is not there, or whose end is proposed, is renewed to 0', a
   t.equal(stage.lessor.secondsLeft(7n), -1);
 });
 
-t.test('a revoked lease never rings', async (t) => {
+t.test('no expiry is proposed for a revoked lease', async (t) => {
   const stage = leading();
   stage.grant(7n, 10);
   stage.revoke(7n);
@@ -187,7 +187,7 @@ t.test('a revoked lease never rings', async (t) => {
   t.strictSame(stage.proposed, []);
 });
 
-t.test('a lease granted anew is not ended by the expiry of the one before', async (t) => {
+t.test('a regranted lease survives the expiry of the earlier grant', async (t) => {
   const stage = leading();
   stage.grant(7n, 10);
   stage.pass(10);
@@ -199,7 +199,7 @@ t.test('a lease granted anew is not ended by the expiry of the one before', asyn
   t.strictSame(stage.expiring(), [7n]);
 });
 
-t.test('a grant that is applied twice does not start the time anew', async (t) => {
+t.test('a grant that is applied twice does not restart the TTL', async (t) => {
   const stage = leading();
   stage.grant(7n, 10);
   stage.pass(9);
@@ -208,7 +208,7 @@ t.test('a grant that is applied twice does not start the time anew', async (t) =
   t.strictSame(stage.expiring(), [7n]);
 });
 
-t.test('a proposal that is not taken is made again', async (t) => {
+t.test('a rejected expiry proposal is retried', async (t) => {
   const stage = leading();
   stage.grant(7n, 10);
   stage.open(8, 10);
@@ -222,7 +222,7 @@ t.test('a proposal that is not taken is made again', async (t) => {
   t.strictSame(stage.expiring(), [8, 7n]);
 });
 
-t.test('a new leader gives every lease and session its full time again', async (t) => {
+t.test('a new leader gives every lease and session its full TTL again', async (t) => {
   const stage = leading();
   stage.grant(7n, 10);
   stage.open(8, 10);
@@ -239,7 +239,7 @@ t.test('a new leader gives every lease and session its full time again', async (
   t.strictSame(stage.expiring().sort(), [7n, 8, 9n]);
 });
 
-t.test('a new leader comes across what there is slice by slice, or when it is asked', async (t) => {
+t.test('a new leader loads leases and sessions in slices, or on demand', async (t) => {
   const stage = new Stage();
   for (let id = 1n; id <= 1_500n; id += 1n) stage.grant(id, 10);
   stage.grant(-1n, 10);
@@ -261,7 +261,7 @@ t.test('a new leader comes across what there is slice by slice, or when it is as
   t.equal(stage.leases.size + stage.sessions.size, 0);
 });
 
-t.test('what was proposed in an earlier term is proposed again in the next', async (t) => {
+t.test('an expiry proposed in an earlier term is proposed again in the next', async (t) => {
   const stage = leading();
   stage.grant(7n, 10);
   stage.pass(10);
@@ -271,7 +271,7 @@ t.test('what was proposed in an earlier term is proposed again in the next', asy
   t.strictSame(stage.expiring(), [7n]);
 });
 
-t.test('a session ends when it was not used for its time', async (t) => {
+t.test('a session expires when it is unused for its TTL', async (t) => {
   const stage = leading();
   stage.open(8, 60);
   stage.pass(30);
@@ -285,7 +285,7 @@ t.test('a session ends when it was not used for its time', async (t) => {
   t.equal(stage.lessor.count, 0);
 });
 
-t.test('a session that is used while its end is under way stays, and ends later', async (t) => {
+t.test('a session used while its expiry is in flight survives and expires later', async (t) => {
   const stage = leading();
   stage.open(8, 60);
   stage.pass(60);
@@ -298,7 +298,7 @@ t.test('a session that is used while its end is under way stays, and ends later'
   t.strictSame(stage.expiring(), [8]);
 });
 
-t.test('100,000 leases that run out at once end in bounded steps', async (t) => {
+t.test('100,000 leases that are due at once expire in bounded batches', async (t) => {
   const stage = leading();
   for (let id = 1n; id <= 100_000n; id += 1n) stage.grant(id, 10);
   stage.jump(10);
@@ -313,7 +313,7 @@ t.test('100,000 leases that run out at once end in bounded steps', async (t) => 
   t.equal(stage.lessor.count, 0);
 });
 
-t.test('leases end together up to so many keys; one of more ends alone', async (t) => {
+t.test('an expiry batch has a key limit, and a larger lease expires alone', async (t) => {
   const stage = leading();
   for (let id = 1n; id <= 8n; id += 1n) {
     stage.grant(id, 10);
@@ -331,7 +331,7 @@ t.test('leases end together up to so many keys; one of more ends alone', async (
   t.strictSame([...batches].sort(), [1, 1, 2, 2, 2]);
 });
 
-t.test('what is left of a long lease is told every few minutes, until it is short', async (t) => {
+t.test('a long lease is checkpointed periodically until little time remains', async (t) => {
   const stage = leading();
   const ttlSeconds = LEASE_CHECKPOINT_SECONDS * 2 + 100;
   stage.grant(7n, ttlSeconds);
@@ -352,7 +352,7 @@ t.test('what is left of a long lease is told every few minutes, until it is shor
   t.strictSame(stage.expiring(), [7n]);
 });
 
-t.test('a new leader starts a checkpointed lease with what was left', async (t) => {
+t.test('a new leader starts a checkpointed lease with its remaining TTL', async (t) => {
   const stage = new Stage();
   stage.grant(7n, 1_000, 400);
   stage.lessor.follow(4);
@@ -382,7 +382,7 @@ t.test('a renewal of a checkpointed lease waits until the checkpoint is cleared'
   t.equal(stage.lessor.secondsLeft(7n), 1_000);
 });
 
-t.test('a checkpoint that is not taken is tried again, and the lease still ends', async (t) => {
+t.test('a rejected checkpoint is retried, and the lease still expires', async (t) => {
   const stage = leading();
   stage.grant(7n, 400);
   stage.isTaking = false;

@@ -31,7 +31,7 @@ t.test("the flag overrides the cgroup's limit, which overrides the machine's mem
   t.throws(() => flag('512'), /--memory-limit-bytes "512": expected/);
 });
 
-t.test('with less memory, concurrent reads gather less', async (t) => {
+t.test('with less memory, concurrent reads buffer less', async (t) => {
   const youngSteps = (gatheredBytesMax: number): number => {
     const longReads = new LongReads(gatheredBytesMax);
     let count = 0;

@@ -1,4 +1,4 @@
-/** What is deleted or compacted is removed step by step, and waits for no disk. */
+/** Deleted and compacted data is removed in steps, without blocking on the disk. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
@@ -81,7 +81,7 @@ async function settle(): Promise<void> {
   for (let turn = 0; turn < 20; turn += 1) await nextTurn();
 }
 
-t.test('a compaction waits for what it reads, and goes on by itself', async (t) => {
+t.test('a compaction waits for its read-ahead and then resumes', async (t) => {
   const { state, removal } = createRemoval();
   state.compactions = 2;
   removal.run();
@@ -95,7 +95,7 @@ t.test('a compaction waits for what it reads, and goes on by itself', async (t) 
   t.strictSame(state.steps, ['compact', 'compact']);
 });
 
-t.test('a deletion does not wait for what a compaction reads', async (t) => {
+t.test('a deletion does not wait for the read-ahead of a compaction', async (t) => {
   const { state, removal } = createRemoval();
   state.compactions = 1;
   removal.run();
@@ -109,7 +109,7 @@ t.test('a deletion does not wait for what a compaction reads', async (t) => {
   t.strictSame(state.steps, ['delete', 'delete', 'delete', 'compact']);
 });
 
-t.test('nothing is removed before what was is flushed', async (t) => {
+t.test('removal pauses while too much data is unflushed', async (t) => {
   const { state, removal } = createRemoval();
   state.deletions = 1;
   state.unflushedBytes = FLUSH_BYTES;
@@ -131,14 +131,14 @@ function beginBesideWrites(): ReturnType<typeof createRemoval> {
   return made;
 }
 
-t.test('beside writes history is swept a little faster than it is made', async (t) => {
+t.test('during writes, history is compacted slightly faster than it grows', async (t) => {
   const { state, sweep } = beginBesideWrites();
   t.equal(await sweep(), 6);
   state.revision += 40;
   t.equal(await sweep(), 56);
 });
 
-t.test('beside few writes a compaction takes a minute', async (t) => {
+t.test('with few writes a compaction takes a minute', async (t) => {
   const { state, clock, sweep } = beginBesideWrites();
   for (const expected of [61, 120]) {
     clock.advance(30_000);
@@ -147,7 +147,7 @@ t.test('beside few writes a compaction takes a minute', async (t) => {
   }
 });
 
-t.test('a compaction hurries when writes have ended, not when they stall', async (t) => {
+t.test('pacing stops when writes have ended, but not during a short stall', async (t) => {
   const { clock, sweep } = beginBesideWrites();
   await sweep();
   clock.advance(249);
@@ -156,7 +156,7 @@ t.test('a compaction hurries when writes have ended, not when they stall', async
   t.equal(await sweep(), 120);
 });
 
-t.test('a compaction that somebody waits for is not spread', async (t) => {
+t.test('a compaction that a client waits for is not paced', async (t) => {
   const { state, sweep } = beginBesideWrites();
   state.isAwaited = true;
   t.equal(await sweep(), 120);

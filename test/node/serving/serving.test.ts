@@ -93,7 +93,7 @@ function createOrRead(key: string, value: string) {
   return { type: FrameType.Txn, body } as const;
 }
 
-t.test('a transaction is applied as one, and answered by its branch', async (t) => {
+t.test('a transaction is atomic and returns the results of the branch taken', async (t) => {
   const lone = await LoneMember.start(t);
   const created = await lone.write(createOrRead('a', '1'));
   t.equal(created.succeeded, true);
@@ -105,7 +105,7 @@ t.test('a transaction is applied as one, and answered by its branch', async (t) 
   t.equal(again.revision, 2);
 });
 
-t.test('a transaction without writes is a read: it makes no entry of the log', async (t) => {
+t.test('a read-only transaction adds no log entry', async (t) => {
   const lone = await LoneMember.start(t);
   await lone.write(put('a', '1'));
   const { index } = lone.member.store.applied();
@@ -121,7 +121,7 @@ t.test('a transaction without writes is a read: it makes no entry of the log', a
   t.equal(lone.member.store.applied().index, index);
 });
 
-t.test('a write of a session takes effect once and gives its first answer again', async (t) => {
+t.test('a session write takes effect once, and a retry returns the first result', async (t) => {
   const lone = await LoneMember.start(t);
   const open = { type: FrameType.SessionOpen, body: { ttlSeconds: 60 } } as const;
   const { session, ttlSeconds } = await lone.write(open);
@@ -145,7 +145,7 @@ t.test('a write of a session takes effect once and gives its first answer again'
   await t.rejects(lone.once(999, 1, put('a', '1')), { code: ErrorCode.SessionExpired });
 });
 
-t.test('every kind of write is remembered by its session with its answer', async (t) => {
+t.test('a session caches the result of every kind of write', async (t) => {
   const lone = await LoneMember.start(t);
   const { session } = await lone.write({
     type: FrameType.SessionOpen,
@@ -179,7 +179,7 @@ t.test('every kind of write is remembered by its session with its answer', async
   }
 });
 
-t.test('a number that a session uses for two kinds of write is refused, no more', async (t) => {
+t.test('reusing a sequence number for another kind of write is rejected', async (t) => {
   const lone = await LoneMember.start(t);
   const { session } = await lone.write({
     type: FrameType.SessionOpen,
@@ -229,7 +229,7 @@ t.test('a thousand grants without an id get a thousand ids', async (t) => {
   for (const id of ids) t.ok(id > 0n && id < 2n ** 63n) || t.bailout();
 });
 
-t.test('a lease that is not renewed ends with its keys, and a watch sees it', async (t) => {
+t.test('an unrenewed lease expires with its keys, and a watch sees it', async (t) => {
   const lone = await LoneMember.start(t, { electionMs: 100, heartbeatMs: 10 });
   await lone.write(grant(7n, 1));
   await lone.write(put('a', '1', 7n));
@@ -239,7 +239,7 @@ t.test('a lease that is not renewed ends with its keys, and a watch sees it', as
   t.equal((await lone.read(timeToLive(7n))).ttlSeconds, -1);
 });
 
-t.test('a checkpoint is what a new leader counts from, until a renewal clears it', async (t) => {
+t.test('a new leader counts from a checkpoint until a renewal clears it', async (t) => {
   const lone = await LoneMember.start(t);
   await lone.write(grant(7n, 1_000));
   const checkpoints = [{ id: 7n, remainingSeconds: 400 }];
@@ -260,7 +260,7 @@ t.test('a checkpoint is what a new leader counts from, until a renewal clears it
   t.ok((await lone.read(timeToLive(7n))).ttlSeconds > 900);
 });
 
-t.test('what concerns the time of a lease is answered in the term it was asked in', async (t) => {
+t.test('a lease request is served only in the term in which it arrived', async (t) => {
   const lone = await LoneMember.start(t);
   await lone.write(grant(7n, 60));
   const { serving, raft } = lone.member;
@@ -278,7 +278,7 @@ t.test('what concerns the time of a lease is answered in the term it was asked i
   }
 });
 
-t.test('a session that is not used ends, and its writes are refused', async (t) => {
+t.test('an unused session expires, and its writes are rejected', async (t) => {
   const lone = await LoneMember.start(t);
   const open = { type: FrameType.SessionOpen, body: { ttlSeconds: 1 } } as const;
   const { session } = await lone.write(open);
@@ -290,7 +290,7 @@ t.test('a session that is not used ends, and its writes are refused', async (t) 
   await t.rejects(lone.once(session, 1, put('a', '1')), { code: ErrorCode.SessionExpired });
 });
 
-t.test('a watch is answered, then told in order, and silent after its cancellation', async (t) => {
+t.test('a watch responds, delivers in order, and stops when it is cancelled', async (t) => {
   const lone = await LoneMember.start(t);
   await lone.write(put('a', '0'));
   const watcher = lone.watcher();
@@ -316,7 +316,7 @@ t.test('a watch is answered, then told in order, and silent after its cancellati
 });
 
 t.test(
-  'a client that does not read is told nothing until it has, and misses nothing',
+  'a backpressured watcher receives nothing until it drains, and misses nothing',
   async (t) => {
     const lone = await LoneMember.start(t);
     const watcher = lone.watcher();
@@ -333,7 +333,7 @@ t.test(
   },
 );
 
-t.test('a quiet watch that asked for progress is told the revision', async (t) => {
+t.test('an idle watch with progressNotify receives the current revision', async (t) => {
   const lone = await LoneMember.start(t, { watchProgressMs: 20 });
   const watcher = lone.watcher();
   const body = { ...WATCH, watchId: 5, progressNotify: true };
@@ -353,7 +353,7 @@ t.test('a watch from a compacted revision ends with the revision to start from',
   t.strictSame(await watcher.heard(2), ['answer 1', `5 ended ${ErrorCode.Compacted} @4`]);
 });
 
-t.test('a compaction removes at once, not when the log is next trimmed', async (t) => {
+t.test('a compaction removes data at once, not at the next log trim', async (t) => {
   const clock = { ...createSystemClock(), nowMs: () => 0 };
   const lone = await LoneMember.start(t, { clock });
   for (let i = 0; i < 5; i += 1) await lone.write(put('a', `${i}`));

@@ -1,4 +1,4 @@
-/** The state on its way to clients: how many at once, what slows it down, what ends it. */
+/** Snapshot and backup streams: concurrency limit, throttling and aborts. */
 
 import t from 'tap';
 import type { SnapshotReader, Store } from '../../../include/kvstore.ts';
@@ -84,7 +84,7 @@ async function settle(): Promise<void> {
   for (let turn = 0; turn < 10; turn += 1) await Promise.resolve();
 }
 
-t.test('no more than SNAPSHOT_STREAMS_MAX are sent at once', async (t) => {
+t.test('at most SNAPSHOT_STREAMS_MAX backups are sent at once', async (t) => {
   const { exports, state } = createExports(new ManualClock());
   const { sink, told } = createSink();
   const running = Array.from({ length: SNAPSHOT_STREAMS_MAX }, () => exports.stream(sink));
@@ -94,7 +94,7 @@ t.test('no more than SNAPSHOT_STREAMS_MAX are sent at once', async (t) => {
   await Promise.all(running.map((stream) => Promise.race([stream, settle()])));
 });
 
-t.test('while others are served it rests for 25 times as long as a chunk takes', async (t) => {
+t.test('on a busy member a backup pauses 25 times as long as a chunk takes', async (t) => {
   const clock = new ManualClock();
   const { exports } = createExports(clock, 3);
   const { sink, told } = createSink();
@@ -109,7 +109,7 @@ t.test('while others are served it rests for 25 times as long as a chunk takes',
   t.equal(told.chunkCount, 2);
 });
 
-t.test('a large one rests less, so that it takes five minutes', async (t) => {
+t.test('a large backup pauses less, to finish in five minutes', async (t) => {
   const clock = new ManualClock();
   const { exports } = createExports(clock, 30, 1_000_000);
   const { sink, told } = createSink();
@@ -124,7 +124,7 @@ t.test('a large one rests less, so that it takes five minutes', async (t) => {
   }
 });
 
-t.test('it leaves others half of the time, however large it is', async (t) => {
+t.test('a backup of any size leaves half of the time to other work', async (t) => {
   const clock = new ManualClock();
   const { exports } = createExports(clock, 30, 1_000_000_000);
   const { sink, told } = createSink();
@@ -138,7 +138,7 @@ t.test('it leaves others half of the time, however large it is', async (t) => {
   t.equal(told.chunkCount, 2);
 });
 
-t.test('a client that does not read is waited for', async (t) => {
+t.test('a backup waits for a client that does not read', async (t) => {
   const clock = new ManualClock();
   const { exports } = createExports(clock);
   const { sink, told } = createSink();
@@ -155,7 +155,7 @@ t.test('a client that does not read is waited for', async (t) => {
   t.equal(told.chunkCount, 1);
 });
 
-t.test('it ends with the client, and with the store', async (t) => {
+t.test('a backup ends when the client disconnects or the store closes', async (t) => {
   const clock = new ManualClock();
   const { exports, state } = createExports(clock);
   const gone = createSink();
@@ -174,7 +174,7 @@ t.test('it ends with the client, and with the store', async (t) => {
   t.equal(state.closedCount, 2);
 });
 
-t.test('a flush that fails for a snapshot is as fatal as any', async (t) => {
+t.test('a failed flush for a snapshot is fatal', async (t) => {
   const { exports, state, fatal } = createExports(new ManualClock());
   state.isFlushFailing = true;
   await t.rejects(exports.stream(createSink().sink), { message: 'disk full' });
@@ -216,7 +216,7 @@ t.test('a file that is beyond the quota but does not grow aborts nothing', async
   t.equal(state.closedCount, 0);
 });
 
-t.test('a slow backup goes on until unused space exceeds the quota; a peer goes on', async (t) => {
+t.test('unused space above the quota aborts a backup but not a peer snapshot', async (t) => {
   const clock = new ManualClock();
   const { exports, state, file } = createExports(clock);
   const backup = await exports.open(BACKUP_LIMITS);
@@ -241,7 +241,7 @@ t.test('a slow backup goes on until unused space exceeds the quota; a peer goes 
   t.throws(() => peer.next(), /stalled/);
 });
 
-t.test('a backup rests as little as possible while the file grows beyond the quota', async (t) => {
+t.test('a backup pauses minimally while the file grows beyond the quota', async (t) => {
   const clock = new ManualClock();
   const { exports, file } = createExports(clock, 3);
   const { sink, told } = createSink();
@@ -257,7 +257,7 @@ t.test('a backup rests as little as possible while the file grows beyond the quo
   t.equal(told.chunkCount, 3);
 });
 
-t.test('the read transaction ends with the last chunk, before the peer answers', async (t) => {
+t.test('the read transaction ends with the last chunk, before the peer responds', async (t) => {
   const close = t.captureFn(() => {});
   const reader = { applied: APPLIED, revision: 7, sizes: [], next: () => undefined, close };
   const size = () => ({ dbSizeBytes: 0, dbSizeInUseBytes: 0 });

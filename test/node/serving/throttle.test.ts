@@ -1,4 +1,4 @@
-/** Work beside what is served: in turn with it, or as fast as it goes. */
+/** Background work pauses while requests are served, and runs at full speed otherwise. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
@@ -15,7 +15,7 @@ function createThrottle() {
   return { clock, state, after: (tookMs: number) => throttle.after(3 * tookMs, step) };
 }
 
-t.test('while others are served it rests in proportion to the step', async (t) => {
+t.test('on a busy member the next step waits for the given pause', async (t) => {
   const { clock, state, after } = createThrottle();
   for (const tookMs of [2, 4]) {
     const { stepCount } = state;
@@ -29,7 +29,7 @@ t.test('while others are served it rests in proportion to the step', async (t) =
   }
 });
 
-t.test('when nobody is served any more it goes on in the next turn', async (t) => {
+t.test('on an idle member the next step runs in the next event-loop iteration', async (t) => {
   const { clock, state, after } = createThrottle();
   after(1);
   clock.advance(3);

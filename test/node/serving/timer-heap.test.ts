@@ -6,7 +6,7 @@ function timer(ringMs: number): HeapTimer {
   return { ringMs, slot: NO_SLOT };
 }
 
-t.test('timers ring by time, whatever was added and taken out in between', async (t) => {
+t.test('the earliest timer is first after any additions and removals', async (t) => {
   const seed = drawSeed();
   t.comment(`seed ${seed}`);
   const random = createRandom(seed);
@@ -34,7 +34,7 @@ t.test('timers ring by time, whatever was added and taken out in between', async
   t.pass();
 });
 
-t.test('a timer that is not set is taken out without effect, and can be set again', async (t) => {
+t.test('removing an unset timer has no effect, and a cleared one can be added', async (t) => {
   const heap = new TimerHeap<HeapTimer>();
   const one = timer(1);
   heap.remove(one);

@@ -33,7 +33,7 @@ class Stage {
 }
 
 t.test(
-  'a new leader goes on from what the last one said, whatever its wall clock shows',
+  'a new leader continues from the last timestamp, whatever its wall clock shows',
   async (t) => {
     const world = { nowMs: 0, time: NO_V2_TIME, term: 1 };
     const [first, second] = [new Stage(world, 5, 0), new Stage(world, 700, 3_600_000)];
@@ -51,7 +51,7 @@ t.test(
   },
 );
 
-t.test('who leads is not set back by what it said before', async (t) => {
+t.test('a leader is not set back by its own applied timestamps', async (t) => {
   const world = { nowMs: 0, time: NO_V2_TIME, term: 1 };
   const { clock, ...member } = new Stage(world, 0, 0);
   member.raft.role = Role.Leader;
@@ -75,7 +75,7 @@ t.test('a member that is ahead of a new leader is set back by it', async (t) => 
   t.equal(member.clock.now().clockMs, 11_500, 'what that one promised does not end early');
 });
 
-t.test('who was elected says no time before it knows what was said before', async (t) => {
+t.test('a new leader issues no timestamp until it has applied earlier terms', async (t) => {
   const world = { nowMs: 0, time: NO_V2_TIME, term: 1 };
   const member = new Stage(world, 0, 0);
   member.lead(world, 2);

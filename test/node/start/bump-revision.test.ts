@@ -79,7 +79,7 @@ t.test('forcing without a bump warns, and the bump can follow', async (t) => {
   t.equal((await restart(cluster, BUMPING)).revision, revision + BUMP);
 });
 
-t.test('a crash before the flush is repeated, and one after it needs no flags', async (t) => {
+t.test('a crash before the flush repeats the bump; one after it needs no flags', async (t) => {
   const { cluster, revision } = await lose(t);
   const options = { ...cluster.optionsOf(0), ...BUMPING };
   const crash = (): never => {

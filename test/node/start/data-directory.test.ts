@@ -1,4 +1,4 @@
-/** A data directory knows whose it is, and lets one in at a time. */
+/** A data directory records its identity and is locked by one process or thread at a time. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -32,7 +32,7 @@ async function refusal(path: string, clusterId = 0xabcn, nodeId = 1): Promise<No
   throw new Error('it was let in');
 }
 
-t.test('a directory is made with all above it, for its owner alone', async (t) => {
+t.test('a directory is created with its parents, accessible only to its owner', async (t) => {
   const path = join(t.testdir(), 'a', 'b');
   const directory = await open(path);
   t.equal(directory.isNew, true);
@@ -42,7 +42,7 @@ t.test('a directory is made with all above it, for its owner alone', async (t) =
   await directory.close();
 });
 
-t.test('an empty directory is closed to other users, one with files stays as it is', async (t) => {
+t.test('an empty directory is restricted to its owner; a used one is unchanged', async (t) => {
   for (const [name, files, mode] of [
     ['empty', [], 0o700],
     ['used', ['notes'], 0o755],
@@ -58,7 +58,7 @@ t.test('an empty directory is closed to other users, one with files stays as it 
 });
 
 t.test(
-  'a directory is new until it is confirmed, and then says in words whose it is',
+  'a directory is new until it is confirmed, and then has an identity file',
   async (t) => {
     const path = t.testdir();
     for (const isConfirmed of [false, true]) {
@@ -78,7 +78,7 @@ t.test(
   },
 );
 
-t.test('a directory remembers what was promised, until that is over', async (t) => {
+t.test('a directory stores the read lease promise until it is cleared', async (t) => {
   const path = t.testdir();
   const promisedMs = async (change?: number): Promise<number> => {
     const directory = await open(path);
@@ -102,7 +102,7 @@ t.test('a directory with a store is not new, whether it is confirmed or not', as
   await directory.close();
 });
 
-t.test('another cluster and another node are refused', async (t) => {
+t.test('a different cluster id or node id is refused', async (t) => {
   const path = t.testdir();
   const directory = await open(path);
   directory.confirm();
@@ -114,7 +114,7 @@ t.test('another cluster and another node are refused', async (t) => {
   await (await open(path)).close();
 });
 
-t.test('a newer format and a damaged identity are refused', async (t) => {
+t.test('a newer format and a corrupt identity are refused', async (t) => {
   const cases = [
     ['format 4\nanything\n', FaultKind.DirectoryNewer],
     ['', FaultKind.DirectoryDamaged],
@@ -137,7 +137,7 @@ t.test('a newer format and a damaged identity are refused', async (t) => {
   }
 });
 
-t.test('a path that is no directory, or under a file, is refused with the reason', async (t) => {
+t.test('a path that is a file, or below a file, is refused with the reason', async (t) => {
   const root = t.testdir({ file: 'x', identity: { identity: {} } });
   for (const path of [join(root, 'file'), join(root, 'file', 'below')]) {
     const fault = await refusal(path);
@@ -167,7 +167,7 @@ t.test('a directory in use is refused to the same thread, by any path', async (t
   await (await open(path)).close();
 });
 
-t.test('of many that open a directory at once one is let in', async (t) => {
+t.test('exactly one of many concurrent opens succeeds', async (t) => {
   const path = t.testdir();
   const results = await Promise.allSettled(Array.from({ length: 20 }, () => open(path)));
   const inside = results.filter((result) => result.status === 'fulfilled');
@@ -176,7 +176,7 @@ t.test('of many that open a directory at once one is let in', async (t) => {
   await (await open(path)).close();
 });
 
-t.test('a path longer than a socket may have is locked all the same', async (t) => {
+t.test('a directory whose path exceeds the socket path limit is still locked', async (t) => {
   const path = join(t.testdir(), 'x'.repeat(120), 'y'.repeat(120));
   const directory = await open(path);
   t.match(await refusal(path), { kind: FaultKind.DirectoryLocked });
@@ -195,7 +195,7 @@ const HOLD = `
   setInterval(() => {}, 1000);
 `;
 
-t.test('another thread is kept out, and its end frees the directory', async (t) => {
+t.test('a lock held by another thread holds until that thread ends', async (t) => {
   const path = t.testdir();
   const url = new URL(`data:text/javascript,${encodeURIComponent(HOLD)}`);
   const begin = () => new Worker(url, { env: { ...process.env, HELD: path } });
@@ -209,7 +209,7 @@ t.test('another thread is kept out, and its end frees the directory', async (t) 
   await (await open(path)).close();
 });
 
-t.test('another process is kept out, and kill -9 frees the directory', async (t) => {
+t.test('a lock held by another process holds until kill -9', async (t) => {
   const path = t.testdir();
   const holder = spawn(process.execPath, ['--input-type=module', '-e', HOLD], {
     env: { HELD: path },
@@ -223,7 +223,7 @@ t.test('another process is kept out, and kill -9 frees the directory', async (t)
   await (await open(path)).close();
 });
 
-t.test('a holder in another network namespace is seen by its socket file', async (t) => {
+t.test('a holder in another network namespace is detected by its socket file', async (t) => {
   // In a short path, since the other namespace binds it as such.
   const path = fs.mkdtempSync(join(tmpdir(), 'kvorum-'));
   t.teardown(() => fs.rmSync(path, { recursive: true }));

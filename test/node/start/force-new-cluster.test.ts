@@ -1,4 +1,4 @@
-/** What is put into the log of a last survivor, and what stays there. */
+/** What --force-new-cluster appends to the log of the last survivor, and what it keeps. */
 
 import t, { type Test } from 'tap';
 import {
@@ -58,7 +58,7 @@ async function force(t: Test, more: readonly Entry[] = [], term = 6): Promise<Re
   return forced;
 }
 
-t.test('what may be committed stays, and the others are removed in a later term', async (t) => {
+t.test('all entries are kept, and the other members are removed in a later term', async (t) => {
   const { entries, hardState } = await force(t);
   t.strictSame(
     entries.map(({ index, term }) => [index, term]),
@@ -78,13 +78,13 @@ t.test('what may be committed stays, and the others are removed in a later term'
   });
 });
 
-t.test('where no election can go on, the term behind the last entry is taken', async (t) => {
+t.test('if the term is exhausted, the term after the last entry is used', async (t) => {
   const { entries, hardState } = await force(t, [], TERM_MAX - 1);
   t.equal(entries[3]?.term, 6);
   t.strictSame(hardState, { term: 6, vote: NO_NODE, commit: 1 });
 });
 
-t.test('entries that leave no term to go on in are refused, with a way out', async (t) => {
+t.test('entries that leave no usable term are refused with a remedy', async (t) => {
   const { wal, recovered } = open(t.testdir());
   const entries = [write(1, TERM_USABLE_MAX)];
   const spent = { ...recovered, entries, hardState: { term: TERM_MAX, vote: 1, commit: 0 } };
@@ -93,7 +93,7 @@ t.test('entries that leave no term to go on in are refused, with a way out', asy
   await new Promise<void>((done) => wal.close(done));
 });
 
-t.test('a member of a term near the largest does not start', async (t) => {
+t.test('a member whose term is near the maximum does not start', async (t) => {
   const { wal, recovered } = open(t.testdir());
   const of = (term: number): Recovered => ({
     ...recovered,
@@ -107,14 +107,14 @@ t.test('a member of a term near the largest does not start', async (t) => {
   await new Promise<void>((done) => wal.close(done));
 });
 
-t.test('a change of members that was under way is over', async (t) => {
+t.test('a joint configuration in progress is replaced', async (t) => {
   const joint: Configuration = { ...THREE, voters: [0, 2], outgoing: [0, 1, 2] };
   const data = encodeConfiguration(joint);
   const { entries } = await force(t, [{ index: 4, term: 6, type: EntryType.Configuration, data }]);
   t.match(decodeConfiguration(entries[4]!.data), { voters: [1], outgoing: [] });
 });
 
-t.test('a node that is no member is refused', async (t) => {
+t.test('a node that is not a member is refused', async (t) => {
   const { wal, recovered } = open(t.testdir());
   const roster = { nextId: 9, members: [] };
   t.throws(() => forceNewCluster({ id: 8, roster }, recovered, wal), /node 8 is no member/);

@@ -1,4 +1,4 @@
-/** What a node that starts may promise, and what it may have promised before. */
+/** Read lease promises at start-up: those of this run, and those of an earlier one. */
 
 import t from 'tap';
 import type { ReadMode } from '../../../include/node.ts';
@@ -14,14 +14,14 @@ function start(promisedMs: number, reads: ReadMode, heartbeatMs = 100) {
   return { clock, noted, promiseMs, boundMs };
 }
 
-t.test('a promise is written down before it can be given, the longest counts', async (t) => {
+t.test('the longest promise is persisted before any promise is made', async (t) => {
   t.match(start(0, 'lease'), { promiseMs: 250, boundMs: 0, noted: [250] });
   t.match(start(250, 'lease'), { promiseMs: 250, boundMs: 250, noted: [] });
   t.match(start(250, 'lease', 500), { promiseMs: 1_250, boundMs: 250, noted: [1_250] });
   t.match(start(1_250, 'lease'), { promiseMs: 250, boundMs: 1_250, noted: [] });
 });
 
-t.test('who promises no more is bound once more, then never again', async (t) => {
+t.test('in quorum mode an earlier promise is honoured once and then cleared', async (t) => {
   const { clock, noted, promiseMs, boundMs } = start(250, 'quorum');
   t.match({ promiseMs, boundMs }, { promiseMs: 0, boundMs: 250 });
   clock.advance(249);

@@ -1,4 +1,4 @@
-/** Alarms of a member: raised by a full store, kept, disarmed, and what they refuse. */
+/** Alarms on one member: how they are raised, persisted and disarmed, and what they reject. */
 
 import t from 'tap';
 import {
@@ -48,7 +48,7 @@ async function alarmed(lone: LoneMember, count: number): Promise<void> {
   while (lone.member.store.alarms().length !== count) await nextTick();
 }
 
-t.test('a store that outgrows its quota is full until it is disarmed', async (t) => {
+t.test('a store that exceeds its quota rejects puts until the alarm is disarmed', async (t) => {
   const lone = await LoneMember.start(t, { upkeep: { quotaBytes: QUOTA_BYTES } });
   t.strictSame(await alarms(lone), []);
   for (let number = 0; number < 15; number += 1) await lone.write(put(`key-${number}`));
@@ -56,19 +56,19 @@ t.test('a store that outgrows its quota is full until it is disarmed', async (t)
   t.strictSame(await alarms(lone), [{ nodeId: 0, kind: AlarmKind.NoSpace }]);
   await t.rejects(lone.write(put('more')), { code: ErrorCode.NoSpace });
 
-  await t.test('a restart changes nothing about it', async (t) => {
+  await t.test('the alarm survives a restart', async (t) => {
     await lone.restart();
     t.strictSame(await alarms(lone), [{ nodeId: 0, kind: AlarmKind.NoSpace }]);
     await t.rejects(lone.write(put('more')), { code: ErrorCode.NoSpace });
   });
 
-  await t.test('disarmed too early it comes back', async (t) => {
+  await t.test('the alarm is raised again if it is disarmed too early', async (t) => {
     const disarmed = await lone.write(alarmOf(AlarmKind.NoSpace, AlarmAction.Disarm));
     t.strictSame(disarmed.alarms, [{ nodeId: 0, kind: AlarmKind.NoSpace }]);
     await alarmed(lone, 1);
   });
 
-  await t.test('deletions and a compaction make room without a stop', async (t) => {
+  await t.test('deletions and a compaction free space without a restart', async (t) => {
     for (let number = 0; number < 15; number += 1) {
       await lone.write({ type: FrameType.DeleteRange, body: deletionOf(`key-${number}`) });
     }
@@ -113,7 +113,7 @@ const others: readonly (readonly [string, Command])[] = [
   ['the opening of a session', { type: FrameType.SessionOpen, body: { ttlSeconds: 60 } }],
 ];
 
-t.test('an alarm of no space refuses what grows, and nothing else', async (t) => {
+t.test('a NOSPACE alarm rejects only writes that grow the store', async (t) => {
   const lone = await LoneMember.start(t);
   await lone.write(put('a'));
   await lone.write({ type: FrameType.LeaseGrant, body: { id: 5n, ttlSeconds: 60 } });
@@ -126,7 +126,7 @@ t.test('an alarm of no space refuses what grows, and nothing else', async (t) =>
   for (const [name, command] of others) await t.resolves(lone.write(command), name);
 });
 
-t.test('raising and disarming twice does no more than once', async (t) => {
+t.test('raising and disarming are idempotent', async (t) => {
   const lone = await LoneMember.start(t);
   const raised = { nodeId: 0, kind: AlarmKind.NoSpace };
   for (let times = 0; times < 2; times += 1) {
@@ -141,7 +141,7 @@ t.test('raising and disarming twice does no more than once', async (t) => {
   t.strictSame(await alarms(lone), []);
 });
 
-t.test('where all members are corrupt, alarms are disarmed all the same', async (t) => {
+t.test('an alarm can be disarmed even if all members are corrupt', async (t) => {
   const lone = await LoneMember.start(t);
   await lone.write(alarmOf(AlarmKind.Corrupt, AlarmAction.Raise));
   await t.rejects(lone.write(put('a')), { code: ErrorCode.CorruptCluster });
@@ -150,14 +150,14 @@ t.test('where all members are corrupt, alarms are disarmed all the same', async 
   await t.resolves(lone.write(put('a')));
 });
 
-t.test('an alarm of who is no member is not raised', async (t) => {
+t.test('an alarm for a non-member is rejected', async (t) => {
   const lone = await LoneMember.start(t);
   await t.rejects(lone.write(alarmOf(AlarmKind.NoSpace, AlarmAction.Raise, 9)), {
     code: ErrorCode.MemberNotFound,
   });
 });
 
-t.test('what was applied before the alarm keeps its answer', async (t) => {
+t.test('a retried write from before the alarm returns its first result', async (t) => {
   const lone = await LoneMember.start(t);
   const { session } = await lone.write({ type: FrameType.SessionOpen, body: { ttlSeconds: 60 } });
   const before = await lone.once(session, 1, put('a'));

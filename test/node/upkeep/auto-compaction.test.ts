@@ -1,4 +1,4 @@
-/** Compaction without anybody asking for it, by etcd's rules. */
+/** Automatic compaction, by etcd's rules. */
 
 import t from 'tap';
 import type { AutoCompaction } from '../../../include/node.ts';
@@ -45,24 +45,24 @@ class Bench {
   }
 }
 
-t.test('a short period: each retention, and what is younger than one is left', async (t) => {
+t.test('a short retention compacts once per period and keeps newer revisions', async (t) => {
   const bench = new Bench({ mode: 'periodic', retentionMs: 10 * MINUTE_MS });
   t.strictSame(bench.pass(9), []);
   t.strictSame(bench.pass(21), ['10: 1', '20: 91', '30: 191']);
 });
 
-t.test('a long period: hourly, the first time after all of it', async (t) => {
+t.test('a long retention compacts hourly, starting after one full period', async (t) => {
   const bench = new Bench({ mode: 'periodic', retentionMs: 3 * HOUR_MS });
   t.strictSame(bench.pass(179), []);
   t.strictSame(bench.pass(121), ['180: 1', '240: 541', '300: 1141']);
 });
 
-t.test('by revisions: every five minutes, so many are left', async (t) => {
+t.test('revision mode compacts every five minutes and keeps the retention', async (t) => {
   const bench = new Bench({ mode: 'revision', retention: 60 });
   t.strictSame(bench.pass(16), ['10: 41', '15: 91']);
 });
 
-t.test('only the leader compacts, and a new one knows what was how long ago', async (t) => {
+t.test('only the leader compacts, and a new leader knows the age of revisions', async (t) => {
   const bench = new Bench({ mode: 'periodic', retentionMs: 10 * MINUTE_MS });
   bench.isLeader = false;
   t.strictSame(bench.pass(24), []);
@@ -70,7 +70,7 @@ t.test('only the leader compacts, and a new one knows what was how long ago', as
   t.strictSame(bench.pass(1), ['25: 141']);
 });
 
-t.test('what is not taken is tried again soon', async (t) => {
+t.test('a rejected compaction is retried soon', async (t) => {
   const bench = new Bench({ mode: 'periodic', retentionMs: 10 * MINUTE_MS });
   bench.isTaken = false;
   bench.pass(12);
@@ -78,7 +78,7 @@ t.test('what is not taken is tried again soon', async (t) => {
   t.strictSame(bench.pass(12), ['13: 21', '23: 121']);
 });
 
-t.test('what a client has compacted further counts as done', async (t) => {
+t.test('a target that a client has already compacted counts as done', async (t) => {
   const bench = new Bench({ mode: 'periodic', retentionMs: 10 * MINUTE_MS });
   bench.compacted = 150;
   t.strictSame(bench.pass(30), ['30: 191']);

@@ -1,4 +1,4 @@
-/** Members compare their stores; the odd one is found, and serves nobody any more. */
+/** Members compare hashes of their stores. A diverged member is detected and stops serving. */
 
 import t from 'tap';
 import { AlarmKind } from '../../../include/kvstore.ts';
@@ -42,7 +42,7 @@ async function corrupt(cluster: GrowingCluster, id: number): Promise<void> {
   await cluster.startNode(id);
 }
 
-t.test('a member whose disk garbled a value is found, and refuses to serve', async (t) => {
+t.test('a member with a corrupted value is detected and stops serving', async (t) => {
   const cluster = await startThree(t);
   const leader = await cluster.leader();
   const odd = [0, 1, 2].find((id) => id !== leader)!;
@@ -68,7 +68,7 @@ t.test('a member whose disk garbled a value is found, and refuses to serve', asy
     }
   });
 
-  await t.test('it is replaced by a member that is sound', async (t) => {
+  await t.test('it can be replaced by a healthy member', async (t) => {
     const client = cluster.client(others);
     await client.removeMember(odd);
     await cluster.fault(odd);
@@ -83,7 +83,7 @@ t.test('a member whose disk garbled a value is found, and refuses to serve', asy
   });
 });
 
-t.test('a leader that turns out to be the odd one hands leadership over', async (t) => {
+t.test('a diverged leader transfers leadership', async (t) => {
   const cluster = await startThree(t);
   const odd = await cluster.leader();
   const others = [0, 1, 2].filter((id) => id !== odd);
@@ -95,7 +95,7 @@ t.test('a leader that turns out to be the odd one hands leadership over', async 
   t.not(await cluster.leader(), odd);
 });
 
-t.test('of two members that differ neither serves', async (t) => {
+t.test('if the only two members differ, neither serves', async (t) => {
   const cluster = await GrowingCluster.start(t, PATIENT);
   const client = cluster.client();
   await cluster.addVoter(client);
@@ -117,7 +117,7 @@ t.test('of two members that differ neither serves', async (t) => {
   }
 });
 
-t.test('sound members raise no alarm, whatever they do', async (t) => {
+t.test('healthy members raise no alarm across compactions, joins and restarts', async (t) => {
   const cluster = await GrowingCluster.start(t, {
     ...PATIENT,
     upkeep: { corruptCheckMs: 100 },

@@ -1,4 +1,4 @@
-/** Whom a leader heals, and when: one at a time, and never without a sound majority beside it. */
+/** When a leader repairs a corrupt member: one at a time, and only with a healthy majority. */
 
 import t from 'tap';
 import { AlarmAction, AlarmKind, type HashResult } from '../../../include/kvstore.ts';
@@ -84,7 +84,7 @@ function ward(voters: readonly NodeId[], more: Partial<Configuration> = {}) {
 }
 
 t.test(
-  'a corrupt member is healed, and its alarm goes when a majority agrees with it',
+  'a corrupt member is repaired, and its alarm is disarmed when a majority agrees',
   async (t) => {
     const { state, metrics, pass, hear } = ward([0, 1, 2]);
     pass(1_000);
@@ -117,7 +117,7 @@ t.test(
   },
 );
 
-t.test('two corrupt members are healed one after the other', async (t) => {
+t.test('two corrupt members are repaired one after the other', async (t) => {
   const { state, pass, hear, agree } = ward([0, 1, 2, 3, 4]);
   state.corrupt.add(4).add(3);
   pass(1_000);
@@ -142,7 +142,7 @@ t.test('two corrupt members are healed one after the other', async (t) => {
   );
 });
 
-t.test('nobody is healed without a sound majority that is there', async (t) => {
+t.test('no member is repaired without a healthy online majority', async (t) => {
   const wards: readonly (readonly [string, ReturnType<typeof ward>, NodeId[], NodeId[]])[] = [
     ['alone', ward([0]), [0], []],
     ['one of two', ward([0, 1]), [1], []],
@@ -166,7 +166,7 @@ t.test('nobody is healed without a sound majority that is there', async (t) => {
 });
 
 t.test(
-  'only a leader heals, only who knows how to be, and nobody who is sent one anyway',
+  'only a leader repairs, and not an older member or one that is receiving a snapshot',
   async (t) => {
     const follower = ward([0, 1, 2]);
     follower.state.corrupt.add(1);
@@ -195,7 +195,7 @@ t.test(
 );
 
 t.test(
-  'what did not arrive is sent again, and so is what did not help or was forgotten',
+  'a repair snapshot is resent if it fails, does not help, or the member reconnects',
   async (t) => {
     const { state, healing, pass, hear, agree } = ward([0, 1, 2]);
     state.corrupt.add(1);

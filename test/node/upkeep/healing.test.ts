@@ -1,4 +1,4 @@
-/** A member whose state is wrong is given a sound one, by itself. */
+/** A corrupt member is repaired automatically with a snapshot. */
 
 import t, { type Test } from 'tap';
 import type { LogFields } from '../../../include/log.ts';
@@ -40,7 +40,7 @@ async function untilHealed(cluster: GrowingCluster, id: number): Promise<void> {
 }
 
 for (const who of ['follower', 'leader'] as const) {
-  t.test(`a ${who} whose disk garbled a value is healed, and serves again`, async (t) => {
+  t.test(`a ${who} with a corrupted value is repaired and serves again`, async (t) => {
     const { cluster, told } = await startThree(t);
     const leader = await cluster.leader();
     const odd = who === 'leader' ? leader : [0, 1, 2].find((id) => id !== leader)!;

@@ -1,4 +1,4 @@
-/** Alarms of a cluster: whoever is concerned, all members know. */
+/** Alarms are replicated to all members of a cluster. */
 
 import t from 'tap';
 import { type Alarm, AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
@@ -13,7 +13,7 @@ t.setTimeout(240_000);
 
 const NODE_ONE_FULL = [{ nodeId: 1, kind: AlarmKind.NoSpace }];
 
-t.test('a follower without space stops the growth of all, also of who joins', async (t) => {
+t.test('a follower over its quota stops growth on the whole cluster', async (t) => {
   const cluster = await GrowingCluster.start(t, { logKept: { entriesMax: 1, bytesMax: 1 } });
   const client = cluster.client();
   await client.put('before', '1');
@@ -26,7 +26,7 @@ t.test('a follower without space stops the growth of all, also of who joins', as
   await t.rejects(client.put('a', '1'), { code: ErrorCode.NoSpace });
   await t.resolves(client.delete('before'));
 
-  await t.test('a member that gets a snapshot knows it as well', async (t) => {
+  await t.test('a member that joins by snapshot has the alarm too', async (t) => {
     const { raft } = cluster.nodes.get(await cluster.leader())!.member;
     while (raft.log.startIndex < alarmIndex) await nextTick();
     const id = await cluster.addVoter(client);
@@ -36,7 +36,7 @@ t.test('a follower without space stops the growth of all, also of who joins', as
     t.strictSame(status.alarms, NODE_ONE_FULL);
   });
 
-  await t.test('with room again, it is disarmed for good', async (t) => {
+  await t.test('the alarm stays disarmed once there is space', async (t) => {
     await cluster.stopNode(1);
     await cluster.startNode(1);
     t.strictSame((await client.disarmAlarm(NODE_ONE_FULL[0]!)).alarms, NODE_ONE_FULL);
@@ -45,7 +45,7 @@ t.test('a follower without space stops the growth of all, also of who joins', as
   });
 });
 
-t.test('who joins and has the log from its start knows the alarms in it', async (t) => {
+t.test('a member that joins by replaying the log has its alarms', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   const full = { nodeId: 0, kind: AlarmKind.NoSpace };
@@ -57,7 +57,7 @@ t.test('who joins and has the log from its start knows the alarms in it', async 
   t.equal(joined!.hash(), first!.hash());
 });
 
-t.test('the alarms of a member that is removed go with it', async (t) => {
+t.test('the alarms of a removed member are disarmed', async (t) => {
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   const id = await cluster.addVoter(client);
@@ -70,7 +70,7 @@ t.test('the alarms of a member that is removed go with it', async (t) => {
 });
 
 t.test(
-  'watches of a member that turns out to be corrupt end there, or go on elsewhere',
+  'watches on a corrupt member fail there, or resume on another member',
   async (t) => {
     const cluster = await GrowingCluster.start(t);
     const client = cluster.client();

@@ -1,4 +1,4 @@
-/** When a store above its quota raises the alarm: not for what is removed and not yet flushed. */
+/** When a store above its quota raises NOSPACE. Removed but unflushed data does not count. */
 
 import t from 'tap';
 import { AlarmKind } from '../../../include/kvstore.ts';
@@ -47,7 +47,7 @@ function start() {
   return { state, look };
 }
 
-t.test('a disarmed alarm is not raised for what is removed and not flushed', async (t) => {
+t.test('a disarmed alarm is not raised again for removed, unflushed data', async (t) => {
   const { state, look } = start();
   look();
   Object.assign(state, { alarms: [], applied: 9 });
@@ -59,7 +59,7 @@ t.test('a disarmed alarm is not raised for what is removed and not flushed', asy
   t.equal(state.proposals, 0);
 });
 
-t.test('a store above its quota raises it once what was applied is in its file', async (t) => {
+t.test('a store above its quota raises the alarm once it has flushed', async (t) => {
   const { state, look } = start();
   look();
   Object.assign(state, { alarms: [], applied: 9 });

@@ -1,4 +1,4 @@
-/** The looks at all that a store has on disk: their pace, their end, and what ends them. */
+/** The store scrub: its rate, its schedule, and what stops it. */
 
 import t from 'tap';
 import { SCRUB_BEGIN, StoreDamage } from '../../../include/kvstore.ts';
@@ -52,7 +52,7 @@ function createScrub(store: ReturnType<typeof createStore>, scrubMs: number) {
   return { scrub, events, run };
 }
 
-t.test('a scrub keeps its pace, ends, and begins again after its time', async (t) => {
+t.test('a scrub keeps to its rate, ends, and starts again after its interval', async (t) => {
   const pages = (4 * SCRUB_BYTES_PER_SECOND) / PAGE_BYTES;
   const store = createStore(pages);
   const { scrub, events, run } = createScrub(store, 10_000);
@@ -69,7 +69,7 @@ t.test('a scrub keeps its pace, ends, and begins again after its time', async (t
   t.strictSame(events, ['store scrubbed', 'store scrubbed']);
 });
 
-t.test('what is late is not made up for in one turn', async (t) => {
+t.test('one tick reads at most SCRUB_STEP_BYTES_MAX', async (t) => {
   const store = createStore(100_000);
   const { run } = createScrub(store, 100);
   run(100);
@@ -78,7 +78,7 @@ t.test('what is late is not made up for in one turn', async (t) => {
   t.ok(store.state.reads - before <= SCRUB_STEP_BYTES_MAX / PAGE_BYTES + 1);
 });
 
-t.test('damage ends it', async (t) => {
+t.test('corruption stops the scrub', async (t) => {
   const store = createStore(10, true);
   const { events, run } = createScrub(store, 100);
   run(60_000);
@@ -86,7 +86,7 @@ t.test('damage ends it', async (t) => {
   t.strictSame(events, []);
 });
 
-t.test('0 is never, and the first one comes soon after the start', async (t) => {
+t.test('an interval of 0 disables scrubs; otherwise the first starts early', async (t) => {
   const never = createStore(10);
   createScrub(never, 0).run(2 * SCRUB_FIRST_MS);
   t.equal(never.state.reads, 0);
@@ -95,7 +95,7 @@ t.test('0 is never, and the first one comes soon after the start', async (t) => 
   t.equal(daily.state.reads, 10);
 });
 
-t.test('a store that has served for its time is confirmed, once', async (t) => {
+t.test('a store is confirmed once, after STORE_PROVEN_MS', async (t) => {
   const store = createStore(10);
   const { run } = createScrub(store, 0);
   run(STORE_PROVEN_MS - TICK_MS);

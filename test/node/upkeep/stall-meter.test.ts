@@ -21,7 +21,7 @@ function start() {
   return { writes, store, meter, pass };
 }
 
-t.test('a busy WAL that makes progress is not waited for', async (t) => {
+t.test('a busy WAL that makes progress is not a stall', async (t) => {
   const { writes, meter, pass } = start();
   writes.newestNumber = 1_000;
   pass(3_000, () => {
@@ -42,7 +42,7 @@ t.test('a slow write is remembered for a while after it ends', async (t) => {
   t.equal(meter.latencyMs, 0);
 });
 
-t.test('a flush is waited for only while it pauses applying', async (t) => {
+t.test('a flush is a stall only while it pauses applying', async (t) => {
   const { store, meter, pass } = start();
   store.unflushedBytes = UNFLUSHED_BYTES_MAX - 1;
   pass(5_000);
