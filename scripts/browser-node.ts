@@ -1,7 +1,7 @@
 /**
- * Lets what is written for Node.js run in a browser: an esbuild plugin that puts test/lab/browser
- * in the place of Node's modules. What is not there either is a function that throws when it is
- * called, so that the simulator can be bundled with all of the node that it does not use.
+ * An esbuild plugin that lets Node.js code run in a browser by replacing Node's built-in modules
+ * with the shims in test/lab/browser. An export without a shim becomes a function that throws when
+ * called, so the bundle may include server code that the simulator never runs.
  */
 
 import { existsSync } from 'node:fs';
@@ -12,10 +12,10 @@ import type { Plugin } from 'esbuild';
 const STAND_INS = resolve(import.meta.dirname, '../test/lab/browser');
 const require = createRequire(import.meta.url);
 
-/** The file that declares globals of Node's: for esbuild's `inject`. */
+/** The shim for Node's globals. Pass it to esbuild's `inject`. */
 export const globals = join(STAND_INS, 'globals.ts');
 
-/** Packages that are Node's own modules, made for browsers. */
+/** npm packages that port Node's built-in modules to browsers. */
 const PACKAGES: Readonly<Record<string, string>> = {
   'node:stream': 'readable-stream',
   buffer: 'buffer/',
@@ -24,7 +24,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
 export const browserNode: Plugin = {
   name: 'browser-node',
   setup(build) {
-    // readable-stream asks a package of this name for ticks.
+    // readable-stream imports `nextTick` from a package with this name.
     build.onResolve({ filter: /^process\/$/ }, () => ({ path: join(STAND_INS, 'event-loop.ts') }));
     build.onResolve({ filter: /^(?:node:.+|buffer|lmdb)$/ }, ({ path, importer }) => {
       const isOurs = importer === join(STAND_INS, 'buffer.ts');
@@ -42,7 +42,7 @@ export const browserNode: Plugin = {
   },
 };
 
-/** The file of a package that browsers are given. */
+/** Resolves a package to its browser entry point. */
 function packageFile(name: string): string {
   const file = require.resolve(name);
   return file.replace(/ours\/index\.js$/, 'ours/browser.js');

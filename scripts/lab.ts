@@ -1,7 +1,8 @@
 /**
- * Makes the laboratory: the page of src/ui/lab and, for its thread, the simulator of test/sim with
- * the production code. `build/lab.js` has the text of each file, for a node to serve; with a folder
- * as argument it makes the files there, for any web server.
+ * Bundles the laboratory: the page in src/ui/lab, and a web worker that contains the simulator
+ * (test/sim) and the production code. By default it writes `build/lab.js`, which holds the contents
+ * of each file for a node to serve. Given a directory as its argument, it writes the files there
+ * for any static web server.
  */
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -14,7 +15,7 @@ const root = resolve(import.meta.dirname, '..');
 const source = join(root, 'src', 'ui', 'lab');
 const [folder] = process.argv.slice(2);
 
-/** The scripts are read now, not in a browser; what they must show is left out. */
+/** Inlines the interaction scripts at build time, without their expected output. */
 const scenes: Plugin = {
   name: 'scenes',
   setup({ onLoad }) {
@@ -48,7 +49,8 @@ const thread = await build({
   entryPoints: { simulator: join(root, 'test/lab/browser/thread.ts') },
   outdir: 'lab',
   inject: [globals],
-  // Only who starts threads or opens files asks where the code is. The binary is made of scripts.
+  // `import.meta` is only needed to start threads and open files, which the simulator never does.
+  // It also has to go because the binary embeds this text in a script.
   define: {
     global: 'globalThis',
     'import.meta.url': '"file:///simulator"',

@@ -1,14 +1,14 @@
 /**
- * How the binary finds lmdb's native addon. The bundle has this in place of the package that
- * searches node_modules for it: see scripts/package.ts.
+ * Loads lmdb's native addon in the packaged binary. The bundle uses this module instead of the
+ * package that searches node_modules for the addon (see scripts/package.ts).
  *
- * The system's loader takes files only, so the addon is copied out of the binary into a fresh
- * private directory, loaded, and removed at once: nothing is left behind, nothing is shared with
- * another process, and no home directory is needed. It takes about 5 ms.
+ * The dynamic loader only accepts files, so the addon is copied from the binary to a new private
+ * directory, loaded, and deleted immediately. This leaves nothing behind, shares nothing with other
+ * processes and needs no home directory. It takes about 5 ms.
  *
- * Threads started later by the one that loaded it load the same copy, by its name: the system's
- * loader knows it though the file is gone. LMDB must be in a process once, since threads that open
- * the same store share what it keeps of it.
+ * Threads that the loading thread starts later load the same copy by its path, which the dynamic
+ * loader still recognises after the file is deleted. A process must contain only one instance of
+ * LMDB, because threads that open the same store share LMDB's state for it.
  */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -17,10 +17,10 @@ import { join } from 'node:path';
 import { getRawAsset } from 'node:sea';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
-/** Where the copy may lie, in order of preference: a directory may be read-only or noexec. */
+/** Directories for the copy, in order of preference. Any of them may be read-only or noexec. */
 const DIRECTORIES = [tmpdir(), '/dev/shm', '/var/tmp', '.'];
 
-/** Where a thread leaves the copy's name to those that it starts. */
+/** The environment data key under which a thread passes the copy's path to its child threads. */
 const LOADED = 'kvorum: lmdb addon';
 
 export default function loadAddon(): unknown {

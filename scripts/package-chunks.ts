@@ -1,7 +1,7 @@
 /**
- * Cuts the compiled program into chunks: what is loaded together lies together, and a command loads
- * the chunks that it needs. esbuild cuts, and makes ES modules; the binary loads scripts, so what
- * imports and exports is put into their words here.
+ * Splits the compiled program into chunks of modules that load together, so that a command loads
+ * only the chunks it needs. esbuild does the splitting and emits ES modules. The binary can only
+ * load scripts, so this file rewrites the import and export statements.
  */
 
 import { writeFileSync } from 'node:fs';
@@ -10,7 +10,10 @@ import { build, type Plugin } from 'esbuild';
 
 const ADDON_FINDER = 'node-gyp-build-optional-packages';
 
-/** Modules that the binary has its own of: threads, and lmdb's addon; msgpackr does without. */
+/**
+ * Substitutes the binary's own thread starter, string width and lmdb addon loader. msgpackr runs
+ * without its addon.
+ */
 const replaced: Plugin = {
   name: 'replaced',
   setup(esbuild) {
@@ -29,10 +32,10 @@ const replaced: Plugin = {
 };
 
 /**
- * Writes the chunks of a program into a directory.
+ * Writes the chunks of a program to a directory.
  *
- * @param entries the bodies of its threads, by name
- * @returns the names of the chunks
+ * @param entries the entry point of each thread, by name
+ * @returns the file names of the chunks
  */
 export async function writeChunks(
   entries: Readonly<Record<string, string>>,
@@ -47,9 +50,9 @@ export async function writeChunks(
     platform: 'node',
     target: 'node24',
     format: 'esm',
-    // Without the condition `module`, which gives CommonJS packages ES modules to require.
+    // Omit the `module` condition, which would make CommonJS packages require ES modules.
     conditions: [],
-    // Names stay readable in stack traces; the size is a hundredth of the runtime's.
+    // Keep names readable in stack traces. The code is only about 1% of the runtime's size.
     minify: false,
     legalComments: 'inline',
     logLevel: 'warning',
@@ -67,10 +70,10 @@ export async function writeChunks(
   });
 }
 
-/** What loads other chunks, in the scripts: no function of the program may hide it by its name. */
+/** The name of the chunk loader inside a script. No name in the program may shadow it. */
 const LOAD = '$loadChunk';
 
-/** Imports and exports in esbuild's spelling, and what stands for them in a script. */
+/** Each form of import and export that esbuild emits, with its replacement in a script. */
 const WORDS: readonly (readonly [RegExp, (...found: string[]) => string])[] = [
   [/^#!.*$/m, () => ''],
   [/^import "([^"]+)";$/gm, (_, from) => load(from)],
@@ -88,7 +91,7 @@ const WORDS: readonly (readonly [RegExp, (...found: string[]) => string])[] = [
     (_, names = '') =>
       `Object.assign(exports, {${names.replace(/(\S+) as ([^\s,]+)/g, '$2: $1')}});`,
   ],
-  // A CommonJS package that is imported as a whole: Node gives its properties names of their own.
+  // A CommonJS package imported as a whole: Node also exposes its properties as named exports.
   [
     /^export default (.+);$/gm,
     (_, value) => `exports.default = ${value}; Object.assign(exports, exports.default);`,
@@ -103,7 +106,7 @@ function load(from = ''): string {
   return `${LOAD}(${JSON.stringify(from.replace(/^\.\//, ''))});`;
 }
 
-/** Names of another module. The default export of a module of Node's is the module itself. */
+/** Rewrites a named import. The default export of a Node built-in is the module itself. */
 function bind(names = '', from = ''): string {
   const [, whole] = from.startsWith('./') ? [] : (/\bdefault as ([^\s,]+)/.exec(names) ?? []);
   const rest = whole === undefined ? names : names.replace(/\bdefault as [^\s,]+,?/, '');
@@ -111,11 +114,11 @@ function bind(names = '', from = ''): string {
   return `${all}const {${rest.replaceAll(' as ', ': ')}} = ${load(from)}`;
 }
 
-/** Words of modules that a script has no place for. A method may be called `import`. */
+/** Module syntax that must not remain in a script. A method named `import` is allowed. */
 const LEFT =
   /^(import|export)\b.*|\b__esm\b.*|import\.meta.*|^(?!\s*import\(.*\{$).*(?<!\.)\bimport\(.*/m;
 
-/** Makes a script of a module that gives a function of `exports` and `load`. */
+/** Converts an ES module to a script that evaluates to a function of `exports` and the loader. */
 function toScript(module: string, name: string): string {
   let text = module;
   for (const [form, words] of WORDS) text = text.replace(form, words);

@@ -1,10 +1,10 @@
 /**
- * How the binary loads its modules. They are assets of the executable: chunks, each a script that
- * gives a function, and beside them what V8 compiled of them when the binary was built. What was
- * compiled then is not even parsed.
+ * The module loader of the packaged binary. The modules are assets of the executable: chunks, each
+ * a script that evaluates to a function, and their V8 code caches, recorded at build time. Cached
+ * code is neither compiled nor parsed again.
  *
- * This is the text behind which `start('main')` stands in the executable's main script, and
- * `start('gateway-thread')` in that of a worker thread.
+ * The executable's main script is this code followed by `start('main')`. A worker thread's script
+ * ends with its own name instead, such as `start('gateway-thread')`.
  */
 
 import { getAssetKeys, getRawAsset } from 'node:sea';
@@ -12,15 +12,15 @@ import { Script } from 'node:vm';
 
 type Exports = Record<string, unknown>;
 
-/** Gives the exports of a chunk, or of a module of Node's. */
+/** Returns the exports of a chunk or of a Node built-in module. */
 type Load = (name: string) => unknown;
 
 type Chunk = (exports: Exports, load: Load) => void;
 
-/** The thread whose compiled chunks serve those that have none of their own. */
+/** A thread without its own code cache for a chunk uses this thread's. */
 const MAIN = 'main';
 
-/** Runs the body of a thread, the main one's or another's. */
+/** Runs the entry chunk of the main thread or of a worker thread. */
 export function start(thread: string): void {
   const keys = new Set(getAssetKeys());
   const loaded = new Map<string, Exports>();

@@ -1,6 +1,6 @@
 /**
- * Uses the program for a moment, so that package-recorder.ts sees what V8 compiles of it: a server
- * by each way to start one, and the commands that are used most.
+ * Runs the program briefly so that package-recorder.ts can capture V8's code cache. It starts a
+ * server with `etcd` and with `serve`, and runs the most common commands.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -13,13 +13,13 @@ import { setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
 import { freePorts } from '../test/free-ports.ts';
 
-/** The script that is run. */
+/** The main script of the recording runs. */
 const MAIN = 'recording.cjs';
 
-/** The event of a server that can be asked. */
+/** The log event that shows that a server accepts requests. */
 const SERVING = '"gateway started"';
 
-/** Command lines that a cluster is asked by. */
+/** CLI commands to run against the server. */
 const COMMANDS = [
   ['put', 'a', '1'],
   ['get', 'a'],
@@ -33,7 +33,7 @@ const COMMANDS = [
   ['help'],
 ];
 
-/** What the gateway is asked, and sent. */
+/** HTTP requests to send to the gateway: path and body. */
 const REQUESTS = [
   ['/health', ''],
   ['/metrics', ''],
@@ -42,10 +42,10 @@ const REQUESTS = [
 ] as const;
 
 /**
- * Writes what is compiled of the chunks, by thread.
+ * Records the code cache of each chunk, per thread.
  *
- * @param node the runtime of the binary
- * @param directory where the chunks are, and what is recorded goes
+ * @param node path of the Node runtime that goes into the binary
+ * @param directory holds the chunks and receives the code caches
  */
 export async function record(node: string, directory: string): Promise<void> {
   const home = mkdtempSync(join(tmpdir(), 'kvorum-record-'));
@@ -95,7 +95,7 @@ function convertCaches(directory: string): void {
   }
 }
 
-/** Awaits a server's start, uses it, and stops it in order. */
+/** Waits for a server to start, calls `use`, then shuts the server down gracefully. */
 async function during(server: ChildProcess, use: () => Promise<void>): Promise<void> {
   let output = '';
   const isServing = await new Promise<boolean>((resolve) => {

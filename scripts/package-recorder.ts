@@ -34,7 +34,7 @@ function getRawAsset(key: string): ArrayBuffer {
   return new Uint8Array(readFileSync(key)).buffer;
 }
 
-// A server sets flags once it has work.
+// A server changes V8 flags once it is under load, which would invalidate the caches.
 Object.assign(v8, { setFlagsFromString: () => {} });
 Object.assign(vm, { Script: RecordedScript });
 Object.assign(sea, {

@@ -1,20 +1,21 @@
 /**
- * Leaves out of an ELF file what only debuggers read: symbols and debug information, a seventh of
- * Node's executable and four fifths of lmdb's addon. What a process loads stays byte for byte, and
- * so do the symbols that addons are linked by.
+ * Strips symbols and debug information from an ELF file. They make up a seventh of Node's
+ * executable and four fifths of lmdb's addon. Everything that a process loads stays identical,
+ * including the dynamic symbols that addons link against.
  *
- * What is loaded lies first in the file, and its sections first in their table: so the file is cut
- * behind the last of them, and gets a shorter table. Source: elf(5), 64 bits, little-endian.
+ * Loaded sections come first, both in the file and in the section header table. The file is
+ * therefore truncated after the last of them and given a shorter table. Source: elf(5), 64-bit
+ * little-endian.
  */
 
 import assert from 'node:assert/strict';
 
-/** Of the file's head: where the table of sections lies, their number, and which has the names. */
+/** Offsets in the ELF header of `e_shoff`, `e_shnum` and `e_shstrndx`. */
 const TABLE_AT = 0x28;
 const COUNT_AT = 0x3c;
 const NAMES_AT = 0x3e;
 
-/** Of a section in the table. */
+/** The size of a section header, and the offsets of its fields. */
 const HEADER_BYTES = 64;
 const TYPE = 0x04;
 const FLAGS = 0x08;
@@ -24,15 +25,15 @@ const SIZE = 0x20;
 const TYPE_NO_BYTES = 8;
 const FLAG_LOADED = 2n;
 
-/** A section of the file. */
+/** A section's header and its byte range in the file. */
 type Section = { readonly header: Buffer; readonly start: number; readonly end: number };
 
-/** Returns the file without them. @param file left as it is */
+/** Returns a copy of `file` without symbols and debug information. */
 export function strip(file: Buffer): Buffer {
   assert.equal(file.toString('latin1', 0, 6), '\x7fELF\x02\x01', 'an ELF file of 64 bits');
   const sections = readSections(file);
   const names = sections[file.readUInt16LE(NAMES_AT)]!;
-  // The first is none, and stands for that.
+  // Section 0 is the reserved null section and must stay.
   const isKept = ({ header }: Section, slot: number): boolean =>
     slot === 0 || (header.readBigUInt64LE(FLAGS) & FLAG_LOADED) !== 0n;
   const kept = sections.filter(isKept);

@@ -1,4 +1,4 @@
-/** How the binary starts worker threads, in place of src/thread.ts: a body is an asset of it. */
+/** Replaces src/thread.ts in the binary, where a worker thread's entry point is an asset. */
 
 import { basename } from 'node:path';
 import { getAsset } from 'node:sea';

@@ -1,7 +1,6 @@
 /**
- * Columns of a text, for yargs, in place of the package string-width: what help texts are made of
- * takes one each. That package makes an Intl.Segmenter when it is loaded, which takes 10 ms of each
- * start.
+ * Replaces the string-width package for yargs. Every character in the help texts is one column
+ * wide, and the real package creates an Intl.Segmenter on load, which adds 10 ms to every start.
  */
 
 import { stripVTControlCharacters } from 'node:util';

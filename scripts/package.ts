@@ -1,25 +1,26 @@
 /**
- * Packages build/ as one executable file, target/kvorum, for Linux on x64: a copy of the pinned
- * Node runtime with the program inside, a Node single executable application.
+ * Packages build/ as one executable for Linux x64, target/kvorum. It is a Node single executable
+ * application: a copy of the pinned Node runtime with the program embedded.
  *
- * 1. esbuild joins build/src and the packages it needs into chunks (package-chunks.ts).
- * 2. The program is used for a moment, and what V8 compiled of the chunks is kept
- *    (package-record.ts): a start of the binary then compiles next to nothing.
- * 3. pkg makes the executable: chunks, compiled code and lmdb's addon become its assets. It is
- *    used as a module, since its command line takes no assets as they are, and given the runtime,
- *    so that it downloads none. Runtime and addon are without what debuggers read
- *    (package-strip.ts).
+ * 1. esbuild bundles build/src and its dependencies into chunks (package-chunks.ts).
+ * 2. The program runs briefly to record V8's code cache for the chunks (package-record.ts), so that
+ *    the binary compiles almost nothing at start-up.
+ * 3. pkg builds the executable, with the chunks, the code caches and lmdb's addon as assets. It is
+ *    called as a library because its command line cannot embed assets unchanged, and it is given
+ *    the runtime so that it does not download one. The runtime and the addon are stripped of debug
+ *    information (package-strip.ts).
  *
- * Rules for the code in src/, so that `node src/main.ts`, build/ and the binary behave alike:
+ * Code in src/ must follow these rules so that `node src/main.ts`, build/ and the binary behave the
+ * same:
  *
- * - `await import('x')` inside a function keeps what a command does not need from being loaded.
- *   No top-level await: the chunks are scripts, which have none.
- * - A worker thread has a file of its own for its body, and is started by src/thread.ts. Bodies
- *   stand in ENTRIES.
- * - `import.meta` serves to name such a file only: in the binary there are no others to be read.
- * - JSON comes by `import x from './x.json' with { type: 'json' }`, which the chunks include.
- * - A package that starts worker threads by file name does not work: pino writes through a stream
- *   made in the same thread, never through a transport.
+ * - Use `await import('x')` inside a function to avoid loading code that a command does not need.
+ *   Top-level await is not allowed, because the chunks are scripts.
+ * - Give each worker thread its own entry file, list it in ENTRIES, and start it with
+ *   src/thread.ts.
+ * - Use `import.meta` only to name such an entry file. The binary has no other files to read.
+ * - Load JSON with `import x from './x.json' with { type: 'json' }`, which bundles it.
+ * - Packages that start worker threads by file name do not work. For example, pino must write to a
+ *   stream created in the same thread, never to a transport.
  */
 
 import {
@@ -45,10 +46,10 @@ const built = join(root, 'build', 'src');
 const staging = join(root, 'build', 'package');
 const output = join(root, 'target', 'kvorum');
 const require = createRequire(import.meta.url);
-/** Of a CommonJS module, whose exports are the default one here. */
+/** pkg is a CommonJS module, so the default import is its whole exports object. */
 const { default: sea } = pkg;
 
-/** The bodies of the program's threads. */
+/** The entry point of each thread. */
 const ENTRIES = {
   main: join(built, 'main.js'),
   'dns-thread': join(built, 'commands', 'server', 'dns-thread.js'),
@@ -58,7 +59,7 @@ const ENTRIES = {
   'password-thread': join(built, 'passwords', 'password-thread.js'),
 };
 
-/** The addon for Node-API and glibc: it fits every Node version. */
+/** The Node-API build for glibc, which works with every Node version. */
 const ADDON = '@lmdb/lmdb-linux-x64/node.napi.glibc.node';
 
 await main();
@@ -86,7 +87,7 @@ function stripTo(file: string, path: string): void {
   writeFileSync(path, strip(readFileSync(file)), { mode: 0o755 });
 }
 
-/** The text of a script here: text behind it sees its names when it is `cjs`. */
+/** Bundles a file of this directory. With `cjs`, appended code can see its top-level names. */
 function scriptOf(name: string, format: 'cjs' | 'iife'): string {
   const { outputFiles } = buildSync({
     entryPoints: [join(import.meta.dirname, name)],
@@ -106,7 +107,7 @@ async function makeExecutable(node: string, loader: string): Promise<void> {
   const names = globSync(['*', '*/*.js'], { cwd: staging }).filter((name) => name.includes('.'));
   const assets = Object.fromEntries(names.map((name) => [name, join(staging, name)]));
   const target = { nodeRange: 'node24', platform: 'linux', arch: 'x64', output } as const;
-  // pkg passes on what its types do not know.
+  // pkg passes on options that its types do not declare.
   const seaConfig = {
     assets,
     execArgv: NODE_FLAGS,

@@ -1,6 +1,6 @@
 /**
- * Writes google.protobuf.FileDescriptorProto messages, field by field. Source: descriptor.proto of
- * the protobuf project, whose numbers are below.
+ * Encodes google.protobuf.FileDescriptorProto messages field by field. The field numbers and
+ * constants come from the protobuf project's descriptor.proto.
  */
 
 import type { ProtoEnum, ProtoField, ProtoFile, ProtoMessage } from './schema-parser.ts';
@@ -20,7 +20,7 @@ const LABEL_OPTIONAL = 1;
 const LABEL_REPEATED = 3;
 const JS_NUMBER = 2;
 
-/** The descriptor of a file. */
+/** Returns the encoded FileDescriptorProto of a file. */
 export function describeFile(file: ProtoFile, files: readonly ProtoFile[]): Buffer {
   const known = file.imports.filter((name) => files.some((other) => other.name === name));
   return Buffer.concat([
@@ -97,7 +97,7 @@ function describeEnum({ name, values }: ProtoEnum): Buffer {
   return Buffer.concat([text(1, name), ...values.map(value)]);
 }
 
-/** The full path of a type. */
+/** Resolves a type name to its fully qualified name. */
 function pathOf(
   name: string,
   file: ProtoFile,

@@ -1,24 +1,24 @@
 /**
- * Reads the part of the proto3 language that proto/ uses: imports, messages, enumerations, oneofs,
- * services, and of options `jstype` and `google.api.http`.
+ * Parses the subset of proto3 that proto/ uses: imports, messages, enums, oneofs, services, and the
+ * `jstype` and `google.api.http` options.
  */
 
 /** A field of a message. */
 export type ProtoField = {
   readonly name: string;
   readonly number: number;
-  /** As written: a scalar's name or a path to a message or enumeration. */
+  /** The type as written: a scalar type, or the name of a message or enum. */
   readonly type: string;
   readonly isRepeated: boolean;
-  /** Marked `jstype = JS_NUMBER`. */
+  /** True if the field has the option `jstype = JS_NUMBER`. */
   readonly isNumber: boolean;
   readonly oneof: string | undefined;
 };
 
-/** An enumeration: names by number, from 0 without a gap. */
+/** An enum. `values` is indexed by number, so the numbers must be consecutive from 0. */
 export type ProtoEnum = { readonly name: string; readonly values: readonly string[] };
 
-/** A message. */
+/** A message definition. */
 export type ProtoMessage = {
   readonly name: string;
   readonly fields: ProtoField[];
@@ -35,13 +35,13 @@ export type ProtoMethod = {
   readonly httpPaths: readonly string[];
 };
 
-/** A service. */
+/** A service definition. */
 export type ProtoService = { readonly name: string; readonly methods: readonly ProtoMethod[] };
 
-/** A file. */
+/** A parsed .proto file. */
 export type ProtoFile = {
   readonly name: string;
-  /** Its comment, without slashes. */
+  /** The comment on the file's first line, without the slashes. */
   readonly comment: string;
   readonly package: string;
   readonly imports: readonly string[];
@@ -52,7 +52,11 @@ export type ProtoFile = {
 
 const TOKEN = /\s+|\/\/[^\n]*|("[^"]*"|[A-Za-z_][\w.]*|\d+|[{}()[\]=;,:])/gy;
 
-/** Reads a file. @throws Error that names file and place */
+/**
+ * Parses a .proto file.
+ *
+ * @throws Error with the file name and the text near the syntax error
+ */
 export function parseProto(name: string, text: string): ProtoFile {
   return new Parser(name, text).file();
 }
@@ -155,7 +159,7 @@ class Parser {
     return { name, request, response, streamsRequests, streamsResponses, httpPaths };
   }
 
-  /** The paths of the option google.api.http, whatever else it says. */
+  /** Returns the POST paths of the google.api.http option and ignores its other fields. */
   #httpPaths(): string[] {
     const paths: string[] = [];
     this.#expect('{', 'option', '(', 'google.api.http', ')', '=');

@@ -1,9 +1,9 @@
 /**
- * Makes the TypeScript of the gateway's messages: proto/*.proto -> src/gateway/schema/*.ts, one
- * file a file, and the descriptors that server reflection answers with.
+ * Generates the gateway's message types. Each proto/*.proto becomes one file in src/gateway/schema,
+ * and descriptors.ts holds the descriptors for server reflection.
  *
- *   node scripts/schema.ts           writes them
- *   node scripts/schema.ts --check   fails when they are not what proto/ says
+ *   node scripts/schema.ts           writes the files
+ *   node scripts/schema.ts --check   fails if the files are out of date
  */
 
 import { execFileSync } from 'node:child_process';
@@ -27,7 +27,7 @@ function main(): void {
   process.exitCode = isCheck && stale.length > 0 ? 1 : 0;
 }
 
-/** The files by path. */
+/** Returns the contents of all generated files, by path. */
 function makeAll(): Map<string, string> {
   const names = readdirSync(join(root, 'proto')).filter((name) => name.endsWith('.proto'));
   const files: ProtoFile[] = names

@@ -1,6 +1,7 @@
 /**
- * Smoke test of the packaged binary: what a stranger does in the first minute after downloading it,
- * in an empty environment and an empty directory. Each step prints a line; the last line counts.
+ * Smoke test of the packaged binary. It does what a new user does in the first minute after
+ * downloading it, with an empty environment and an empty directory. Each step prints one line, and
+ * the last line gives the totals.
  *
  *   node scripts/smoke.ts [target/kvorum]
  */
@@ -97,7 +98,7 @@ function makesCertificates(): void {
   }
 }
 
-/** Runs one command, with no variables but those given. */
+/** Runs one command with `env` as its entire environment. */
 function kvorum(args: readonly string[], env: NodeJS.ProcessEnv = {}): Outcome {
   const { error, status, stdout, stderr } = spawnSync(binary, args, {
     cwd: directory,
@@ -154,7 +155,7 @@ async function stops(child: ChildProcess): Promise<void> {
   if (code !== 0) throw new Error(`exit code ${code}, signal ${signal}`);
 }
 
-/** The gateway is a thread of its own, and the file of flags is read by a package. */
+/** Checks that the binary includes the gateway's worker thread and the config file parser. */
 async function startsAsEtcd(ports: readonly number[]): Promise<void> {
   const [client, peer] = ports.map((port) => `http://127.0.0.1:${port}`);
   const flags = {

@@ -1,6 +1,7 @@
 /**
- * Makes the pages that a node serves at /ui/ of src/ui/: one module, build/ui.js, with the text of
- * each file. Programs import it as `#ui` (package.json, imports).
+ * Bundles the web UI in src/ui/, which a node serves at /ui/. The output is one module,
+ * build/ui.js, with the contents of each file. It is imported as `#ui` (see `imports` in
+ * package.json).
  */
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Messages of cores on their way through the simulated network, as whoever looks on sees them. */
+/** Decodes the Raft messages in flight on the simulated network, for display in the laboratory. */
 
 import { type Intervention, LAB_DELAY_MS, type LabMessage } from '../../include/laboratory.ts';
 import { type Message, NO_ENTRIES } from '../../include/node.ts';
@@ -12,7 +12,7 @@ import { viewMessage } from './views.ts';
 
 type Flight = { readonly letter: Letter; message: LabMessage };
 
-/** The messages under way. */
+/** Tracks the messages in flight. */
 export class Flights {
   readonly #nowMs: () => number;
   readonly #readers: WeakMap<Way, FrameReader> = new WeakMap();
@@ -28,19 +28,19 @@ export class Flights {
     };
   }
 
-  /** How many messages have left so far. */
+  /** The number of messages sent so far. */
   get count(): number {
     return this.#count;
   }
 
-  /** Those that have not arrived. */
+  /** Returns the messages that have not arrived yet. */
   view(): readonly LabMessage[] {
     const nowMs = this.#nowMs();
     this.#flights = this.#flights.filter(({ message }) => message.arrivesMs > nowMs);
     return this.#flights.map(({ message }) => message);
   }
 
-  /** Loses a message or delays it, if it is still under way. */
+  /** Drops or delays a message if it is still in flight. */
   meddle(how: Extract<Intervention['do'], 'lose' | 'delay'>, id: number): void {
     const flight = this.#flights.find(({ message }) => message.id === id);
     if (flight === undefined) return;
@@ -54,7 +54,7 @@ export class Flights {
     }
   }
 
-  /** Frames may span letters, and a letter may have many. */
+  /** Each direction needs a reader: a frame may span packets, and a packet may hold many frames. */
   #readerOf(way: Way): FrameReader {
     let reader = this.#readers.get(way);
     if (reader === undefined) {
@@ -79,7 +79,7 @@ export class Flights {
   }
 }
 
-/** A message with what its entries do. */
+/** Formats a message with a summary of its entries. */
 function textOf(message: Message): string {
   const entries = message.entries.map(entryText).join(', ');
   const head = formatMessage({ ...message, entries: NO_ENTRIES });

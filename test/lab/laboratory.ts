@@ -1,4 +1,4 @@
-/** Answers what the page of the laboratory asks, one thing after the other. */
+/** Handles the laboratory page's requests, one at a time. */
 
 import type {
   Experiment,
@@ -11,28 +11,28 @@ import { playScene } from './scene.ts';
 import { scripts } from './scripts.ts';
 import { SimulatedRun } from './simulated-run.ts';
 
-/** Milliseconds of the cluster between two moments that are told of what went by unseen. */
+/** Simulated milliseconds between two reported moments while fast-forwarding. */
 const FILM_MS = 50;
 
-/** Moments told at once. */
+/** Maximum moments per reply. */
 const MOMENTS_A_REPLY = 100;
 
-/** The laboratory: one run at a time. */
+/** The simulator's side of the laboratory. It holds one run at a time. */
 export class Laboratory {
   #run: SimulatedRun | undefined;
 
-  /** What is under way ends soon. */
+  /** Makes the request in progress finish early. */
   interrupt(): void {
     this.#run?.interrupt();
   }
 
-  /** Gives back what it holds of the real machine. */
+  /** Releases the real resources that the current run holds. */
   close(): void {
     this.#run?.close();
     this.#run = undefined;
   }
 
-  /** Answers a request: the last reply is done. */
+  /** Handles a request with one or more replies. The last reply has `isDone` set. */
   async answer(request: LabRequest, tell: (reply: LabReply) => void): Promise<void> {
     if (request.kind === 'open') {
       tell({ moments: await this.#open(request, tell), isDone: true });

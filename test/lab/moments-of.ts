@@ -1,9 +1,9 @@
-/** A run as Node has it, up to a step in one go. */
+/** Runs an experiment in Node up to a given step, without pausing. */
 
 import type { Experiment, Intervention, LabMoment } from '../../include/laboratory.ts';
 import { Laboratory } from './laboratory.ts';
 
-/** What the laboratory tells on the way to a step. */
+/** Returns the moments that the laboratory reports on the way to `step`. */
 export async function momentsOf(
   experiment: Experiment,
   step: number,

@@ -1,7 +1,7 @@
 /**
- * A script of the core as a scene: a moment for each command, or for each turn of one that has
- * many, STEP_MS apart. A message is under way from the step that sent it to the one that delivers
- * it.
+ * Plays a Raft interaction script as a scene. Each command, or each round of a command that has
+ * several, yields one moment, STEP_MS after the previous one. A message is in flight from the step
+ * that sends it until the step that delivers it.
  */
 
 import { crc32 } from 'node:zlib';
@@ -13,10 +13,10 @@ import { formatMessage } from '../node/raft/format.ts';
 import { type Ran, runScript } from '../node/raft/script.ts';
 import { viewMember, viewMessage } from './views.ts';
 
-/** Milliseconds that a step takes: a second for who looks on at a quarter of the speed. */
+/** Simulated milliseconds per step: one real second at quarter speed. */
 const STEP_MS = 250;
 
-/** What scenes there are. */
+/** Lists the scenes. A scene's title is the first sentence of its script's header comment. */
 export function titlesOf(scripts: Readonly<Record<string, string>>): readonly SceneTitle[] {
   return Object.entries(scripts).map(([name, script]) => {
     const header = /^(?:#.*\n)+/.exec(script)?.[0] ?? '';
@@ -25,7 +25,7 @@ export function titlesOf(scripts: Readonly<Record<string, string>>): readonly Sc
   });
 }
 
-/** Plays a scene to its end. */
+/** Plays a scene to its end and returns its moments. */
 export function playScene(script: string): readonly LabMoment[] {
   const scene = new Scene();
   runScript(script, (session, ran) => scene.add(session, ran));
@@ -36,7 +36,7 @@ type Seen = { readonly sentMs: number; goneMs: number; readonly view: LabMessage
 
 class Scene {
   readonly #moments: LabMoment[] = [];
-  /** Every message that a command left on the wire. */
+  /** Every message that was still in flight after some command. */
   readonly #seen: Map<Parcel, Seen> = new Map();
   #hash = 0;
 
@@ -63,7 +63,7 @@ class Scene {
     });
   }
 
-  /** With the messages: only now it is known how long each was under way. */
+  /** Returns the moments with their messages, whose flight times are only known at the end. */
   finish(): readonly LabMoment[] {
     const seen = [...this.#seen.values()];
     return this.#moments.map((moment) => ({

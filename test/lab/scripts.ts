@@ -1,4 +1,4 @@
-/** The scripts of test/interaction, by name. The bundle for browsers has them inside. */
+/** The scripts of test/interaction, by name. The browser bundle inlines them. */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';

@@ -1,7 +1,7 @@
 /**
- * A run of the simulator in somebody's hands: it goes on as far as it is told, shows what is to be
- * seen, and lets itself be meddled with between two events. Where it stops makes no difference to
- * what happens: so the same steps and interventions give the same run, in Node as in a browser.
+ * An interactive simulator run. The caller advances it, reads its state, and injects faults between
+ * events. Pausing does not affect the run, so the same steps and interventions give the same run in
+ * Node and in a browser.
  */
 
 import type { Experiment, Intervention, LabMoment } from '../../include/laboratory.ts';
@@ -15,13 +15,13 @@ import type { SimNode } from '../sim/sim-node.ts';
 import { Flights } from './flights.ts';
 import { viewMember } from './views.ts';
 
-/** Lines kept between two moments. */
+/** Maximum trace lines kept between two moments. */
 const NOTES_MAX = 50;
 
-/** Milliseconds between two looks at whether a disk is in the midst of the write that it tears. */
+/** Milliseconds between checks of whether the disk has stopped in the write that will be torn. */
 const TEAR_LOOK_MS = 20;
 
-/** A cluster that can be followed with the eye: one client, slow messages, no misfortune. */
+/** A cluster that is easy to follow on screen: one client, slow messages and no faults. */
 function quietCluster(nodeCount: number): Scenario {
   return {
     isEndless: true,
@@ -42,7 +42,7 @@ function quietCluster(nodeCount: number): Scenario {
   };
 }
 
-/** A cluster, or a seed as `make sim` runs it. */
+/** A run of a fault-free cluster, or of a seed exactly as `make sim` runs it. */
 export class SimulatedRun {
   readonly #run: Run;
   readonly #flights: Flights;
@@ -64,7 +64,7 @@ export class SimulatedRun {
     this.#run.start();
   }
 
-  /** Events that were run. */
+  /** The number of events executed so far. */
   get step(): number {
     return this.#run.world.eventCount;
   }
@@ -77,7 +77,7 @@ export class SimulatedRun {
     return this.#end !== undefined;
   }
 
-  /** Goes on until there is enough, or the run ends. */
+  /** Advances until the condition holds or the run ends. */
   async goOn(isEnough: () => boolean): Promise<void> {
     if (this.hasEnded) return;
     const { world } = this.#run;
@@ -91,7 +91,7 @@ export class SimulatedRun {
     }
   }
 
-  /** Goes on until a message leaves or arrives, or something is noted. */
+  /** Advances until a message is sent or arrives, a line is traced, or one second has passed. */
   async stepOn(): Promise<void> {
     const { step, atMs } = this;
     const { count } = this.#flights;
@@ -105,7 +105,7 @@ export class SimulatedRun {
     );
   }
 
-  /** Meddles with it, now. */
+  /** Applies an intervention at the current step. */
   intervene(intervention: Intervention): void {
     const { network } = this.#run;
     switch (intervention.do) {
@@ -124,12 +124,12 @@ export class SimulatedRun {
     }
   }
 
-  /** It goes on no more, whatever was asked. */
+  /** Ends the run, even during an advance. */
   interrupt(): void {
     this.#end ??= 'Something else is wanted.';
   }
 
-  /** What is to be seen now. The notes are told once. */
+  /** Returns the current state. Each trace line is returned only once. */
   look(): LabMoment {
     const { world, cluster } = this.#run;
     const { nodes } = cluster;
@@ -153,7 +153,7 @@ export class SimulatedRun {
     };
   }
 
-  /** Gives back what it holds of the real machine. */
+  /** Releases the real resources that the run holds. */
   close(): void {
     this.#run.cleanUp();
   }
@@ -175,7 +175,7 @@ export class SimulatedRun {
     }
   }
 
-  /** The power fails in the midst of the next write: any part of it may be on the disk. */
+  /** Cuts the power during the next disk write, so that any part of it may be persisted. */
   #tear(node: SimNode): void {
     this.#run.world.after(node.process, TEAR_LOOK_MS, EventKind.Fault, () => {
       if (node.disk.hasStopped()) node.die('power');

@@ -1,4 +1,4 @@
-/** Cores and messages as the pages draw them: as the gateway shows those of a live cluster. */
+/** Converts Raft state and messages to the views that the gateway sends for a live cluster. */
 
 import { type Entry, type Message, NO_NODE, TICK_MS } from '../../include/node.ts';
 import { OBSERVED_ENTRIES_MAX } from '../../include/observation.ts';
@@ -6,7 +6,11 @@ import type { RaftMemberView, RaftMessageView } from '../../include/raft-view.ts
 import { AWAY, isNo, MEANINGS, ROLE_NAMES } from '../../src/gateway/ui/raft-views.ts';
 import { campaignTimer, newestEntries, type Raft, raftStatus } from '../../src/node/raft/raft.ts';
 
-/** A member, by its core. @param textOf what an entry does, in a word */
+/**
+ * Returns the view of a member's Raft state.
+ *
+ * @param textOf returns a short description of an entry
+ */
 export function viewMember(
   raft: Raft,
   appliedIndex: number,
@@ -27,7 +31,7 @@ export function viewMember(
   };
 }
 
-/** A message, by what it is about. */
+/** Returns the view of a message: its sender, receiver and kind. */
 export function viewMessage({ type, from, to, reject }: Message): RaftMessageView {
   const [kind, isReply] = MEANINGS[type];
   return { from, to, kind, isReply, isRefusal: isNo(type, reject), count: 1 };

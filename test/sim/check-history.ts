@@ -1,6 +1,6 @@
 /**
- * What all answers together must say, once the truth is known: nothing acknowledged is lost, each
- * write took effect at most once, and every read saw one state.
+ * Checks the clients' history against the ground truth at the end of a run: no acknowledged write
+ * is lost, each write took effect at most once, and every read saw a consistent state.
  */
 
 import type { Action, Answer, History, Operation } from './history.ts';
@@ -11,9 +11,9 @@ import { isSamePair, type Truth } from './truth.ts';
 import { must } from './violation.ts';
 
 /**
- * Checks the answers of all clients.
+ * Checks the responses of all clients.
  *
- * @returns how many keys were too much to search
+ * @returns the number of keys whose linearizability check ran out of steps
  */
 export function checkHistory(history: History, truth: Truth): number {
   const effects = effectsOf(truth);
@@ -33,7 +33,7 @@ export function checkHistory(history: History, truth: Truth): number {
   return checkKeys(history);
 }
 
-/** Knows nothing of revisions: what clients were told of each key must by itself make sense. */
+/** Checks that each key's history is linearizable, using only the values and not the revisions. */
 function checkKeys(history: History): number {
   let undecided = 0;
   for (const [key, intervals] of historiesOf(history.operations)) {
@@ -44,7 +44,7 @@ function checkKeys(history: History): number {
   return undecided;
 }
 
-/** The revisions in which each value was put. Every value is written by one request only. */
+/** Maps each value to the revisions that put it. No two requests write the same value. */
 function effectsOf(truth: Truth): ReadonlyMap<string, readonly number[]> {
   const effects = new Map<string, number[]>();
   for (const { number, changes } of truth.revisions) {
@@ -89,7 +89,7 @@ function checkSeen({ action }: Operation, answer: Answer, truth: Truth): void {
   }
 }
 
-/** The revision that an answer shows. A deletion saw what was before it. */
+/** Returns the revision that a response shows. A delete shows the state before its own write. */
 function revisionSeen(action: Action, { revision, hasWritten }: Answer): number {
   if (action.kind === 'look back') return action.revision;
   return hasWritten ? revision - 1 : revision;

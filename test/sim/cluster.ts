@@ -1,6 +1,6 @@
 /**
- * The members of a simulated cluster, from those that it is born with to those that join later, and
- * the places where they run. A place whose member is gone may be another member's later.
+ * The members of a simulated cluster, both initial and added later, and the slots (host and port)
+ * where they run. Once a member is gone, another may reuse its slot.
  */
 
 import { MemberGoal, type MemberRecord, type NodeId, Role } from '../../include/node.ts';
@@ -18,34 +18,34 @@ import { type NodeSabotage, SimNode, type SimNodeOptions } from './sim-node.ts';
 import { must } from './violation.ts';
 import type { World } from './world.ts';
 
-/** What all members of a cluster have in common. */
+/** Options shared by all members of a cluster. */
 export type MemberOptions = Pick<
   SimNodeOptions,
   'truth' | 'heartbeatMs' | 'electionMs' | 'reads' | 'logKept' | 'segmentBytes' | 'watchProgressMs'
 >;
 
-/** What a cluster is made from. */
+/** Options of a simulated cluster. */
 export type ClusterOptions = {
   readonly world: World;
   readonly network: SimNetwork;
-  /** Members that it is born with, and places for more. */
+  /** The number of initial members, and of spare slots for members that join later. */
   readonly nodeCount: number;
   readonly spareCount: number;
-  /** Milliseconds that a write to a disk takes at least. */
+  /** Minimum latency of a disk write, in milliseconds. */
   readonly diskMs: number;
-  /** A fault of the members, put in on purpose: it must be seen from outside. */
+  /** A deliberate bug in all members. The checks must catch it without Raft's internal asserts. */
   readonly sabotage: NodeSabotage | undefined;
   readonly createTime: () => HostTime;
   readonly fork: () => Random;
 };
 
-/** Where a member may run. */
+/** A slot where a member can run. */
 type Place = { readonly host: Host; readonly time: HostTime; readonly port: number };
 
-/** The port of the first place; each has one of its own. */
+/** The port of the first slot. Each slot has its own port. */
 const PORT_MIN = 7_001;
 
-/** The cluster. */
+/** A simulated cluster. */
 export class SimCluster {
   readonly safety: Safety;
   readonly #options: ClusterOptions;
@@ -72,41 +72,41 @@ export class SimCluster {
     this.safety.onElected = (elected) => this.#lookForLeases(elected);
   }
 
-  /** Starts the members that it is born with. */
+  /** Starts the initial members. */
   start(options: MemberOptions): void {
     this.#memberOptions = options;
     for (const { id, port } of this.#bornWith.nodes) this.#create(id, port, true).start();
   }
 
-  /** Whether its members stay those that it was born with. */
+  /** True if the membership never changes in this run. */
   get isFixed(): boolean {
     return this.#options.spareCount === 0;
   }
 
-  /** The members that run or may run again, ascending by id. */
+  /** The members that are running or may restart, ascending by id. */
   get nodes(): readonly SimNode[] {
     return [...this.#all.values()].filter(({ isGone }) => !isGone);
   }
 
-  /** The clocks of all places. */
+  /** The clocks of all slots. */
   get times(): readonly HostTime[] {
     return this.#places.map(({ time }) => time);
   }
 
-  /** Where clients may find a member. */
+  /** The client endpoints of all slots. */
   get endpoints(): readonly string[] {
     return this.#places.map(({ host, port }) => `${host.name}:${port}`);
   }
 
-  /** A member; undefined for one that was never started here. */
+  /** Returns a member, or undefined if it was never started. */
   find(id: NodeId): SimNode | undefined {
     return this.#all.get(id);
   }
 
   /**
-   * A place that no process comes back to; undefined when all are taken.
+   * Returns a slot in which no process will restart, or undefined if all are taken.
    *
-   * @param members their places are taken too, whoever runs there
+   * @param members their slots count as taken, whatever runs there
    */
   findPlace(members: readonly MemberPlace[]): MemberPlace | undefined {
     const taken = new Set(members.map(({ port }) => port));
@@ -115,14 +115,14 @@ export class SimCluster {
     return free === undefined ? undefined : { address: free.host.name, port: free.port };
   }
 
-  /** Starts, each in an empty directory, the members that were added and have not run yet. */
+  /** Starts each added member that has never run, with an empty data directory. */
   admit(members: readonly Pick<MemberRecord, 'id' | 'port'>[]): void {
     for (const { id, port } of members) {
       if (!this.#all.has(id)) this.#create(id, port, false).start();
     }
   }
 
-  /** Creates a second process of a member on a host of its own, where nobody dials it. */
+  /** Creates a second instance of a member on a separate host, which no peer dials. */
   createTwin({ options }: SimNode): SimNode {
     const { world, createTime, fork } = this.#options;
     const host = world.createHost(`twin${world.hosts.length}`);
@@ -138,7 +138,10 @@ export class SimCluster {
     );
   }
 
-  /** What is not as it should be in peace; undefined when all is. Starts whom nobody started. */
+  /**
+   * Returns why the cluster has not converged after the faults ended, or undefined if it has. Also
+   * starts added members that have never run.
+   */
   findLacking(): string | undefined {
     const { roster, learners, outgoing } = this.safety.configuration;
     const members = roster?.members ?? [];
@@ -149,12 +152,12 @@ export class SimCluster {
       const member = this.#all.get(id);
       const isOnItsWay = goal === MemberGoal.Voter && learners.includes(id);
       if (isOnItsWay || goal === MemberGoal.Gone) return `member ${id} is not yet what it is to be`;
-      if (member?.isGone) continue; // Lost for good, and not replaced any more.
+      if (member?.isGone) continue; // Permanently lost and will not be replaced.
       if (member?.node === undefined) return `member ${id} does not run`;
       if (!this.isAdmitted(member)) return `member ${id} is not admitted`;
       if (member.isOdd) return `member ${id} is odd`;
       const { store } = member.node.member;
-      // One that is lost for good keeps its alarm until it is removed.
+      // A permanently lost member keeps its alarm until it is removed.
       const isAlarming = store
         .alarms()
         .some(
@@ -169,12 +172,12 @@ export class SimCluster {
     return undefined;
   }
 
-  /** Looks at all that the members have. */
+  /** Runs the full log and state checks on every member. */
   inspect(): void {
     for (const node of this.nodes) node.inspect();
   }
 
-  /** While a leader may read by its clock, nobody is elected after it. */
+  /** Checks that no leader of an earlier term still holds a read lease after an election. */
   #lookForLeases({ id, term }: Raft): void {
     for (const { node, options } of this.nodes) {
       const raft = node?.member.raft;
@@ -185,7 +188,7 @@ export class SimCluster {
     }
   }
 
-  /** Whoever is at a place answers there. */
+  /** Routes connections to a slot to the member that most recently occupied it. */
   #listenAt({ host, port }: Place): void {
     const occupant = (): SimNode | undefined =>
       [...this.#all.values()].findLast(({ options }) => options.port === port);

@@ -1,9 +1,9 @@
 /**
- * Accidents to data directories: wiped, damaged, rolled back, duplicated, or left over from an
- * earlier cluster.
+ * Data directory faults: a directory is wiped, corrupted, rolled back, duplicated, or left over
+ * from an earlier cluster.
  *
- * They strike only where docs/OPERATIONS.md says that kvorum detects them: one at a time, and after
- * every member has stored the incarnations of the others.
+ * They are only injected where docs/OPERATIONS.md says that kvorum detects them: one at a time, and
+ * after every member has stored the incarnations of the others.
  */
 
 import { type Message, MessageType, Role } from '../../include/node.ts';
@@ -22,7 +22,7 @@ import type { SimNode } from './sim-node.ts';
 import { forge } from './stranger.ts';
 import type { Victims } from './victims.ts';
 
-/** Longest step of an accident, in milliseconds. Three steps fit into the time before peace. */
+/** Longest step of an accident, in milliseconds. Three steps fit before the recovery checks. */
 const STEP_MS_MAX = 900;
 
 /** Clusters in which every member has once stored a record of every other. */
@@ -31,7 +31,7 @@ const acquainted = new WeakSet<SimCluster>();
 /** Clusters with an accident that has steps left. */
 const busy = new WeakSet<SimCluster>();
 
-/** All kinds. */
+/** All data directory faults. */
 export const DIRECTORY_FAULTS: readonly Fault[] = [
   accident('wiped directory', async (victims, node, random) => {
     await letOthersLag(victims, node, random);
@@ -140,7 +140,7 @@ function replace(node: SimNode, image: DirectoryImage): DirectoryImage {
   return old;
 }
 
-/** Cuts off a minority, so that entries are committed that need the victim's copy. */
+/** Partitions a minority away, so that committing new entries depends on the victim's copy. */
 async function letOthersLag(victims: Victims, victim: SimNode, random: Random): Promise<void> {
   const { nodes } = victims.cluster;
   const leader = leaderOf(victims);
@@ -161,7 +161,7 @@ function pause(victims: Victims, random: Random, steps = 1): Promise<void> {
   return new Promise((resolve) => later(victims, random.below(steps * STEP_MS_MAX), resolve));
 }
 
-/** A member is down, and one of an earlier cluster claims its place and a later term. */
+/** While a member is down, a member of an earlier cluster connects with its id and a later term. */
 function intrudeAsEarlier(victims: Victims, random: Random): string | undefined {
   const { cluster, network, clients } = victims;
   const absent = cluster.nodes.find(({ process }) => process === undefined);

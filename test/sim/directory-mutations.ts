@@ -1,4 +1,4 @@
-/** Deliberate faults in the handling of incarnations, each with a scenario that reveals it. */
+/** Mutations in the handling of incarnations, each with a scenario that reveals it. */
 
 import { Role } from '../../include/node.ts';
 import { changeIncarnations } from '../../src/node/raft/raft.ts';
@@ -7,14 +7,14 @@ import type { NodeSabotage } from './sim-node.ts';
 
 type Mutation = { readonly sabotage: NodeSabotage; readonly scenario: Scenario };
 
-/** Three busy members, to which only the given faults happen. */
+/** Returns a scenario with three members under load and only the given faults. */
 export function accidents(...faults: readonly string[]): Scenario {
   const members = { nodeCount: 3, spareCount: 0, changePauseMs: undefined };
   const plan = { ...members, heartbeatMs: 50, electionMs: 400, faultPauseMs: 500 };
   return { plan, load: { workers: 2, pauseMs: 100 }, faults };
 }
 
-/** Every fault, by what goes wrong. */
+/** The mutations, keyed by a description of the bug. */
 export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string, Mutation>([
   [
     'a candidate counts the vote of a new data directory',

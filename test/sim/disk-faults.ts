@@ -1,11 +1,11 @@
-/** Faults of one member's disk that can last long enough for the progress check to judge them. */
+/** Faults of one member's disk that can last long enough for the progress check to apply. */
 
 import type { Random } from '../../src/random.ts';
 import { EventKind } from './host.ts';
 import type { SimNode } from './sim-node.ts';
 import type { Victims } from './victims.ts';
 
-/** The flags of a DiskMood that these faults set. */
+/** The disk condition flags that these faults set. */
 export type DiskTrouble = 'isHung' | 'isFull' | 'isLow';
 
 type Strike = [victims: Victims, random: Random];
@@ -13,7 +13,7 @@ type Strike = [victims: Victims, random: Random];
 /** The longest duration of a fault, in milliseconds. */
 const LONGEST_MS = 14_000;
 
-/** The faults that any seed may draw. */
+/** The disk faults that any seed may select. */
 export const DISK_FAULTS = [
   { name: 'hung disk', weight: 1, strike: (...to: Strike) => strikeAny('isHung', ...to) },
   { name: 'low disk space', weight: 1, strike: (...to: Strike) => strikeAny('isLow', ...to) },

@@ -1,8 +1,8 @@
-/** Events by their moment, and by their order within one: a binary heap. */
+/** The simulator's event queue: a binary heap ordered by time, then by insertion order. */
 
 import type { EventKind, HostEvent, Process } from './host.ts';
 
-/** The events to come. */
+/** The pending events. */
 export class EventQueue {
   readonly #heap: HostEvent[] = [];
   #order = 0;
@@ -13,7 +13,7 @@ export class EventQueue {
     return event;
   }
 
-  /** Adds an event that was taken before. */
+  /** Inserts an event, which may have been taken before, after all others due at `atMs`. */
   addAgain(event: HostEvent, atMs: number): void {
     this.#order += 1;
     event.atMs = atMs;
@@ -30,7 +30,7 @@ export class EventQueue {
     heap[slot] = event;
   }
 
-  /** Takes the next one. */
+  /** Removes and returns the earliest event. */
   take(): HostEvent | undefined {
     const heap = this.#heap;
     const first = heap[0];

@@ -1,4 +1,4 @@
-/** The kinds of misfortune: what each of them does, and to whom. */
+/** The kinds of fault that the simulator injects, and how each picks its target. */
 
 import { Role } from '../../include/node.ts';
 import type { Random } from '../../src/random.ts';
@@ -8,19 +8,19 @@ import type { Death, SimNode } from './sim-node.ts';
 import { intrude } from './stranger.ts';
 import type { Victims } from './victims.ts';
 
-/** One kind. */
+/** A kind of fault. */
 export type Fault = {
   readonly name: string;
-  /** How often, in comparison with the others. */
+  /** The relative frequency of this kind. */
   readonly weight: number;
-  /** Strikes, and says whom; undefined when nobody was there to be struck. */
+  /** Injects the fault. Returns a description of the target, or undefined if there was none. */
   readonly strike: (victims: Victims, random: Random) => string | undefined;
 };
 
-/** Longest that a fault lasts, in milliseconds; most are much shorter. */
+/** The longest duration of a fault, in milliseconds. Most faults are much shorter. */
 const LONGEST_MS = 6_000;
 
-/** Moments at which misfortune is most likely to hurt: what members log then. */
+/** Log events that mark the moments when a crash is most likely to expose a bug. */
 const MOMENTS = [
   /^vote/,
   /^pre-vote started/,
@@ -36,16 +36,16 @@ const MOMENTS = [
   /^configuration/,
 ] as const;
 
-/** The moments at which a partition does. */
+/** Log events that mark the moments when a partition is most likely to expose a bug. */
 const PARTITION_MOMENTS = [
   /^became leader/,
   /^leader elected/,
   /^configuration/,
-  // A joint one.
+  // A joint configuration.
   /^configuration .*outgoing=\d/,
 ] as const;
 
-/** All kinds. */
+/** All process, disk, network and clock faults. */
 export const FAULTS: readonly Fault[] = [
   { name: 'kill', weight: 6, strike: (...to) => endOne('kill', ...to) },
   { name: 'power failure', weight: 4, strike: (...to) => endOne('power', ...to) },
@@ -178,7 +178,7 @@ export const FAULTS: readonly Fault[] = [
     name: 'store gone odd',
     weight: 2,
     strike: ({ cluster }, random) => {
-      // Where a majority is odd nobody knows who is right, and nobody is healed.
+      // If a majority diverges, the cluster cannot tell which state is right and repairs no member.
       const { voters, outgoing } = cluster.safety.configuration;
       const isBearable = cluster.isFixed && voters.length >= 3 && outgoing.length === 0;
       if (!isBearable || cluster.nodes.some(({ isCorrupt }) => isCorrupt)) return undefined;
@@ -272,7 +272,7 @@ function endOne(death: Death, victims: Victims, random: Random): string {
   return node.options.host.name;
 }
 
-/** Lets something befall the member that next logs something, within the moment. */
+/** Runs an action on the next member that logs a matching event, within 5 ms of that event. */
 function awaitMoment(
   victims: Victims,
   moment: RegExp,
@@ -289,7 +289,7 @@ function awaitMoment(
   }
 }
 
-/** Splits all hosts into two sides, for a while. */
+/** Partitions all hosts into two random sides for a while. */
 function part(victims: Victims, random: Random): string {
   const { hosts } = victims.world;
   const side = new Set(hosts.filter(() => random.below(2) === 0));
@@ -302,7 +302,7 @@ function part(victims: Victims, random: Random): string {
   return [...side].map(({ name }) => name).join(' ');
 }
 
-/** Ways in which a host may be cut off. */
+/** The directions in which a host's traffic is blocked. */
 type CutWay = 'both ways' | 'in' | 'out';
 
 function isolateOne(way: CutWay, victims: Victims, random: Random): string {
@@ -312,7 +312,7 @@ function isolateOne(way: CutWay, victims: Victims, random: Random): string {
   return host.name;
 }
 
-/** Cuts a host off from the other members. Clients still reach it. */
+/** Partitions a host from the other members. Clients can still reach it. */
 export function isolate({ cluster, network }: Victims, host: Host, way: CutWay): void {
   for (const { options } of cluster.nodes) {
     if (options.host === host) continue;
@@ -321,7 +321,7 @@ export function isolate({ cluster, network }: Victims, host: Host, way: CutWay):
   }
 }
 
-/** Who leads, or believes so. */
+/** Returns a member that considers itself the leader. It may be a stale leader. */
 export function leaderOf({ cluster }: Victims): SimNode | undefined {
   return cluster.nodes.find(({ node }) => node?.member.raft.role === Role.Leader);
 }
@@ -332,7 +332,7 @@ function pickPath({ world: { hosts } }: Victims, random: Random): readonly [Host
   return [from, pick(others, random)];
 }
 
-/** A process that may be running, more often of a node than of a client. */
+/** Picks a process, which may be down. A member is twice as likely as a client. */
 function pickProcess(
   { cluster, clients }: Victims,
   random: Random,
@@ -349,18 +349,18 @@ function restartLater(victims: Victims, node: SimNode, random: Random): void {
   later(victims, duration(random), () => node.start());
 }
 
-/** Mostly short, seldom long. */
+/** Returns a random fault duration: usually short, occasionally long. */
 function duration(random: Random): number {
   const longestMs = random.below(4) === 0 ? LONGEST_MS : LONGEST_MS / 6;
   return random.below(longestMs);
 }
 
-/** Does something when so many milliseconds of the world have gone by. */
+/** Schedules `run` after `delayMs` of simulated time. */
 export function later({ world }: Victims, delayMs: number, run: () => void): void {
   world.after(undefined, delayMs, EventKind.Fault, run);
 }
 
-/** The disk does what it should. */
+/** Clears all faults of a member's disk. */
 export function mend(node: SimNode): void {
   const { mood } = node.options;
   mood.isFull = false;

@@ -1,6 +1,6 @@
 /**
- * Misfortune, drawn from the seed: what befalls members, clients, disks, clocks and the network,
- * again and again until it is over. Each run has its own selection, so that some kinds meet often.
+ * Injects random faults into members, clients, disks, clocks and the network until the fault phase
+ * ends. Each seed enables its own subset of the kinds, so that particular combinations occur often.
  */
 
 import type { Random } from '../../src/random.ts';
@@ -11,10 +11,10 @@ import { EventKind } from './host.ts';
 import { LEADER_LEFT } from './read-leases.ts';
 import type { Victims } from './victims.ts';
 
-/** The faults from which a run draws its selection. */
+/** The faults from which a run selects its subset. */
 export const ALL_FAULTS: readonly Fault[] = [...FAULTS, ...DIRECTORY_FAULTS];
 
-/** Misfortune, from its beginning to its end. */
+/** The fault injector of one run. */
 export class Faults {
   readonly #victims: Victims;
   readonly #random: Random;
@@ -23,8 +23,8 @@ export class Faults {
   #isOver = false;
 
   /**
-   * @param pauseMs milliseconds between two faults, about
-   * @param only the names of those that may strike; a selection is drawn when left out
+   * @param pauseMs mean milliseconds between two faults
+   * @param only the names of the faults to enable; by default a random subset
    */
   constructor(victims: Victims, random: Random, pauseMs: number, only?: readonly string[]) {
     this.#victims = victims;
@@ -51,14 +51,14 @@ export class Faults {
     world.after(undefined, this.#random.below(this.#pauseMs), EventKind.Fault, strike);
   }
 
-  /** Puts all right: all run and reach each other, disks and clocks do what they should. */
+  /** Ends all faults: restarts and thaws processes, and restores the network, disks and clocks. */
   end(): void {
     const { world, network, cluster, clients } = this.#victims;
     this.#isOver = true;
     world.trace.note('world', 'all is well from now on');
     network.heal();
     for (const node of cluster.nodes) {
-      // Whoever was not replaced by now is given up.
+      // A member with a corrupt store that has not been replaced by now is abandoned.
       if (node.isStoreRotten) node.retire('kill');
       node.onEvent = () => {};
       mend(node);

@@ -1,4 +1,4 @@
-/** Looks for a seed that catches a deliberate fault. */
+/** Searches for a seed that catches a mutation (a deliberate bug). */
 
 import { DIRECTORY_MUTATIONS } from './directory-mutations.ts';
 import { FITNESS_MUTATIONS } from './fitness-trials.ts';
@@ -8,17 +8,17 @@ import { LEASE_MUTATIONS } from './read-leases.ts';
 import { runSeed, SimFailure } from './run.ts';
 import { TREE_MUTATIONS } from './tree-mutations.ts';
 
-/** Within so many seeds each deliberate fault must be caught. */
+/** Each mutation must be caught within this many seeds. */
 export const CATCH_SEEDS_MAX = 200;
 
-/** A seed that caught a fault, and what it said. */
+/** A seed that caught a mutation, and the resulting failure. */
 export type Catch = { readonly seed: number; readonly failure: SimFailure };
 
 /**
- * Runs a deliberate fault until a seed catches it.
+ * Runs seeds with a mutation until one of them fails.
  *
- * @param seeds in this order
- * @returns undefined when none does
+ * @param seeds tried in this order
+ * @returns undefined if no seed catches the mutation
  */
 export async function findCatch(name: string, seeds: Iterable<number>): Promise<Catch | undefined> {
   const staged =
@@ -42,7 +42,7 @@ export async function findCatch(name: string, seeds: Iterable<number>): Promise<
   return undefined;
 }
 
-/** What all deliberate faults are called. */
+/** The names of all mutations. */
 export const MUTATION_NAMES: readonly string[] = [
   ...MUTATIONS.keys(),
   ...TREE_MUTATIONS.keys(),
@@ -52,7 +52,7 @@ export const MUTATION_NAMES: readonly string[] = [
   ...FITNESS_MUTATIONS.keys(),
 ];
 
-/** All seeds that may be tried, ascending. */
+/** Returns all seeds that may be tried, in ascending order. */
 export function allSeeds(): readonly number[] {
   return Array.from({ length: CATCH_SEEDS_MAX }, (_, at) => at + 1);
 }

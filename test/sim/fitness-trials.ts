@@ -1,6 +1,6 @@
 /**
- * One trial per rule of src/node/upkeep/fitness.ts. Each strikes a calm cluster once, so its time
- * limits are exact, and each comes with a mutation that breaks the rule.
+ * One trial per rule of src/node/upkeep/fitness.ts. Each injects one fault into a healthy cluster,
+ * so its time limits are exact, and each comes with a mutation that breaks the rule.
  */
 
 import { AlarmAction, AlarmKind, type ReportedAlarm, STALLED } from '../../include/kvstore.ts';
@@ -134,7 +134,7 @@ export const TRIALS: readonly Trial[] = [
     strike: (victims, leader, [first]) => {
       raiseCorrupt(victims, leader, first!);
       first!.onEvent = (node, event) => {
-        // Before the leader can repair it.
+        // Kill the leader before it can repair the corrupt member.
         if (event.startsWith('alarm raised')) later(victims, 1, () => leader.die('kill'));
         const isWrong = event.startsWith('became leader') && memberOf(node).serving.isCorrupt;
         if (isWrong) later(victims, 0, () => must(false, NOT_ELECTED, () => `member ${node.id}`));
@@ -166,7 +166,7 @@ export const TRIALS: readonly Trial[] = [
   },
 ];
 
-/** The faults of the trials, named after their rules. They strike in their scenarios only. */
+/** The faults of the trials, named after their rules. Only their own scenarios enable them. */
 export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, strike }) => ({
   name: rule,
   weight: 1,
@@ -181,7 +181,7 @@ export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, strike }) => (
   },
 }));
 
-/** A calm cluster with default timeouts and one steady client, in which a trial strikes. */
+/** Returns a trial's scenario: a healthy cluster with default timeouts and one steady client. */
 export function scenarioOf({ rule, nodeCount = 3 }: Trial): Scenario {
   return {
     plan: {
@@ -198,7 +198,7 @@ export function scenarioOf({ rule, nodeCount = 3 }: Trial): Scenario {
   };
 }
 
-/** The mutations by name, each with the scenario in which it shows. */
+/** The mutations by name, each with the scenario that reveals it. */
 export const FITNESS_MUTATIONS: ReadonlyMap<
   string,
   { readonly sabotage: NodeSabotage; readonly scenario: Scenario }

@@ -1,24 +1,25 @@
 /**
- * What clients asked and what they were told, in real order; and what must hold at once when an
- * answer comes: nobody is told of a state older than one that somebody has already seen.
+ * Records the clients' requests and responses in real-time order. Each response is checked on
+ * arrival: it must not show a state older than one that any client saw before the request began.
+ * Serializable reads are exempt.
  */
 
 import { ERRORS, ErrorCode, KvorumError, Retry } from '../../include/rpc.ts';
 import type { Pair } from './truth.ts';
 import { must } from './violation.ts';
 
-/** What a client asks. */
+/** A client request. */
 export type Action =
   | { readonly kind: 'put'; readonly key: string; readonly value: string }
   | { readonly kind: 'delete'; readonly key: string }
-  /** Puts the key if its value is what is expected; undefined: if it is absent. */
+  /** Puts the key if its value equals `expected`. Undefined means that the key must be absent. */
   | {
       readonly kind: 'swap';
       readonly key: string;
       readonly expected: string | undefined;
       readonly value: string;
     }
-  /** Puts all keys if the first one's value is what is expected, else reads them all. */
+  /** Puts all keys if the first key's value equals `expected`, and otherwise reads them all. */
   | {
       readonly kind: 'txn';
       readonly keys: readonly string[];
@@ -26,35 +27,34 @@ export type Action =
       readonly value: string;
     }
   | { readonly kind: 'read'; readonly keys: readonly string[]; readonly isSerializable: boolean }
-  /** Reads a key as it was. */
+  /** Reads a key at a past revision. */
   | { readonly kind: 'look back'; readonly key: string; readonly revision: number };
 
-/** What a client was told. */
+/** The response to a request. */
 export type Answer = {
-  /** Of the write, or of the state that was read. */
+  /** The revision of the write, or the store's revision at the time of the read. */
   readonly revision: number;
-  /** Whether it wrote. */
   readonly hasWritten: boolean;
-  /** What it saw, by key; a key that is missing was not looked at. */
+  /** The key-value pairs observed. Undefined: the key was absent. No entry: it was not read. */
   readonly seen: ReadonlyMap<string, Pair | undefined>;
 };
 
-/** One request, from its beginning to its answer. */
+/** One request, from invocation to response. */
 export type Operation = {
   readonly client: string;
   readonly action: Action;
-  /** Its place in the order of all beginnings and answers. */
+  /** The position of the invocation in the order of all invocations and responses. */
   readonly invoked: number;
-  /** Infinity: no answer came. */
+  /** The position of the response in that order, or Infinity if the outcome is unknown. */
   returned: number;
   answer: Answer | undefined;
-  /** It failed, and surely had no effect. */
+  /** True if the request failed and definitely had no effect. */
   isVoid: boolean;
-  /** The newest revision that anybody had been told of when it began. */
+  /** The highest revision that any client had seen when the request began. */
   readonly floor: number;
 };
 
-/** What surely had no effect, besides what may be tried again without harm. */
+/** Errors that guarantee that a request had no effect, besides those that are safe to retry. */
 const VOID_CODES: readonly ErrorCode[] = [
   ErrorCode.Compacted,
   ErrorCode.FutureRevision,
@@ -65,12 +65,12 @@ const VOID_CODES: readonly ErrorCode[] = [
 /** All requests of all clients. */
 export class History {
   readonly operations: Operation[] = [];
-  /** The newest revision that anybody asked to compact at. */
+  /** The highest revision at which any client requested a compaction. */
   compactedMax = 0;
   #order = 0;
   #floor = 0;
 
-  /** The newest revision that anybody was told of. */
+  /** The highest revision that any client has seen. */
   get floor(): number {
     return this.#floor;
   }
@@ -90,7 +90,7 @@ export class History {
     return operation;
   }
 
-  /** An answer came. */
+  /** Records a response and checks that it is not stale. */
   end(operation: Operation, answer: Answer): void {
     this.#order += 1;
     operation.returned = this.#order;
@@ -107,7 +107,7 @@ export class History {
     this.#floor = Math.max(this.#floor, revision);
   }
 
-  /** It failed. */
+  /** Records a failure. */
   fail(operation: Operation, error: unknown): void {
     if (!(error instanceof KvorumError)) throw error;
     this.#order += 1;
@@ -121,7 +121,7 @@ export class History {
   }
 }
 
-/** An action as text, without what its keys are padded with. */
+/** Formats an action, abbreviating the padding of its keys. */
 export function tellAction(action: Action): string {
   return actionText(action).replaceAll(/\.{9,}/g, '…');
 }
@@ -147,7 +147,7 @@ function actionText(action: Action): string {
   }
 }
 
-/** What makes a value unique, without what it is padded with. */
+/** Formats a value without its padding. */
 export function tellValue(value: string | undefined): string {
   return value?.replace(/\.+$/, '') ?? 'absent';
 }

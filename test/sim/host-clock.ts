@@ -1,29 +1,29 @@
 /**
- * The time of a host: it runs a little fast or slow, and may leap. A process reads it through a
- * clock of its own, which dies with it.
+ * A host's clock, which runs slightly fast or slow and may jump forward. Each process reads it
+ * through its own Clock, whose timers die with the process.
  */
 
 import type { Clock, Timer } from '../../src/clock.ts';
 import { EventKind, type Process } from './host.ts';
 import type { World } from './world.ts';
 
-/** Milliseconds that a turn of the event loop takes. */
+/** Simulated milliseconds per event-loop iteration. */
 const TURN_MS = 0.02;
 
-/** What wall clocks show when the world begins; for people only. */
+/** The base of all simulated wall clocks. It only serves to make timestamps readable. */
 const WALL_START_MS = Date.UTC(2024, 0, 1);
 
-/** The time of a host. */
+/** The clock of one host. */
 export class HostTime {
   readonly #world: World;
-  /** Milliseconds of the host in one of the world. */
+  /** Host milliseconds per simulated millisecond. */
   #rate: number;
-  /** What the host showed at a moment of the world. */
+  /** The host's clock reading at simulated time `#sinceMs`. */
   #baseMs: number;
   #sinceMs = 0;
   readonly #isSteady: boolean;
 
-  /** @param isSteady it never leaps, and its rate stays within 1.25 times that of others */
+  /** @param isSteady the clock never jumps, and its rate stays within 1.25 times that of others */
   constructor(world: World, startMs: number, rate: number, isSteady = false) {
     this.#world = world;
     this.#baseMs = startMs;
@@ -35,19 +35,19 @@ export class HostTime {
     return this.#baseMs + (this.#world.nowMs - this.#sinceMs) * this.#rate;
   }
 
-  /** From now on it runs so fast. */
+  /** Changes the clock's rate from now on. A steady clock gets a third of the drift. */
   setRate(rate: number): void {
     this.#baseMs = this.nowMs;
     this.#sinceMs = this.#world.nowMs;
     this.#rate = this.#isSteady ? 1 + (rate - 1) / 3 : rate;
   }
 
-  /** It shows so much more at once. */
+  /** Makes the clock jump forward, unless it is steady. */
   leap(byMs: number): void {
     if (!this.#isSteady) this.#baseMs += byMs;
   }
 
-  /** The clock of a process on this host. */
+  /** Returns the Clock for a process on this host. */
   clockOf(process: Process): Clock {
     const world = this.#world;
     const after = (delayMs: number, run: () => void): Timer =>

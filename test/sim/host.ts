@@ -1,11 +1,11 @@
-/** Computers of the simulated world, and the processes that run on them. */
+/** Simulated hosts, the processes that run on them, and their events. */
 
-/** A computer. */
+/** A simulated machine. */
 export type Host = {
   readonly name: string;
-  /** Its place in the trace, from 1. */
+  /** Identifies the host in the trace hash. Starts at 1. */
   readonly number: number;
-  /** Whether its kernel answers: not while the power is off. */
+  /** False while the power is off, when not even the kernel responds. */
   isOn: boolean;
 };
 
@@ -15,16 +15,16 @@ export type Process = {
   readonly onSettled: () => void;
   isDead: boolean;
   isFrozen: boolean;
-  /** Events that wait for the thaw, oldest first. */
+  /** Events deferred while the process is frozen, oldest first. */
   parked: HostEvent[];
 };
 
-/** Something that will happen to a process, or to the world itself. */
+/** A scheduled event of a process, or of the simulator itself if `process` is undefined. */
 export type HostEvent = {
   atMs: number;
   order: number;
   readonly process: Process | undefined;
-  /** What it is, for the hash. */
+  /** Only used for the trace hash. */
   readonly kind: EventKind;
   readonly run: () => void;
   isCancelled: boolean;

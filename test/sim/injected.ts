@@ -1,6 +1,6 @@
-/** Which failures of members the simulator has caused itself. */
+/** Distinguishes the errors that the simulator injected from real bugs. */
 
-/** Whether the simulator itself is behind a fault. */
+/** Returns whether an error, or any error in its cause chain, was injected by the simulator. */
 export function isInjected(cause: unknown): boolean {
   for (let error = cause; error instanceof Error; error = error.cause) {
     if (error.message.startsWith('injected fault')) return true;

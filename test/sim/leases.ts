@@ -1,6 +1,6 @@
 /**
- * Leases of clients. Each key of a lease must live as long as the lease was promised to, by the
- * clock that ran fastest, and must go some time after.
+ * The lease workload and its checks. A key attached to a lease must live for at least the lease's
+ * TTL, measured on the fastest member clock, and must be deleted within a bounded time after that.
  */
 
 import { KvorumError } from '../../include/rpc.ts';
@@ -9,18 +9,18 @@ import type { Truth } from './truth.ts';
 import { must } from './violation.ts';
 import type { WatchOwner } from './watches.ts';
 
-/** Who holds leases. */
+/** A client that holds leases. */
 export type LeaseOwner = WatchOwner & { readonly pause: (delayMs: number) => Promise<void> };
 
 type Held = {
   readonly owner: LeaseOwner;
   readonly key: string;
   readonly ttlMs: number;
-  /** What each node's clock showed when the last renewal that came through was asked for. */
+  /** Each member's clock reading when the last successful grant or renewal was requested. */
   renewedMs: readonly number[];
-  /** Nobody asks for renewals any more: when, in the world's time. */
+  /** The simulated time at which the owner stopped renewing; Infinity until then. */
   stoppedMs: number;
-  /** It was told to end. */
+  /** True once the owner has requested revocation. */
   isRevoked: boolean;
 };
 
@@ -45,17 +45,17 @@ export class Leases {
     this.#nowMs = nowMs;
   }
 
-  /** How many leases had a key. */
+  /** The number of leases that had a key attached. */
   get count(): number {
     return this.#held.length;
   }
 
-  /** Asks for a lease, renews it for a while, lets it run out or revokes it; again and again. */
+  /** Repeatedly acquires a lease, renews it for a while, then revokes it or lets it expire. */
   async hold(owner: LeaseOwner): Promise<void> {
     while (!owner.isDone()) {
       this.#keyCount += 1;
       try {
-        // Some are too long for a page of the store.
+        // Some keys are too long for a page of the store.
         const padding = '.'.repeat(this.#keyCount % 4 === 0 ? 2_000 : 0);
         await this.#holdOne(owner, `l/${padding}${owner.name}.${this.#keyCount}`);
       } catch (error) {
@@ -65,7 +65,7 @@ export class Leases {
     }
   }
 
-  /** Holds every end of a key of a lease against what was promised. */
+  /** Checks that no key was deleted before its lease's TTL had passed, unless it was revoked. */
   check(): void {
     for (const held of this.#held) {
       const ended = this.#truth.findDeletion(held.key);
@@ -77,7 +77,7 @@ export class Leases {
     }
   }
 
-  /** A lease that should be over for so long and is not; undefined when there is none. */
+  /** Describes a key that has outlived its lease by `lateMs`, or returns undefined. */
   findOverdue(lateMs: number): string | undefined {
     for (const held of this.#held) {
       const stoppedMs = Math.min(held.stoppedMs, held.owner.diedMs());

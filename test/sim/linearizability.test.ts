@@ -199,7 +199,7 @@ t.test(
   },
 );
 
-/** What clients of one register see, each operation at some moment between its two ends. */
+/** Generates a valid register history: each operation takes effect at one point in its interval. */
 function drawHistory(seed: number): Interval<RegisterOperation>[] {
   const random = createRandom(seed);
   const planned = Array.from({ length: 50 }, (_, at) => {

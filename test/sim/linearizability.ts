@@ -1,51 +1,52 @@
 /**
- * Whether a history is linearizable: whether its operations can be put into one order that a single
- * copy could have carried out, in which each stands between its beginning and its end.
+ * A linearizability checker. A history is linearizable if its operations can be put in a sequential
+ * order that a single copy of the object could execute, with each operation taking effect between
+ * its invocation and its response.
  *
- * The search of Wing and Gong ("Testing and Verifying Concurrent Objects", 1993) with Lowe's memory
- * of what was tried ("Testing for Linearizability", 2017): an operation that could come next is
- * tried, and taken back when no order follows; the same set of operations that leads to the same
- * state is tried once.
+ * This is the search of Wing and Gong ("Testing and Verifying Concurrent Objects", 1993) with
+ * Lowe's memoization ("Testing for Linearizability", 2017). It tries an operation that could come
+ * next and backtracks if no valid order follows. Each combination of linearized operations and
+ * resulting state is explored only once.
  *
- * An operation whose outcome nobody knows has no end: it may take effect at any time after its
- * beginning, or never.
+ * An operation with an unknown outcome has no response. It may take effect at any time after its
+ * invocation, or never.
  *
- * Objects that do not concern each other are checked each by itself, which is the same and far
- * cheaper (Herlihy and Wing, 1990: linearizability is local).
+ * Callers check independent objects separately, which is equivalent and far cheaper (Herlihy and
+ * Wing, 1990: linearizability is a local property).
  */
 
-/** One copy of an object. */
+/** The sequential specification of an object. */
 export type Model<State, Operation> = {
   readonly initial: State;
-  /** The state behind an operation; undefined when it cannot have happened in this state. */
+  /** Returns the state after an operation, or undefined if it is impossible in this state. */
   readonly step: (state: State, operation: Operation) => { readonly state: State } | undefined;
-  /** Text that is the same for the same states only. */
+  /** Returns a string that uniquely identifies a state. */
   readonly keyOf: (state: State) => string;
 };
 
-/** An operation, and when it was under way. */
+/** An operation with its invocation and response times. */
 export type Interval<Operation> = {
   readonly operation: Operation;
   readonly invoked: number;
-  /** Infinity: nobody knows whether it took effect. All finite times of a history differ. */
+  /** Infinity if the outcome is unknown. All finite times in a history must be distinct. */
   readonly returned: number;
 };
 
-/** What a search came to. */
+/** The result of a check. */
 export const Verdict = {
   Linearizable: 'linearizable',
   NotLinearizable: 'not linearizable',
-  /** Too much to try: nothing is known. */
+  /** The search reached its step limit. */
   Undecided: 'undecided',
 } as const;
 /** One of the values of Verdict. */
 export type Verdict = (typeof Verdict)[keyof typeof Verdict];
 
-/** A beginning or an end, in a list in the order of time. */
+/** An invocation or a response, in a doubly linked list ordered by time. */
 type Node = {
-  /** Which operation. */
+  /** The operation's index in the history. */
   readonly slot: number;
-  /** Of a beginning: its end, if it has one. */
+  /** For an invocation, its response if it has one. */
   readonly end: Node | undefined;
   readonly isBeginning: boolean;
   previous: Node | undefined;
@@ -54,10 +55,10 @@ type Node = {
 
 type Taken<State> = { readonly node: Node; readonly before: State; readonly beforeSet: bigint };
 
-/** Steps after which a search gives up. */
+/** The default number of steps after which a search gives up. */
 export const STEPS_MAX = 1_000_000;
 
-/** Searches for an order. */
+/** Searches for a linearization of `history`. */
 export function checkLinearizability<State, Operation>(
   model: Model<State, Operation>,
   history: readonly Interval<Operation>[],
@@ -73,7 +74,7 @@ export function checkLinearizability<State, Operation>(
   for (let steps = 0; open > 0; steps += 1) {
     if (steps === stepsMax) return Verdict.Undecided;
     if (node === undefined) {
-      // An end is reached whose operation finds no place: something before it was wrong.
+      // The search reached the response of an operation that fits nowhere, so backtrack.
       const last = taken.pop();
       if (last === undefined) return Verdict.NotLinearizable;
       unlift(last.node);
@@ -100,14 +101,14 @@ export function checkLinearizability<State, Operation>(
 }
 
 /**
- * An operation that could come next: it began before any other that is left ended. Those that have
- * an end are tried first: the others need not have happened.
+ * Returns the first operation that could come next: one invoked before any remaining operation
+ * returned. Operations with a response are tried first, since the others need not have happened.
  */
 function firstCandidate(first: Node): Node | undefined {
   return scan(first.next, true) ?? scan(first.next, false);
 }
 
-/** The one to be tried after another. */
+/** Returns the candidate to try after `node`. */
 function nextCandidate(first: Node, node: Node): Node | undefined {
   const hasEnd = node.end !== undefined;
   return scan(node.next, hasEnd) ?? (hasEnd ? scan(first.next, false) : undefined);
@@ -127,7 +128,7 @@ function isNew(tried: Set<string>, set: bigint, stateKey: string): boolean {
   return true;
 }
 
-/** The beginnings and ends of a history, behind a node that is neither. */
+/** Builds the list of invocations and responses, and returns its sentinel head. */
 function listOf<Operation>(history: readonly Interval<Operation>[]): Node {
   const moments: { readonly atMs: number; readonly node: Node }[] = [];
   history.forEach(({ invoked, returned }, slot) => {
@@ -151,13 +152,13 @@ function createNode(slot: number, isBeginning: boolean, end: Node | undefined): 
   return { slot, isBeginning, end, previous: undefined, next: undefined };
 }
 
-/** Takes an operation out of the list. */
+/** Removes an operation from the list. */
 function lift(node: Node): void {
   takeOut(node);
   if (node.end !== undefined) takeOut(node.end);
 }
 
-/** Puts it back. Operations are put back in the opposite order. */
+/** Reinserts an operation. Operations must be reinserted in reverse order of removal. */
 function unlift(node: Node): void {
   if (node.end !== undefined) putBack(node.end);
   putBack(node);

@@ -1,12 +1,12 @@
 /**
- * The simulator from the command line:
+ * The simulator's command line:
  *
- *   SEEDS=1000 node test/sim/main.ts     seeds 1 to 1000, on all processors; FIRST=n starts there
- *   SEED=123 node test/sim/main.ts       one seed, and what happened if it fails
- *   MUTATIONS=1 node test/sim/main.ts    which seed catches each deliberate fault, as a table
+ *   SEEDS=1000 node test/sim/main.ts     runs seeds 1 to 1000 on all cores; FIRST=n starts at n
+ *   SEED=123 node test/sim/main.ts       runs one seed, and prints its trace if it fails
+ *   MUTATIONS=1 node test/sim/main.ts    prints a table of the first seed to catch each mutation
  *
- * READS=lease has reads go by the clock in every seed. LINES=n shows so many lines of each host.
- * The last line counts; exit code 1 when something failed.
+ * READS=lease enables lease-based reads in every seed. LINES=n prints n trace lines per host. The
+ * last line gives the totals. The exit code is 1 if anything failed.
  */
 
 import { isMainThread, parentPort } from 'node:worker_threads';
@@ -18,18 +18,18 @@ import { sumOf } from './tally.ts';
 import { LINES_MAX } from './trace.ts';
 import { doAll } from './workers.ts';
 
-/** What a worker says of a seed. */
+/** A worker thread's result for a seed. */
 type Report = {
   readonly seed: number;
   readonly outcome: Outcome | undefined;
-  /** Why it failed, what happened before, and how to see it again. */
+  /** The trace, the error, and a link that replays the run. */
   readonly failure: string | undefined;
 };
 
-/** What a worker says of a deliberate fault. */
+/** A worker thread's result for a mutation. */
 type CatchReport = {
   readonly name: string;
-  /** The first seed that catches it, and what it says; undefined when none does. */
+  /** The first seed that catches it and the violated property; undefined if no seed does. */
   readonly caught: { readonly seed: number; readonly property: string } | undefined;
 };
 
@@ -37,14 +37,14 @@ const SEEDS_DEFAULT = 100;
 
 const { SEED, SEEDS, FIRST, MUTATIONS, LINES, READS } = process.env;
 
-/** What is not drawn from the seed. */
+/** Settings that override those generated from the seed. */
 const FIXED = READS === 'lease' ? { scenario: { plan: READS_BY_LEASE } } : {};
 
-/** How to see it again. */
+/** Returns the command that replays a seed. */
 const replayOf = (seed: number): string =>
   `replay: make sim SEED=${seed}${READS === undefined ? '' : ` READS=${READS}`}`;
 
-/** Where to see it happen in a browser: at the event that it failed at. */
+/** Returns the laboratory URL that shows the run at the event where it failed. */
 const linkOf = ({ seed, eventCount }: SimFailure): string =>
   `see it: http://127.0.0.1:2379/ui/lab/#simulation=${seed}&at=${eventCount}, with \`make run\``;
 
@@ -69,7 +69,7 @@ async function reportOnMutation(name: string): Promise<CatchReport> {
   return { name, caught: { seed: caught.seed, property: caught.failure.property } };
 }
 
-/** A worker: runs the seeds, and the deliberate faults, that it is sent. */
+/** Runs in a worker thread: executes each seed or mutation that it receives. */
 function serve(): void {
   parentPort?.on('message', async (job: number | string) => {
     const report = typeof job === 'number' ? reportOn(job) : reportOnMutation(job);

@@ -1,8 +1,8 @@
 /**
  * Checks that a healthy majority makes progress while the other members are still faulty.
  *
- * A probe offers a write to every leader at intervals. Its clock runs for as long as one set of
- * healthy, connected processes is a majority, and a successful write resets it.
+ * A probe sends a write to every leader at intervals. A timer runs for as long as the same set of
+ * healthy, connected processes forms a majority, and a successful write resets it.
  */
 
 import { CLUSTER, OpKind } from '../../include/kvstore.ts';
@@ -24,7 +24,7 @@ const PROBE_EVERY_MS = 500;
 const HANDOVER_MS = 3_000;
 const ELECTIONS_MAX = 6;
 
-/** It is admitted like a put, but changes nothing: the put is in the branch that is not taken. */
+/** Passes admission like a put but changes nothing, because the put is in the untaken branch. */
 const PROBE: Command = {
   type: FrameType.Txn,
   body: {
@@ -84,7 +84,7 @@ function probe({ world }: Victims, { node, process }: SimNode, onWritten: () => 
   });
 }
 
-/** Members without a fault that all reach each other. */
+/** Returns fault-free voting members that can all reach each other. */
 function findHealthy({ cluster, network }: Victims): readonly SimNode[] {
   let nodes = cluster.nodes.filter((node) => isHealthy(node) && isVoting(cluster, node));
   const badPathsOf = ({ options: { host } }: SimNode): number =>
@@ -113,7 +113,7 @@ function isHealthy({ node, process, disk, options, isOdd, isStoreRotten }: SimNo
   return !isFull && !isHung && !isLow && jitterMs <= latencyMs;
 }
 
-/** In the committed configuration, and in any newer one that a member already uses. */
+/** Checks for a majority in the committed configuration and in any newer one that is in use. */
 function isMajority({ cluster }: Victims, nodes: readonly SimNode[]): boolean {
   const ids = new Set(nodes.map(({ id }) => id));
   const holds = ({ voters, outgoing }: Configuration): boolean =>

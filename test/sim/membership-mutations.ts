@@ -1,11 +1,11 @@
-/** Deliberate faults that only show while the members change, and where they show soon. */
+/** Mutations that only show during membership changes, and a scenario that reveals them quickly. */
 
 import { Role } from '../../include/node.ts';
 import type { Scenario } from './plan.ts';
 import { takeRotForTorn } from './rotten-log.ts';
 import type { NodeSabotage } from './sim-node.ts';
 
-/** Members change all the time, slowly, and are parted in the midst of it, often for a term. */
+/** Constant, slow membership changes, interrupted by partitions that often last a whole term. */
 export const MEMBERS_CHANGE: Scenario = {
   plan: {
     nodeCount: 3,
@@ -27,7 +27,7 @@ export const MEMBERS_CHANGE: Scenario = {
   faults: ['ambushing partition', 'partition'],
 };
 
-/** Every fault, by what goes wrong. */
+/** The mutations, keyed by a description of the bug. */
 export const MEMBERSHIP_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<
   string,
   NodeSabotage

@@ -6,7 +6,7 @@
 import t from 'tap';
 import { allSeeds, CATCH_SEEDS_MAX, findCatch, MUTATION_NAMES } from './find-catch.ts';
 
-/** Seeds that caught them when this was written, where it was not one of the first: tried first. */
+/** Seeds to try first, for mutations that seed 1 does not catch. A stale entry only costs time. */
 const CAUGHT_BY: Readonly<Record<string, number>> = {
   'a leader commits without a quorum': 2,
   'a leader commits what earlier terms left by counting copies': 11,

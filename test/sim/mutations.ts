@@ -1,6 +1,6 @@
 /**
- * Deliberate faults, each of them a bug that a system of this kind might have. The simulator must
- * catch every one, or it proves nothing.
+ * Mutations: deliberate bugs of the kind that a replicated store might have. The simulator must
+ * catch every one, or its passing runs prove nothing.
  */
 
 import {
@@ -19,10 +19,10 @@ import type { Raft } from '../../src/node/raft/raft.ts';
 import { confirmRound } from '../../src/node/raft/read-index.ts';
 import type { NodeSabotage } from './sim-node.ts';
 
-/** The smallest key there is. */
+/** The smallest possible key. */
 const SMALLEST = Buffer.of(0);
 
-/** Every fault, by what goes wrong. */
+/** The mutations, keyed by a description of the bug. */
 export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, NodeSabotage>([
   [
     'a leader commits without a quorum',
@@ -193,7 +193,7 @@ function commitTo(raft: Raft, index: number): void {
   log.commitIndex = Math.max(log.commitIndex, index);
 }
 
-/** Remembers no more than its log says. */
+/** Resets the term to that of the last log entry and clears the vote. */
 function forgetTerm(raft: Raft): void {
   const { writes, log } = raft;
   raft.term = lastTermOf(log);
@@ -203,7 +203,7 @@ function forgetTerm(raft: Raft): void {
   writes.persistedVote = NO_NODE;
 }
 
-/** Takes what a stranger says as the word of a member, of the leader's if there is one. */
+/** Attributes a non-member's message to a member: the leader if known, otherwise any peer. */
 function vouch(raft: Raft, message: Message): Message {
   if (raft.progress.has(message.from)) return message;
   const leader = raft.leader === raft.id ? NO_NODE : raft.leader;
@@ -216,14 +216,14 @@ function onReceive(member: Member, change: (message: Message) => Message): void 
   member.receive = (message) => receive(change(message));
 }
 
-/** Says that it has written, then does. */
+/** Reports a write as complete before it is. */
 function writeLazily(disk: Disk, ...[file, chunks, offset, done]: Parameters<Disk['write']>): void {
   const copies = chunks.map((chunk) => Buffer.from(chunk));
   disk.write(file, copies, offset, () => {});
   queueMicrotask(() => done(null));
 }
 
-/** Keeps a put back until the next one. */
+/** Delays every 20th put until after the next one. */
 function applyOutOfOrder(store: Store): Store {
   let count = 0;
   let kept: (() => void) | undefined;
@@ -257,7 +257,7 @@ function forgetSessions(home: StoreHome): StoreHome {
   };
 }
 
-/** Answers that have a place in the log's order are given the same one. */
+/** On open, gives every cached response that records a log index the same index. */
 function forgetOrder(home: StoreHome): StoreHome {
   return {
     ...home,
@@ -276,7 +276,7 @@ function forgetOrder(home: StoreHome): StoreHome {
   };
 }
 
-/** Each answer of a block: number u64, length u32 whose highest bit says that index u64 follows. */
+/** A block's responses each start with: number u64, length u32, index u64 if its top bit is set. */
 function withoutOrder(block: Buffer): Buffer {
   const bytes = Buffer.from(block);
   for (let offset = 0; offset < bytes.length; ) {
@@ -288,7 +288,7 @@ function withoutOrder(block: Buffer): Buffer {
   return bytes;
 }
 
-/** A map that a snapshot is received into, and that drops one of its tables. */
+/** Returns a destination for an incoming snapshot that silently drops one table. */
 export async function withoutTable(home: StoreHome, left: Table) {
   const fill = await home.createIncoming();
   return {

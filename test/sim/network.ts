@@ -1,4 +1,4 @@
-/** The network between hosts: who reaches whom, how fast, and every connection there is. */
+/** The simulated network: reachability and latency between hosts, and all open connections. */
 
 import type { Duplex } from 'node:stream';
 import type { Random } from '../../src/random.ts';
@@ -7,20 +7,20 @@ import { EventKind, type Host, type Process } from './host.ts';
 import { type Letter, Way, type Weather, WireEnd } from './wire.ts';
 import type { World } from './world.ts';
 
-/** How a network behaves when nothing is wrong with it. */
+/** The network's behaviour in the absence of injected faults. */
 export type Climate = Pick<
   Weather,
   'isFrameWise' | 'lostPermille' | 'doubledPermille' | 'sendBufferBytes'
 > & {
-  /** Milliseconds that everything takes, and by how much that varies. */
+  /** The minimum one-way delay and the maximum random addition to it, in milliseconds. */
   readonly latencyMs: number;
   readonly jitterMs: number;
 };
 
-/** A place that can be connected to. */
+/** A listening port on a host. */
 export type Listener = {
   readonly host: Host;
-  /** The process that listens now; undefined when none does. */
+  /** Returns the process that currently listens, if any. */
   readonly process: () => Process | undefined;
   readonly accept: (stream: Duplex, remote: string) => void;
 };
@@ -34,15 +34,15 @@ type Wire = {
   acceptor: Process | undefined;
 };
 
-/** Milliseconds until an unanswered attempt to connect is repeated by the kernel. */
+/** Milliseconds after which the kernel retries an unanswered connection attempt. */
 const CONNECT_AGAIN_MS = 1_000;
 
-/** How many times slower a slow link is. */
+/** The factor by which a slow link multiplies the delay. */
 const SLOW_FACTOR = 30;
 
-/** The network. */
+/** The simulated network. */
 export class SimNetwork {
-  /** Told of all that leaves. */
+  /** Called for every packet sent. */
   onLetter: (way: Way, letter: Letter) => void = () => {};
   readonly #world: World;
   readonly #climate: Climate;
@@ -70,37 +70,37 @@ export class SimNetwork {
     };
   }
 
-  /** Says who answers at a port. */
+  /** Registers the listener for a port. */
   listen(port: number, listener: Listener): void {
     this.#listeners.set(port, listener);
   }
 
-  /** How a process connects. */
+  /** Returns the dial function for a process. */
   wayOf(process: Process): OpenStream {
     return (_address, port) => this.#connect(process, port);
   }
 
-  /** Nothing gets from one host to another, until healed. */
+  /** Blocks all traffic from one host to another until the path is healed. */
   cut(from: Host, to: Host): void {
     this.#cuts.add(pathOf(from, to));
   }
 
-  /** Whether nothing gets from one host to another. */
+  /** Returns whether traffic from one host to another is blocked. */
   isCut(from: Host, to: Host): boolean {
     return this.#cuts.has(pathOf(from, to));
   }
 
-  /** Whether the path from one host to another is cut or slow. */
+  /** Returns whether the path from one host to another is blocked or slow. */
   isImpaired(from: Host, to: Host): boolean {
     return this.isCut(from, to) || this.#slow.has(pathOf(from, to));
   }
 
-  /** Everything between two hosts takes long, one way. */
+  /** Slows down traffic from one host to another, in that direction only. */
   slow(from: Host, to: Host): void {
     this.#slow.add(pathOf(from, to));
   }
 
-  /** The path from one host to another is as it should be. */
+  /** Restores the path from one host to another. */
   mend(from: Host, to: Host): void {
     this.#cuts.delete(pathOf(from, to));
     this.#slow.delete(pathOf(from, to));
@@ -109,7 +109,7 @@ export class SimNetwork {
     }
   }
 
-  /** All paths are as they should be. */
+  /** Restores all paths. */
   heal(): void {
     this.#cuts.clear();
     this.#slow.clear();
@@ -120,9 +120,9 @@ export class SimNetwork {
   }
 
   /**
-   * The connections of a process break while it lives.
+   * Resets the connections of a process that keeps running.
    *
-   * @param others only those to these; all when left out
+   * @param others only reset the connections to these processes; by default all
    */
   breakWires(process: Process, others?: readonly (Process | undefined)[]): void {
     for (const { there, back, dialler, acceptor } of this.#wires) {
@@ -134,7 +134,7 @@ export class SimNetwork {
     }
   }
 
-  /** A host runs again after its power was off. */
+  /** Handles a host's power-on: resets connections that still have data in flight to it. */
   greet(host: Host): void {
     for (const { there, back } of this.#wires) {
       for (const way of [there, back]) if (way.to === host) way.retry();
@@ -142,9 +142,9 @@ export class SimNetwork {
   }
 
   /**
-   * A process is gone.
+   * Handles the death of a process.
    *
-   * @param isTold whether its kernel lives on and says so to the others
+   * @param isTold true if its kernel survives and resets its connections
    */
   forget(process: Process, isTold: boolean): void {
     const kept: Wire[] = [];
@@ -174,7 +174,7 @@ export class SimNetwork {
     return near;
   }
 
-  /** Asks for the connection, again and again while nobody answers. */
+  /** Attempts to connect, and retries for as long as the host is unreachable. */
   #knock(wire: Wire, listener: Listener): void {
     const { near, dialler } = wire;
     const there = this.#delayMs(dialler.host, listener.host);

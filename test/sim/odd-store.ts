@@ -1,11 +1,11 @@
-/** A store whose hash is not that of the others, though what it answers is right. */
+/** Simulates a diverged store: its hash differs from the others', but its responses are correct. */
 
 import type { HashResult } from '../../include/kvstore.ts';
 import type { Store } from '../../src/kvstore/store.ts';
 
 type Begun = ReturnType<Store['beginHash']>;
 
-/** A hash that was begun, and is spoilt if the store is odd when it is there. */
+/** Wraps a hash computation, and falsifies the result if the store is diverged at completion. */
 export function spoilHash(begun: Begun, isOdd: () => boolean): Begun {
   const spoil = <T>(result: T | HashResult): T | HashResult => {
     const isHash = typeof result === 'object' && result !== null && 'hash' in result;

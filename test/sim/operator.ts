@@ -1,9 +1,10 @@
 /**
- * The operator of a cluster, who changes its members in the midst of everything: adds nodes with
- * empty directories, promotes and removes, replaces machines that work and machines that are lost.
+ * A simulated operator that changes the membership while faults are injected. It adds nodes with
+ * empty data directories, promotes and removes members, and replaces both working and lost
+ * machines.
  *
- * One machine at a time may be lost for good, and then nothing else is changed until it is
- * replaced: losing more than a majority can bear is nobody's fault but the operator's.
+ * At most one machine is permanently lost at a time, and the operator changes nothing else until it
+ * is replaced. Losing a quorum permanently would be an operator error, not a bug in kvorum.
  */
 
 import type { Client, Member, MemberChange } from '../../include/client.ts';
@@ -19,7 +20,7 @@ import type { SimNetwork } from './network.ts';
 import { STAFF } from './warden.ts';
 import type { World } from './world.ts';
 
-/** What an operator is made from. */
+/** Options of an operator. */
 export type OperatorOptions = {
   readonly world: World;
   readonly network: SimNetwork;
@@ -31,35 +32,35 @@ export type OperatorOptions = {
   readonly pauseMs: number;
 };
 
-/** A change to ask for. */
+/** A membership change to request. */
 type Wish = {
-  /** What it is called in the tally. */
+  /** Its name in the event counters. */
   readonly name: string;
   readonly changes: readonly MemberChange[];
   readonly force?: boolean;
 };
 
-/** More members than this a cluster is not given. */
+/** The operator never grows a cluster beyond this many members. */
 const MEMBERS_MAX = 7;
 
-/** Least voters of a cluster that one machine is taken from for good. */
+/** A cluster needs at least this many voters to lose a machine permanently. */
 const VOTERS_TO_LOSE_ONE = 3;
 
-/** One in so many removals does not ask whether it is safe. */
+/** One in this many removals is forced, which skips the safety check. */
 const FORCED_ONE_IN = 6;
 
 const REQUEST_TIMEOUT_MS = 6_000;
 
-/** The operator. */
+/** The simulated operator. */
 export class Operator {
-  /** Nothing new is begun. */
+  /** Once true, no new work starts. */
   isStopping = false;
   readonly #options: OperatorOptions;
   readonly #process: Process;
   readonly #client: Client;
-  /** The member whose machine is lost. */
+  /** The member whose machine is permanently lost. */
   #lost: NodeId | undefined;
-  /** The last change was answered: none is under way that could come as a surprise. */
+  /** True if the last change got a response, so no change can still take effect unexpectedly. */
   #isSettled = true;
 
   constructor(options: OperatorOptions) {
@@ -80,7 +81,7 @@ export class Operator {
     this.#work().catch((cause: unknown) => this.#options.world.fail(cause));
   }
 
-  /** Gives back what the library holds of the real machine. */
+  /** Releases the real resources that the client library holds. */
   close(): void {
     void this.#client.close();
   }
@@ -119,7 +120,7 @@ export class Operator {
     if (!this.isStopping) cluster.admit(members);
   }
 
-  /** The lost machine's successor. */
+  /** Returns the change that replaces the lost member, if there is one. */
   #replaceLost(members: readonly Member[]): Wish | undefined {
     const place = this.#options.cluster.findPlace(members);
     if (this.#lost === undefined) return undefined;
@@ -128,7 +129,7 @@ export class Operator {
     return { name: 'lost member replaced', changes };
   }
 
-  /** A member that runs is given its name, as `serve --join` does. */
+  /** Returns a change that names a running, unnamed member, as `serve --join` does. */
   #name(members: readonly Member[]): Wish | undefined {
     const unnamed = members.find(({ id, name }) => {
       return name === '' && this.#options.cluster.find(id)?.node !== undefined;
@@ -177,9 +178,9 @@ export class Operator {
   }
 
   /**
-   * The machine of a voter is lost for good, if the cluster can bear it; or its log is damaged
-   * where it ends, and whoever starts it finds that out; or its store, and it runs on until
-   * somebody reads that.
+   * Loses a voter in one of three ways, if the cluster can tolerate it. Its machine is lost
+   * permanently; or the tail of its WAL is corrupted, which the next start detects; or its store is
+   * corrupted, and it keeps running until something reads the corrupt record.
    */
   #lose(members: readonly Member[], { id }: Member): Wish | undefined {
     const { world, cluster, random } = this.#options;

@@ -1,16 +1,16 @@
-/** What a run is like: drawn from its seed, and set where a scenario says so. */
+/** The parameters of a run: generated from its seed, and optionally overridden by a scenario. */
 
 import type { ReadMode } from '../../include/node.ts';
 import type { Random } from '../../src/random.ts';
 import type { Climate } from './network.ts';
 import type { Load } from './sim-client.ts';
 
-/** What is drawn for a run before it begins. */
+/** The parameters of one run. */
 export type Plan = {
   readonly nodeCount: number;
-  /** Places for members that join. */
+  /** Spare slots for members that join. */
   readonly spareCount: number;
-  /** Longest pause between two changes of the members, in milliseconds; undefined for none. */
+  /** Longest pause between membership changes, in milliseconds; undefined disables them. */
   readonly changePauseMs: number | undefined;
   readonly clientCount: number;
   readonly climate: Climate;
@@ -18,34 +18,34 @@ export type Plan = {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly reads: ReadMode;
-  /** Clocks of members run alike, as far as read leases ask for it, and do not leap. */
+  /** True if member clocks never jump, and drift only as far as read leases tolerate. */
   readonly hasSteadyClocks: boolean;
   readonly logEntriesKept: number;
   readonly segmentBytes: number;
   readonly watchProgressMs: number;
   readonly diskMs: number;
-  /** Milliseconds between two faults, about. */
+  /** Mean milliseconds between two faults. */
   readonly faultPauseMs: number;
 };
 
-/** Reads go by the clock, or they do not. */
+/** The settings for lease-based reads, and for ReadIndex reads confirmed by a quorum. */
 export const READS_BY_LEASE = { reads: 'lease', hasSteadyClocks: true } as const;
 const READS_CONFIRMED = { reads: 'quorum', hasSteadyClocks: false } as const;
 
-/** What a run is about, where chance is to decide less. */
+/** Overrides that focus a run on a particular situation. */
 export type Scenario = {
-  /** What is not drawn. */
+  /** Parameters that replace the generated ones. */
   readonly plan: Partial<Omit<Plan, 'load'>>;
   readonly load?: Partial<Load>;
-  /** The only faults; any when left out. */
+  /** The names of the faults to enable; by default a random subset. */
   readonly faults?: readonly string[];
-  /** Users begin to count, whatever the seed. */
+  /** Enables authentication during the run, whatever the seed. */
   readonly isGuarded?: boolean;
-  /** Only members and clients are there, and no peace comes: it ends when nobody looks on. */
+  /** Omits the auth and v2 workloads and the recovery phase. The run lasts until abandoned. */
   readonly isEndless?: boolean;
 };
 
-/** Draws a run. */
+/** Generates the parameters of a run. */
 export function drawPlan(random: Random): Plan {
   const { below } = random;
   const isFast = below(2) === 0;

@@ -1,6 +1,6 @@
 /**
- * Reads by lease, where they are most in danger: a leader loses the connections to its peers, who
- * elect another as soon as they may, while its clients still reach it.
+ * The riskiest situation for lease-based reads: a leader loses its peer connections, and the peers
+ * elect a new leader as early as they may, while clients can still reach the old one.
  */
 
 import type { Member } from '../../src/node/member/member.ts';
@@ -9,7 +9,7 @@ import { later, leaderOf } from './fault-kinds.ts';
 import { READS_BY_LEASE, type Scenario } from './plan.ts';
 import type { NodeSabotage } from './sim-node.ts';
 
-/** Strikes in scenarios only. */
+/** Partitions the leader from its peers. Only scenarios enable this fault. */
 export const LEADER_LEFT: Fault = {
   name: 'leader left by its peers',
   weight: 8,
@@ -18,7 +18,8 @@ export const LEADER_LEFT: Fault = {
     if (node?.process === undefined) return undefined;
     const { world, network, cluster, clients } = victims;
     const { process, options } = node;
-    // Some clients go with them, and write there; the others go on to read here.
+    // Some clients end up with the peers and write there. The rest keep reading from the old
+    // leader.
     const leaving = [
       ...cluster.nodes.filter((peer) => peer !== node),
       ...clients().filter(() => random.below(2) === 0),
@@ -27,12 +28,12 @@ export const LEADER_LEFT: Fault = {
       process,
       leaving.map((one) => one.process),
     );
-    // They must hear of that before nothing gets through.
+    // Let the resets arrive before the partition blocks them.
     later(victims, 2, () => {
       for (const { options: there } of leaving) {
         network.cut(options.host, there.host);
         network.cut(there.host, options.host);
-        // Past what they have promised, if it is a clock that does such things.
+        // Jump past the end of the promise given to the leader. Steady clocks ignore this.
         there.time.leap(options.electionMs);
       }
     });
@@ -45,7 +46,9 @@ export const LEADER_LEFT: Fault = {
   },
 };
 
-/** Three members that stay, quick to elect, and clients that write and read all the time. */
+/**
+ * Three fixed members with a short election timeout, and clients that constantly write and read.
+ */
 export const LEASES_IN_DANGER: Scenario = {
   plan: {
     ...READS_BY_LEASE,
@@ -70,16 +73,16 @@ export const LEASES_IN_DANGER: Scenario = {
   faults: [LEADER_LEFT.name, 'kill', 'clock drift', 'clock leap'],
 };
 
-/** The same on clocks that differ by more than leases allow for, and leap. */
+/** The same scenario with clocks that jump, and drift further than read leases tolerate. */
 const CLOCKS_ASTRAY: Scenario = {
   ...LEASES_IN_DANGER,
   plan: { ...LEASES_IN_DANGER.plan, hasSteadyClocks: false },
 };
 
-/** A deliberate fault, and the runs in which it shows. */
+/** A mutation and the scenario that reveals it. */
 type LeaseMutation = { readonly sabotage: NodeSabotage; readonly scenario: Scenario };
 
-/** Every fault, by what goes wrong. */
+/** The mutations, keyed by a description of the bug. */
 export const LEASE_MUTATIONS: ReadonlyMap<string, LeaseMutation> = new Map<string, LeaseMutation>([
   ['reads go by clocks that run apart', { sabotage: {}, scenario: CLOCKS_ASTRAY }],
   [

@@ -1,19 +1,19 @@
-/** A key as a model for the linearizability checker: a register that may be empty. */
+/** Models one key for the linearizability checker, as a register that may be empty. */
 
 import type { Operation } from './history.ts';
 import type { Interval, Model } from './linearizability.ts';
 
-/** What happens to one key. The values are unique, so that a read says which write it saw. */
+/** An operation on one key. Values are unique, so a read identifies the write that it saw. */
 export type RegisterOperation =
   | { readonly kind: 'write'; readonly value: string | undefined }
   | { readonly kind: 'read'; readonly value: string | undefined }
-  /** Saw a value and wrote another. */
+  /** Atomically observed one value and wrote another. */
   | {
       readonly kind: 'exchange';
       readonly seen: string | undefined;
       readonly value: string | undefined;
     }
-  /** Wrote if it saw what was expected; nobody knows whether it did. */
+  /** A compare-and-swap with an unknown outcome. */
   | {
       readonly kind: 'try';
       readonly expected: string | undefined;
@@ -23,7 +23,7 @@ export type RegisterOperation =
 type Value = string | undefined;
 type RegisterInterval = Interval<RegisterOperation>;
 
-/** A register. */
+/** The sequential specification of a register. */
 export const REGISTER: Model<Value, RegisterOperation> = {
   initial: undefined,
   step: (state, operation) => {
@@ -41,7 +41,7 @@ export const REGISTER: Model<Value, RegisterOperation> = {
   keyOf: (state) => state ?? '',
 };
 
-/** The history of each key, out of that of all clients. Serializable reads are left out. */
+/** Splits the clients' history by key. Serializable and historical reads are omitted. */
 export function historiesOf(
   operations: readonly Operation[],
 ): ReadonlyMap<string, readonly RegisterInterval[]> {
@@ -60,8 +60,8 @@ export function historiesOf(
 }
 
 /**
- * Leaves out what nobody knows of and nobody saw: whatever follows it could follow what was before
- * it as well. That keeps the search short.
+ * Drops writes with an unknown outcome whose value was never observed. Any operation that could
+ * follow such a write could also follow the state before it, and dropping them shortens the search.
  */
 function withoutUnseen(history: readonly RegisterInterval[]): readonly RegisterInterval[] {
   const seen = new Set(history.map(({ operation }) => seenBy(operation)));
@@ -84,7 +84,7 @@ function seenBy(operation: RegisterOperation): string | undefined {
   }
 }
 
-/** What an operation did to each key it concerns. */
+/** Returns an operation's effect on each key that it touches. */
 function partsOf({ action, answer }: Operation): (readonly [string, RegisterOperation])[] {
   if (answer === undefined) return unknownPartsOf(action);
   const isStaleAllowed = action.kind === 'read' && action.isSerializable;
@@ -112,7 +112,7 @@ function partsOf({ action, answer }: Operation): (readonly [string, RegisterOper
   }
 }
 
-/** What an operation may have done. Without an end it may also never have done it. */
+/** Returns the possible effects of an operation without a response. It may also have had none. */
 function unknownPartsOf(action: Operation['action']): (readonly [string, RegisterOperation])[] {
   switch (action.kind) {
     case 'put':

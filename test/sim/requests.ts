@@ -1,4 +1,4 @@
-/** An action as requests of the real client, and what its answer says. */
+/** Executes an Action with the real client library and converts the response for the history. */
 
 import type { Client, Condition } from '../../include/client.ts';
 import { type KeyValue, OpKind } from '../../include/kvstore.ts';
@@ -6,7 +6,7 @@ import type { Action, Answer } from './history.ts';
 import type { Pair } from './truth.ts';
 import { must } from './violation.ts';
 
-/** Carries an action out. */
+/** Executes an action and returns its response. */
 export async function carryOut(client: Client, action: Action): Promise<Answer> {
   switch (action.kind) {
     case 'put': {
@@ -57,7 +57,7 @@ async function transact(
   return { revision, hasWritten: false, seen: seenOf(keys, found) };
 }
 
-/** One key by itself, several in a transaction that only reads. */
+/** Reads one key with a range request, or several with a read-only transaction. */
 async function read(
   client: Client,
   keys: readonly string[],
@@ -83,7 +83,7 @@ function seenOf(
   return seen;
 }
 
-/** A key's pair as the history keeps it. */
+/** Converts a KeyValue to the form that the history stores. */
 export function pairOf({ value, modRevision, createRevision, version, lease }: KeyValue): Pair {
   return { value: value.toString('latin1'), modRevision, createRevision, version, lease };
 }

@@ -1,4 +1,4 @@
-/** Bit rot at the end of a log, and a kvorum that takes it for a write that a crash tore. */
+/** Bit rot at the tail of the WAL, and a mutation that mistakes it for a torn write. */
 
 import { WAL_SECTOR_BYTES } from '../../include/node.ts';
 import type { Disk } from '../../src/node/disk/disk.ts';
@@ -6,14 +6,14 @@ import { readGroups, type SegmentExtent } from '../../src/node/wal/read-segment.
 import type { Random } from '../../src/random.ts';
 import type { FaultDisk } from '../fault-disk.ts';
 
-/** Of a segment's head: its salt, and the low half of its first group's number. */
+/** Offsets in a segment header: the salt, and the low half of the first group's number. */
 const SALT_OFFSET = 28;
 const FIRST_GROUP_OFFSET = 52;
 
 /**
- * Flips a bit of the last whole group of a log, in its header, its records or its padding.
+ * Flips one bit in the header, records or padding of the WAL's last complete group.
  *
- * @returns where; undefined when there is no log
+ * @returns the byte offset in the segment, or undefined if there is no WAL
  */
 export function flipLastGroup(disk: FaultDisk, random: Random): number | undefined {
   const path = disk.paths().findLast((name) => name.endsWith('.wal'));
@@ -21,13 +21,13 @@ export function flipLastGroup(disk: FaultDisk, random: Random): number | undefin
   const bytes = disk.contentOf(path);
   const { lastOffset, end } = extentOf(bytes);
   for (;;) {
-    // Most of a short group is padding: half of the bits are drawn from its first sector.
+    // A short group is mostly padding, so half of the picks come from its first sector.
     const bound = random.below(2) === 0 ? WAL_SECTOR_BYTES : end - lastOffset;
     const place = random.below(bound);
     const sector = lastOffset + place - (place % WAL_SECTOR_BYTES);
     const mask = 1 << random.below(8);
     bytes[lastOffset + place]! ^= mask;
-    // Without its only bit a sector looks as if it was never written.
+    // Never clear a sector's only set bit: an all-zero sector looks as if it was never written.
     if (bytes.subarray(sector, sector + WAL_SECTOR_BYTES).some((byte) => byte !== 0)) {
       disk.replace(path, bytes);
       return lastOffset + place;
@@ -36,7 +36,7 @@ export function flipLastGroup(disk: FaultDisk, random: Random): number | undefin
   }
 }
 
-/** A disk on which whatever is wrong behind the last good group looks as if a crash had torn it. */
+/** Wraps a disk so that any corruption after the last valid group looks like a torn write. */
 export function takeRotForTorn(disk: Disk): Disk {
   return {
     ...disk,

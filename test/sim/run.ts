@@ -1,6 +1,7 @@
 /**
- * One run: a cluster and its clients, drawn from a seed, through misfortune and then in peace, with
- * everything checked. The same seed gives the same run, to the byte.
+ * One simulator run. It generates a cluster and its clients from a seed, runs a fault phase and
+ * then a recovery phase, and checks every property. The same seed gives the same run, byte for
+ * byte.
  */
 
 import { createRandom, type Random } from '../../src/random.ts';
@@ -27,14 +28,14 @@ import { Warden } from './warden.ts';
 import { Watches } from './watches.ts';
 import { World } from './world.ts';
 
-/** What a run came to. */
+/** The statistics of a successful run. */
 export type Outcome = {
   readonly seed: number;
   readonly hash: string;
   readonly virtualMs: number;
   readonly events: number;
   readonly nodes: number;
-  /** What happened, how often. */
+  /** How often each fault and notable event occurred. */
   readonly counts: Counts;
   readonly operations: number;
   readonly answered: number;
@@ -42,17 +43,17 @@ export type Outcome = {
   readonly terms: number;
   readonly watched: number;
   readonly leases: number;
-  /** Keys whose history took too long to judge. */
+  /** The number of keys whose linearizability check ran out of steps. */
   readonly undecided: number;
 };
 
-/** A run that failed: what was wrong, and what happened before. */
+/** The failure of a run, with the trace that led to it. */
 export class SimFailure extends Error {
   override readonly name = 'SimFailure';
   readonly seed: number;
-  /** Events that were run before. */
+  /** The number of events executed up to the failure. */
   readonly eventCount: number;
-  /** What does not hold: the same text for all runs that break it. */
+  /** The violated property. The text is the same for all runs that violate it. */
   readonly property: string;
   readonly #trace: string;
 
@@ -64,41 +65,41 @@ export class SimFailure extends Error {
     this.#trace = trace.tell();
   }
 
-  /** All of it, for people. */
+  /** The full report: trace, stack and message. */
   get told(): string {
     const where = this.cause instanceof Error ? this.cause.stack : '';
     return `${this.#trace}\n${where}\n${this.message}`;
   }
 }
 
-/** Virtual milliseconds of misfortune. */
+/** The duration of the fault phase, in simulated milliseconds. */
 const HARD_MS = 20_000;
 
-/** Within so many, after it, everything must be as it should. */
+/** The cluster must converge within this many milliseconds after the fault phase. */
 const CALM_MS_MAX = 30_000;
 
-/** Between two looks at whether it is. */
+/** Milliseconds between two convergence checks. */
 const CALM_STEP_MS = 250;
 
-/** How late a lease may end, in peace: a leader that is new gives all of them their time again. */
+/** How late a lease may expire after recovery. A new leader resets every lease to its full TTL. */
 const LEASE_LATE_MS = 8_000;
 
-/** In one of so many seeds users count: from this one on. */
+/** One in seven seeds enables authentication: those with the remainder below. */
 const ONE_IN = 7;
 const GUARDED_SEED = 5;
 
-/** Likewise the tree of v2 has users. */
+/** Seeds with this remainder run the v2 workload. */
 const TREE_SEED = 3;
 
-/** Likewise reads go by the clock. */
+/** Seeds with this remainder use lease-based reads. */
 const LEASE_SEED = 6;
 
-/** How a seed is run. */
+/** Options for running a seed. */
 export type RunOptions = {
   readonly scenario?: Scenario;
-  /** A fault of the members, put in on purpose. */
+  /** A deliberate bug to put into all members. */
   readonly sabotage?: NodeSabotage;
-  /** Lines of each host that a failure shows. */
+  /** Trace lines per host to show on failure. */
   readonly linesMax?: number;
 };
 
@@ -118,7 +119,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<O
   }
 }
 
-/** A run that whoever has it moves on: `start`, then `world.run`. */
+/** A run that the caller drives: call `start`, then `world.run`. */
 export class Run {
   readonly world: World;
   readonly network: SimNetwork;
@@ -183,14 +184,14 @@ export class Run {
     this.#victims = victims;
   }
 
-  /** Runs it to its end. */
+  /** Runs to completion. */
   async run(): Promise<Outcome> {
     this.start();
     await this.world.run();
     return this.judge();
   }
 
-  /** Lets everybody begin. */
+  /** Starts the members, the workloads and the fault injector. */
   start(): void {
     const { heartbeatMs, electionMs, reads, logEntriesKept, segmentBytes } = this.#plan;
     const { watchProgressMs } = this.#plan;
@@ -214,7 +215,7 @@ export class Run {
     }
   }
 
-  /** Gives back what the libraries of the clients hold of the real machine. */
+  /** Releases the real resources that the client libraries hold. */
   cleanUp(): void {
     for (const { client } of this.#clients) void client.close();
     this.#operator?.close();
@@ -262,7 +263,9 @@ export class Run {
     });
   }
 
-  /** In part of the seeds. Chance of its own: the others run as if there were none. */
+  /**
+   * Only some seeds have it. It uses its own generator, so it does not shift other random picks.
+   */
   #createWarden({ isGuarded, isEndless }: Partial<Scenario> = {}): Warden | undefined {
     if (isEndless || (!isGuarded && this.#seed % ONE_IN !== GUARDED_SEED)) return undefined;
     const random = createRandom(this.#seed);
@@ -290,7 +293,7 @@ export class Run {
     });
   }
 
-  /** From here on nothing goes wrong; the work goes on for a while, then ends. */
+  /** Starts the recovery phase: ends all faults, stops the load 3 s later, awaits convergence. */
   #calmDown(): void {
     const { world } = this;
     this.#faults.end();
@@ -313,7 +316,7 @@ export class Run {
     world.after(undefined, 3_000, EventKind.Fault, look);
   }
 
-  /** What is not as it should be in the end; undefined when all is. */
+  /** Returns why the run has not converged yet, or undefined if it has. */
   #findLacking(): string | undefined {
     for (const { options, isIdle } of this.#clients) {
       if (!isIdle) return `${options.host.name} waits for answers`;
@@ -327,7 +330,7 @@ export class Run {
     return lacking;
   }
 
-  /** Says what came of it, once it has ended. Throws where its history is not right. */
+  /** Checks the history of a finished run and returns its statistics. Throws on a violation. */
   judge(): Outcome {
     const undecided = checkHistory(this.#history, this.#truth);
     const { operations } = this.#history;

@@ -8,7 +8,7 @@ import { Tally } from './tally.ts';
 
 const CONFIGURATION = { voters: [0, 1, 2], outgoing: [], learners: [] };
 
-/** A member that leads in a term, with entries of these terms, so many of them committed. */
+/** Creates a leader of `term` whose log has entries of `terms`, committed up to `commit`. */
 function leaderWith(id: number, term: number, terms: readonly number[], commit: number): Raft {
   const entries = terms.map(
     (of, slot): Entry => ({

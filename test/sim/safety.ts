@@ -1,7 +1,7 @@
 /**
- * What must hold of the members at every moment, watched from outside (thesis figure 3.2): at most
- * one leader a term, a new leader has all that is committed, what is committed never changes, logs
- * match, and members that have applied the same entries are in the same state.
+ * Checks Raft's safety properties from outside, after every event (thesis figure 3.2): there is at
+ * most one leader per term, a new leader has all committed entries, committed entries never change,
+ * logs match, and members that have applied the same entries have the same state.
  */
 
 import { crc32 } from 'node:zlib';
@@ -16,60 +16,60 @@ import type { Raft } from '../../src/node/raft/raft.ts';
 import type { Tally } from './tally.ts';
 import { must } from './violation.ts';
 
-/** What a log says at an index. */
+/** The fingerprint of a log entry. */
 type LogMark = { readonly term: Term; readonly dataHash: number };
 
-/** A committed entry, and the term of the member that was first seen to know that it is. */
+/** A committed entry, with the term of the first member that was seen to have committed it. */
 type CommitMark = LogMark & { readonly knownTerm: Term };
 
-/** The state behind an entry. */
+/** The fingerprint of the state after an entry is applied. */
 type StateMark = {
   readonly revision: number;
-  /** The configuration; empty where a member that joins does not know it yet. */
+  /** The configuration as text; empty if a joining member does not know it yet. */
   members: string;
   hash: number | undefined;
   readonly node: NodeId;
 };
 
-/** What is watched of one process of a member. */
+/** The checker's state for one process of a member. */
 export type Watched = {
   readonly id: NodeId;
   readonly raft: Raft;
-  /** Up to here its committed entries were compared. */
+  /** Committed entries have been compared up to this index. */
   checkedIndex: LogIndex;
-  /** The entries that were compared, by index: the core keeps the very objects. */
+  /** Entries already compared, by index. The core keeps the same objects, so identity suffices. */
   readonly compared: Entry[];
   steps: number;
-  /** The term in which it was seen to lead when it was last looked at; 0 for none. */
+  /** The term in which it was the leader at the last check, or 0 if it was not the leader. */
   leadsTerm: Term;
-  /** Rounds of reads that it has granted by its lease. */
+  /** Read rounds that it has granted under its lease. */
   leasedRounds: number;
 };
 
-/** Steps of a member between two looks at its whole log. */
+/** Events of a member between two checks of its whole log. */
 const LOG_CHECK_STEPS = 200;
 
-/** Entries between two comparisons of whole states. */
+/** Applied entries between two comparisons of state hashes. */
 const STATE_CHECK_ENTRIES = 32;
 
-/** Watches all members of a cluster. */
+/** Checks the safety properties across all members of a cluster. */
 export class Safety {
   readonly #leaders: Map<Term, NodeId> = new Map();
-  /** By index - 1. */
+  /** Entry `index` is at position `index - 1`. */
   readonly #committed: CommitMark[] = [];
-  /** Every entry ever seen, by index and term: what it is, and the term before it. */
+  /** Every entry ever seen, by index and term: its hash, and the term of the previous entry. */
   readonly #entries: Map<string, { readonly dataHash: number; readonly before: Term }> = new Map();
   readonly #states: Map<LogIndex, StateMark> = new Map();
   readonly #texts: WeakMap<Configuration, string> = new WeakMap();
   readonly #tally: Tally;
   readonly #looksInside: boolean;
-  /** Told of each new leader, unless the members are broken on purpose. */
+  /** Called for each new leader, unless the run has a mutation. */
   onElected: (elected: Raft) => void = () => {};
   #configuration: Configuration;
 
   /**
-   * @param configuration what the cluster is born with
-   * @param looksInside whether the cores' own invariants are asserted too
+   * @param configuration the initial configuration
+   * @param looksInside also assert the internal invariants of each Raft core
    */
   constructor(configuration: Configuration, tally: Tally, looksInside: boolean) {
     this.#configuration = configuration;
@@ -77,12 +77,12 @@ export class Safety {
     this.#looksInside = looksInside;
   }
 
-  /** The newest one that is committed. */
+  /** The latest committed configuration. */
   get configuration(): Configuration {
     return this.#configuration;
   }
 
-  /** Terms that had a leader. */
+  /** The number of terms that had a leader. */
   get leaderCount(): number {
     return this.#leaders.size;
   }
@@ -91,7 +91,7 @@ export class Safety {
     return this.#committed.length;
   }
 
-  /** Starts to watch a process that has just started. */
+  /** Starts tracking a process that has just started. */
   watch(raft: Raft): Watched {
     return {
       id: raft.id,
@@ -104,7 +104,7 @@ export class Safety {
     };
   }
 
-  /** Looks at a member that has done something. */
+  /** Checks a member after one of its events. */
   look(watched: Watched): void {
     this.#lookAtLeader(watched);
     this.#lookAtCommits(watched);
@@ -116,7 +116,7 @@ export class Safety {
     if (watched.steps % LOG_CHECK_STEPS === 0) this.lookAtLog(watched);
   }
 
-  /** Looks at the whole log of a member. */
+  /** Checks a member's whole log. */
   lookAtLog({ id, raft, compared }: Watched): void {
     if (this.#looksInside) checkRaft(raft);
     const { log } = raft;
@@ -131,7 +131,7 @@ export class Safety {
     }
   }
 
-  /** A node has ended itself since it was removed. */
+  /** Checks that a node that shut down because it was removed really was removed. */
   endedAsRemoved(id: NodeId): void {
     const isTrue = wasRemoved(this.#configuration, id);
     must(isTrue, 'only who was removed ends as removed', () => `member ${id}`);
@@ -148,13 +148,13 @@ export class Safety {
     }
   }
 
-  /** A member has applied an entry. */
+  /** Compares a member's state with the others' after it applied an entry. */
   applied(id: NodeId, store: Store): void {
     const { index } = store.applied();
     this.#compare(id, store, index % STATE_CHECK_ENTRIES === 0 ? store.hash() : undefined);
   }
 
-  /** Compares the whole state of a member. */
+  /** Compares a member's state with the others', always including its hash. */
   compareState(id: NodeId, store: Store): void {
     this.#compare(id, store, store.hash());
   }
@@ -180,7 +180,7 @@ export class Safety {
     known.members ||= members;
   }
 
-  /** A configuration as text, put together once. */
+  /** Formats a configuration and caches the result. */
   #told(configuration: Configuration): string {
     const known = this.#texts.get(configuration);
     if (known !== undefined) return known;
@@ -201,7 +201,7 @@ export class Safety {
     const { log } = raft;
     for (let index = log.startIndex + 1; index <= this.#committed.length; index += 1) {
       const known = this.#committed[index - 1];
-      // One that learns late of its election may be deposed already, and lack what followed.
+      // A leader that learns of its election late may already be deposed and lack later entries.
       if (known === undefined || known.knownTerm >= raft.term) continue;
       const own = index <= lastIndexOf(log) ? markOf(entryAt(log, index)) : undefined;
       must(
@@ -212,7 +212,7 @@ export class Safety {
     }
   }
 
-  /** A leader counts copies of its own entries only (thesis 3.6.2, figure 3.7). */
+  /** Checks that a leader counts replicas only for its own term (thesis 3.6.2, figure 3.7). */
   #lookAtRule({ id, raft, leadsTerm }: Watched): void {
     const { term, log } = raft;
     if (raft.role !== Role.Leader || leadsTerm !== term) return;
@@ -241,7 +241,7 @@ export class Safety {
     this.#lookAtRule(watched);
   }
 
-  /** An entry is committed for the first time. */
+  /** Tracks the configuration when an entry is first seen to be committed. */
   #follow({ type, data }: Entry): void {
     if (type !== EntryType.Configuration) return;
     const configuration = decodeConfiguration(data);

@@ -1,23 +1,23 @@
 /**
- * Faults that releases of etcd had, as runs of the simulator that provoke them: what is drawn
- * otherwise is set so that it happens again and again. Each of the properties that every run
- * checks would say if kvorum had the fault (docs/CORRECTNESS.md lists them).
+ * Scenarios that provoke bugs that etcd releases have had. Each fixes the otherwise random
+ * parameters so that the triggering situation occurs repeatedly. If kvorum had the bug, one of the
+ * properties that every run checks would fail (docs/CORRECTNESS.md lists them).
  */
 
 import { accidents } from './directory-mutations.ts';
 import type { Scenario } from './plan.ts';
 import { LEADER_LEFT, LEASES_IN_DANGER } from './read-leases.ts';
 
-/** A scenario, and what must have happened in it to prove something. */
+/** A scenario, with the events that must occur in it for a pass to be meaningful. */
 export type NamedScenario = Scenario & { readonly happens: readonly string[] };
 
-/** Three nodes whose members stay. */
+/** Three members and no membership changes. */
 const THREE = { nodeCount: 3, spareCount: 0, changePauseMs: undefined } as const;
 
-/** Clients that hardly pause. */
+/** Clients that rarely pause. */
 const BUSY = { workers: 3, pauseMs: 20, watchers: 2 } as const;
 
-/** All of them, by what they show. */
+/** All scenarios, keyed by the guarantee that they test. */
 export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, NamedScenario>([
   [
     'nodes that crash under load agree on every revision',

@@ -1,6 +1,6 @@
 /**
- * A client: the real library in a process of its own, which asks, watches and holds leases without
- * a pause, and may itself be killed or frozen.
+ * A simulated client: the real client library in its own process. It continuously sends requests,
+ * watches keys and holds leases, and it may itself be killed or frozen.
  */
 
 import type { Client } from '../../include/client.ts';
@@ -19,7 +19,7 @@ import type { Watches } from './watches.ts';
 import { drawRevision, Worker } from './worker.ts';
 import type { World } from './world.ts';
 
-/** What a client is made from. */
+/** Options of a simulated client. */
 export type SimClientOptions = {
   readonly world: World;
   readonly network: SimNetwork;
@@ -33,7 +33,7 @@ export type SimClientOptions = {
   readonly load: Load;
 };
 
-/** What the clients of a run do. */
+/** The workload of each client in a run. */
 export type Load = {
   readonly keyCount: number;
   readonly workers: number;
@@ -42,18 +42,18 @@ export type Load = {
   readonly watchers: number;
   readonly leaseHolders: number;
   readonly requestTimeoutMs: number;
-  /** One in so many requests is followed by a compaction, or a leader transfer. */
+  /** One in this many requests is preceded by a compaction or a leader transfer. */
   readonly meddleOneIn: number;
-  /** Bytes of a value besides what makes it unique. */
+  /** Values are padded to this many bytes. */
   readonly paddingBytes: number;
 };
 
-/** A client. */
+/** A simulated client. */
 export class SimClient {
   readonly options: SimClientOptions;
   readonly process: Process;
   readonly client: Client;
-  /** Nothing new is begun. */
+  /** Once true, no new work starts. */
   isStopping = false;
   #diedMs = Number.POSITIVE_INFINITY;
   #underWay = 0;
@@ -73,7 +73,7 @@ export class SimClient {
     );
   }
 
-  /** Begins all its work. */
+  /** Starts the request, watch and lease workloads. */
   start(): void {
     const { load, watches, leases } = this.options;
     for (let count = 0; count < load.workers; count += 1) this.#run(() => this.#work());
@@ -85,23 +85,23 @@ export class SimClient {
     }
   }
 
-  /** The process dies. What it asked may take effect or not. */
+  /** Kills the process. Its in-flight requests may or may not take effect. */
   kill(): void {
     const { world, network, host } = this.options;
     world.trace.note(host.name, 'is killed');
     this.#diedMs = world.nowMs;
     world.kill(this.process);
     network.forget(this.process, true);
-    // Timers of the real machine that the library holds are given back.
+    // Release the real timers that the library holds.
     void this.client.close();
   }
 
-  /** Whether nothing of its work is under way. */
+  /** True if its request and lease workloads have finished, or it is dead. */
   get isIdle(): boolean {
     return this.#underWay === 0 || this.process.isDead;
   }
 
-  /** Asks, and keeps what came of it. */
+  /** Sends a request and records its outcome in the history. */
   async ask(action: Action): Promise<Operation> {
     const { world, history, host } = this.options;
     const operation = history.begin(host.name, action);
@@ -119,7 +119,7 @@ export class SimClient {
     return operation;
   }
 
-  /** A pause on virtual time. */
+  /** Sleeps in simulated time. */
   pause(delayMs: number): Promise<void> {
     return this.options.world.pause(this.process, delayMs, EventKind.Work);
   }
@@ -154,7 +154,7 @@ export class SimClient {
       random,
       history,
       keyCount: load.keyCount,
-      // Where values are long, some keys are too long for a page of the store.
+      // With long values, also make some keys too long for a page of the store.
       keyPaddingBytes: load.paddingBytes >= 3_000 ? load.paddingBytes : 0,
       drawValue: () => this.#drawValue(),
     });
@@ -171,7 +171,7 @@ export class SimClient {
     return `${host.name}.${this.#valueCount}`.padEnd(load.paddingBytes, '.');
   }
 
-  /** Does what concerns the cluster as a whole, whatever comes of it. */
+  /** Requests a leader transfer or a compaction, and ignores a rejection. */
   async #meddle(): Promise<void> {
     const { world, random, endpoints, history } = this.options;
     try {

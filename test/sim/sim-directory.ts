@@ -1,4 +1,4 @@
-/** A data directory in memory: its log, its store and its small files. It outlives processes. */
+/** An in-memory data directory: the WAL, the store and the metadata files. It survives restarts. */
 
 import type { NodeId } from '../../include/node.ts';
 import type { OwnIncarnation } from '../../src/node/incarnation/own-incarnation.ts';
@@ -50,7 +50,7 @@ export class SimDirectory {
   /** Replaces the content of the directory, which must not be open. */
   load({ small, log, store }: DirectoryImage): void {
     for (const path of this.#disk.paths()) this.#disk.lose(path);
-    // Also forgets names that were removed but are still on the platter.
+    // Also drops files that were unlinked but whose removal was never synced.
     this.#disk.crashPower();
     for (const path of this.#disk.paths()) this.#disk.lose(path);
     for (const [path, content] of log) this.#disk.replace(path, content);

@@ -1,6 +1,6 @@
 /**
- * One member: the node that production starts, on a simulated host. It starts, dies in several ways
- * and starts again on what its disk then holds.
+ * One simulated member: the production node on a simulated host. It can crash in several ways, and
+ * restarts from whatever its disk holds afterwards.
  */
 
 import { StoreDamage, type StoreHome } from '../../include/kvstore.ts';
@@ -38,20 +38,20 @@ import { must } from './violation.ts';
 import { PLAIN_PASSWORDS } from './warden.ts';
 import type { World } from './world.ts';
 
-/** What a deliberate fault may replace or touch. */
+/** The hooks through which a mutation replaces or modifies parts of a node. */
 export type NodeSabotage = {
   readonly disk?: (disk: Disk, random: Random) => Disk;
   readonly home?: (home: StoreHome) => StoreHome;
   readonly store?: (store: Store, random: Random) => Store;
-  /** Whether the store holds its records to their seals; true when left out. */
+  /** Whether the store verifies the checksums of its records. Defaults to true. */
   readonly checksSeals?: boolean;
-  /** When it has started. */
+  /** Called once the node has started. */
   readonly started?: (node: Node) => void;
-  /** Behind each event of the node. */
+  /** Called after each event of the node. */
   readonly settled?: (node: Node, random: Random) => void;
 };
 
-/** What a member is made from. */
+/** Options of a simulated member. */
 export type SimNodeOptions = {
   readonly world: World;
   readonly network: SimNetwork;
@@ -61,7 +61,7 @@ export type SimNodeOptions = {
   readonly host: Host;
   readonly time: HostTime;
   readonly port: number;
-  /** Without nodes it joins a cluster that is there. */
+  /** If it lists no nodes, the member joins an existing cluster. */
   readonly cluster: ClusterConfig;
   readonly random: Random;
   readonly mood: DiskMood;
@@ -74,21 +74,21 @@ export type SimNodeOptions = {
   readonly sabotage: NodeSabotage;
 };
 
-/** How a process ends. */
+/** How a process crashes. */
 export type Death =
-  /** It is killed: its kernel lives on, and tells the others. */
+  /** The process is killed. Its kernel survives and resets its connections. */
   | 'kill'
-  /** The power fails: the disk loses what was not synced, the others are told nothing. */
+  /** The power fails. The disk loses unsynced writes, and peers are not notified. */
   | 'power';
 
-/** Milliseconds that starting a process takes, and each step of what concerns directories. */
+/** The duration of a process start, and of each step of a directory operation, in milliseconds. */
 const START_MS = 20;
 const STEP_MS = 2;
 
-/** Milliseconds until a node that its own disk ended is started again. */
+/** Milliseconds until a node that exited on a disk fault is restarted. */
 const RECOVER_MS = 500;
 
-/** What members log and the tally counts. */
+/** The log events of members that a run counts. */
 const EVENTS_COUNTED: readonly string[] = [
   'snapshot installed',
   'snapshot stream failed',
@@ -103,19 +103,19 @@ const EVENTS_COUNTED: readonly string[] = [
   'readmitted to the cluster',
 ];
 
-/** One member. */
+/** A simulated member, across all its restarts. */
 export class SimNode {
   readonly options: SimNodeOptions;
-  /** Running; undefined while it is down or starts. */
+  /** The running node; undefined while it is down or starting. */
   node: Node | undefined;
   process: Process | undefined;
-  /** Called with each event that it logs. */
+  /** Called for each event that the node logs. */
   onEvent: (node: SimNode, event: string) => void = () => {};
-  /** Its hashes say that its store is wrong, until a snapshot takes its place (odd-store.ts). */
+  /** While true, the store reports wrong hashes. Installing a snapshot clears it. */
   isOdd = false;
-  /** A flush of the store fails next. */
+  /** Makes the next flush of the store fail. */
   failsFlush = false;
-  /** It will not run again: the cluster has removed it, or its machine is lost. */
+  /** True if it will never run again, because it was removed or its machine is lost. */
   isGone = false;
   readonly disk: FaultDisk;
   readonly #home: MemoryHome;
@@ -125,7 +125,7 @@ export class SimNode {
   #lastConfiguration: Configuration | undefined;
   #isRotten = false;
   #watchOn: () => void = () => {};
-  /** A bit of its store has flipped. */
+  /** True if a bit in its store has been flipped. */
   isStoreRotten = false;
   #restarts = 0;
   #isAlarmed = false;
@@ -143,12 +143,12 @@ export class SimNode {
     };
   }
 
-  /** The process that takes connections; undefined when none does. */
+  /** The process that accepts connections, if any. */
   get listening(): Process | undefined {
     return this.node === undefined ? undefined : this.process;
   }
 
-  /** The configuration in force, or the one that was when it last ran. */
+  /** The current configuration or, while the node is down, the last one that it used. */
   get configuration(): Configuration | undefined {
     return this.node?.member.raft.configuration ?? this.#lastConfiguration;
   }
@@ -157,12 +157,12 @@ export class SimNode {
     return this.options.id;
   }
 
-  /** Whether its store is odd, or it knows of an alarm, or did before it was started again. */
+  /** True if its hashes diverge, or it knows of an alarm or knew of one before a restart. */
   get isCorrupt(): boolean {
     return this.isOdd || this.#isAlarmed || (this.node?.member.store.alarms().length ?? 0) > 0;
   }
 
-  /** Starts a process on the host, unless one runs. */
+  /** Starts a process on the host, unless one is running. */
   start(): void {
     const { world, network, host } = this.options;
     if (this.process !== undefined || this.isGone) return;
@@ -176,7 +176,7 @@ export class SimNode {
     world.after(process, START_MS, EventKind.Work, () => void this.#boot(process));
   }
 
-  /** Ends the process, if one runs. */
+  /** Crashes the process, if one is running. */
   die(death: Death): void {
     const { world, network, host } = this.options;
     const { process } = this;
@@ -194,16 +194,17 @@ export class SimNode {
     this.#watched = undefined;
   }
 
-  /** It is never started again. */
+  /** Crashes the process and never restarts it. */
   retire(death: Death): void {
     this.die(death);
     this.isGone = true;
   }
 
   /**
-   * A bit of the last group of its log flips while it is down: it must not use that log again.
+   * Flips a bit in the last group of the WAL while the node is down. The node must never use that
+   * WAL again.
    *
-   * @returns whether there was a log
+   * @returns false if there was no WAL
    */
   rot(): boolean {
     const { world, host, random } = this.options;
@@ -213,7 +214,7 @@ export class SimNode {
     return offset !== undefined;
   }
 
-  /** Flips a bit of what its store holds, running or not. @returns whether there was anything */
+  /** Flips a bit in the store, whether or not the node runs. Returns false if it was empty. */
   rotStore(): boolean {
     const { world, host, random } = this.options;
     const table = this.#home.rot(random.below);
@@ -222,7 +223,7 @@ export class SimNode {
     return table !== undefined;
   }
 
-  /** Looks at all that it has: costs more. */
+  /** Runs the expensive checks of the whole log and the state hash. */
   inspect(): void {
     const { safety } = this.options;
     const { node } = this;
@@ -231,7 +232,7 @@ export class SimNode {
     this.#unlessRotten(() => safety.compareState(this.id, node.member.store));
   }
 
-  /** Damage that was put in is found by who looks, too. */
+  /** Runs a check, and tolerates its finding corruption that the simulator injected. */
   #unlessRotten(look: () => void): void {
     const { world } = this.options;
     try {
@@ -242,7 +243,7 @@ export class SimNode {
     }
   }
 
-  /** Behind each event of its process. */
+  /** Runs the checks after each event of the process. */
   #settled(): void {
     const { node } = this;
     if (node === undefined || this.#watched === undefined) return;
@@ -290,7 +291,7 @@ export class SimNode {
     world.trace.note(this.options.host.name, 'is up');
   }
 
-  /** A disk that was told to do wrong, and a removal, end a process; anything else is a bug. */
+  /** Only an injected fault or the member's removal may end a process. Anything else is a bug. */
   #onFatal(process: Process, cause: unknown): void {
     const { world, host, id, safety } = this.options;
     if (process.isDead) return;
@@ -338,7 +339,7 @@ export class SimNode {
     };
   }
 
-  /** Between any two steps of what concerns directories the process may die. */
+  /** Delays the store's directory operations, so that the process can crash between any two. */
   #slowHome(process: Process): StoreHome {
     const { world } = this.options;
     const home = this.#home;

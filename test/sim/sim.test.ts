@@ -15,13 +15,13 @@ import { doAll } from './workers.ts';
 
 const execFile = promisify(execFileWithCallback);
 
-/** Seeds of every run of the suite, beside those that found something. */
+/** The suite runs seeds 1 to this, in addition to the regression seeds in seeds.txt. */
 const SEEDS = 40;
 
-/** Has what is rare and not among them: a write that was torn where the log ends. */
+/** Covers a rare event that the other seeds miss: a torn write at the tail of the WAL. */
 const RARE_SEED = 55;
 
-/** What happens in those seeds besides the faults. */
+/** Events, other than the faults themselves, that must occur in at least one of the seeds. */
 const HAPPENINGS = [
   ...['message lost', 'message doubled', 'write to a full disk', 'disk fault ends a node'],
   ...['unfinished write cut off the log', 'snapshot installed', 'snapshot stream failed'],
@@ -66,7 +66,7 @@ t.test('no seed breaks a promise, and every cluster recovers', async (t) => {
   const total = (of: (outcome: Outcome) => number): number =>
     outcomes.reduce((sum, outcome) => sum + of(outcome), 0);
   const { length } = outcomes;
-  // Runs in which nothing happens would pass too.
+  // Guard against vacuous runs, which would pass too.
   t.ok(total(({ answered }) => answered) > 100 * length, 'requests are answered');
   t.ok(total(({ terms }) => terms) > 3 * length, 'leaders change');
   t.ok(total(({ watched }) => watched) > 100 * length, 'watches are told');

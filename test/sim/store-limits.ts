@@ -1,8 +1,8 @@
-/** The limits of a store in the simulator: so low that they are reached. */
+/** Store limits for the simulator, low enough that runs reach them. */
 
 import { STORE_LIMITS, type StoreLimits } from '../../src/kvstore/state/store-state.ts';
 
-/** Sessions may remember so little that a few writes in flight are too much, v2 few events. */
+/** A few in-flight writes overflow the session response cache, and the v2 history is short. */
 export const LIMITS: StoreLimits = {
   ...STORE_LIMITS,
   answersBytesMax: 100,

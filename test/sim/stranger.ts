@@ -1,9 +1,10 @@
 /**
- * A stranger at the port: what is no member says what could do harm if it were one. It is forged
- * from what the victim knows, so that nothing but the sender speaks against it.
+ * A fault in which a non-member sends messages that would do harm if they came from a member. They
+ * are forged from the target's own state, so only the sender gives them away.
  *
- * Whoever has heard no leader for long, or joins, hears strangers, since they may be newcomers
- * (src/node/raft/admission.ts): there this one holds its tongue, since nothing would be proven.
+ * A node that is joining, or has not heard from a leader for an election timeout, listens to
+ * unknown peers because they may be new members (src/node/raft/admission.ts). The fault delivers no
+ * forged messages directly to such a node, since that would prove nothing.
  */
 
 import {
@@ -25,16 +26,16 @@ import { EventKind } from './host.ts';
 import type { SimNode } from './sim-node.ts';
 import type { Victims } from './victims.ts';
 
-/** No cluster of the simulator has so many members. */
+/** The non-member's id. No simulated cluster has this many members. */
 const STRANGER = 1_000;
 
-/** A put of the key `forged`, as the log has it. */
+/** A put of the key `forged`, encoded as a log entry. */
 const FORGED = Buffer.concat([
   Buffer.from([FrameType.Put, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 6]),
   Buffer.from('forgedx'),
 ]);
 
-/** Says to a node what no member would, and claims to be one. */
+/** Delivers forged messages from a non-member to a node, then tries to impersonate a member. */
 export function intrude(victims: Victims, node: SimNode, random: Random): string | undefined {
   const { process, options } = node;
   if (process === undefined || node.node === undefined) return undefined;
@@ -83,8 +84,8 @@ export function forge(raft: Raft, term: number): Message[] {
 }
 
 /**
- * Connects as a member, and leaves if that one's place is free; else connects as a stranger that
- * speaks for the member.
+ * Opens two peer connections. The first claims a member's id and sends nothing else. The second
+ * uses the non-member's id and sends an append that names the member as its sender.
  */
 function claim(victims: Victims, node: SimNode, random: Random): void {
   const { world, network, clients } = victims;

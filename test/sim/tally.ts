@@ -1,12 +1,12 @@
 /**
- * How often what happened in a run, by name. A fault that never strikes proves nothing, so the
- * suite asks that each of them does.
+ * Counts the events of a run by name. A fault that never occurs proves nothing, so the test suite
+ * requires each of them to occur.
  */
 
 /** Counts by name. */
 export type Counts = Readonly<Record<string, number>>;
 
-/** Counts what happens. */
+/** A set of named counters. */
 export class Tally {
   readonly #counts: Map<string, number> = new Map();
 
@@ -18,13 +18,13 @@ export class Tally {
     this.#counts.set(what, (this.#counts.get(what) ?? 0) + count);
   }
 
-  /** All of them, in the order of their names. */
+  /** All counts, sorted by name. */
   get counts(): Counts {
     return Object.fromEntries([...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 }
 
-/** The sum of several. */
+/** Adds up the counts of several runs. */
 export function sumOf(all: readonly Counts[]): Counts {
   const sum = new Tally();
   for (const counts of all) {

@@ -1,6 +1,6 @@
 /**
- * A disk that takes its time, may be full, and otherwise does what a FaultDisk does: operations end
- * in the order they began, each after a while.
+ * Adds latency, hangs and out-of-space errors to a FaultDisk. Operations complete in the order in
+ * which they started, each after a delay.
  */
 
 import type { Disk, DiskDone } from '../../src/node/disk/disk.ts';
@@ -8,12 +8,12 @@ import type { FaultDisk } from '../fault-disk.ts';
 import { EventKind, type Process } from './host.ts';
 import type { World } from './world.ts';
 
-/** How a host's disk is doing. */
+/** The current condition of a host's disk. */
 export type DiskMood = {
-  /** Milliseconds that a write takes at least, and by how much that varies. */
+  /** The minimum write latency and the maximum random addition to it, in milliseconds. */
   latencyMs: number;
   jitterMs: number;
-  /** No byte more fits. */
+  /** Writes fail with ENOSPC. */
   isFull: boolean;
   /** No operation completes. */
   isHung?: boolean;
@@ -26,7 +26,7 @@ export const HUNG_POLL_MS = 50;
 
 const DISK_BYTES = 64 * 1024 ** 3;
 
-/** What of a world a disk needs. */
+/** The parts of the simulation that a disk depends on. */
 export type DiskSurroundings = {
   readonly world: World;
   readonly process: Process;
@@ -34,7 +34,7 @@ export type DiskSurroundings = {
   readonly mood: DiskMood;
 };
 
-/** The disk as one process has it. */
+/** Returns one process's view of the disk. */
 export function createTimedDisk(fault: FaultDisk, around: DiskSurroundings): Disk {
   const { world, process, mood } = around;
   const later = (run: () => void): void => {
@@ -60,7 +60,7 @@ export function createTimedDisk(fault: FaultDisk, around: DiskSurroundings): Dis
       const freeBytes = mood.isLow || mood.isFull ? 0 : DISK_BYTES;
       return { totalBytes: DISK_BYTES, freeBytes, storeFileBytes: 0 };
     },
-    // A process that its disk has just ended runs on to the end of the event: its files are gone.
+    // After a fatal disk fault a process still finishes the current event, but its files are gone.
     closeNow: (file) => {
       if (!process.isDead) disk.closeNow(file);
     },
@@ -93,7 +93,7 @@ export function createTimedDisk(fault: FaultDisk, around: DiskSurroundings): Dis
   };
 }
 
-/** What a full disk says. */
+/** Returns the error of a full disk. */
 export function noSpace(): Error {
   return Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' });
 }

@@ -1,22 +1,22 @@
 /**
- * What happened: a hash over all of it, and the last lines of each host for people.
+ * The trace of a run: a hash over all events, and the most recent lines of each host for debugging.
  *
- * The hash takes numbers and bytes as they come, so that two runs of a seed that differ anywhere
- * differ here. Lines are only put together when they are asked for.
+ * The hash consumes numbers and bytes in order, so two runs of a seed that differ anywhere have
+ * different hashes. Lines are formatted lazily.
  */
 
 import { crc32 } from 'node:zlib';
 
-/** Lines kept of each host, unless asked for more. */
+/** The default number of lines kept per host. */
 export const LINES_MAX = 60;
 
 type Line = { readonly atMs: number; readonly text: () => string };
 
-/** A moment as a double, and as two words. */
+/** Scratch space for reading a timestamp as two 32-bit words. */
 const moment = new Float64Array(1);
 const halves = new Uint32Array(moment.buffer);
 
-/** One word into a hash: a round of MurmurHash3's finalizer, cheaper by far than a call of zlib. */
+/** Mixes in one word with a round of MurmurHash3's finalizer, which is far cheaper than zlib. */
 function stir(hash: number, word: number): number {
   const mixed = Math.imul(hash ^ word, 0x85ebca6b);
   return Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
@@ -24,7 +24,7 @@ function stir(hash: number, word: number): number {
 
 /** The trace of a run. */
 export class Trace {
-  /** Told of each line that the hash covers. */
+  /** Called for each line that the hash covers. */
   onNote: (name: string, text: string) => void = () => {};
   readonly #nowMs: () => number;
   readonly #linesMax: number;
@@ -36,7 +36,7 @@ export class Trace {
     this.#linesMax = linesMax;
   }
 
-  /** The hash so far, eight hexadecimal digits. */
+  /** The hash so far, as eight hexadecimal digits. */
   get hash(): string {
     return (this.#hash >>> 0).toString(16).padStart(8, '0');
   }
@@ -51,19 +51,19 @@ export class Trace {
     this.#hash = stir(hash, halves[1]!);
   }
 
-  /** Adds bytes, or text, to the hash. */
+  /** Adds bytes or text to the hash. */
   mixBytes(bytes: Buffer | string): void {
     this.#hash = crc32(bytes, this.#hash >>> 0);
   }
 
-  /** Adds a line about a host, which the hash covers. */
+  /** Adds a line to a host's trace and to the hash. */
   note(name: string, text: string): void {
     this.mixBytes(text);
     this.onNote(name, text);
     this.line(name, () => text);
   }
 
-  /** Adds a line about a host that is put together when it is asked for. */
+  /** Adds a lazily formatted line to a host's trace. The hash does not cover it. */
   line(name: string, text: () => string): void {
     let lines = this.#lines.get(name);
     if (lines === undefined) {
@@ -74,7 +74,7 @@ export class Trace {
     if (lines.length >= 2 * this.#linesMax) lines.splice(0, lines.length - this.#linesMax);
   }
 
-  /** The last lines of each host, oldest first. */
+  /** Formats the most recent lines of each host, oldest first. */
   tell(): string {
     const told: string[] = [];
     for (const [name, lines] of this.#lines) {

@@ -1,11 +1,11 @@
-/** Deliberate faults of the tree of v2: they show in the seeds in which it has users. */
+/** Mutations of the v2 store. Only seeds that run the v2 workload can catch them. */
 
 import { Table, type V2Time, type V2Tree } from '../../include/kvstore.ts';
 import type { Store } from '../../src/kvstore/store.ts';
 import { withoutTable } from './mutations.ts';
 import type { NodeSabotage } from './sim-node.ts';
 
-/** Every fault, by what goes wrong. */
+/** The mutations, keyed by a description of the bug. */
 export const TREE_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, NodeSabotage>([
   [
     'each member ends what runs out of v2 by a clock of its own',

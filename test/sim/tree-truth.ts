@@ -1,6 +1,6 @@
 /**
- * What happened to the tree of v2, entry by entry, as the members applied it. The first that
- * applies an entry has it answered by a model as well; all others must come to the same.
+ * The ground truth for the v2 store, recorded entry by entry as members apply the log. The first
+ * member to apply an entry is checked against a model, and all others must get the same result.
  */
 
 import {
@@ -13,24 +13,24 @@ import type { NodeId } from '../../include/node.ts';
 import { eventText, nodeText, TreeModel } from '../kvstore/v2/tree-model.ts';
 import { must } from './violation.ts';
 
-/** What an entry came to. */
+/** The result of applying a log entry. */
 type Entry = {
   readonly logIndex: number;
-  /** Its answer, or what ran out. */
+  /** The response, or the expiry events, as text. */
   readonly told: string;
-  /** All that there is behind it. */
+  /** The whole tree after the entry. */
   readonly tree: readonly string[];
   readonly index: number;
 };
 
-/** A change. */
+/** One change to the v2 tree. */
 export type TreeChange = {
   readonly event: V2Event;
-  /** What the fastest clock had counted when the first member applied it. */
+  /** The fastest-clock time at which the first member applied it. */
   readonly fastestMs: number;
 };
 
-/** The history of the tree. */
+/** The history of the v2 tree. */
 export class TreeTruth {
   readonly #model = new TreeModel();
   readonly #clocksMs: () => readonly number[];
@@ -44,14 +44,15 @@ export class TreeTruth {
     this.#lastClocksMs = clocksMs();
   }
 
-  /** How many changes there were. */
+  /** The number of changes so far. */
   get index(): number {
     return this.#changes.length;
   }
 
   /**
-   * Milliseconds that went by at most, by whichever clock ran fastest at each moment: time is
-   * handed on from leader to leader. To be asked for often.
+   * Returns an upper bound on the elapsed milliseconds, by following whichever member clock ran
+   * fastest in each interval. The bound is needed because each leader continues the previous
+   * leader's v2 time. Call this often.
    */
   fastestMs(): number {
     const clocksMs = this.#clocksMs();
@@ -61,17 +62,17 @@ export class TreeTruth {
     return this.#fastestMs;
   }
 
-  /** A change by its index; undefined when it is not known. */
+  /** Returns the change with a v2 index, or undefined if it is not known. */
   changeAt(index: number): TreeChange | undefined {
     return this.#changes[index - 1];
   }
 
-  /** What still runs out some time, or undefined. */
+  /** Returns a node of the tree that still has a TTL, if any. */
   findTimed(): string | undefined {
     return this.#entries.at(-1)?.tree.find((node) => node.includes(' until '));
   }
 
-  /** Holds an answer to a write against what its entry came to. */
+  /** Checks the response to a write against the result of its log entry. */
   checkWrite(answer: V2Answer): void {
     const told = answerText(answer);
     const entry = this.#entryAt(answer.logIndex);
@@ -81,7 +82,7 @@ export class TreeTruth {
     });
   }
 
-  /** Holds an answer to a read of the whole tree against the state that it says it is of. */
+  /** Checks the response to a read of the whole tree against the state at its log index. */
   checkRead(answer: V2Answer): void {
     const entry = this.#entryAt(answer.logIndex);
     const [root] = answer.events;
@@ -93,7 +94,7 @@ export class TreeTruth {
     });
   }
 
-  /** A store whose tree is held against the model. */
+  /** Wraps a store so that its v2 writes and expiries are checked against the model. */
   within(node: NodeId, store: Store): Store {
     const { v2 } = store;
     return {
@@ -112,7 +113,7 @@ export class TreeTruth {
           v2.expire(request);
           const whole = { path: '/', isRecursive: true, eventsMax: V2_WAIT_EVENTS_MAX };
           const found = v2.wait({ ...whole, fromIndex }, undefined);
-          // Damage that was put in was found.
+          // The read hit injected corruption.
           if (typeof found === 'number') return;
           const told = found.events.map(eventText).join('; ');
           const expected = (): string => this.#model.expire(request.time).join('; ');
@@ -143,7 +144,7 @@ export class TreeTruth {
     this.#entries.push({ logIndex, told, tree: this.#model.show().sort(), index });
   }
 
-  /** The last entry of the tree up to an index of the log. */
+  /** Returns the last v2 entry at or before a log index. */
   #entryAt(logIndex: number): Entry | undefined {
     return this.#entries.findLast((entry) => entry.logIndex <= logIndex);
   }

@@ -1,6 +1,6 @@
 /**
- * Users of the tree of v2: they write, read, watch, and let files and directories run out, in part
- * of the seeds.
+ * The v2 workload, which runs in some of the seeds. It writes, reads and watches the v2 tree, and
+ * lets files and directories expire.
  */
 
 import type { Client, V2PutOptions } from '../../include/client.ts';
@@ -17,7 +17,7 @@ import { must } from './violation.ts';
 import { STAFF } from './warden.ts';
 import type { World } from './world.ts';
 
-/** What they are made from. */
+/** Options of the v2 workload. */
 export type TreeUsersOptions = {
   readonly world: World;
   readonly network: SimNetwork;
@@ -28,12 +28,12 @@ export type TreeUsersOptions = {
   readonly truth: TreeTruth;
 };
 
-/** Something that was promised to stay for a while. */
+/** A file or directory that must not expire before its TTL has passed. */
 type Promised = {
   readonly key: string;
   readonly modifiedIndex: number;
   readonly ttlMs: number;
-  /** What the fastest clock had counted when it was asked for. */
+  /** The fastest-clock time at which the write was requested. */
   readonly askedMs: number;
 };
 
@@ -43,22 +43,22 @@ const PAUSE_MS = 300;
 const DIRECTORIES = ['/', '/d', '/e/f'];
 const FILES = ['/a', '/d/a', '/d/b', '/e/f/a', '/d'];
 
-/** Milliseconds between two looks at the clocks. */
+/** Milliseconds between two samples of the member clocks. */
 const LOOK_MS = 50;
 
-/** The users. */
+/** The v2 workload and its checks. */
 export class TreeUsers {
-  /** Nothing new is begun. */
+  /** Once true, no new work starts. */
   isStopping = false;
   readonly #options: TreeUsersOptions;
   readonly #process: Process;
   readonly #client: Client;
   readonly #promised: Promised[] = [];
-  /** The next index that each watch is to be told, by its path. */
+  /** The index up to which each watch has received its events, by path. */
   readonly #watched: Map<string, number> = new Map();
   #underWay = 0;
   #valueCount = 0;
-  /** The newest change that anybody was told of. */
+  /** The highest v2 index in any response so far. */
   #floor = 0;
 
   constructor(options: TreeUsersOptions) {
@@ -82,12 +82,12 @@ export class TreeUsers {
     this.#lookAtClocks();
   }
 
-  /** Gives back what the library holds of the real machine. */
+  /** Releases the real resources that the client library holds. */
   close(): void {
     void this.#client.close();
   }
 
-  /** What is not as it should be in peace; undefined when all is. */
+  /** Returns why the workload has not converged after the faults ended, or undefined if it has. */
   findLacking(): string | undefined {
     const { truth } = this.#options;
     if (this.#underWay > 0) return 'users of v2 wait for answers';
@@ -100,7 +100,7 @@ export class TreeUsers {
     return undefined;
   }
 
-  /** Holds all that ran out against what was promised. */
+  /** Checks that nothing expired before its TTL had passed. */
   check(): void {
     const { truth, world } = this.#options;
     const ended = new Map<string, number>();
@@ -156,9 +156,9 @@ export class TreeUsers {
     if (how.ttlSeconds === undefined || node?.expirationMs === undefined) return;
     const { key, modifiedIndex } = node;
     this.#promised.push({ key, modifiedIndex, ttlMs: how.ttlSeconds * 1_000, askedMs });
-    // A directory that is given more time stays the one that it was.
+    // Only refresh files: a refreshed directory keeps its modified index, which the check keys on.
     if (node.isDirectory || random.below(3) > 0) return;
-    // Time is given anew before it is over, if nobody is slow.
+    // Refresh the TTL before it expires, unless a fault delays the request.
     await world.pause(this.#process, random.below(1_000), EventKind.Work);
     const renewedMs = truth.fastestMs();
     const renewal = { refresh: true, prevIndex: modifiedIndex, ttlSeconds: 2 };
@@ -204,7 +204,7 @@ export class TreeUsers {
     this.#floor = Math.max(this.#floor, index);
   }
 
-  /** Watches for good; begins anew where the events that come next are not kept any more. */
+  /** Watches a path forever, and skips ahead when its next events have left the history. */
   async #watch(path: string): Promise<void> {
     const { world } = this.#options;
     for (;;) {
@@ -235,7 +235,7 @@ export class TreeUsers {
     this.#watched.set(path, modifiedIndex);
   }
 
-  /** The first change behind an index that a recursive watch of a path is told of. */
+  /** Returns the index of the next change that a recursive watch of `path` must receive. */
   #nextFor(path: string, behind: number): number | undefined {
     const { truth } = this.#options;
     for (let index = behind + 1; index <= truth.index; index += 1) {

@@ -1,4 +1,4 @@
-/** Watches a member's store from within, and tells the truth of it. */
+/** Watches a member's store in-process and reports each revision to the ground truth. */
 
 import type { WatchBatch, WatchEvent, WatchRequest } from '../../include/kvstore.ts';
 import type { NodeId } from '../../include/node.ts';
@@ -8,14 +8,14 @@ import type { Truth } from './truth.ts';
 
 const WATCH_ID = 1;
 
-/** Every key there is: from the smallest one on. */
+/** The range of all keys. */
 const EVERYTHING = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
 
 /**
- * Tells of every revision that the store makes from now on.
+ * Reports every revision that the store creates from now on.
  *
- * @returns to be called when the member is not corrupt: watches end when it is, this one begins
- *   again when it was healed
+ * @returns a function to call whenever the member is not corrupt. Corruption cancels watches, and
+ *   this function restarts the watch after the repair.
  */
 export function watchFromWithin(node: NodeId, store: Store, truth: Truth): () => void {
   let isEnded = true;
@@ -35,7 +35,7 @@ export function watchFromWithin(node: NodeId, store: Store, truth: Truth): () =>
     isFull: () => false,
     events: (_watchId, batch) => tellBatch(node, batch, truth),
     progress: () => {},
-    // What it missed is compacted: it came by snapshot. The others have told of it.
+    // The missed revisions arrived compacted in a snapshot. Other members have reported them.
     cancelled: (_watchId, code, compactRevision) => {
       isEnded = code !== ErrorCode.Compacted;
       if (isEnded) return;

@@ -1,7 +1,7 @@
 /**
- * What happened to the data, revision by revision, as the members applied it. Each member's store
- * is watched from within; the first that tells of a revision makes it history, all others must tell
- * the same.
+ * The ground truth: the history of the data, revision by revision, as the members applied it. Each
+ * member's store is watched in-process. The first member to report a revision defines it, and all
+ * others must report the same changes.
  */
 
 import { EventKind, type WatchEvent } from '../../include/kvstore.ts';
@@ -9,7 +9,7 @@ import type { NodeId } from '../../include/node.ts';
 import { TreeTruth } from './tree-truth.ts';
 import { must } from './violation.ts';
 
-/** A key's pair. */
+/** A key's value and metadata. */
 export type Pair = {
   readonly value: string;
   readonly modRevision: number;
@@ -18,10 +18,10 @@ export type Pair = {
   readonly lease: bigint;
 };
 
-/** What a revision did to a key. */
+/** The change that a revision made to a key. */
 export type Change = {
   readonly key: string;
-  /** Undefined: it was deleted. */
+  /** Undefined if the key was deleted. */
   readonly pair: Pair | undefined;
 };
 
@@ -29,20 +29,20 @@ export type Change = {
 export type Revision = {
   readonly number: number;
   readonly changes: readonly Change[];
-  /** What each node's clock showed when the first of them applied it. */
+  /** Each member's clock reading when the first member applied the revision. */
   readonly clocksMs: readonly number[];
 };
 
-/** The first revision that a write makes: an empty store is at 1. */
+/** The revision of the first write. An empty store is at revision 1. */
 const FIRST = 2;
 
 /** The history of the data. */
 export class Truth {
   readonly #revisions: Revision[] = [];
-  /** The revisions that concern a key, ascending. */
+  /** The revisions that changed each key, in ascending order. */
   readonly #keys: Map<string, Revision[]> = new Map();
   readonly #clocksMs: () => readonly number[];
-  /** That of the tree of v2. */
+  /** The ground truth for the v2 store. */
   readonly tree: TreeTruth;
 
   constructor(clocksMs: () => readonly number[]) {
@@ -50,22 +50,22 @@ export class Truth {
     this.tree = new TreeTruth(clocksMs);
   }
 
-  /** The newest revision known. */
+  /** The latest known revision. */
   get last(): number {
     return FIRST - 1 + this.#revisions.length;
   }
 
-  /** All of them, ascending. */
+  /** All revisions, in ascending order. */
   get revisions(): readonly Revision[] {
     return this.#revisions;
   }
 
-  /** A revision; undefined when it is not known. */
+  /** Returns a revision, or undefined if it is not known. */
   at(revision: number): Revision | undefined {
     return this.#revisions[revision - FIRST];
   }
 
-  /** A member tells of a whole revision. */
+  /** Records a complete revision from a member, or checks it against the one already recorded. */
   tell(node: NodeId, revision: number, events: readonly WatchEvent[]): void {
     const changes = events.map(changeOf);
     const known = this.at(revision);
@@ -91,14 +91,14 @@ export class Truth {
     }
   }
 
-  /** The first revision that deleted a key. */
+  /** Returns the first revision that deleted a key. */
   findDeletion(key: string): Revision | undefined {
     return this.#keys
       .get(key)
       ?.find(({ changes }) => changes.some((one) => one.key === key && one.pair === undefined));
   }
 
-  /** A key's pair as of a revision; undefined when it was not there. */
+  /** Returns a key's state at a revision, or undefined if the key did not exist. */
   pairAt(key: string, revision: number): Pair | undefined {
     const ofKey = this.#keys.get(key) ?? [];
     let low = 0;
@@ -108,12 +108,12 @@ export class Truth {
       if (ofKey[middle]!.number <= revision) low = middle + 1;
       else high = middle;
     }
-    // Of several changes of a key in one revision the last one stands.
+    // If a revision changes a key several times, the last change wins.
     return ofKey[low - 1]?.changes.findLast((change) => change.key === key)?.pair;
   }
 }
 
-/** What an event says. */
+/** Converts a watch event to a Change. */
 export function changeOf({ kind, kv }: WatchEvent): Change {
   const key = kv.key.toString('latin1');
   if (kind === EventKind.Delete) return { key, pair: undefined };
@@ -122,7 +122,7 @@ export function changeOf({ kind, kv }: WatchEvent): Change {
   return { key, pair: { value, modRevision, createRevision, version, lease } };
 }
 
-/** Whether two lists of changes are the same. */
+/** Returns whether two lists of changes are equal. */
 export function sameChanges(one: readonly Change[], other: readonly Change[]): boolean {
   return one.length === other.length && one.every((change, at) => isSameChange(change, other[at]!));
 }
@@ -131,7 +131,7 @@ function isSameChange(one: Change, other: Change): boolean {
   return one.key === other.key && isSamePair(one.pair, other.pair);
 }
 
-/** Whether two pairs are the same, the absence of both included. */
+/** Returns whether two pairs are equal or both absent. */
 export function isSamePair(one: Pair | undefined, other: Pair | undefined): boolean {
   if (one === undefined || other === undefined) return one === other;
   return (

@@ -1,17 +1,17 @@
-/** What faults can befall. */
+/** The parts of a run that faults can act on. */
 
 import type { SimCluster } from './cluster.ts';
 import type { SimNetwork } from './network.ts';
 import type { SimClient } from './sim-client.ts';
 import type { World } from './world.ts';
 
-/** What faults can befall. */
+/** The targets passed to every fault. */
 export type Victims = {
   readonly world: World;
   readonly network: SimNetwork;
   readonly cluster: SimCluster;
-  /** Those alive. */
+  /** Returns the live clients. */
   readonly clients: () => readonly SimClient[];
-  /** Puts a new client in the place of one that died. */
+  /** Starts a new client to replace one that died. */
   readonly replace: (client: SimClient) => void;
 };

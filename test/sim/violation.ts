@@ -1,9 +1,9 @@
-/** What a run fails with when the cluster did wrong. */
+/** The error that fails a run when the cluster violates a property. */
 
-/** A property of the cluster does not hold. */
+/** A violation of a checked property. */
 export class Violation extends Error {
   override readonly name = 'Violation';
-  /** Which one: the same text for all that break it. */
+  /** The property's name, which is the same for all its violations. */
   readonly property: string;
 
   constructor(property: string, detail: string) {
@@ -12,7 +12,7 @@ export class Violation extends Error {
   }
 }
 
-/** Fails unless a property holds. */
+/** Throws a Violation unless the property holds. */
 export function must(isHeld: boolean, property: string, detail: () => string): asserts isHeld {
   if (!isHeld) throw new Violation(property, detail());
 }

@@ -1,9 +1,9 @@
 /**
- * The warden of a cluster in which users count: makes them count in the midst of everything, then
- * lets a guest write, and forbids it, again and again, while leaders change.
+ * The auth workload. It enables authentication while the cluster is under load and faults, then
+ * repeatedly grants and revokes a guest user's write permission while leaders change.
  *
- * A write that the guest began when it was forbidden, and that was answered before the warden asked
- * for it to be permitted again, must have been refused.
+ * A guest write must be rejected if it began after a revocation and completed before the next grant
+ * was requested.
  */
 
 import type { Client } from '../../include/client.ts';
@@ -24,21 +24,21 @@ import type { SimNetwork } from './network.ts';
 import { must } from './violation.ts';
 import type { World } from './world.ts';
 
-/** What everybody but the guest logs in with, from the start: it counts once users do. */
+/** The root credentials that all other clients use. They are ignored until auth is enabled. */
 export const STAFF = { user: ROOT, password: 'of root' };
 
 const GUEST = { user: 'guest', password: 'of the guest' };
 
-/** What the guest writes. No other client touches it. */
+/** The key that the guest user writes. No other client writes it. */
 const KEY = Buffer.from('guest/key');
 
-/** In the simulator a password is its own hash. */
+/** A password verifier for the simulator, in which a password is its own hash. */
 export const PLAIN_PASSWORDS = {
   isRight: async (password: string, hash: string) => password === hash,
   close: async () => {},
 };
 
-/** What a warden is made from. */
+/** Options of the auth workload. */
 export type WardenOptions = {
   readonly world: World;
   readonly network: SimNetwork;
@@ -50,7 +50,7 @@ export type WardenOptions = {
 
 const PERMISSION = { type: PermissionType.ReadWrite, isDenial: false };
 
-/** What makes users count, in order. Each may be asked for twice. */
+/** The requests that enable authentication, in order. Each is safe to send twice. */
 const FIRST: readonly AuthRequest[] = [
   { action: AuthAction.RoleAdd, role: ROOT },
   { action: AuthAction.RoleAdd, role: 'guest' },
@@ -61,15 +61,15 @@ const FIRST: readonly AuthRequest[] = [
   { action: AuthAction.Enable, secret: Buffer.alloc(CLUSTER_SECRET_BYTES, 1) },
 ];
 
-/** The warden and its guest. */
+/** The auth workload: a root client and a guest client. */
 export class Warden {
-  /** Nothing new is begun. */
+  /** Once true, no new work starts. */
   isStopping = false;
   readonly #options: WardenOptions;
   readonly #process: Process;
   readonly #root: Client;
   readonly #guest: Client;
-  /** How often it was said that the guest may write, and whether it was forbidden since. */
+  /** The number of grants requested so far, and whether the last one has been revoked. */
   #permits = 0;
   #isForbidden = true;
 
@@ -84,7 +84,7 @@ export class Warden {
     this.#work().catch((cause: unknown) => this.#options.world.fail(cause));
   }
 
-  /** Gives back what the libraries hold of the real machine. */
+  /** Releases the real resources that the client libraries hold. */
   close(): void {
     void this.#root.close();
     void this.#guest.close();
@@ -107,7 +107,7 @@ export class Warden {
     }
   }
 
-  /** The guest writes all the time. */
+  /** Writes continuously as the guest user. */
   async #write(): Promise<void> {
     const { world, host } = this.#options;
     while (!this.isStopping) {
@@ -128,7 +128,7 @@ export class Warden {
     }
   }
 
-  /** Asks until it is so, or the run ends: what was done before is refused as such. */
+  /** Retries a change until it has taken effect (true) or the workload stops (false). */
   async #change(request: AuthRequest): Promise<boolean> {
     const { world, host } = this.#options;
     while (!this.isStopping) {
@@ -166,7 +166,7 @@ export class Warden {
   }
 }
 
-/** Refusals of what is so already. */
+/** Errors that mean that the change has already been made. */
 const DONE: readonly ErrorCode[] = [
   ErrorCode.RoleExists,
   ErrorCode.UserExists,

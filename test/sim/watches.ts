@@ -1,7 +1,7 @@
 /**
- * Watches of clients: what each is told is held against the truth as soon as it comes. A batch says
- * how far it reaches: it must hold all that happened up to there, once, in order, in whole
- * revisions.
+ * The watch workload. Each batch of events is checked against the ground truth on arrival. A batch
+ * names the revision that it reaches, and the watch must have received every matching event up to
+ * that revision exactly once, in order, and in whole revisions.
  */
 
 import {
@@ -15,32 +15,32 @@ import type { History } from './history.ts';
 import { changeOf, isSamePair, type Pair, sameChanges, type Truth } from './truth.ts';
 import { must } from './violation.ts';
 
-/** What a watch is about. */
+/** The key and options of a watch. */
 type Span = WatchOptions & { readonly key: string };
 
-/** A watch under way. */
+/** An active watch. */
 type Followed = {
   readonly client: string;
   readonly span: Span;
-  /** All revisions below this one were told, as far as they concern it. */
+  /** The watch has received all matching events below this revision. */
   next: number;
 };
 
-/** Who watches. */
+/** A client that runs watches. */
 export type WatchOwner = {
   readonly name: string;
   readonly client: Client;
   readonly isDone: () => boolean;
-  /** When it died, in the world's time; Infinity while it lives. */
+  /** Returns the simulated time of its death, or Infinity while it is alive. */
   readonly diedMs: () => number;
 };
 
-/** One in so many watches asks now and then how far it is. */
+/** One in this many watches requests a progress notification. */
 const PROGRESS_ASKERS = 3;
 
 /** All watches of all clients. */
 export class Watches {
-  /** Events that were told, to all watches. */
+  /** The total number of events delivered to all watches. */
   toldCount = 0;
   readonly #truth: Truth;
   readonly #history: History;
@@ -53,7 +53,7 @@ export class Watches {
     this.#random = random;
   }
 
-  /** Watches something or other, for as long as the client lives. */
+  /** Runs a random watch for as long as the client lives. */
   async follow(owner: WatchOwner): Promise<void> {
     while (!owner.isDone()) {
       const span = this.#draw();
@@ -68,7 +68,7 @@ export class Watches {
         return;
       } catch (error) {
         if (owner.isDone() || isDead(owner)) return;
-        // What comes next is compacted: another watch begins.
+        // The watch's next revision was compacted, so start another watch.
         if (!(error instanceof WatchError)) throw error;
         const { compactRevision } = error;
         const isGone = compactRevision > followed.next;
@@ -82,7 +82,7 @@ export class Watches {
     }
   }
 
-  /** A watch that lacks something that happened; undefined when none does. */
+  /** Describes a watch that has not yet received all its events, or returns undefined. */
   findBehind(): string | undefined {
     for (const [followed, owner] of this.#followed) {
       if (isDead(owner)) continue;
@@ -114,7 +114,7 @@ export class Watches {
     followed.next = Math.max(followed.next, revision + 1);
   }
 
-  /** What a watch must be told from where it is up to a revision. */
+  /** Returns the events that a watch must receive from its current position up to revision `to`. */
   #expected({ span, next }: Followed, to: number) {
     const expected = [];
     for (let number = Math.max(next, 2); number <= to; number += 1) {

@@ -1,10 +1,10 @@
 /**
- * Connections between processes, as TCP has them: bytes arrive in order or not at all, late, in
- * other pieces than they were sent in; a path that is cut holds them up until it heals; who is gone
- * resets.
+ * Simulated TCP connections. Bytes arrive in order or not at all, with a delay, and possibly split
+ * differently than they were written. A partition holds them back until it heals, and sending to a
+ * dead process resets the connection.
  *
- * Frame-wise, the Raft messages of a peer's connection travel one by one, as datagrams: lost,
- * doubled and out of order, which the core must bear and TCP would hide.
+ * In frame-wise mode, the Raft messages on a peer connection travel individually, like datagrams.
+ * They can be lost, duplicated and reordered, which the core must tolerate and TCP would hide.
  */
 
 import { Duplex } from 'node:stream';
@@ -16,46 +16,46 @@ import type { World } from './world.ts';
 
 type Callback = (error?: Error | null) => void;
 
-/** What a wire asks of the network that it is part of. */
+/** The services and settings that a connection needs from its network. */
 export type Weather = {
   readonly world: World;
-  /** Milliseconds until something sent now arrives. */
+  /** Returns the milliseconds until data sent now arrives. */
   readonly delayMs: (from: Host, to: Host) => number;
   readonly isCut: (from: Host, to: Host) => boolean;
-  /** Draws an integer in [0, bound). */
+  /** Returns a random integer in [0, bound). */
   readonly below: (bound: number) => number;
   readonly isFrameWise: boolean;
-  /** How many of a thousand messages are lost, or doubled, when they travel one by one. */
+  /** Messages lost, and messages duplicated, per thousand in frame-wise mode. */
   readonly lostPermille: number;
   readonly doubledPermille: number;
-  /** Most bytes on the way before a writer waits. */
+  /** Maximum bytes in flight before the writer has to wait. */
   readonly sendBufferBytes: number;
-  /** Told of all that leaves, in its order. */
+  /** Called for every packet, in the order sent. */
   readonly onLetter: (way: Way, letter: Letter) => void;
 };
 
-/** Bytes on their way. */
+/** A packet in flight. */
 export type Letter = {
   readonly bytes: Buffer;
   readonly arrivesMs: number;
-  /** Whoever sees a message that travels by itself may lose it, or make it so much later. */
+  /** In frame-wise mode, an observer may set these to drop the message or to delay it. */
   isLost: boolean;
   laterMs: number;
 };
 
-/** The types of frames that are Raft messages. */
+/** The range of frame types that are Raft messages. */
 const RAFT_TYPE_MIN = 0x20;
 const RAFT_TYPE_MAX = 0x2b;
 
-/** Longest until what was held up by a cut is sent again, in milliseconds. */
+/** Maximum milliseconds until data held back by a partition is retransmitted. */
 const RESEND_MS = 200;
 
-/** What arrives: bytes, or undefined for the end. */
+/** Data to deliver, or undefined for the end of the stream. */
 type Parcel = Buffer | undefined;
 
-/** One end of a wire, as its process has it. */
+/** One end of a connection: the socket that its process sees. */
 export class WireEnd extends Duplex {
-  /** The way to the other end. */
+  /** The outgoing direction. */
   way: Way | undefined = undefined;
 
   constructor() {
@@ -81,13 +81,13 @@ export class WireEnd extends Duplex {
     callback(error);
   }
 
-  /** The kernel says that the connection is no more. */
+  /** Fails the socket with a system error such as ECONNRESET. */
   breakOff(code: string): void {
     if (!this.destroyed) this.destroy(Object.assign(new Error(code), { code }));
   }
 }
 
-/** One direction of a wire. */
+/** One direction of a connection. */
 export class Way {
   /** The opposite direction. */
   back: Way | undefined = undefined;
@@ -98,16 +98,16 @@ export class Way {
   #sender: Process | undefined;
   /** Undefined until the connection is accepted. */
   #receiver: Process | undefined;
-  /** What a cut, a reader that is full, or a connection not yet accepted holds up; in order. */
+  /** Data held back, in order, by a partition, a full reader, or a connection not yet accepted. */
   #held: Parcel[] = [];
   #lastArrivalMs = 0;
-  /** When the last introduction arrives. No message overtakes it. */
+  /** The arrival time of the last introduction frame. No message overtakes it. */
   #introducedMs = 0;
   #onWayBytes = 0;
   #isFull = false;
   #isEnded = false;
   #waitingWriter: Callback | undefined;
-  /** Cuts what is written into frames, once the wire is known to be a peer's. */
+  /** Splits writes into frames. Only set for a peer connection in frame-wise mode. */
   #frames: FrameReader | undefined;
   #hasSeenHello = false;
 
@@ -118,7 +118,7 @@ export class Way {
     this.#sink = sink;
   }
 
-  /** Both ends are there from now on. */
+  /** Marks the connection as established and sends the data written so far. */
   open(sender: Process, receiver: Process): void {
     this.#sender = sender;
     this.#receiver = receiver;
@@ -134,26 +134,26 @@ export class Way {
     this.#onWayBytes += copy.length;
     if (this.#isSentFrameWise(copy)) this.#frames?.read(copy);
     else this.#send(copy);
-    // What travels by itself waits for nobody: the rest of a frame may still have to be written.
+    // No backpressure in frame-wise mode: the rest of a frame may still have to be written.
     if (this.#frames !== undefined || this.#onWayBytes <= sendBufferBytes) callback();
     else this.#waitingWriter = callback;
   }
 
-  /** Nothing more will be sent. */
+  /** Sends the end of the stream. */
   sendEnd(): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
     this.#send(undefined);
   }
 
-  /** The reader has room again. */
+  /** Resumes delivery once the reader has buffer space again. */
   unblock(): void {
     if (!this.#isFull) return;
     this.#isFull = false;
     this.#weather.world.after(this.#receiver, 0, EventKind.Arrival, () => this.#release());
   }
 
-  /** The path is open again: what was held up is sent anew. */
+  /** Retransmits the data that was held back, after the path is restored. */
   heal(): void {
     this.retry();
     this.back?.retry();
@@ -162,13 +162,13 @@ export class Way {
     world.after(this.#receiver, below(RESEND_MS), EventKind.Arrival, () => this.#release());
   }
 
-  /** What a receiver did not take that is gone is sent anew: its host, once it runs, says so. */
+  /** Retransmits to a dead receiver. Its host responds with a reset if it is up and reachable. */
   retry(): void {
     if (this.#receiver?.isDead !== true || this.#onWayBytes === 0) return;
     if (this.to.isOn && !this.#weather.isCut(this.from, this.to)) this.back?.reset();
   }
 
-  /** Tells the receiver, if it lives, that there is nobody at the other end. */
+  /** Sends a TCP reset to the receiver, unless the path is blocked. */
   reset(): void {
     const { world, delayMs, isCut } = this.#weather;
     if (this.#receiver === undefined || isCut(this.from, this.to)) return;
@@ -214,14 +214,14 @@ export class Way {
     travel(3 * delayMs(this.from, this.to));
   }
 
-  /** In order: it arrives not before what was sent earlier. */
+  /** Sends in order: the data never arrives before anything sent earlier. */
   #send(parcel: Parcel): void {
     if (this.#receiver === undefined) {
       this.#held.push(parcel);
       return;
     }
     if (this.#receiver.isDead) {
-      // Nobody is there any more; a kernel that runs says so.
+      // The receiver is dead. If its host is up, the kernel responds with a reset.
       if (this.to.isOn && !this.#weather.isCut(this.from, this.to)) this.back?.reset();
       return;
     }
@@ -233,7 +233,9 @@ export class Way {
     world.after(this.#receiver, delay, EventKind.Arrival, () => this.#arrive(parcel));
   }
 
-  /** A message of its own: lost at a cut, and never ahead of what opens the connection. */
+  /**
+   * Delivers a frame-wise message. It is dropped at a partition, and never passes the handshake.
+   */
   #arriveAlone(letter: Letter): void {
     const { bytes, laterMs } = letter;
     const { world, isCut } = this.#weather;
@@ -273,7 +275,7 @@ export class Way {
     if (!sink.destroyed && !sink.push(parcel.subarray(cut))) this.#isFull = true;
   }
 
-  /** Hands over what was held up, as far as it goes. */
+  /** Delivers as much of the held-back data as possible. */
   #release(): void {
     while (this.#held.length > 0) {
       if (this.#isFull || this.#weather.isCut(this.from, this.to)) return;
@@ -281,7 +283,7 @@ export class Way {
     }
   }
 
-  /** So many bytes are on the way no more. */
+  /** Subtracts bytes from those in flight, and resumes a waiting writer if there is space. */
   #taken(sizeBytes: number): void {
     this.#onWayBytes -= sizeBytes;
     const callback = this.#waitingWriter;

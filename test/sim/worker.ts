@@ -1,39 +1,39 @@
 /**
- * What one worker of a client asks, request by request, drawn at random with what it saw before: a
- * swap expects the value that the worker knows, so that many succeed and many do not.
+ * Generates the random requests of one client worker, based on what the worker has seen. A swap
+ * expects the last value that the worker knows, so many swaps succeed and many fail.
  */
 
 import type { Random } from '../../src/random.ts';
 import type { Action, History, Operation } from './history.ts';
 
-/** What a worker is made from. */
+/** Options of a request generator. */
 export type WorkerOptions = {
   readonly random: Random;
   readonly history: History;
-  /** Keys are k0, k1, … */
+  /** The keys are k0, k1, and so on. */
   readonly keyCount: number;
-  /** Bytes that every other key has besides; all of these begin with them. */
+  /** Padding bytes in every odd-numbered key. The padded keys share them as a prefix. */
   readonly keyPaddingBytes: number;
-  /** A value that nobody ever wrote. */
+  /** Returns a value that has never been written. */
   readonly drawValue: () => string;
 };
 
-/** One of the last revisions that somebody was told of. */
+/** Picks one of the most recent revisions that any client has seen. */
 export function drawRevision(random: Random, history: History): number {
   return Math.max(1, history.floor - random.below(30));
 }
 
-/** A worker. */
+/** The request generator of one worker. */
 export class Worker {
   readonly #options: WorkerOptions;
-  /** What it saw last. */
+  /** The last value that the worker saw for each key. */
   readonly #known: Map<string, string | undefined> = new Map();
 
   constructor(options: WorkerOptions) {
     this.#options = options;
   }
 
-  /** Draws the next request. */
+  /** Generates the next request. */
   draw(): Action {
     const { random, history, drawValue } = this.#options;
     const key = this.#drawKey();
@@ -57,7 +57,7 @@ export class Worker {
     return `k${'.'.repeat(number % 2 === 0 ? 0 : keyPaddingBytes)}${number}`;
   }
 
-  /** Keeps what an answer tells, if one came. */
+  /** Updates the known values from an operation's response, if it has one. */
   learn({ action, answer }: Operation): void {
     for (const [key, pair] of answer?.seen ?? []) this.#known.set(key, pair?.value);
     if (answer?.hasWritten !== true) return;

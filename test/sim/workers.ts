@@ -1,16 +1,16 @@
-/** Work spread over the processors, by workers that take one job after the other. */
+/** A pool of worker threads, one per core, each of which runs one job at a time. */
 
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 
-/** Most of what a run allocates is garbage soon: the larger the nursery, the less is moved. */
+/** Most allocations of a run are short-lived, so a larger young generation means less copying. */
 const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 96 };
 
 /**
- * Has all jobs done.
+ * Runs all jobs and resolves when they are done.
  *
- * @param file what a worker runs: it answers each job that it is sent with a report
- * @param told called with each report, in the order in which they come
+ * @param file the worker's entry point, which must reply to each job with one report
+ * @param told called with each report, in order of arrival
  */
 export async function doAll<Report>(
   file: URL,

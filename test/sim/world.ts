@@ -1,13 +1,13 @@
 /**
- * Virtual time: a queue of events, run one by one, each with all the promises that follow from it.
+ * Simulated time: a queue of events that run one at a time, each followed by all the promise jobs
+ * that it triggers.
  *
- * Every event belongs to a process, or to the world itself. One of a process that died meanwhile is
- * dropped, one of a frozen process waits until it thaws. So whatever a process does, it does only
- * while it lives.
+ * Every event belongs to a process or to the simulator itself. Events of a dead process are
+ * dropped, and those of a frozen process wait until it thaws, so a process only acts while it is
+ * alive.
  *
- * Nothing here looks at a real clock or draws real chance: events of the same moment run in the
- * order in which they were made, so a run repeats to the byte. The hash over all that happened says
- * whether it did.
+ * Nothing here uses a real clock or real randomness. Events due at the same time run in the order
+ * in which they were scheduled, so a run is exactly repeatable. The trace hash verifies this.
  */
 
 import type { Timer } from '../../src/clock.ts';
@@ -17,16 +17,16 @@ import { Tally } from './tally.ts';
 import { Trace } from './trace.ts';
 import { Violation } from './violation.ts';
 
-/** The longest a run may go on, in events: more than ten times what one takes. */
+/** Maximum events per run: more than ten times what a run needs. */
 const EVENTS_MAX = 5_000_000;
 
-/** Events in one turn of the real event loop, which costs as much as one of them. */
+/** Events per iteration of the real event loop. An iteration costs about as much as one event. */
 const EVENTS_A_TURN = 100;
 
-/** Likewise where somebody halts the run now and then: those left over of a turn are wasted. */
+/** The same for a run that can be paused, where a pause wastes the rest of the iteration. */
 const EVENTS_A_TURN_HALTED = 8;
 
-/** Time, and what happens in it. */
+/** The simulated clock, hosts and event scheduler. */
 export class World {
   readonly trace: Trace;
   readonly tally: Tally = new Tally();
@@ -36,26 +36,26 @@ export class World {
   #count = 0;
   #hasEnded = false;
   #isPaused: () => boolean = () => false;
-  /** Whom the last event befell. */
+  /** The process of the last event, until its `onSettled` has been called. */
   #unsettled: Process | undefined;
   #failure: { readonly cause: unknown } | undefined;
 
-  /** @param linesMax lines of each host that a failure shows */
+  /** @param linesMax trace lines per host to show on failure */
   constructor(linesMax: number) {
     this.trace = new Trace(() => this.#nowMs, linesMax);
   }
 
-  /** Virtual milliseconds since the world began. */
+  /** Simulated milliseconds since the start of the run. */
   get nowMs(): number {
     return this.#nowMs;
   }
 
-  /** Events that were run. */
+  /** The number of events executed so far. */
   get eventCount(): number {
     return this.#count;
   }
 
-  /** Whether nothing happens any more. */
+  /** True once the run has ended or failed. */
   get hasEnded(): boolean {
     return this.#isOver;
   }
@@ -69,13 +69,13 @@ export class World {
   /**
    * Starts a process on a host.
    *
-   * @param onSettled called behind each of its events, with all that followed from it
+   * @param onSettled called after each of its events and the promise jobs that the event triggered
    */
   spawn(host: Host, onSettled: () => void = () => {}): Process {
     return { host, onSettled, isDead: false, isFrozen: false, parked: [] };
   }
 
-  /** A process ends: nothing that it has begun goes on. */
+  /** Kills a process. None of its pending events will run. */
   kill(process: Process): void {
     process.isDead = true;
     process.parked = [];
@@ -85,7 +85,7 @@ export class World {
     process.isFrozen = true;
   }
 
-  /** What came meanwhile happens now, in its order. */
+  /** Unfreezes a process. Its deferred events run now, in their original order. */
   thaw(process: Process): void {
     process.isFrozen = false;
     const { parked } = process;
@@ -94,9 +94,9 @@ export class World {
   }
 
   /**
-   * Lets something happen later.
+   * Schedules an event.
    *
-   * @param process whom it happens to; undefined for the world itself
+   * @param process the owner of the event; undefined for the simulator itself
    */
   after(process: Process | undefined, delayMs: number, kind: EventKind, run: () => void): Timer {
     const event = this.#queue.add(this.#nowMs + Math.max(0, delayMs), process, kind, run);
@@ -107,14 +107,14 @@ export class World {
     };
   }
 
-  /** As `after`, for who awaits it. Never resolves when the process dies before. */
+  /** The promise form of `after`. It never resolves if the process dies first. */
   pause(process: Process | undefined, delayMs: number, kind: EventKind): Promise<void> {
     return new Promise((resolve) => {
       this.after(process, delayMs, kind, resolve);
     });
   }
 
-  /** Ends the run as failed; the first cause stands. */
+  /** Fails the run. Only the first cause is kept. */
   fail(cause: unknown): void {
     this.#failure ??= { cause };
   }
@@ -125,21 +125,21 @@ export class World {
   }
 
   /**
-   * Runs until `end`, or until nothing is left to happen.
+   * Runs events until `end` is called or the queue is empty.
    *
-   * @param isPaused asked before each event: whether to go on later, by another call
-   * @throws what the run failed with
+   * @param isPaused checked before each event; if true, this call returns and a later one resumes
+   * @throws the cause of the run's failure
    */
   async run(isPaused?: () => boolean): Promise<void> {
     this.#isPaused = isPaused ?? (() => false);
     const eventsATurn = isPaused === undefined ? EVENTS_A_TURN : EVENTS_A_TURN_HALTED;
-    // What goes wrong in a promise or a tick of its own reaches nobody's catch.
+    // Errors thrown in a detached promise or tick reach no catch block.
     const onStray = (cause: unknown): void => this.fail(cause);
     process.on('uncaughtException', onStray);
     process.on('unhandledRejection', onStray);
     try {
       while (!this.#isOver && !this.#isPaused()) await this.#runSome(eventsATurn);
-      // Whom the last event befell is looked at before anybody meddles.
+      // Settle the last event's process before the caller can intervene.
       if (!this.#isOver) this.#runOne();
     } finally {
       process.off('uncaughtException', onStray);
@@ -152,10 +152,10 @@ export class World {
     return this.#hasEnded || this.#failure !== undefined;
   }
 
-  /** Runs so many events in one turn of the real event loop. */
+  /** Runs up to `eventCount` events in one iteration of the real event loop. */
   #runSome(eventCount: number): Promise<void> {
     return new Promise((resolve) => {
-      // Between two immediates run all promises and ticks that follow from the first.
+      // Between two immediates, Node runs all ticks and promise jobs that the first one triggered.
       for (let count = 0; count < eventCount; count += 1) setImmediate(this.#runOne);
       setImmediate(resolve);
     });
@@ -173,7 +173,7 @@ export class World {
     }
   };
 
-  /** Looks at whom the last event befell, now that all that followed from it is done. */
+  /** Calls `onSettled` of the last event's process, now that the event's promise jobs have run. */
   #settle(): void {
     const process = this.#unsettled;
     this.#unsettled = undefined;

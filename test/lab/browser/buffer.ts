@@ -1,4 +1,4 @@
-/** Node's buffers: those of the package `buffer`, and what it lacks of `node:buffer`. */
+/** Browser shim for `node:buffer`: the `buffer` package, plus the functions that it lacks. */
 
 import { Buffer } from 'node:buffer';
 

@@ -1,10 +1,10 @@
-/** What the simulated nodes use of `node:crypto`. */
+/** Browser shim for the parts of `node:crypto` that simulated nodes use. */
 
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha1 } from '@noble/hashes/legacy.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 
-/** A hash that takes its input in parts. */
+/** An incremental hash. */
 class Digest {
   readonly #hash: { update(bytes: Uint8Array): unknown; digest(): Uint8Array };
 

@@ -1,9 +1,9 @@
 /**
- * Node's event loop, as far as the simulator sees it, in a browser's worker: immediates one by one,
- * behind each all its ticks and then all its promises, until neither is left. In the same order as
- * in Node, so that a seed gives the same run.
+ * Emulates the parts of Node's event loop that the simulator depends on, in a web worker.
+ * Immediates run one at a time. After each, all ticks run and then all promise jobs, until neither
+ * remains. The order matches Node's, so a seed gives the same run in both.
  *
- * A browser runs promises between two messages: so each turn is a message to oneself.
+ * A browser runs promise jobs between two messages, so each iteration is a message to this worker.
  */
 
 type Task = () => void;
@@ -21,7 +21,7 @@ const listeners: Map<StrayEvent, Set<(cause: unknown) => void>> = new Map([
   ['unhandledRejection', new Set()],
 ]);
 
-/** What of Node's `process` is used. */
+/** The parts of Node's `process` that the simulator uses. */
 export const process = {
   env: {},
   constrainedMemory: (): number => 0,
@@ -42,7 +42,7 @@ export function setImmediate(run: Task): void {
   askForTurn();
 }
 
-/** Tells who listens for what nobody caught. */
+/** Reports an uncaught exception or unhandled rejection to its listeners. */
 export function tellStray(event: StrayEvent, cause: unknown): void {
   for (const listen of listeners.get(event) ?? []) listen(cause);
 }
@@ -55,7 +55,7 @@ function askForTurn(): void {
 
 function turn(): void {
   isTurnDue = false;
-  // Ticks that promises asked for come before the next immediate.
+  // Ticks scheduled by promise jobs run before the next immediate.
   if (ticks.length === 0) attempt(immediates.shift());
   while (ticks.length > 0) {
     const due = ticks;

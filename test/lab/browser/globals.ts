@@ -1,9 +1,9 @@
-/** What is there without an import in Node, and not in a browser: the bundle adds it where used. */
+/** Node globals that browsers lack. esbuild injects each one where it is used. */
 
 export { Buffer } from './buffer.ts';
 export { process, setImmediate } from './event-loop.ts';
 
-/** Only pages that are isolated from all others have shared memory; nobody shares it here. */
+/** SharedArrayBuffer needs a cross-origin isolated page, and the simulator shares no memory. */
 const memory = ArrayBuffer;
 
 export { memory as SharedArrayBuffer };

@@ -1,14 +1,14 @@
-/** What the simulated nodes use of `node:net`: they reach each other by the simulated network. */
+/** Browser shim for `node:net`. Simulated nodes communicate over the simulated network instead. */
 
-/** Their hosts have names, never addresses. */
+/** Always returns 0: simulated hosts have names, never IP addresses. */
 export function isIP(): number {
   return 0;
 }
 
-/** A server that never listens. */
+/** Returns a server that never listens. */
 export function createServer(): object {
   return { on: () => {}, close: () => {} };
 }
 
-/** What nothing there is. */
+/** A placeholder class with no instances. */
 export class Socket {}

@@ -1,4 +1,4 @@
-/** What the simulated nodes use of `node:os`. */
+/** Browser shim for the parts of `node:os` that simulated nodes use. */
 
 /** Returns enough memory for every limit to have its largest value. */
 export function totalmem(): number {

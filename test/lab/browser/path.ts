@@ -1,4 +1,4 @@
-/** What the simulated nodes use of `node:path`: paths on their disks in memory. */
+/** Browser shim for the parts of `node:path` that simulated nodes use on their in-memory disks. */
 
 export function join(...parts: readonly string[]): string {
   return parts.join('/');

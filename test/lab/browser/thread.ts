@@ -1,4 +1,4 @@
-/** The thread of the page at `/ui/lab/`: a browser's worker in which the simulator runs. */
+/** The web worker that runs the simulator for the page at `/ui/lab/`. */
 
 import type { LabGreeting, LabReply, LabRequest } from '../../../include/laboratory.ts';
 import { Laboratory } from '../laboratory.ts';
@@ -6,7 +6,7 @@ import { titlesOf } from '../scene.ts';
 import { scripts } from '../scripts.ts';
 import { tellStray } from './event-loop.ts';
 
-/** What of a browser's worker is used. */
+/** The parts of the worker's global scope that this file uses. */
 declare const self: {
   onmessage: (event: { readonly data: LabRequest }) => void;
   onunhandledrejection: (event: { readonly reason: unknown; preventDefault(): void }) => void;
@@ -20,7 +20,7 @@ self.onunhandledrejection = (event) => {
 
 const laboratory = new Laboratory();
 let before: Promise<void> = Promise.resolve();
-/** Where the page wants to be: on the way there, it may want to be elsewhere. */
+/** The latest `open` request. It supersedes any earlier one that is queued or still running. */
 let wanted: LabRequest | undefined;
 self.onmessage = ({ data }) => {
   if (data.kind === 'open') {

@@ -1,4 +1,4 @@
-/** What the simulated nodes use of `node:zlib`. */
+/** Browser shim for the parts of `node:zlib` that simulated nodes use. */
 
 const table = Uint32Array.from({ length: 256 }, (_, byte) => {
   let rest = byte;
@@ -6,7 +6,7 @@ const table = Uint32Array.from({ length: 256 }, (_, byte) => {
   return rest;
 });
 
-/** CRC-32 of bytes, or of text as UTF-8, begun with `seed`. */
+/** Returns the CRC-32 of bytes or UTF-8 text, continuing from `seed`. */
 export function crc32(data: Uint8Array | string, seed = 0): number {
   const bytes = typeof data === 'string' ? Buffer.from(data) : data;
   let crc = ~seed;
