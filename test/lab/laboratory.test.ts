@@ -1,4 +1,6 @@
-/** The laboratory without its page: what it tells of runs, and that it changes none by looking. */
+/**
+ * Tests the laboratory without its page: what it reports, and that observing never alters a run.
+ */
 
 import t from 'tap';
 import type { Experiment, Intervention, LabMoment } from '../../include/laboratory.ts';
@@ -10,7 +12,7 @@ import { scripts } from './scripts.ts';
 
 const CLUSTER: Experiment = { kind: 'cluster', members: 3, seed: 4 };
 
-t.test('a run is the same however it is played', async (t) => {
+t.test('replaying the interventions of an interactive run gives the same state', async (t) => {
   const laboratory = new Laboratory();
   t.teardown(() => laboratory.close());
   let now: LabMoment | undefined;
@@ -42,7 +44,7 @@ t.test('a run is the same however it is played', async (t) => {
   t.not(without.hash, now!.hash, 'the hash tells runs apart');
 });
 
-t.test('a seed of the simulator is the run that `make sim` makes', async (t) => {
+t.test('the laboratory runs a seed exactly as `make sim` does', async (t) => {
   const { hash, events } = await runSeed(2);
   const { end, ...last } = (await momentsOf({ kind: 'simulation', seed: 2 }, 2 ** 32)).at(-1)!;
   t.equal(last.hash, hash);
@@ -50,7 +52,7 @@ t.test('a seed of the simulator is the run that `make sim` makes', async (t) => 
   t.match(end, /^All is well/);
 });
 
-t.test('every script is a scene with a title', async (t) => {
+t.test('every interaction script plays as a scene and has a title', async (t) => {
   const names = Object.keys(scripts);
   for (const { name, title } of titlesOf(scripts)) {
     t.not(title, name);
@@ -62,7 +64,7 @@ t.test('every script is a scene with a title', async (t) => {
   t.ok(names.includes('figure-8'));
 });
 
-t.test('in figure 8 an entry that a majority has is overwritten', async (t) => {
+t.test('the figure 8 scene overwrites an entry stored on a majority', async (t) => {
   const moments = await momentsOf({ kind: 'scene', name: 'figure-8' }, 0);
   const holders = ({ members }: LabMoment): number =>
     members.filter(({ log }) => log[1]?.term === 2).length;

@@ -69,7 +69,7 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
     },
   ],
   [
-    'a member of an earlier cluster is taken for one of this cluster',
+    'a member of an earlier cluster is accepted as a current member',
     {
       scenario: accidents('kill', 'member of an earlier cluster'),
       sabotage: {

@@ -33,8 +33,8 @@ const LASTS_MS = 12_000;
 const REPLACED = 'an unfit leader is replaced within 3 seconds';
 const STEADY = 'slow disks do not move leadership';
 const BURST = 'a disk that is low on space only during a burst does not move leadership';
-const NOT_ELECTED = 'a corrupt member is not elected while a sound one can be';
-const ELECTED = 'an unfit member with the only winning log restores a leader';
+const NOT_ELECTED = 'a corrupt member is not elected while a healthy one can be';
+const ELECTED = 'a leader is elected even if only an unfit member has the latest log';
 
 const NEVER_ASSESSED: NodeSabotage = {
   started: ({ member }) => {
@@ -57,7 +57,7 @@ export const TRIALS: readonly Trial[] = [
     sabotage: NEVER_ASSESSED,
   },
   {
-    rule: 'a leader that is low on space is replaced, and the others go on taking puts',
+    rule: 'a leader that is low on space is replaced, and the others keep accepting puts',
     strike: (victims, leader) => expectReplaced(victims, leader, 'isLow', AlarmKind.NoSpace),
     mutation: 'one member that is low on space stops all puts',
     sabotage: {
@@ -70,7 +70,7 @@ export const TRIALS: readonly Trial[] = [
     },
   },
   {
-    rule: 'a hung leader hands over to a follower that reaches a majority which it does not',
+    rule: 'a hung leader without a healthy majority hands over to a follower that has one',
     strike: (victims, leader, [first]) => {
       cutBetween(victims, leader, first!);
       later(victims, 3_000, () => trouble(victims, leader, 'isHung', LASTS_MS));

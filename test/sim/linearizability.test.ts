@@ -29,10 +29,10 @@ function verdictOf(history: readonly Written[], stepsMax?: number): Verdict {
 }
 
 const good: readonly (readonly [string, readonly Written[]])[] = [
-  ['nothing happens', []],
-  ['a key that nobody wrote is absent', [[1, 2, read(undefined)]]],
+  ['an empty history', []],
+  ['a key that was never written is absent', [[1, 2, read(undefined)]]],
   [
-    'a read during a write may see it or not',
+    'a read concurrent with a write may or may not see it',
     [
       [1, 10, write('a')],
       [2, 3, read(undefined)],
@@ -41,7 +41,7 @@ const good: readonly (readonly [string, readonly Written[]])[] = [
     ],
   ],
   [
-    'writes at the same time take effect in any order',
+    'concurrent writes take effect in any order',
     [
       [1, 10, write('a')],
       [2, 11, write('b')],
@@ -50,7 +50,7 @@ const good: readonly (readonly [string, readonly Written[]])[] = [
     ],
   ],
   [
-    'a write that nobody knows of took effect late',
+    'a write with an unknown outcome takes effect late',
     [
       [1, NEVER, write('a')],
       [2, 3, write('b')],
@@ -59,7 +59,7 @@ const good: readonly (readonly [string, readonly Written[]])[] = [
     ],
   ],
   [
-    'a write that nobody knows of never took effect',
+    'a write with an unknown outcome never takes effect',
     [
       [1, NEVER, write('a')],
       [2, 3, write('b')],
@@ -68,7 +68,7 @@ const good: readonly (readonly [string, readonly Written[]])[] = [
     ],
   ],
   [
-    'of swaps at the same time one follows the other',
+    'of two concurrent swaps, one sees the value of the other',
     [
       [1, 2, write('a')],
       [3, 10, swap('b', 'c')],
@@ -77,7 +77,7 @@ const good: readonly (readonly [string, readonly Written[]])[] = [
     ],
   ],
   [
-    'a swap that nobody knows of took effect where it could',
+    'a swap with an unknown outcome takes effect once its condition holds',
     [
       [1, NEVER, attempt('a', 'b')],
       [2, 3, read(undefined)],
@@ -86,7 +86,7 @@ const good: readonly (readonly [string, readonly Written[]])[] = [
     ],
   ],
   [
-    'a deletion and a write that are read in turn',
+    'reads concurrent with a delete see the key as absent',
     [
       [1, 2, write('a')],
       [3, 8, write(undefined)],
@@ -102,16 +102,16 @@ for (const [name, history] of good) {
 }
 
 const bad: readonly (readonly [string, readonly Written[]])[] = [
-  ['a value that nobody wrote', [[1, 2, read('a')]]],
+  ['a read returns a value that was never written', [[1, 2, read('a')]]],
   [
-    'a write that was acknowledged is lost',
+    'an acknowledged write is lost',
     [
       [1, 2, write('a')],
       [3, 4, read(undefined)],
     ],
   ],
   [
-    'a read of the past',
+    'a read returns an overwritten value',
     [
       [1, 2, write('a')],
       [3, 4, write('b')],
@@ -119,7 +119,7 @@ const bad: readonly (readonly [string, readonly Written[]])[] = [
     ],
   ],
   [
-    'a value that comes and goes during one write',
+    'a value appears and disappears during one write',
     [
       [1, 10, write('a')],
       [2, 3, read('a')],
@@ -127,7 +127,7 @@ const bad: readonly (readonly [string, readonly Written[]])[] = [
     ],
   ],
   [
-    'a value that comes back, though written once',
+    'a value that was written once reappears after an overwrite',
     [
       [1, NEVER, write('a')],
       [2, 3, read('a')],
@@ -162,7 +162,7 @@ const bad: readonly (readonly [string, readonly Written[]])[] = [
     ],
   ],
   [
-    'a swap that nobody knows of took effect where it could not',
+    'a swap with an unknown outcome takes effect although its condition never held',
     [
       [1, 2, write('a')],
       [3, NEVER, attempt('b', 'c')],
@@ -176,14 +176,14 @@ for (const [name, history] of bad) {
   });
 }
 
-t.test('a search that would take too long is given up', async (t) => {
+t.test('a search that exceeds its step limit is undecided', async (t) => {
   const writes = Array.from({ length: 20 }, (_, at): Written => [at, 100 + at, write(`${at}`)]);
   const history: Written[] = [...writes, [200, 201, read('none')]];
   t.equal(verdictOf(history, 10_000), Verdict.Undecided);
 });
 
 t.test(
-  'histories of a real register are linearizable, and not with a read of the past',
+  'generated histories are linearizable until an impossible read is appended',
   async (t) => {
     for (let seed = 1; seed <= 200; seed += 1) {
       const history = drawHistory(seed);

@@ -41,7 +41,7 @@ export const MEMBERSHIP_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<
     },
   ],
   [
-    'a candidate takes the votes of leaving members for granted',
+    'a candidate assumes the votes of outgoing members',
     {
       settled: ({ member: { raft } }) => {
         if (raft.role !== Role.Candidate) return;
@@ -50,7 +50,7 @@ export const MEMBERSHIP_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<
     },
   ],
   [
-    'a snapshot says that the members are those of nodes.conf',
+    'a snapshot resets the membership to that of nodes.conf',
     {
       started: ({ member }) => {
         const { members } = member.options.roster;
@@ -62,9 +62,9 @@ export const MEMBERSHIP_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<
       },
     },
   ],
-  ['a store does not look at the seals of its records', { checksSeals: false }],
+  ['a store does not verify the checksums of its records', { checksSeals: false }],
   [
-    'a start takes damage at the end of the log for a torn write',
+    'recovery mistakes corruption at the WAL tail for a torn write',
     { disk: (disk) => takeRotForTorn(disk) },
   ],
 ]);

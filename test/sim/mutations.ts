@@ -33,7 +33,7 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     },
   ],
   [
-    'a leader commits what earlier terms left by counting copies',
+    'a leader commits entries of earlier terms by counting replicas',
     {
       settled: ({ member: { raft } }) => {
         if (raft.role !== Role.Leader) return;
@@ -53,11 +53,11 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     },
   ],
   [
-    'a member that starts has forgotten its term and its vote',
+    'a member forgets its term and vote on restart',
     { started: ({ member: { raft } }) => forgetTerm(raft) },
   ],
   [
-    'a member votes for whoever asks, however old its log',
+    'a member votes for a candidate with an outdated log',
     {
       started: ({ member }) => {
         onReceive(member, (message) => {
@@ -68,11 +68,11 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     },
   ],
   [
-    'a stranger is taken for a member',
+    'a non-member is treated as a member',
     { started: ({ member }) => onReceive(member, (message) => vouch(member.raft, message)) },
   ],
   [
-    'a stranger is taken for a member, and brings whatever term it says',
+    'a member adopts any term that a non-member sends',
     {
       started: ({ member }) =>
         onReceive(member, (message) => {
@@ -86,7 +86,7 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     },
   ],
   [
-    'a write is applied although its user may not write there any more',
+    'a write is applied after its permission was revoked',
     { store: (store) => ({ ...store, auth: { ...store.auth, judge: () => 0 } }) },
   ],
   [
@@ -96,7 +96,7 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     },
   ],
   [
-    'a disk loses a write now and then',
+    'a disk occasionally loses a write',
     {
       disk: (disk, random) => ({
         ...disk,
@@ -108,7 +108,7 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     },
   ],
   [
-    'a leader reads without asking whether it still leads',
+    'a leader serves reads without confirming its leadership',
     {
       settled: ({ member: { raft } }) => {
         for (const progress of raft.progress.values()) progress.readEcho = raft.reads.sequence;
@@ -125,9 +125,9 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
       },
     },
   ],
-  ['writes are applied out of order now and then', { store: applyOutOfOrder }],
+  ['writes are occasionally applied out of order', { store: applyOutOfOrder }],
   ['the sessions are forgotten on a restart', { home: forgetSessions }],
-  ['the order of answers is lost on a restart', { home: forgetOrder }],
+  ['the order of cached responses is lost on a restart', { home: forgetOrder }],
   [
     'a snapshot leaves the sessions out',
     {
@@ -141,14 +141,14 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     },
   ],
   [
-    'a write that is sent again takes effect again',
+    'a retried write takes effect twice',
     { store: (store) => ({ ...store, once: (_mark, apply) => apply() }) },
   ],
-  ['a watch misses a revision when it begins anew', { store: skipOnWatch }],
-  ['a watch is told of progress ahead of its events', { store: hurryProgress }],
-  ['a watch is told a batch twice now and then', { store: repeatBatches }],
+  ['a watch skips a revision when it resumes', { store: skipOnWatch }],
+  ['a watch receives a progress notification ahead of its events', { store: hurryProgress }],
+  ['a watch occasionally receives a batch twice', { store: repeatBatches }],
   [
-    'a lease ends after half the time it was granted for',
+    'a lease expires after half its TTL',
     {
       store: (store) => ({
         ...store,
@@ -158,11 +158,11 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     },
   ],
   [
-    'leases never end',
+    'leases never expire',
     { store: (store) => ({ ...store, lease: () => undefined, visitLeases: () => {} }) },
   ],
   [
-    'a compaction removes a revision too many',
+    'a compaction removes more revisions than requested',
     {
       store: (store) => ({
         ...store,
@@ -171,7 +171,7 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     },
   ],
   [
-    'a deletion forgets one of its keys on one member',
+    'a delete removes the wrong range on some members',
     {
       store: (store, random) => {
         const isWrong = random.below(3) === 0;

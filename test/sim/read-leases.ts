@@ -84,9 +84,9 @@ type LeaseMutation = { readonly sabotage: NodeSabotage; readonly scenario: Scena
 
 /** The mutations, keyed by a description of the bug. */
 export const LEASE_MUTATIONS: ReadonlyMap<string, LeaseMutation> = new Map<string, LeaseMutation>([
-  ['reads go by clocks that run apart', { sabotage: {}, scenario: CLOCKS_ASTRAY }],
+  ['lease-based reads run on clocks that drift too far', { sabotage: {}, scenario: CLOCKS_ASTRAY }],
   [
-    'a member whose leader is lost forgets what it has promised it',
+    'a member forgets its lease promise when it loses its leader',
     {
       sabotage: {
         started: ({ member }) => {

@@ -1,4 +1,4 @@
-/** What the simulator takes for a broken promise of a leader, and what it does not. */
+/** Tests which leader states the simulator's safety checker accepts and which it rejects. */
 
 import t from 'tap';
 import { type Entry, EntryType, Role } from '../../include/node.ts';
@@ -37,20 +37,20 @@ function leaderWith(id: number, term: number, terms: readonly number[], commit: 
   return raft;
 }
 
-t.test('a leader has all that was committed in earlier terms', async (t) => {
+t.test('a leader must have every entry committed in earlier terms', async (t) => {
   const safety = new Safety(CONFIGURATION, new Tally(), false);
   safety.look(safety.watch(leaderWith(0, 10, [1, 10], 2)));
 
-  await t.test('one that learns late that it was elected may lack what followed', async (t) => {
+  await t.test('a leader of an earlier term may lack entries committed later', async (t) => {
     t.doesNotThrow(() => safety.look(safety.watch(leaderWith(1, 9, [1], 0))));
   });
 
-  await t.test('one of a later term may not', async (t) => {
+  await t.test('a later leader that lacks a committed entry is a violation', async (t) => {
     const look = (): void => safety.look(safety.watch(leaderWith(2, 11, [1], 0)));
     t.throws(look, { message: /^a leader has all that is committed/ });
   });
 
-  await t.test('and there is one a term', async (t) => {
+  await t.test('a second leader in the same term is a violation', async (t) => {
     const look = (): void => safety.look(safety.watch(leaderWith(2, 10, [1, 10], 2)));
     t.throws(look, { message: /^one leader a term/ });
   });

@@ -1,4 +1,4 @@
-/** Faults that releases of etcd had do not show in the runs that provoke them. */
+/** Runs the scenarios that provoke past etcd bugs, and checks that kvorum does not have them. */
 
 import t from 'tap';
 import { type Outcome, runSeed } from './run.ts';

@@ -29,7 +29,7 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
     },
   ],
   [
-    'a node alone loses no acknowledged write when its power fails',
+    'a single node loses no acknowledged write in a power failure',
     {
       plan: { ...THREE, nodeCount: 1 },
       load: BUSY,
@@ -56,7 +56,7 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
     },
   ],
   [
-    'a member takes one snapshot after the other',
+    'a member stays consistent when it installs snapshots in quick succession',
     {
       plan: { ...THREE, logEntriesKept: 1 },
       load: BUSY,
@@ -74,7 +74,7 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
     },
   ],
   [
-    'reads by lease are not stale, whoever leads by then',
+    'lease-based reads are not stale across leader changes',
     { ...LEASES_IN_DANGER, happens: [LEADER_LEFT.name, 'kill', 'reads granted by lease'] },
   ],
   [
@@ -85,7 +85,7 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
     },
   ],
   [
-    'members that crash while users begin to count hold the same',
+    'members that crash while authentication is being enabled do not diverge',
     {
       plan: THREE,
       load: BUSY,

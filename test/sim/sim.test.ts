@@ -1,6 +1,6 @@
 /**
- * Whole clusters on virtual time, through faults drawn from a seed. `make sim SEEDS=n` runs more of
- * them, `make sim SEED=n` shows one.
+ * Runs whole clusters in simulated time, with faults generated from a seed. `make sim SEEDS=n` runs
+ * more seeds, and `make sim SEED=n` runs and reports one.
  */
 
 import { execFile as execFileWithCallback } from 'node:child_process';
@@ -50,7 +50,7 @@ const known = readFileSync(new URL('./seeds.txt', import.meta.url), 'utf8')
 
 t.setTimeout(1_200_000);
 
-t.test('no seed breaks a promise, and every cluster recovers', async (t) => {
+t.test('no seed violates a guarantee, and every cluster recovers', async (t) => {
   const outcomes: Outcome[] = [];
   const first = Array.from({ length: SEEDS }, (_, at) => at + 1);
   const seeds = new Set([...known, ...first, RARE_SEED]);
@@ -83,7 +83,7 @@ t.test('no seed breaks a promise, and every cluster recovers', async (t) => {
   );
 });
 
-t.test('a seed gives the same run, whatever ran before it, and in whatever process', async (t) => {
+t.test('a seed gives the same run in any order, thread or process', async (t) => {
   const first = [await runSeed(3), await runSeed(5), await runSeed(8)];
   const again = [await runSeed(8), await runSeed(5), await runSeed(3)].reverse();
   t.strictSame(again, first);

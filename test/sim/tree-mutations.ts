@@ -8,7 +8,7 @@ import type { NodeSabotage } from './sim-node.ts';
 /** The mutations, keyed by a description of the bug. */
 export const TREE_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, NodeSabotage>([
   [
-    'each member ends what runs out of v2 by a clock of its own',
+    'each member expires v2 keys by its own clock',
     {
       store: (store, random) => {
         const offMs = random.below(3_000);
@@ -18,7 +18,7 @@ export const TREE_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string,
     },
   ],
   [
-    'a leader counts the time of v2 by its own wall clock',
+    'a leader measures v2 TTLs by its own wall clock',
     {
       started: ({ member }) => {
         const { clock } = member.options;
@@ -30,7 +30,7 @@ export const TREE_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string,
     },
   ],
   [
-    'what is written to v2 has half its time to live',
+    'a v2 key expires after half its TTL',
     {
       store: (store) =>
         withTree(store, {
@@ -42,7 +42,7 @@ export const TREE_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string,
     },
   ],
   [
-    'a write to v2 is applied twice now and then',
+    'a v2 write is occasionally applied twice',
     {
       store: (store, random) =>
         withTree(store, {
@@ -54,11 +54,11 @@ export const TREE_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string,
     },
   ],
   [
-    'a snapshot leaves the tree of v2 out',
+    'a snapshot omits the v2 tree',
     { home: (home) => ({ ...home, createIncoming: () => withoutTable(home, Table.V2) }) },
   ],
   [
-    'a wait for v2 misses what happened while it moved to another node',
+    'a v2 watch misses events while it reconnects to another node',
     {
       store: (store) =>
         withTree(store, {
