@@ -168,41 +168,38 @@ async function isRefused(client: Client): Promise<boolean> {
   }
 }
 
-t.test(
-  'a flipped bit in the WAL fails start-up with the file name and offset',
-  async (t) => {
-    const { cluster, start } = await createSpoilt(t, 1);
-    await start(0);
-    await cluster.leader();
-    await putSome(cluster.client([0]), 'key', 20);
-    await cluster.kill(0);
-    const directory = join(cluster.directory, 'node-0', 'wal');
-    const [name = ''] = await readdir(directory);
-    const path = join(directory, name);
-    const whole = await readFile(path);
-    // Behind the head, before the last group: that one may be torn by the kill itself.
-    const from = 4_096;
-    const until = whole.indexOf('value 18');
-    t.ok(until > from, 'the log is where it is looked for');
-    for (const part of [0.1, 0.5, 0.9]) {
-      const spoilt = Buffer.from(whole);
-      const offset = nextUsed(whole, Math.floor(from + part * (until - from)));
-      spoilt[offset]! ^= 0x10;
-      await writeFile(path, spoilt);
-      const error = await start(0).then(
-        () => 'it started',
-        ({ message }) => String(message),
-      );
-      t.match(error, `${path.slice(cluster.directory.length + 1)} at offset `);
-      t.match(error, /the log is damaged/);
-      t.strictSame(await cluster.node(0).ended, { code: 1, signal: null });
-    }
-    await writeFile(path, whole);
-    await start(0);
-    await cluster.leader();
-    t.strictSame(await valuesOf(cluster.client([0]), 'key', 20), valuesPut(20));
-  },
-);
+t.test('a flipped bit in the WAL fails start-up with the file name and offset', async (t) => {
+  const { cluster, start } = await createSpoilt(t, 1);
+  await start(0);
+  await cluster.leader();
+  await putSome(cluster.client([0]), 'key', 20);
+  await cluster.kill(0);
+  const directory = join(cluster.directory, 'node-0', 'wal');
+  const [name = ''] = await readdir(directory);
+  const path = join(directory, name);
+  const whole = await readFile(path);
+  // Behind the head, before the last group: that one may be torn by the kill itself.
+  const from = 4_096;
+  const until = whole.indexOf('value 18');
+  t.ok(until > from, 'the log is where it is looked for');
+  for (const part of [0.1, 0.5, 0.9]) {
+    const spoilt = Buffer.from(whole);
+    const offset = nextUsed(whole, Math.floor(from + part * (until - from)));
+    spoilt[offset]! ^= 0x10;
+    await writeFile(path, spoilt);
+    const error = await start(0).then(
+      () => 'it started',
+      ({ message }) => String(message),
+    );
+    t.match(error, `${path.slice(cluster.directory.length + 1)} at offset `);
+    t.match(error, /the log is damaged/);
+    t.strictSame(await cluster.node(0).ended, { code: 1, signal: null });
+  }
+  await writeFile(path, whole);
+  await start(0);
+  await cluster.leader();
+  t.strictSame(await valuesOf(cluster.client([0]), 'key', 20), valuesPut(20));
+});
 
 t.test('a flipped bit in the last acknowledged write does not lose it', async (t) => {
   const { cluster, start } = await createSpoilt(t, 3);

@@ -35,20 +35,17 @@ t.test('etcdctl mode ignores KVORUM_ENDPOINTS', async (t) => {
   t.notMatch(err, /127\.0\.0\.1:1:/);
 });
 
-t.test(
-  'etcd-specific commands are translated, or rejected with a reason',
-  async (t) => {
-    const backup = await runCommand(['etcdutl', 'backup', '--data-dir', 'x', '--wal-dir=y']);
-    t.match(backup, { exitCode: 4, err: /^Error: backup: a member of kvorum is backed up while/ });
-    const check = await runCommand(['etcdutl', 'check', 'v2store', '--data-dir', 'x']);
-    t.match(check, { exitCode: 4, err: /nothing to look for/ });
-    const defrag = await runCommand(['etcdutl', 'defrag', '--data-dir', 'x']);
-    t.match(defrag, { exitCode: 0, err: 'x: nothing was moved: free room is used first\n' });
-    t.match(await runCommand(['etcdctl', 'options']), { out: /--endpoints/ });
-    const script = await runCommand(['etcdctl', 'completion', 'bash', '--no-descriptions']);
-    t.match(script, { exitCode: 0, out: /^complete -o default -F _etcdctl etcdctl$/m });
-  },
-);
+t.test('etcd-specific commands are translated, or rejected with a reason', async (t) => {
+  const backup = await runCommand(['etcdutl', 'backup', '--data-dir', 'x', '--wal-dir=y']);
+  t.match(backup, { exitCode: 4, err: /^Error: backup: a member of kvorum is backed up while/ });
+  const check = await runCommand(['etcdutl', 'check', 'v2store', '--data-dir', 'x']);
+  t.match(check, { exitCode: 4, err: /nothing to look for/ });
+  const defrag = await runCommand(['etcdutl', 'defrag', '--data-dir', 'x']);
+  t.match(defrag, { exitCode: 0, err: 'x: nothing was moved: free room is used first\n' });
+  t.match(await runCommand(['etcdctl', 'options']), { out: /--endpoints/ });
+  const script = await runCommand(['etcdctl', 'completion', 'bash', '--no-descriptions']);
+  t.match(script, { exitCode: 0, out: /^complete -o default -F _etcdctl etcdctl$/m });
+});
 
 t.test('get --stream prints the same as get, and rejects sorting', async (t) => {
   const { endpoint } = await startOneNode(t);

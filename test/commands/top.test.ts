@@ -19,28 +19,25 @@ t.test('top prints one table if stdout is not a TTY', async (t) => {
   t.equal(out.trimEnd().split('\n').length, 5);
 });
 
-t.test(
-  'top redraws in place, follows a resize, and restores the screen on Ctrl-C',
-  async (t) => {
-    const node = await startOneNode(t);
-    const screen = { isTTY: true, rows: 24, columns: 200 } as const;
-    const top = startCommand(['top', '--interval', '100ms'], node.environment, { ...screen });
-    await top.printed('| leader |');
-    await top.printed('\x1b[H');
-    await top.printed('Ctrl-C ends');
-    top.resize(2, 10);
-    await top.printed('\x1b[J');
-    top.interrupt();
-    const { exitCode, out } = await top.ended;
-    t.equal(exitCode, 0);
-    t.ok(out.startsWith(ENTER));
-    t.ok(out.endsWith(LEAVE));
-    const last = out.slice(out.lastIndexOf('\x1b[H') + 3, out.lastIndexOf('\x1b[J'));
-    const lines = last.split('\r\n').map((line) => line.replaceAll('\x1b[K', ''));
-    t.equal(lines.length, 2);
-    t.ok(lines.every((line) => line.length <= 10));
-  },
-);
+t.test('top redraws in place, follows a resize, and restores the screen on Ctrl-C', async (t) => {
+  const node = await startOneNode(t);
+  const screen = { isTTY: true, rows: 24, columns: 200 } as const;
+  const top = startCommand(['top', '--interval', '100ms'], node.environment, { ...screen });
+  await top.printed('| leader |');
+  await top.printed('\x1b[H');
+  await top.printed('Ctrl-C ends');
+  top.resize(2, 10);
+  await top.printed('\x1b[J');
+  top.interrupt();
+  const { exitCode, out } = await top.ended;
+  t.equal(exitCode, 0);
+  t.ok(out.startsWith(ENTER));
+  t.ok(out.endsWith(LEAVE));
+  const last = out.slice(out.lastIndexOf('\x1b[H') + 3, out.lastIndexOf('\x1b[J'));
+  const lines = last.split('\r\n').map((line) => line.replaceAll('\x1b[K', ''));
+  t.equal(lines.length, 2);
+  t.ok(lines.every((line) => line.length <= 10));
+});
 
 t.test('an unreachable node is listed as unreachable', async (t) => {
   const { exitCode, out } = await (async () => {

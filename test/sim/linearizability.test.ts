@@ -182,22 +182,19 @@ t.test('a search that exceeds its step limit is undecided', async (t) => {
   t.equal(verdictOf(history, 10_000), Verdict.Undecided);
 });
 
-t.test(
-  'generated histories are linearizable until an impossible read is appended',
-  async (t) => {
-    for (let seed = 1; seed <= 200; seed += 1) {
-      const history = drawHistory(seed);
-      t.equal(checkLinearizability(REGISTER, history), Verdict.Linearizable, `seed ${seed}`);
-      const last = Math.max(...history.map(({ invoked }) => invoked)) + 1_000;
-      const written: Interval<RegisterOperation>[] = [
-        { operation: write('young'), invoked: last, returned: last + 1 },
-        { operation: read('old'), invoked: last + 2, returned: last + 3 },
-      ];
-      const isOld = checkLinearizability(REGISTER, [...history, ...written]);
-      t.equal(isOld, Verdict.NotLinearizable, `seed ${seed}`);
-    }
-  },
-);
+t.test('generated histories are linearizable until an impossible read is appended', async (t) => {
+  for (let seed = 1; seed <= 200; seed += 1) {
+    const history = drawHistory(seed);
+    t.equal(checkLinearizability(REGISTER, history), Verdict.Linearizable, `seed ${seed}`);
+    const last = Math.max(...history.map(({ invoked }) => invoked)) + 1_000;
+    const written: Interval<RegisterOperation>[] = [
+      { operation: write('young'), invoked: last, returned: last + 1 },
+      { operation: read('old'), invoked: last + 2, returned: last + 3 },
+    ];
+    const isOld = checkLinearizability(REGISTER, [...history, ...written]);
+    t.equal(isOld, Verdict.NotLinearizable, `seed ${seed}`);
+  }
+});
 
 /** Generates a valid register history: each operation takes effect at one point in its interval. */
 function drawHistory(seed: number): Interval<RegisterOperation>[] {

@@ -29,11 +29,7 @@ const broken = [
     /^--cert-file .*text: holds no certificate: give a PEM file$/,
   ],
   ['no key', { keyFile: at('text') }, /^--key-file .*text: holds no private key: give a PEM file$/],
-  [
-    'a mismatched key',
-    { keyFile: other.keyFile },
-    /^--key-file .* is not the key of CN=server in/,
-  ],
+  ['a mismatched key', { keyFile: other.keyFile }, /^--key-file .* is not the key of CN=server in/],
   [
     'an expired certificate',
     old,

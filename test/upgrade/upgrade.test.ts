@@ -50,8 +50,6 @@ async function upgrade(t: Test, older: readonly number[]): Promise<void> {
   t.strictSame(await findLost(client, load), []);
 }
 
-t.test('a rolling upgrade with one older member loses no write under load', (t) =>
-  upgrade(t, [2]),
-);
+t.test('a rolling upgrade with one older member loses no write under load', (t) => upgrade(t, [2]));
 
 t.test('a rolling upgrade with two older members loses no write', (t) => upgrade(t, [0, 2]));

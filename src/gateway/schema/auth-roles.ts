@@ -1,6 +1,6 @@
 /**
- * Requests and answers about roles.
- * Made from proto/auth-roles.proto by scripts/schema.ts.
+ * Role management requests and responses.
+ * Generated from proto/auth-roles.proto by scripts/schema.ts. Do not edit.
  */
 
 import { field, Kind, MessageType } from '../protobuf/schema.ts';

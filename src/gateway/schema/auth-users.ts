@@ -1,6 +1,6 @@
 /**
- * Requests and answers about users.
- * Made from proto/auth-users.proto by scripts/schema.ts.
+ * User management requests and responses.
+ * Generated from proto/auth-users.proto by scripts/schema.ts. Do not edit.
  */
 
 import { field, Kind, MessageType } from '../protobuf/schema.ts';

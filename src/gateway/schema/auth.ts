@@ -1,6 +1,6 @@
 /**
- * Users, roles and permissions.
- * Made from proto/auth.proto by scripts/schema.ts.
+ * The Auth service: users, roles and permissions.
+ * Generated from proto/auth.proto by scripts/schema.ts. Do not edit.
  */
 
 import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

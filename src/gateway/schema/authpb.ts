@@ -1,6 +1,6 @@
 /**
- * Permissions and users, as etcd v3 has them.
- * Made from proto/authpb.proto by scripts/schema.ts.
+ * Permission and user option types of the etcd v3 API.
+ * Generated from proto/authpb.proto by scripts/schema.ts. Do not edit.
  */
 
 import { type EnumType, field, Kind, MessageType } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
- * What answers start with.
- * Made from proto/header.proto by scripts/schema.ts.
+ * The header that starts every response.
+ * Generated from proto/header.proto by scripts/schema.ts. Do not edit.
  */
 
 import { field, Kind, MessageType } from '../protobuf/schema.ts';

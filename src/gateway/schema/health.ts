@@ -1,6 +1,6 @@
 /**
- * Whether the server serves (gRPC's health checking protocol).
- * Made from proto/health.proto by scripts/schema.ts.
+ * The gRPC health checking protocol.
+ * Generated from proto/health.proto by scripts/schema.ts. Do not edit.
  */
 
 import { type EnumType, field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
- * Leases: a time to live that keys hang on.
- * Made from proto/lease.proto by scripts/schema.ts.
+ * The Lease service. Keys attached to a lease are deleted when it expires.
+ * Generated from proto/lease.proto by scripts/schema.ts. Do not edit.
  */
 
 import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
- * What an operator asks of a member.
- * Made from proto/maintenance.proto by scripts/schema.ts.
+ * The Maintenance service: alarms, status, hashes, snapshots and other operator calls.
+ * Generated from proto/maintenance.proto by scripts/schema.ts. Do not edit.
  */
 
 import { type EnumType, field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
- * What the server offers, for tools (gRPC's server reflection protocol).
- * Made from proto/reflection-v1alpha.proto by scripts/schema.ts.
+ * The gRPC server reflection protocol (v1alpha), which lets tools discover the API.
+ * Generated from proto/reflection-v1alpha.proto by scripts/schema.ts. Do not edit.
  */
 
 import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
- * Elections, kept by a member on behalf of its clients.
- * Made from proto/v3election.proto by scripts/schema.ts.
+ * The Election service: leader election that a member runs for its clients.
+ * Generated from proto/v3election.proto by scripts/schema.ts. Do not edit.
  */
 
 import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

@@ -1,6 +1,6 @@
 /**
- * Watches: one stream carries many.
- * Made from proto/watch.proto by scripts/schema.ts.
+ * The Watch service. One stream multiplexes many watches.
+ * Generated from proto/watch.proto by scripts/schema.ts. Do not edit.
  */
 
 import { type EnumType, field, Kind, MessageType, type Method } from '../protobuf/schema.ts';

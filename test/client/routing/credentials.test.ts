@@ -74,23 +74,20 @@ t.test('a client is served anonymously if auth is disabled or unsupported', asyn
   t.strictSame(typesOf(older), [FrameType.Range], 'it would not know what a login is');
 });
 
-t.test(
-  'a rejected login fails the request, and the next request logs in again',
-  async (t) => {
-    let refusal: ErrorCode | 0 = ErrorCode.AuthFailed;
-    const node = await startFakeNode(
-      0,
-      guarded(() => refusal),
-    );
-    const client = connect({ endpoints: [node.endpoint], ...ANN });
-    t.teardown(() => Promise.all([client.close(), node.close()]));
+t.test('a rejected login fails the request, and the next request logs in again', async (t) => {
+  let refusal: ErrorCode | 0 = ErrorCode.AuthFailed;
+  const node = await startFakeNode(
+    0,
+    guarded(() => refusal),
+  );
+  const client = connect({ endpoints: [node.endpoint], ...ANN });
+  t.teardown(() => Promise.all([client.close(), node.close()]));
 
-    await t.rejects(client.get('a'), { code: ErrorCode.AuthFailed });
-    await t.rejects(client.put('a', '1'), { code: ErrorCode.AuthFailed });
-    refusal = 0;
-    t.equal(String((await client.get('a'))?.value), 'A');
-  },
-);
+  await t.rejects(client.get('a'), { code: ErrorCode.AuthFailed });
+  await t.rejects(client.put('a', '1'), { code: ErrorCode.AuthFailed });
+  refusal = 0;
+  t.equal(String((await client.get('a'))?.value), 'A');
+});
 
 t.test('a login that fails with NoLeader is retried', async (t) => {
   let refusals = 2;

@@ -59,29 +59,22 @@ t.test(
   },
 );
 
-t.test(
-  'a queued write is sent to another node when the connection breaks',
-  async (t) => {
-    const first = await startFakeNode(0, (asked) => {
-      if (first.requests.length === 1_000) asked.hangUp();
-    });
-    const second = await startFakeNode(1, serve(1));
-    const endpoints = [first.endpoint, second.endpoint];
-    const client = connect({ endpoints, sessions: false }, { random: { below: () => 0 } });
-    t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
+t.test('a queued write is sent to another node when the connection breaks', async (t) => {
+  const first = await startFakeNode(0, (asked) => {
+    if (first.requests.length === 1_000) asked.hangUp();
+  });
+  const second = await startFakeNode(1, serve(1));
+  const endpoints = [first.endpoint, second.endpoint];
+  const client = connect({ endpoints, sessions: false }, { random: { below: () => 0 } });
+  t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
 
-    const puts = Array.from({ length: 6_000 }, (_, i) => client.put(`${i}`, 'x'));
-    const outcomes = await Promise.allSettled(puts);
-    const lost = outcomes.filter(({ status }) => status === 'rejected').length;
-    t.ok(lost >= 1_000, 'what was sent is lost');
-    t.equal(
-      outcomes.length - lost,
-      second.requests.length,
-      'what was not sent went elsewhere, once',
-    );
-    t.ok(second.requests.length > 0);
-  },
-);
+  const puts = Array.from({ length: 6_000 }, (_, i) => client.put(`${i}`, 'x'));
+  const outcomes = await Promise.allSettled(puts);
+  const lost = outcomes.filter(({ status }) => status === 'rejected').length;
+  t.ok(lost >= 1_000, 'what was sent is lost');
+  t.equal(outcomes.length - lost, second.requests.length, 'what was not sent went elsewhere, once');
+  t.ok(second.requests.length > 0);
+});
 
 t.test('a request beyond CLIENT_CALLS_MAX is rejected with TooManyRequests', async (t) => {
   const node = await startFakeNode(0, () => {});

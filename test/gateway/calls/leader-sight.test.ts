@@ -157,21 +157,18 @@ t.test('after three election timeouts without a leader, calls are rejected', asy
   t.equal(led.fate, 'proceeds');
 });
 
-t.test(
-  'the time without a leader restarts at zero with each outage',
-  async (t) => {
-    const node = new FakeNode();
-    node.leader = NO_NODE;
-    node.ask();
-    await node.pass(ELECTION_MS);
-    node.leader = 1;
-    await node.pass(60 * ELECTION_MS);
-    node.leader = NO_NODE;
-    const call = node.ask();
-    await node.pass(2 * ELECTION_MS);
-    t.equal(call.fate, 'waits');
-  },
-);
+t.test('the time without a leader restarts at zero with each outage', async (t) => {
+  const node = new FakeNode();
+  node.leader = NO_NODE;
+  node.ask();
+  await node.pass(ELECTION_MS);
+  node.leader = 1;
+  await node.pass(60 * ELECTION_MS);
+  node.leader = NO_NODE;
+  const call = node.ask();
+  await node.pass(2 * ELECTION_MS);
+  t.equal(call.fate, 'waits');
+});
 
 t.test('a call without hasleader proceeds without a status request', async (t) => {
   const node = new FakeNode();

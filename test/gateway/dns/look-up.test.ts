@@ -139,19 +139,16 @@ t.test('unknown names get NXDOMAIN, missing types NODATA, other zones REFUSED', 
   t.match(strict.ask('www.example.com', 'A'), { rcode: 'NXDOMAIN' });
 });
 
-t.test(
-  'invalid keys and SkyDNS keys in the cluster domain register nothing',
-  async (t) => {
-    const names = new AskedNames();
-    const { count } = names.table;
-    names.put('/skydns/kvorum/service/web', { host: '6.6.6.6' });
-    names.put('/skydns/com/example/www', { host: 'not a name' });
-    names.put('/skydns/com/example/www', { port: 80 });
-    names.put('/skydns/com//www', { host: '1.1.1.1' });
-    names.put(`/skydns/com/${'x'.repeat(64)}`, { host: '1.1.1.1' });
-    names.register('', '10.0.0.1:80');
-    names.register('web', 'fe80::1%eth0');
-    names.register('web', '10.0.0.1:99999');
-    t.equal(names.table.count, count);
-  },
-);
+t.test('invalid keys and SkyDNS keys in the cluster domain register nothing', async (t) => {
+  const names = new AskedNames();
+  const { count } = names.table;
+  names.put('/skydns/kvorum/service/web', { host: '6.6.6.6' });
+  names.put('/skydns/com/example/www', { host: 'not a name' });
+  names.put('/skydns/com/example/www', { port: 80 });
+  names.put('/skydns/com//www', { host: '1.1.1.1' });
+  names.put(`/skydns/com/${'x'.repeat(64)}`, { host: '1.1.1.1' });
+  names.register('', '10.0.0.1:80');
+  names.register('web', 'fe80::1%eth0');
+  names.register('web', '10.0.0.1:99999');
+  t.equal(names.table.count, count);
+});

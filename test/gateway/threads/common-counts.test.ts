@@ -21,16 +21,13 @@ t.test('a restarted thread clears the connection counts of its predecessor', asy
   t.strictSame(next.add('10.0.0.1', 1), { inAll: 2, fromAddress: 2 });
 });
 
-t.test(
-  'one thread can use the whole call limit, yet the others keep their share',
-  async (t) => {
-    const [one, other] = createPlaces(2, 'a').map((place) => new CommonCounts(place));
-    one!.callCount = UNARY_CALLS_MAX;
-    t.equal(one!.hasTooManyCalls, false);
-    other!.callCount = 1;
-    t.equal(one!.hasTooManyCalls, true);
-    t.equal(other!.hasTooManyCalls, false);
-    other!.callCount = UNARY_CALLS_MAX / 2 + 1;
-    t.equal(other!.hasTooManyCalls, true);
-  },
-);
+t.test('one thread can use the whole call limit, yet the others keep their share', async (t) => {
+  const [one, other] = createPlaces(2, 'a').map((place) => new CommonCounts(place));
+  one!.callCount = UNARY_CALLS_MAX;
+  t.equal(one!.hasTooManyCalls, false);
+  other!.callCount = 1;
+  t.equal(one!.hasTooManyCalls, true);
+  t.equal(other!.hasTooManyCalls, false);
+  other!.callCount = UNARY_CALLS_MAX / 2 + 1;
+  t.equal(other!.hasTooManyCalls, true);
+});

@@ -98,38 +98,34 @@ t.test('on a full disk, a flush that may not wait fails before LMDB writes', asy
   await t.rejects(store.close());
 });
 
-t.test(
-  'on a real full disk, a flush waits until space has been freed',
-  needsMounts,
-  async (t) => {
-    const place = join(await temporaryDirectory(t), 'mount');
-    const leavings = new Leavings();
-    t.teardown(() => leavings.putAway());
-    const disk = new SmallDisk(place, 32, leavings);
-    let attempts = 0;
-    const home = createLmdbHome(place, async (attempt) => {
-      for (;;) {
-        attempts += 1;
-        if (attempts === 3) disk.clear();
-        try {
-          return await attempt();
-        } catch (error) {
-          t.match(error, { code: 'ENOSPC' });
-        }
+t.test('on a real full disk, a flush waits until space has been freed', needsMounts, async (t) => {
+  const place = join(await temporaryDirectory(t), 'mount');
+  const leavings = new Leavings();
+  t.teardown(() => leavings.putAway());
+  const disk = new SmallDisk(place, 32, leavings);
+  let attempts = 0;
+  const home = createLmdbHome(place, async (attempt) => {
+    for (;;) {
+      attempts += 1;
+      if (attempts === 3) disk.clear();
+      try {
+        return await attempt();
+      } catch (error) {
+        t.match(error, { code: 'ENOSPC' });
       }
-    });
-    const store = await openStore(home);
-    disk.fill();
-    store.put(putOf('a', 'v'.repeat(100_000)));
-    store.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });
-    await store.flush();
-    t.equal(attempts, 3);
-    await store.close();
-    const next = await openStore(createLmdbHome(place));
-    t.match(next.range(rangeOf('a')), { count: 1 });
-    await next.close();
-  },
-);
+    }
+  });
+  const store = await openStore(home);
+  disk.fill();
+  store.put(putOf('a', 'v'.repeat(100_000)));
+  store.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });
+  await store.flush();
+  t.equal(attempts, 3);
+  await store.close();
+  const next = await openStore(createLmdbHome(place));
+  t.match(next.range(rangeOf('a')), { count: 1 });
+  await next.close();
+});
 
 t.test(
   'on a real full disk, creating an incoming store fails with an error about space',

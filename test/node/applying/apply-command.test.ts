@@ -100,28 +100,25 @@ t.test('an entry needs no principal while authentication is disabled', async (t)
   t.equal(nameOf(apply(store, once(session, 1, put('a')), undefined)), 'ok');
 });
 
-t.test(
-  'a v2 write needs permission for its path and for every path that it affects',
-  async (t) => {
-    const store = await guardedStore();
-    apply(store, v2(treePut('/own/dir/a', '1')), CLUSTER);
-    apply(store, v2(treePut('/own/secret', '1')), CLUSTER);
-    addUser(store, 'ann', 'write /own/ /own0', 'read /own/dir/ /own/dir0', 'deny write /own/dir/b');
-    const write = (request: V2WriteRequest): string => {
-      return nameOf(apply(store, v2(request), userNow(store, 'ann')));
-    };
-    const no = 'PermissionDenied';
-    t.equal(write(treePut('/own/a', '1')), 'ok');
-    t.equal(write(treePut('/other', '1')), no);
-    t.equal(write(treePut('/own/dir/a', '2', { prevValue: Buffer.from('1') })), 'ok');
-    t.equal(write(treePut('/own/secret', '2', { prevValue: Buffer.from('0') })), no, 'it tells it');
-    t.equal(write(treePut('/own/queue', '', { method: V2Method.Post })), 'ok');
-    t.equal(write(treePut('/', '', { method: V2Method.Post })), no);
-    t.equal(write(treeDelete('/own/dir', { isRecursive: true })), no, 'a name in it is denied');
-    t.equal(write(treeDelete('/own/dir', { isDirectory: true })), no);
-    t.equal(write(treeDelete('/own/dir/a')), 'ok');
-  },
-);
+t.test('a v2 write needs permission for its path and for every path that it affects', async (t) => {
+  const store = await guardedStore();
+  apply(store, v2(treePut('/own/dir/a', '1')), CLUSTER);
+  apply(store, v2(treePut('/own/secret', '1')), CLUSTER);
+  addUser(store, 'ann', 'write /own/ /own0', 'read /own/dir/ /own/dir0', 'deny write /own/dir/b');
+  const write = (request: V2WriteRequest): string => {
+    return nameOf(apply(store, v2(request), userNow(store, 'ann')));
+  };
+  const no = 'PermissionDenied';
+  t.equal(write(treePut('/own/a', '1')), 'ok');
+  t.equal(write(treePut('/other', '1')), no);
+  t.equal(write(treePut('/own/dir/a', '2', { prevValue: Buffer.from('1') })), 'ok');
+  t.equal(write(treePut('/own/secret', '2', { prevValue: Buffer.from('0') })), no, 'it tells it');
+  t.equal(write(treePut('/own/queue', '', { method: V2Method.Post })), 'ok');
+  t.equal(write(treePut('/', '', { method: V2Method.Post })), no);
+  t.equal(write(treeDelete('/own/dir', { isRecursive: true })), no, 'a name in it is denied');
+  t.equal(write(treeDelete('/own/dir', { isDirectory: true })), no);
+  t.equal(write(treeDelete('/own/dir/a')), 'ok');
+});
 
 t.test('a full store rejects v2 growth but accepts TTL refreshes and deletes', async (t) => {
   const store = await guardedStore();

@@ -48,44 +48,41 @@ async function untilVersion(cluster: GrowingCluster, version: number): Promise<v
   }
 }
 
-t.test(
-  'the cluster version and its features wait for the last member to upgrade',
-  async (t) => {
-    const cluster = await GrowingCluster.start(t, { protocolVersion: OLDER });
-    const client = cluster.client();
-    const second = await cluster.addVoter(client);
-    const third = await cluster.addVoter(client);
-    const load = startLoad([cluster.client([0, second, third])], 4);
+t.test('the cluster version and its features wait for the last member to upgrade', async (t) => {
+  const cluster = await GrowingCluster.start(t, { protocolVersion: OLDER });
+  const client = cluster.client();
+  const second = await cluster.addVoter(client);
+  const third = await cluster.addVoter(client);
+  const load = startLoad([cluster.client([0, second, third])], 4);
 
-    // A rolling upgrade, the leader last.
-    for (const id of [third, second]) {
-      await cluster.stopNode(id);
-      await cluster.startNode(id, { protocolVersion: PROTOCOL_VERSION });
-      await load.nextAcknowledgement();
-    }
-    const leader = await cluster.leader();
+  // A rolling upgrade, the leader last.
+  for (const id of [third, second]) {
+    await cluster.stopNode(id);
+    await cluster.startNode(id, { protocolVersion: PROTOCOL_VERSION });
     await load.nextAcknowledgement();
-    t.equal(cluster.nodes.get(leader)?.member.store.clusterVersion(), OLDER);
-    await t.rejects(client.v2.put('/a', '1'), {
-      code: ErrorCode.ClusterTooOld,
-      message: /upgrade all of them/,
-    });
-    const longKey = 'k'.repeat(OLD_KEY_BYTES_MAX + 1);
-    await t.rejects(client.put(longKey, '1'), { code: ErrorCode.ClusterTooOld });
-    const status = await client.status({ endpoint: `127.0.0.1:${cluster.ports.get(second)}` });
-    t.match(status, { protocolVersion: PROTOCOL_VERSION, clusterVersion: OLDER });
+  }
+  const leader = await cluster.leader();
+  await load.nextAcknowledgement();
+  t.equal(cluster.nodes.get(leader)?.member.store.clusterVersion(), OLDER);
+  await t.rejects(client.v2.put('/a', '1'), {
+    code: ErrorCode.ClusterTooOld,
+    message: /upgrade all of them/,
+  });
+  const longKey = 'k'.repeat(OLD_KEY_BYTES_MAX + 1);
+  await t.rejects(client.put(longKey, '1'), { code: ErrorCode.ClusterTooOld });
+  const status = await client.status({ endpoint: `127.0.0.1:${cluster.ports.get(second)}` });
+  t.match(status, { protocolVersion: PROTOCOL_VERSION, clusterVersion: OLDER });
 
-    await cluster.stopNode(0);
-    await cluster.startNode(0, { protocolVersion: PROTOCOL_VERSION });
-    await untilVersion(cluster, PROTOCOL_VERSION);
-    t.match(await client.v2.put('/a', '1'), { index: 1 });
-    await client.put(longKey, '1');
-    await load.stop();
-    const { kvs } = await client.range('load/', { prefix: true });
-    const found = new Map(kvs.map(({ key, value }) => [String(key), String(value)]));
-    for (const [key, value] of load.acknowledged) t.equal(found.get(key), value);
-  },
-);
+  await cluster.stopNode(0);
+  await cluster.startNode(0, { protocolVersion: PROTOCOL_VERSION });
+  await untilVersion(cluster, PROTOCOL_VERSION);
+  t.match(await client.v2.put('/a', '1'), { index: 1 });
+  await client.put(longKey, '1');
+  await load.stop();
+  const { kvs } = await client.range('load/', { prefix: true });
+  const found = new Map(kvs.map(({ key, value }) => [String(key), String(value)]));
+  for (const [key, value] of load.acknowledged) t.equal(found.get(key), value);
+});
 
 function isTooOld(fields: LogFields | undefined): boolean {
   return /speaks protocol version/.test(String(fields?.reason));
@@ -196,33 +193,30 @@ t.test('a command needs the version of its type, also within a session', async (
   }
 });
 
-t.test(
-  'a write with keys too long for older members needs LONG_KEYS_VERSION',
-  (t) => {
-    const longest = 'k'.repeat(OLD_KEY_BYTES_MAX);
-    const versions = (...commands: Command[]): number[] => commands.map(versionOfCommand);
-    const inTxn = (...ops: TxnOp[]): Command => ({
-      type: FrameType.Txn,
-      body: txnOf([], [], [txnOp([], ops)]),
-    });
-    const old = versions(
-      { type: FrameType.Put, body: putOf(longest, 'v') },
-      { type: FrameType.DeleteRange, body: deleteOf('a', `${longest}\0`) },
-      inTxn(putOp(longest, 'v'), delOp(`${longest}\0`)),
-    );
-    t.strictSame(old, [1, 1, 1]);
-    const permission = { type: PermissionType.Read, isDenial: false };
-    const key = Buffer.from(`${longest}kk`);
-    const grant = { ...permission, key, rangeEnd: Buffer.alloc(0) };
-    const body = { action: AuthAction.RoleGrantPermission, role: 'r', permission: grant };
-    const newer = versions(
-      { type: FrameType.Put, body: putOf(`${longest}k`, 'v') },
-      { type: FrameType.DeleteRange, body: deleteOf('a', `${longest}kk`) },
-      inTxn(putOp('a', 'v'), putOp(`${longest}k`, 'v')),
-      inTxn(rangeOp('a', `${longest}kk`)),
-      { type: FrameType.Auth, body },
-    );
-    t.ok(newer.every((version) => version === LONG_KEYS_VERSION));
-    t.end();
-  },
-);
+t.test('a write with keys too long for older members needs LONG_KEYS_VERSION', (t) => {
+  const longest = 'k'.repeat(OLD_KEY_BYTES_MAX);
+  const versions = (...commands: Command[]): number[] => commands.map(versionOfCommand);
+  const inTxn = (...ops: TxnOp[]): Command => ({
+    type: FrameType.Txn,
+    body: txnOf([], [], [txnOp([], ops)]),
+  });
+  const old = versions(
+    { type: FrameType.Put, body: putOf(longest, 'v') },
+    { type: FrameType.DeleteRange, body: deleteOf('a', `${longest}\0`) },
+    inTxn(putOp(longest, 'v'), delOp(`${longest}\0`)),
+  );
+  t.strictSame(old, [1, 1, 1]);
+  const permission = { type: PermissionType.Read, isDenial: false };
+  const key = Buffer.from(`${longest}kk`);
+  const grant = { ...permission, key, rangeEnd: Buffer.alloc(0) };
+  const body = { action: AuthAction.RoleGrantPermission, role: 'r', permission: grant };
+  const newer = versions(
+    { type: FrameType.Put, body: putOf(`${longest}k`, 'v') },
+    { type: FrameType.DeleteRange, body: deleteOf('a', `${longest}kk`) },
+    inTxn(putOp('a', 'v'), putOp(`${longest}k`, 'v')),
+    inTxn(rangeOp('a', `${longest}kk`)),
+    { type: FrameType.Auth, body },
+  );
+  t.ok(newer.every((version) => version === LONG_KEYS_VERSION));
+  t.end();
+});

@@ -16,33 +16,30 @@ const only = Number(process.env.CHAOS_SEED ?? 0);
 const first = only > 0 ? only : 1;
 const last = only > 0 ? only : Number(process.env.CHAOS_SEEDS ?? 200);
 
-t.test(
-  'no seed violates safety, and every cluster converges once the faults stop',
-  async (t) => {
-    const outcomes: Outcome[] = [];
-    for (let seed = first; seed <= last; seed += 1) {
-      try {
-        outcomes.push(runChaos(seed, {}));
-      } catch (cause) {
-        t.fail(`seed ${seed}: CHAOS_SEED=${seed} tap test/node/raft/chaos.test.ts`, { cause });
-      }
+t.test('no seed violates safety, and every cluster converges once the faults stop', async (t) => {
+  const outcomes: Outcome[] = [];
+  for (let seed = first; seed <= last; seed += 1) {
+    try {
+      outcomes.push(runChaos(seed, {}));
+    } catch (cause) {
+      t.fail(`seed ${seed}: CHAOS_SEED=${seed} tap test/node/raft/chaos.test.ts`, { cause });
     }
-    const total = (field: keyof Outcome): number => outcomes.reduce((sum, o) => sum + o[field], 0);
-    const { length } = outcomes;
-    t.comment(
-      `${length} runs: ${total('committed')} entries, ${total('terms')} leaders, ` +
-        `${total('snapshots')} snapshots, ${total('grants')} reads, ` +
-        `${total('changes')} configurations`,
-    );
-    if (only > 0) return;
-    // Runs in which nothing happens would pass too.
-    t.ok(total('committed') > 20 * length, 'entries are committed');
-    t.ok(total('terms') > 2 * length, 'leaders change');
-    t.ok(total('snapshots') > length / 4, 'snapshots are restored');
-    t.ok(total('changes') > length, 'members come and go');
-    t.ok(total('grants') > 5 * length, 'reads are granted');
-  },
-);
+  }
+  const total = (field: keyof Outcome): number => outcomes.reduce((sum, o) => sum + o[field], 0);
+  const { length } = outcomes;
+  t.comment(
+    `${length} runs: ${total('committed')} entries, ${total('terms')} leaders, ` +
+      `${total('snapshots')} snapshots, ${total('grants')} reads, ` +
+      `${total('changes')} configurations`,
+  );
+  if (only > 0) return;
+  // Runs in which nothing happens would pass too.
+  t.ok(total('committed') > 20 * length, 'entries are committed');
+  t.ok(total('terms') > 2 * length, 'leaders change');
+  t.ok(total('snapshots') > length / 4, 'snapshots are restored');
+  t.ok(total('changes') > length, 'members come and go');
+  t.ok(total('grants') > 5 * length, 'reads are granted');
+});
 
 t.test('the same seed produces the same run', async (t) => {
   t.strictSame(runChaos(7, {}), runChaos(7, {}));

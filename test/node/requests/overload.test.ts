@@ -77,24 +77,21 @@ t.test('a read above the limit is rejected at once', async (t) => {
   while (told.answered < READS_WAITING_MAX) await nextTick();
 });
 
-t.test(
-  'new writes are rejected while an earlier write has waited too long',
-  async (t) => {
-    const clock = createSystemClock();
-    let skippedMs = 0;
-    const skipping = { ...clock, nowMs: () => clock.nowMs() + skippedMs };
-    const lone = await LoneMember.start(t, { clock: skipping, log: NO_LOG });
-    const first = lone.write(put);
-    skippedMs += WRITE_WAIT_MAX_MS;
-    lone.member.tick();
-    await t.rejects(lone.write(put), { code: ErrorCode.TooManyRequests });
-    await first;
-    lone.member.tick();
-    skippedMs += WRITE_WAIT_MAX_MS;
-    lone.member.tick();
-    await lone.write(put);
-  },
-);
+t.test('new writes are rejected while an earlier write has waited too long', async (t) => {
+  const clock = createSystemClock();
+  let skippedMs = 0;
+  const skipping = { ...clock, nowMs: () => clock.nowMs() + skippedMs };
+  const lone = await LoneMember.start(t, { clock: skipping, log: NO_LOG });
+  const first = lone.write(put);
+  skippedMs += WRITE_WAIT_MAX_MS;
+  lone.member.tick();
+  await t.rejects(lone.write(put), { code: ErrorCode.TooManyRequests });
+  await first;
+  lone.member.tick();
+  skippedMs += WRITE_WAIT_MAX_MS;
+  lone.member.tick();
+  await lone.write(put);
+});
 
 t.test('a long read above the limit is rejected at once', async (t) => {
   const longReads = new LongReads();

@@ -67,24 +67,21 @@ t.test('a grant for an abandoned round releases no read', async (t) => {
   t.equal(reads.count, 1);
 });
 
-t.test(
-  'reads time out in every stage, and an empty round is abandoned',
-  async (t) => {
-    let nowMs = 11;
-    const reads = new Reads({ nowMs: () => nowMs });
-    const expired = new Map<number, ReadStage>();
-    reads.add(read(1, 10));
-    const round = reads.beginRound();
-    nowMs = 12;
-    reads.grant({ id: round, index: 5 });
-    reads.add(read(2, 10));
-    reads.beginRound();
-    reads.add(read(3, 10));
-    reads.expire(10 + MEMBER_TIMEOUT_MS, (one, stage) => expired.set(one.id, stage));
-    t.match(expired.get(1), { askedMs: 11, grantedMs: 12 });
-    t.strictSame(expired.get(2), { askedMs: 12 });
-    t.strictSame(expired.get(3), {});
-    reads.add(read(4));
-    t.ok(reads.beginRound() > 0, 'a new round may begin');
-  },
-);
+t.test('reads time out in every stage, and an empty round is abandoned', async (t) => {
+  let nowMs = 11;
+  const reads = new Reads({ nowMs: () => nowMs });
+  const expired = new Map<number, ReadStage>();
+  reads.add(read(1, 10));
+  const round = reads.beginRound();
+  nowMs = 12;
+  reads.grant({ id: round, index: 5 });
+  reads.add(read(2, 10));
+  reads.beginRound();
+  reads.add(read(3, 10));
+  reads.expire(10 + MEMBER_TIMEOUT_MS, (one, stage) => expired.set(one.id, stage));
+  t.match(expired.get(1), { askedMs: 11, grantedMs: 12 });
+  t.strictSame(expired.get(2), { askedMs: 12 });
+  t.strictSame(expired.get(3), {});
+  reads.add(read(4));
+  t.ok(reads.beginRound() > 0, 'a new round may begin');
+});

@@ -57,26 +57,23 @@ t.test('an empty directory is restricted to its owner; a used one is unchanged',
   }
 });
 
-t.test(
-  'a directory is new until it is confirmed, and then has an identity file',
-  async (t) => {
-    const path = t.testdir();
-    for (const isConfirmed of [false, true]) {
-      const directory = await open(path);
-      t.equal(directory.isNew, true);
-      if (isConfirmed) directory.confirm();
-      directory.confirm();
-      await directory.close();
-      fs.rmSync(join(path, 'identity.tmp'), { force: true });
-      if (!isConfirmed) fs.rmSync(join(path, 'identity'));
-    }
-    const text = fs.readFileSync(join(path, 'identity'), 'utf8');
-    t.equal(text, 'format 1\ncluster 0000000000000abc\nnode 1\n');
+t.test('a directory is new until it is confirmed, and then has an identity file', async (t) => {
+  const path = t.testdir();
+  for (const isConfirmed of [false, true]) {
     const directory = await open(path);
-    t.equal(directory.isNew, false);
+    t.equal(directory.isNew, true);
+    if (isConfirmed) directory.confirm();
+    directory.confirm();
     await directory.close();
-  },
-);
+    fs.rmSync(join(path, 'identity.tmp'), { force: true });
+    if (!isConfirmed) fs.rmSync(join(path, 'identity'));
+  }
+  const text = fs.readFileSync(join(path, 'identity'), 'utf8');
+  t.equal(text, 'format 1\ncluster 0000000000000abc\nnode 1\n');
+  const directory = await open(path);
+  t.equal(directory.isNew, false);
+  await directory.close();
+});
 
 t.test('a directory stores the read lease promise until it is cleared', async (t) => {
   const path = t.testdir();

@@ -69,39 +69,36 @@ t.test('the alarms of a removed member are disarmed', async (t) => {
   await t.resolves(client.put('a', '1'));
 });
 
-t.test(
-  'watches on a corrupt member fail there, or resume on another member',
-  async (t) => {
-    const cluster = await GrowingCluster.start(t);
-    const client = cluster.client();
-    const odd = await cluster.addVoter(client);
-    const { store } = cluster.nodes.get(odd)!.member;
-    const own = cluster.client([odd]).watch('seen');
-    await own.created;
-    // Which endpoint a client begins with is drawn.
-    let any = cluster.client().watch('seen');
+t.test('watches on a corrupt member fail there, or resume on another member', async (t) => {
+  const cluster = await GrowingCluster.start(t);
+  const client = cluster.client();
+  const odd = await cluster.addVoter(client);
+  const { store } = cluster.nodes.get(odd)!.member;
+  const own = cluster.client([odd]).watch('seen');
+  await own.created;
+  // Which endpoint a client begins with is drawn.
+  let any = cluster.client().watch('seen');
+  await any.created;
+  while (store.watches.counts().watches < 2) {
+    await any.close();
+    any = cluster.client().watch('seen');
     await any.created;
-    while (store.watches.counts().watches < 2) {
-      await any.close();
-      any = cluster.client().watch('seen');
-      await any.created;
-    }
-    await raise(cluster, { nodeId: odd, kind: AlarmKind.Corrupt });
-    await t.rejects(own[Symbol.asyncIterator]().next(), {
-      code: ErrorCode.CorruptCluster,
-      message: 'etcdserver: corrupt cluster',
-    });
-    t.equal(store.watches.counts().watches, 0);
-    const { revision } = await cluster.client([0]).put('seen', '1');
-    for await (const { events } of any) {
-      t.strictSame(
-        events.map(({ kv }) => kv.modRevision),
-        [revision],
-      );
-      break;
-    }
-  },
-);
+  }
+  await raise(cluster, { nodeId: odd, kind: AlarmKind.Corrupt });
+  await t.rejects(own[Symbol.asyncIterator]().next(), {
+    code: ErrorCode.CorruptCluster,
+    message: 'etcdserver: corrupt cluster',
+  });
+  t.equal(store.watches.counts().watches, 0);
+  const { revision } = await cluster.client([0]).put('seen', '1');
+  for await (const { events } of any) {
+    t.strictSame(
+      events.map(({ kv }) => kv.modRevision),
+      [revision],
+    );
+    break;
+  }
+});
 
 /** Raises an alarm, as its member would. */
 async function raise(cluster: GrowingCluster, alarm: Alarm): Promise<void> {

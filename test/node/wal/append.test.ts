@@ -160,26 +160,23 @@ t.test('an oversized entry fails an assertion', async (t) => {
   t.throws(() => log.wal.append(undefined, list, true), /an entry has its limit/);
 });
 
-t.test(
-  'a batch larger than a group is split, and is confirmed after its last group',
-  async (t) => {
-    const disk = createDisk();
-    const log = openLog(disk);
-    const before = disk.writeCount();
-    const count = Math.ceil((WAL_GROUP_BYTES_MAX / 20_000) * 2.5);
-    const list = entries(1, count, 1, 20_000);
-    const ticket = log.wal.append(hardState(1), list, true);
-    t.ok(log.wal.pendingBytes > count * 20_000);
-    disk.finishOne();
-    disk.finishOne();
-    t.strictSame(log.synced, []);
-    disk.finishAll();
-    t.equal(disk.writeCount(), before + 3);
-    t.strictSame(log.synced, [ticket]);
-    t.equal(log.wal.pendingBytes, 0);
-    t.strictSame(show(reopen(disk, log).recovered.entries), show(list));
-  },
-);
+t.test('a batch larger than a group is split, and is confirmed after its last group', async (t) => {
+  const disk = createDisk();
+  const log = openLog(disk);
+  const before = disk.writeCount();
+  const count = Math.ceil((WAL_GROUP_BYTES_MAX / 20_000) * 2.5);
+  const list = entries(1, count, 1, 20_000);
+  const ticket = log.wal.append(hardState(1), list, true);
+  t.ok(log.wal.pendingBytes > count * 20_000);
+  disk.finishOne();
+  disk.finishOne();
+  t.strictSame(log.synced, []);
+  disk.finishAll();
+  t.equal(disk.writeCount(), before + 3);
+  t.strictSame(log.synced, [ticket]);
+  t.equal(log.wal.pendingBytes, 0);
+  t.strictSame(show(reopen(disk, log).recovered.entries), show(list));
+});
 
 t.test('a gap, an index below the marker or a lower term fails an assertion', async (t) => {
   const disk = createDisk();

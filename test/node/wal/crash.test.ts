@@ -249,19 +249,16 @@ t.test('an error in any disk operation is fatal and reported once', async (t) =>
   }
 });
 
-t.test(
-  'a disk error during close is reported before the close completes',
-  async (t) => {
-    const disk = createDisk();
-    const log = openLog(disk);
-    log.wal.append(hardState(1), entries(1, 1), true);
-    let faultsBefore = -1;
-    log.wal.close(() => {
-      faultsBefore = log.faults.length;
-    });
-    disk.failAfter(0);
-    disk.finishAll();
-    t.equal(log.faults.length, 1);
-    t.equal(faultsBefore, 1, 'its owner hears of the fault even if the file cannot be closed');
-  },
-);
+t.test('a disk error during close is reported before the close completes', async (t) => {
+  const disk = createDisk();
+  const log = openLog(disk);
+  log.wal.append(hardState(1), entries(1, 1), true);
+  let faultsBefore = -1;
+  log.wal.close(() => {
+    faultsBefore = log.faults.length;
+  });
+  disk.failAfter(0);
+  disk.finishAll();
+  t.equal(log.faults.length, 1);
+  t.equal(faultsBefore, 1, 'its owner hears of the fault even if the file cannot be closed');
+});

@@ -136,28 +136,25 @@ t.test('no more than inflightMax requests are delivered at a time', async (t) =>
   t.equal(most, 4);
 });
 
-t.test(
-  'reading pauses for a client that does not read, and resumes once it does',
-  async (t) => {
-    const { connection, client } = await pair(t, { queuedBytesPause: 100_000 });
-    let handed = 0;
-    connection.onFrame = (_connection, _type, id) => {
-      handed += 1;
-      answer(connection, id, 50_000);
-    };
-    client.socket.pause();
-    client.socket.write(requests(400));
-    for (let seen = -1; seen !== handed; ) {
-      seen = handed;
-      for (let turns = 0; turns < 50; turns += 1) await turn();
-    }
-    t.ok(handed < 400, `${handed} handed over`);
-    t.ok(connection.queuedBytes <= 100_000 + 50_010, `${connection.queuedBytes} queued`);
-    client.socket.resume();
-    await client.heard(400);
-    t.equal(handed, 400);
-  },
-);
+t.test('reading pauses for a client that does not read, and resumes once it does', async (t) => {
+  const { connection, client } = await pair(t, { queuedBytesPause: 100_000 });
+  let handed = 0;
+  connection.onFrame = (_connection, _type, id) => {
+    handed += 1;
+    answer(connection, id, 50_000);
+  };
+  client.socket.pause();
+  client.socket.write(requests(400));
+  for (let seen = -1; seen !== handed; ) {
+    seen = handed;
+    for (let turns = 0; turns < 50; turns += 1) await turn();
+  }
+  t.ok(handed < 400, `${handed} handed over`);
+  t.ok(connection.queuedBytes <= 100_000 + 50_010, `${connection.queuedBytes} queued`);
+  client.socket.resume();
+  await client.heard(400);
+  t.equal(handed, 400);
+});
 
 t.test('a client with too much unread data is disconnected with SlowReader', async (t) => {
   const { connection, client, clock, ended } = await pair(t, { queuedBytesMax: 10_000_000 });
