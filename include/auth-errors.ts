@@ -3,10 +3,10 @@
  * same error. include/errors.ts merges these into its table.
  */
 
-import { ErrorCode, type ErrorFacts, Retry } from './error-codes.ts';
+import { ErrorCode, type ErrorInfo, Retry } from './error-codes.ts';
 
 /** The auth errors. None is retryable: the caller must log in or be granted permission first. */
-export const AUTH_ERRORS: readonly (readonly [ErrorCode, ErrorFacts])[] = [
+export const AUTH_ERRORS: readonly (readonly [ErrorCode, ErrorInfo])[] = [
   [
     ErrorCode.AuthFailed,
     {

@@ -91,7 +91,7 @@ export type Identity = {
 export const CLUSTER = 'cluster';
 
 /** The principal of a request: a user, the cluster, or undefined for an anonymous caller. */
-export type Asker = Identity | typeof CLUSTER | undefined;
+export type Principal = Identity | typeof CLUSTER | undefined;
 
 // ---- stored state ----
 
@@ -119,7 +119,7 @@ export type User = {
   readonly roles: readonly string[];
   readonly hasPassword: boolean;
   /** The auth revision at which the user was created or the password was last set. */
-  readonly provenSince: number;
+  readonly passwordRevision: number;
 };
 
 /** A role. */
@@ -231,21 +231,21 @@ export type AuthResult = { readonly revision: number };
 // ---- queries: any member serves them from its own state ----
 
 /** The kind of an auth query. The values are used on the wire. */
-export const AuthQuestion = {
+export const AuthQueryKind = {
   Status: 1,
   UserGet: 2,
   UserList: 3,
   RoleGet: 4,
   RoleList: 5,
 } as const;
-/** One of the values of AuthQuestion. */
-export type AuthQuestion = (typeof AuthQuestion)[keyof typeof AuthQuestion];
+/** One of the values of AuthQueryKind. */
+export type AuthQueryKind = (typeof AuthQueryKind)[keyof typeof AuthQueryKind];
 
 /** A query about users or roles. `name` is empty unless the query is about one user or role. */
-export type AuthQuery = { readonly question: AuthQuestion; readonly name: string };
+export type AuthQuery = { readonly question: AuthQueryKind; readonly name: string };
 
 /** The result of an AuthQuery. Fields that the query did not request are empty. */
-export type AuthAnswer = {
+export type AuthQueryResult = {
   readonly status: AuthStatus;
   /** All users, all roles, or one user's roles, in byte order. */
   readonly names: readonly string[];
@@ -262,7 +262,7 @@ export type KeySpan = { readonly key: Buffer; readonly rangeEnd: Buffer };
 /**
  * Store.auth: a member's users, roles and permissions as of the last applied entry.
  *
- * checkAccess in src/kvstore/auth/check-access.ts authorizes a request; it knows which keys each
+ * authorize in src/kvstore/auth/check-access.ts authorizes a request; it knows which keys each
  * request type accesses. It is called:
  *
  * - for each write at apply time, by applyCommand (src/node/applying/apply-command.ts), with the
@@ -273,15 +273,15 @@ export type KeySpan = { readonly key: Buffer; readonly rangeEnd: Buffer };
  */
 export type Auth = {
   readonly status: () => AuthStatus;
-  /** Applies an auth change. checkAuthRequest (next to checkAccess) authorizes it. */
+  /** Applies an auth change. checkAuthRequest (next to authorize) authorizes it. */
   readonly apply: (request: AuthRequest) => AuthResult | ErrorCode;
   /**
    * Runs the authorization check of a write that is being applied. If the check finds corruption,
    * the store halts, as it does when the write itself finds it.
    */
-  readonly judge: (check: () => ErrorCode | 0) => ErrorCode | 0;
+  readonly runCheck: (check: () => ErrorCode | 0) => ErrorCode | 0;
   /** Runs a query. Root may query everything; other users only themselves and their roles. */
-  readonly ask: (asker: Asker, query: AuthQuery) => AuthAnswer | ErrorCode;
+  readonly runQuery: (principal: Principal, query: AuthQuery) => AuthQueryResult | ErrorCode;
   /** Returns the named user, or undefined if there is none. */
   readonly user: (name: string) => User | undefined;
   /** Returns a user's bcrypt hash, or undefined if the user does not exist or has no password. */
@@ -293,26 +293,26 @@ export type Auth = {
   /** Returns the secret that gateways authenticate with; undefined until auth is first enabled. */
   readonly secret: () => Buffer | undefined;
   /** Checks that the principal has `type` access to all `keys`. @returns an error code, or 0 */
-  readonly checkKeys: (asker: Asker, type: PermissionType, keys: KeySpan) => ErrorCode | 0;
+  readonly checkKeys: (principal: Principal, type: PermissionType, keys: KeySpan) => ErrorCode | 0;
   /**
    * Checks that the principal has `type` access to all keys attached to a lease.
    * @returns an error code, or 0
-   * @throws StoreDamage
+   * @throws StoreCorruption
    */
-  readonly checkLease: (asker: Asker, type: PermissionType, lease: bigint) => ErrorCode | 0;
+  readonly checkLease: (principal: Principal, type: PermissionType, lease: bigint) => ErrorCode | 0;
   /** Checks that the principal is a valid user, of any permissions. @returns an error code, or 0 */
-  readonly checkUser: (asker: Asker) => ErrorCode | 0;
+  readonly checkUser: (principal: Principal) => ErrorCode | 0;
   /** Checks that the principal has the root role. @returns an error code, or 0 */
-  readonly checkRoot: (asker: Asker) => ErrorCode | 0;
+  readonly checkRoot: (principal: Principal) => ErrorCode | 0;
   /** Returns the parts of a range that the principal may read, in key order; possibly none. */
-  readonly readableParts: (asker: Asker, keys: KeySpan) => readonly KeySpan[] | ErrorCode;
+  readonly readableParts: (principal: Principal, keys: KeySpan) => readonly KeySpan[] | ErrorCode;
   /** Returns true if one of the principal's roles has `filtersRanges` set. */
-  readonly filtersRanges: (asker: Asker) => boolean;
+  readonly filtersRanges: (principal: Principal) => boolean;
   /**
    * Checks that the principal may write in a session. A session has one owner, because its cached
    * responses reveal values: the principal that opened it or, if auth was disabled then, the first
    * one to use it.
    * @returns an error code, or 0
    */
-  readonly claimSession: (asker: Asker, session: number) => ErrorCode | 0;
+  readonly claimSession: (principal: Principal, session: number) => ErrorCode | 0;
 };

@@ -3,7 +3,7 @@
  * include/kvstore.ts.
  */
 
-import type { StoreDamage } from './store-damage.ts';
+import type { StoreCorruption } from './store-damage.ts';
 
 /** Sizes of the store's file. */
 export type StoreSize = {
@@ -52,7 +52,7 @@ export type VisitPair = (key: Buffer, value: Buffer) => boolean;
 /**
  * A partial count: the pairs counted, and the first key not counted (undefined if none is left).
  */
-export type PartCount = { readonly count: number; readonly rest: Buffer | undefined };
+export type PartialCount = { readonly count: number; readonly rest: Buffer | undefined };
 
 /** Bounds of a scan: from <= key < to, in byte order. `to` undefined: to the end. */
 export type ScanBounds = {
@@ -61,24 +61,24 @@ export type ScanBounds = {
   readonly reverse: boolean;
   /**
    * If true, values may be borrowed from a reused buffer. A value stays valid until more than 3/4
-   * of LENT_BYTES has been lent after it. This avoids garbage in large scans that retain nothing.
+   * of BORROW_BUFFER_BYTES has been lent after it. This avoids garbage in large scans that retain nothing.
    */
   readonly lends?: boolean;
 };
 
 /** Size of the reused buffer for borrowed values. A value above a quarter of it gets its own. */
-export const LENT_BYTES: number = 1024 * 1024;
+export const BORROW_BUFFER_BYTES: number = 1024 * 1024;
 
 /** The position of a scrub (a check of all data on disk): a table and a key in it. */
-export type ScrubPlace = { readonly table: Table; readonly from: Buffer };
+export type ScrubPosition = { readonly table: Table; readonly from: Buffer };
 
 /** The position at which a scrub starts. */
-export const SCRUB_BEGIN: ScrubPlace = { table: Table.Meta, from: Buffer.alloc(0) };
+export const SCRUB_BEGIN: ScrubPosition = { table: Table.Meta, from: Buffer.alloc(0) };
 
 /** The result of one scrub step. */
 export type ScrubStep = {
   /** Where to continue; undefined when the scrub is complete. */
-  readonly next: ScrubPlace | undefined;
+  readonly next: ScrubPosition | undefined;
   /** Bytes read; 0 if nothing could be read at this time. */
   readonly readBytes: number;
 };
@@ -114,7 +114,7 @@ export type ByteMap = {
    * Counts up to about `countMax` pairs within bounds, in ascending order. 30,000 take 1 to 2 ms.
    * @returns the count, and the first key not counted (undefined if all were)
    */
-  readonly countSome: (table: Table, bounds: ScanBounds, countMax: number) => PartCount;
+  readonly countSome: (table: Table, bounds: ScanBounds, countMax: number) => PartialCount;
   /**
    * Prefetches the first `countMax` pairs within bounds from disk on another thread, so that a
    * following scan does not block on I/O.
@@ -136,16 +136,16 @@ export type ByteMap = {
   readonly snapshot: () => Promise<ByteMapSnapshot>;
   readonly size: () => StoreSize;
   /** Returns the first corruption found. The operation that found it has already thrown it. */
-  readonly damage: () => StoreDamage | undefined;
+  readonly corruption: () => StoreCorruption | undefined;
   /**
    * Verifies about one page of on-disk data, whether or not any request reads it.
-   * @throws StoreDamage
+   * @throws StoreCorruption
    */
-  readonly scrub: (place: ScrubPlace) => ScrubStep;
+  readonly scrub: (place: ScrubPosition) => ScrubStep;
   /**
    * Records corruption that the caller found, such as a missing record. Returns the error to throw.
    */
-  readonly noteDamage: (what: string) => StoreDamage;
+  readonly recordCorruption: (what: string) => StoreCorruption;
   /**
    * Closes the map. Waits for a flush in progress, but does not flush later writes. All snapshots
    * must be closed first.
@@ -157,7 +157,7 @@ export type ByteMap = {
  * A bulk load of a new map. It is faster than ordinary writes because each table's pairs arrive in
  * order and nothing is read. The map is not valid until `end` resolves.
  */
-export type MapFill = {
+export type BulkLoad = {
   /**
    * Appends a pair. Both buffers are borrowed.
    * @returns false, without storing the pair, if the key does not sort after its table's last key
@@ -175,13 +175,13 @@ export type MapFill = {
  * The location of one store's map: a data directory, or an in-memory disk in the simulator. It can
  * hold a second, incoming map, which receives a snapshot while the first keeps serving.
  */
-export type StoreHome = {
+export type StoreLocation = {
   /** The path to show in messages. */
   readonly path: string;
   /** Removes leftovers of an interrupted import, then opens the map (empty the first time). */
   readonly open: () => Promise<ByteMap>;
   /** Creates the incoming map for a snapshot, discarding any earlier one. */
-  readonly createIncoming: () => Promise<MapFill>;
+  readonly createIncoming: () => Promise<BulkLoad>;
   /** Discards the incoming map, which must be closed. */
   readonly discardIncoming: () => Promise<void>;
   /**

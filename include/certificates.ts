@@ -38,7 +38,7 @@ export type CertificateRequest = {
 };
 
 /** The fields of a parsed certificate. */
-export type CertificateFacts = {
+export type CertificateInfo = {
   /** The subject's common name; empty if it has none. */
   readonly commonName: string;
   /** The issuer's common name. */

@@ -8,7 +8,7 @@
 
 import type { AuthQuery, AuthRequest, Permission, PermissionType } from './auth.ts';
 import type { Bytes, CallOptions, KeySpan } from './client-data.ts';
-import type { AuthAskReply, AuthReply, LoginReply, ReplyHeader } from './rpc.ts';
+import type { AuthQueryReply, AuthReply, LoginReply, ReplyHeader } from './rpc.ts';
 
 /** Options for creating a user. */
 export type NewUserOptions = CallOptions & {
@@ -101,5 +101,5 @@ export type AuthRequests = {
   /** Sends a raw auth change. Passwords must already be hashed. */
   readonly changeAuth: (request: AuthRequest, options?: CallOptions) => Promise<AuthReply>;
   /** Sends a raw auth query. */
-  readonly askAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthAskReply>;
+  readonly askAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthQueryReply>;
 };

@@ -237,7 +237,7 @@ export type HeldLease = {
    */
   readonly lost: AbortSignal;
   /** Registers a callback that runs after each renewal. */
-  readonly onRenewed: (told: (reply: LeaseKeepAliveReply) => void) => void;
+  readonly onRenewed: (listener: (reply: LeaseKeepAliveReply) => void) => void;
   /** Stops renewing and revokes the lease. Also succeeds if the lease is already gone. */
   readonly release: () => Promise<void>;
   /** Stops renewing and lets the lease expire. */

@@ -1,6 +1,6 @@
 /**
  * The JSON that the web UI at `/ui/` fetches. `GET /ui/cluster` returns a ClusterView, `GET
- * /ui/past` the PastWork samples of the last hour, and `GET /ui/log` a MemberLog per member.
+ * /ui/past` the ActivitySample samples of the last hour, and `GET /ui/log` a MemberLog per member.
  *
  * Numbers that a node did not report are omitted.
  */
@@ -41,13 +41,13 @@ export type MemberView = {
   /** Active alarms, such as `NOSPACE`. */
   readonly alarms?: readonly string[];
   /** The member's activity since the previous poll. */
-  readonly work?: MemberWork;
+  readonly work?: MemberActivity;
   /** Request statistics since the previous poll, by request type such as `put`. */
-  readonly requests?: Readonly<Record<string, RequestWork>>;
+  readonly requests?: Readonly<Record<string, RequestStats>>;
 };
 
 /** A member's activity between two polls. Rates are per second, latencies in seconds. */
-export type MemberWork = {
+export type MemberActivity = {
   readonly appliedRate?: number;
   readonly revisionRate?: number;
   readonly readRate?: number;
@@ -67,10 +67,10 @@ export type MemberWork = {
 };
 
 /** The rate (per second) and latency (seconds) of one request type between two polls. */
-export type RequestWork = { readonly rate: number; readonly p50: number; readonly p99: number };
+export type RequestStats = { readonly rate: number; readonly p50: number; readonly p99: number };
 
 /** One sample of the queried member's activity, covering the time since the previous sample. */
-export type PastWork = MemberWork & {
+export type ActivitySample = MemberActivity & {
   /** Seconds since the Unix epoch, on the member's clock. */
   readonly atSeconds: number;
   /** The latest revision that the member had applied. */
@@ -85,12 +85,12 @@ export type MemberLog = LogTailReport & {
 };
 
 /** A count attributed to a name, such as a client address or a key. */
-export type Share = { readonly name: string; readonly count: number };
+export type NamedCount = { readonly name: string; readonly count: number };
 
 /** The sources of a gateway's load, highest count first. Returned by `GET /ui/load`. */
 export type LoadView = {
   /** A sample of recent calls, counted by client address. */
-  readonly callers: readonly Share[];
+  readonly callers: readonly NamedCount[];
   /** Watches, counted by start key (base64). */
-  readonly watches: readonly Share[];
+  readonly watches: readonly NamedCount[];
 };

@@ -32,17 +32,17 @@ export const DELETIONS_MAX = 16;
  * Maximum bytes of keys and values that an incremental deletion returns. A deletion that exceeds it
  * still takes effect, but returns AnswerForgotten.
  */
-export const DELETE_ANSWER_BYTES_MAX: number = 64 * 1024 * 1024;
+export const DELETE_RESULT_BYTES_MAX: number = 64 * 1024 * 1024;
 
 /** The provisional result of an incremental deletion that is still in progress. */
-export type DeletionUnderWay = {
+export type PendingDeletion = {
   /** The revision of the deletion. */
   readonly revision: number;
   readonly isUnderWay: true;
 };
 
 /** The final result of an incremental range deletion. */
-export type EndedDeletion = {
+export type FinishedDeletion = {
   /** The revision of the deletion. */
   readonly revision: number;
   /** The result, or the error AnswerForgotten. */
@@ -66,11 +66,11 @@ export type Deletions = {
   /** Returns true if granting, revoking or expiring this lease must wait for a deletion. */
   readonly touchesLease: (id: bigint) => boolean;
   /** Returns true if this session write is served from the response cache and so writes nothing. */
-  readonly isAnswered: (mark: SessionMark) => boolean;
+  readonly hasCachedResponse: (mark: SessionMark) => boolean;
   /** Removes some keys, for a few milliseconds at most. Returns true if more remain. */
   readonly step: () => boolean;
   /**
    * Returns the range deletions that finished since the last call, except those in transactions.
    */
-  readonly takeEnded: () => readonly EndedDeletion[];
+  readonly takeFinished: () => readonly FinishedDeletion[];
 };

@@ -67,13 +67,13 @@ export const DNS_ENTRIES_MAX = 512;
 export const DNS_VISITS_MAX = 4_096;
 
 /** Maximum round-robin rotations of a response that has several records. */
-export const DNS_TURNS_MAX = 8;
+export const DNS_ROTATIONS_MAX = 8;
 
 /** Maximum length of a CNAME chain, as in CoreDNS. */
 export const DNS_CHAIN_MAX = 8;
 
 /** Maximum bytes of cached DNS responses; beyond it, the cache is cleared. */
-export const DNS_READY_BYTES_MAX = 16 * 1024 * 1024;
+export const DNS_CACHE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Maximum DNS connections over TCP; further ones are closed immediately. */
 export const DNS_CONNECTIONS_MAX = 512;

@@ -3,12 +3,12 @@
  * include/errors.ts merges these into its table.
  */
 
-import { ErrorCode, type ErrorFacts, Retry } from './error-codes.ts';
+import { ErrorCode, type ErrorInfo, Retry } from './error-codes.ts';
 
 const BEFORE = 'kvorum: the release before does not know';
 
 /** The downgrade errors, each with its name, retry rule and message. */
-export const DOWNGRADE_ERRORS: readonly (readonly [ErrorCode, ErrorFacts])[] = [
+export const DOWNGRADE_ERRORS: readonly (readonly [ErrorCode, ErrorInfo])[] = [
   [
     ErrorCode.DowngradeTargetInvalid,
     {

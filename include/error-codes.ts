@@ -123,7 +123,7 @@ export const ErrorCode = {
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 
 /** The name, retry rule and message of an error code. */
-export type ErrorFacts = {
+export type ErrorInfo = {
   readonly name: keyof typeof ErrorCode;
   readonly retry: Retry;
   /** The default message. It matches etcd's wherever etcd has the same error. */

@@ -5,13 +5,13 @@
 
 import { AUTH_ERRORS } from './auth-errors.ts';
 import { DOWNGRADE_ERRORS } from './downgrade-errors.ts';
-import { ErrorCode, type ErrorFacts, Retry } from './error-codes.ts';
+import { ErrorCode, type ErrorInfo, Retry } from './error-codes.ts';
 import { KEY_BYTES_MAX } from './key-values.ts';
 
 export * from './error-codes.ts';
 
 /** Every error code with its retry rule and text. */
-export const ERRORS: ReadonlyMap<ErrorCode, ErrorFacts> = new Map<ErrorCode, ErrorFacts>([
+export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, ErrorInfo>([
   [ErrorCode.FrameTooShort, { name: 'FrameTooShort', retry: Retry.Never, text: 'frame too short' }],
   [ErrorCode.FrameTooLong, { name: 'FrameTooLong', retry: Retry.Never, text: 'frame too long' }],
   [

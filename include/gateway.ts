@@ -22,7 +22,7 @@ export type EtcdRelease = {
   /** Without the patch level, `3.6`. */
   readonly minor: string;
   /** The previous minor version, such as `3.5`: this etcd release's downgrade target. */
-  readonly before: string;
+  readonly previousMinor: string;
   /** etcd 3.6 has a newer JSON proxy and reports more details about a member. */
   readonly isBefore36: boolean;
 };
@@ -39,7 +39,7 @@ export function etcdRelease(version: string): EtcdRelease | undefined {
     version,
     clusterVersion: `3.${minor}.0`,
     minor: `3.${minor}`,
-    before: `3.${minor - 1}`,
+    previousMinor: `3.${minor - 1}`,
     isBefore36: minor < 6,
   };
 }
@@ -133,7 +133,7 @@ export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
  * Maximum bytes in the gateway's response cache, which is valid while the node's state is unchanged
  * (src/gateway/http/kept-answers.ts). Beyond it, the cache is cleared.
  */
-export const KEPT_ANSWERS_BYTES_MAX = 8 * 1024 * 1024;
+export const RESPONSE_CACHE_BYTES_MAX = 8 * 1024 * 1024;
 
 /**
  * A stream with more than STREAM_QUEUED_BYTES_MAX unread is ended when its client has sent more
@@ -307,7 +307,7 @@ const TIMED_OUT = 'etcdserver: request timed out';
 const ETCD_PREFIXES = ['etcdserver: ', 'mvcc: ', 'auth: '];
 
 /** Client library errors that mean the node did not respond in time. */
-const OVERDUE: readonly ErrorCode[] = [
+const TIMEOUT_CODES: readonly ErrorCode[] = [
   ErrorCode.DeadlineExceeded,
   ErrorCode.Unreachable,
   ErrorCode.ConnectionLost,
@@ -320,7 +320,7 @@ const OVERDUE: readonly ErrorCode[] = [
  */
 export function statusOf(code: ErrorCode, message: string): RpcStatus {
   const grpcCode = GRPC_CODES.get(code) ?? GrpcCode.Unknown;
-  if (OVERDUE.includes(code)) return { code: grpcCode, message: TIMED_OUT };
+  if (TIMEOUT_CODES.includes(code)) return { code: grpcCode, message: TIMED_OUT };
   // etcd has no separate key limit; it reports an oversized key as an oversized request.
   const etcdCode = code === ErrorCode.KeyTooLong ? ErrorCode.RequestTooLarge : code;
   const text = ERRORS.get(etcdCode)?.text;

@@ -228,7 +228,7 @@ export const TXN_PARTS_MAX = 8_192;
  * the result while applying it. A transaction that exceeds it still takes effect, but returns
  * AnswerForgotten.
  */
-export const TXN_ANSWER_BYTES_MAX = 64 * 1024 * 1024;
+export const TXN_RESULT_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
  * Maximum bytes of stored values that the puts of one transaction may copy through `ignoreValue`. A

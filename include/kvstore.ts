@@ -8,8 +8,8 @@
 
 import type { Alarm, AlarmRequest, AlarmResult } from './alarms.ts';
 import type { Auth, AuthResult, KeySpan } from './auth.ts';
-import type { ScrubPlace, ScrubStep, StoreSize, TableSize } from './byte-map.ts';
-import type { Deletions, DeletionUnderWay } from './deletion.ts';
+import type { ScrubPosition, ScrubStep, StoreSize, TableSize } from './byte-map.ts';
+import type { Deletions, PendingDeletion } from './deletion.ts';
 import type { DowngradeRequest, DowngradeResult } from './downgrade.ts';
 import type { ErrorCode } from './errors.ts';
 import type {
@@ -43,7 +43,7 @@ import type {
   SessionOpenRequest,
   SessionOpenResult,
 } from './session.ts';
-import type { StoreDamage } from './store-damage.ts';
+import type { StoreCorruption } from './store-damage.ts';
 import type { V2Result, V2Tree } from './v2.ts';
 import type { WatchHub } from './watch.ts';
 
@@ -137,7 +137,7 @@ export type SnapshotReader = {
 };
 
 /** A summary of a snapshot's contents. */
-export type SnapshotFacts = {
+export type SnapshotInfo = {
   /** The last log entry included in the snapshot. */
   readonly applied: AppliedPosition;
   readonly revision: number;
@@ -177,7 +177,7 @@ export type SnapshotWriter = {
 export type WriteResult =
   | PutResult
   | DeleteRangeResult
-  | DeletionUnderWay
+  | PendingDeletion
   | CompactResult
   | TxnResult
   | LeaseGrantResult
@@ -228,7 +228,7 @@ export type Store = {
   /** Applies a deletion that passed checkRequest: all keys in one revision. */
   readonly deleteRange: (
     request: DeleteRangeRequest,
-  ) => DeleteRangeResult | DeletionUnderWay | ErrorCode;
+  ) => DeleteRangeResult | PendingDeletion | ErrorCode;
   /** Applies a compaction. Reads of older revisions fail from now on; compactStep removes them. */
   readonly compact: (request: CompactRequest) => CompactResult | ErrorCode;
   /**
@@ -390,15 +390,15 @@ export type Store = {
    * Returns the first corruption found in the store's file, or undefined. Installing a snapshot
    * replaces the file and so clears it.
    */
-  readonly damage: () => StoreDamage | undefined;
+  readonly corruption: () => StoreCorruption | undefined;
   /**
    * Returns true if corruption was found in the middle of an apply or a removal. A halted store
    * applies, removes and flushes nothing until a snapshot is installed.
    */
   readonly isHalted: () => boolean;
   /** Verifies about one page of on-disk data (see ByteMap.scrub). */
-  readonly scrub: (place: ScrubPlace) => ScrubStep;
-  /** Records that the store has served for a while without crashing (see StoreHome.confirm). */
+  readonly scrub: (place: ScrubPosition) => ScrubStep;
+  /** Records that the store has served for a while without crashing (see StoreLocation.confirm). */
   readonly confirm: () => Promise<void>;
   readonly size: () => StoreSize;
   /** Returns the current number of keys. */

@@ -48,7 +48,7 @@ export type LabMessage = RaftMessageView & {
 };
 
 /** The state of a run at one step. */
-export type LabMoment = {
+export type LabSnapshot = {
   /** The number of simulator events, or script commands, executed so far. */
   readonly step: number;
   /** Simulated milliseconds since the start. In a scene, each command takes a fixed time. */
@@ -86,7 +86,7 @@ export type LabRequest =
 
 /** The simulator's reply: moments in ascending order. */
 export type LabReply = {
-  readonly moments: readonly LabMoment[];
+  readonly moments: readonly LabSnapshot[];
   /** True if this is the last reply to the request. */
   readonly isDone: boolean;
   /** The error that prevented a result. */

@@ -71,4 +71,4 @@ export type TokenBearer = { readonly token: string };
  * `authRevision` is 0 for a user who is authenticated on each request. The node then uses its auth
  * revision at the time the request arrives.
  */
-export type SpokenFor = Identity | TokenBearer | typeof CLUSTER;
+export type ForwardedPrincipal = Identity | TokenBearer | typeof CLUSTER;

@@ -5,8 +5,8 @@ import type { ErrorCode } from './errors.ts';
 import type { FrameType } from './frame-types.ts';
 import type {
   AlarmRequest,
-  AuthAnswer,
   AuthQuery,
+  AuthQueryResult,
   AuthRequest,
   CLUSTER,
   CompactRequest,
@@ -36,15 +36,15 @@ import type {
   SessionOpenResult,
   TxnRequest,
   TxnResult,
-  V2Answer,
   V2ExpireRequest,
   V2ReadRequest,
+  V2Response,
   V2WaitRequest,
   V2WriteRequest,
   WatchRequest,
 } from './kvstore.ts';
 import type { LogLevel, LogTailReport } from './log.ts';
-import type { LoginRequest, LoginResult, SpokenFor } from './login.ts';
+import type { ForwardedPrincipal, LoginRequest, LoginResult } from './login.ts';
 import type {
   MemberChangeReport,
   MemberChangeRequest,
@@ -136,7 +136,7 @@ export type OnceCommand = {
  */
 export type AsCommand = {
   readonly type: typeof FrameType.As;
-  readonly asker: Identity | typeof CLUSTER;
+  readonly responder: Identity | typeof CLUSTER;
   readonly command: Command | OnceCommand;
 };
 
@@ -190,7 +190,7 @@ export type Request = OwnRequest | AsRequest;
 export type AsRequest = {
   readonly type: typeof FrameType.As;
   /** The principal. An empty user name means an anonymous client. */
-  readonly asker: SpokenFor;
+  readonly asker: ForwardedPrincipal;
   /** The client's address, for the audit log. Present only if the gateway is set to send it. */
   readonly origin?: string;
   readonly request: Exclude<OwnRequest, { type: typeof FrameType.Login }>;
@@ -278,12 +278,12 @@ export type LeaseListReply = ReplyHeader & { readonly ids: readonly bigint[] };
 /** Confirms that an auth change was applied. */
 export type AuthReply = ReplyHeader;
 /** The reply to a query about users and roles. */
-export type AuthAskReply = ReplyHeader & AuthAnswer;
+export type AuthQueryReply = ReplyHeader & AuthQueryResult;
 /** The reply to a successful login. */
 export type LoginReply = ReplyHeader & LoginResult;
 
 /** The reply to a v2 request. */
-export type V2Reply = ReplyHeader & V2Answer;
+export type V2Reply = ReplyHeader & V2Response;
 
 /** All active alarms, or the one that was raised or disarmed. */
 export type AlarmsReply = ReplyHeader & AlarmReport;
@@ -350,7 +350,7 @@ export type Reply =
   | { readonly type: typeof FrameType.AlarmSet; readonly body: AlarmsReply }
   | { readonly type: typeof FrameType.Downgrade; readonly body: DowngradeReply }
   | { readonly type: typeof FrameType.Auth; readonly body: AuthReply }
-  | { readonly type: typeof FrameType.AuthAsk; readonly body: AuthAskReply }
+  | { readonly type: typeof FrameType.AuthAsk; readonly body: AuthQueryReply }
   | { readonly type: typeof FrameType.Login; readonly body: LoginReply }
   | { readonly type: typeof FrameType.SnapshotSave; readonly body: SnapshotSaveReply }
   | { readonly type: typeof FrameType.HashKv; readonly body: HashKvReply }

@@ -96,7 +96,7 @@ export type AutoCompaction =
   | { readonly mode: 'revision'; readonly retention: number };
 
 /** Settings for a member's periodic maintenance. */
-export type Upkeep = {
+export type MaintenanceSettings = {
   /** Store bytes in use above which the member raises a NOSPACE alarm. */
   readonly quotaBytes: number;
   /** If undefined, revisions are compacted only on a client's request. */
@@ -125,7 +125,7 @@ export const SCRUB_STEP_BYTES_MAX = 128 * 1024;
  * Milliseconds of uptime after which the store counts as sound. If the process crashes later, the
  * next start does not suspect the store.
  */
-export const STORE_PROVEN_MS = 60_000;
+export const STORE_CONFIRM_MS = 60_000;
 
 /**
  * Default milliseconds between corruption checks. A check costs 2 s of CPU time per million keys.
@@ -136,10 +136,10 @@ export const CORRUPT_CHECK_MS = 3_600_000;
  * Minimum milliseconds between repair snapshots to a corrupt member. This gives a broken link time
  * to recover.
  */
-export const HEAL_AGAIN_MS = 10_000;
+export const REPAIR_RETRY_MS = 10_000;
 
 /** The default maintenance settings. */
-export const UPKEEP: Upkeep = {
+export const MAINTENANCE_DEFAULTS: MaintenanceSettings = {
   quotaBytes: QUOTA_BYTES,
   autoCompaction: undefined,
   corruptCheckMs: CORRUPT_CHECK_MS,
@@ -305,7 +305,7 @@ export const MILESTONES_MAX = 4_096;
  * Only one in this many immediate single-key reads is timed, and its latency counts for all of
  * them. Reading the clock twice would be a tenth of such a read's cost.
  */
-export const LOCAL_READS_A_TIMING = 16;
+export const LOCAL_READS_PER_SAMPLE = 16;
 
 /**
  * Maximum writes waiting for their entry; further ones are rejected immediately. This is 25 per
@@ -330,7 +330,7 @@ export const LONG_READS_MAX = 1_024;
 export const DEADLINE_CHECK_MS = 100;
 
 /** Milliseconds before a write that failed on a full disk is retried. */
-export const DISK_ROOM_RETRY_MS = 250;
+export const DISK_FULL_RETRY_MS = 250;
 
 /**
  * A disk is stalled once a member has waited this many milliseconds for it, or 1.5 election
@@ -348,7 +348,7 @@ export const TRIM_INTERVAL_MS = 1_000;
 export const RANGE_BYTES_MAX = 512 * 1024 * 1024;
 
 /** Milliseconds that a stopping leader waits for a leadership transfer before it stops anyway. */
-export const HANDOVER_TIMEOUT_MS = 2_000;
+export const LEADER_TRANSFER_TIMEOUT_MS = 2_000;
 
 // ---- settings that a node passes to the Raft core (src/node/node.ts) ----
 
@@ -397,7 +397,7 @@ export const READS_WAITING_MAX = 65_536;
  * Maximum rapid campaigns after the connection to the leader is lost. The member then falls back to
  * its normal election timeout, so fast failover can cost a second but never liveness.
  */
-export const HASTY_CAMPAIGNS_MAX = 8;
+export const FAST_CAMPAIGNS_MAX = 8;
 
 /** Bytes of entries kept in memory for lagging followers. One that lags further gets a snapshot. */
 export const LOG_KEPT_BYTES_MAX = 64 * 1024 * 1024;

@@ -38,7 +38,7 @@ export function isDowngradeTarget(version: number, clusterVersion: number): bool
 }
 
 /** Returns the newest release that a cluster of this version can be downgraded to, if any. */
-export function releaseBefore(clusterVersion: number): MinorRelease | undefined {
+export function previousRelease(clusterVersion: number): MinorRelease | undefined {
   return MINOR_RELEASES.findLast(({ protocolVersion }) => protocolVersion < clusterVersion);
 }
 

@@ -53,7 +53,7 @@ export const REPLY_FRAME_LENGTH_MAX = 1024 * 1024 * 1024;
  * Maximum bytes that a client preallocates from a reply's announced length, so that a range result
  * is copied only once. For larger replies, and on nodes, the buffer grows as data arrives.
  */
-export const REPLY_BELIEVED_BYTES = 8 * 1024 * 1024;
+export const REPLY_PREALLOCATED_BYTES = 8 * 1024 * 1024;
 
 /** Maximum length of a connection's first frame: a HELLO, or an ERROR with its message. */
 export const HELLO_LENGTH_MAX = 2_048;
@@ -150,7 +150,7 @@ export const CONNECTIONS_RESERVED = 1_000;
  * Maximum connections from peers that this node does not know as members: they are joining, or were
  * added by entries that this node lacks. Equals the maximum cluster size.
  */
-export const NEWCOMER_CONNECTIONS_MAX = 64;
+export const UNKNOWN_PEER_CONNECTIONS_MAX = 64;
 
 /** Default client request timeout in milliseconds (etcdctl --command-timeout). */
 export const REQUEST_TIMEOUT_MS = 5_000;

@@ -28,37 +28,37 @@ export const SESSIONS_MAX = 1_000_000;
  * Maximum cached responses per session. A write that is further ahead of the acknowledged sequence
  * number fails with SessionFull. Equals a client's limit of requests in flight.
  */
-export const SESSION_ANSWERS_MAX = 65_536;
+export const SESSION_RESPONSES_MAX = 65_536;
 
 /**
  * Maximum bytes of a cached response. For a larger one, the session records only that the write
  * took effect, and a retry returns AnswerForgotten.
  */
-export const SESSION_ANSWER_BYTES_MAX = 64 * 1024;
+export const SESSION_RESPONSE_BYTES_MAX = 64 * 1024;
 
 /**
  * Maximum bytes of cached responses per session. Beyond it, the session records only that a write
  * took effect, as it does for an oversized response.
  */
-export const SESSION_ANSWERS_BYTES_MAX = 4 * 1024 * 1024;
+export const SESSION_CACHE_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
  * Maximum bytes of cached responses across all sessions. Beyond it, the oldest responses are
  * evicted in log order, leaving only the record that their writes took effect.
  */
-export const ALL_ANSWERS_BYTES_MAX = 64 * 1024 * 1024;
+export const ALL_RESPONSES_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
  * Maximum cached responses across all sessions, counting evicted ones, at about 250 bytes each.
  * This is eight full sessions. Beyond it, the session with the oldest response is ended.
  */
-export const ALL_ANSWERS_MAX = 524_288;
+export const ALL_RESPONSES_MAX = 524_288;
 
 /**
  * The first protocol version that enforces the limits across all sessions. Eviction follows log
  * order, so all members must start at the same entry.
  */
-export const ANSWERS_BOUND_VERSION = 3;
+export const RESPONSE_LIMITS_VERSION = 3;
 
 /** Maximum sessions returned per SessionListRequest, which takes about 1 ms. */
 export const SESSION_LIST_MAX = 1_000;
@@ -110,7 +110,7 @@ export type SessionListResult = {
   /**
    * Ascending by id. `count` does not show whether more follow; request again after the last id.
    */
-  readonly sessions: readonly SessionFacts[];
+  readonly sessions: readonly SessionInfo[];
 };
 
 /** The state of a session that expiry tracking needs. */
@@ -122,7 +122,7 @@ export type Session = {
 };
 
 /** A session with statistics, as listed for operators. */
-export type SessionFacts = Session & {
+export type SessionInfo = Session & {
   /** The number and size of the session's cached responses. */
   readonly answers: number;
   readonly answerBytes: number;

@@ -7,7 +7,7 @@ import { ErrorCode, KvorumError } from './errors.ts';
  * corrupt data may be returned. Reads fail with DataLoss, and an apply in progress halts the store
  * (Store.isHalted).
  */
-export class StoreDamage extends KvorumError {
+export class StoreCorruption extends KvorumError {
   /** The corrupt file. */
   readonly path: string;
 

@@ -32,10 +32,10 @@ export const V2_PATH_NAMES_MAX = 128;
  * Maximum files and directories per v2 response. The response is built in one event-loop iteration,
  * at about 3 µs each.
  */
-export const V2_ANSWER_NODES_MAX = 100_000;
+export const V2_RESPONSE_NODES_MAX = 100_000;
 
 /** Maximum bytes of the files and directories in one v2 response. */
-export const V2_ANSWER_BYTES_MAX: number = 32 * 1024 * 1024;
+export const V2_RESPONSE_BYTES_MAX: number = 32 * 1024 * 1024;
 
 /** Maximum events in the v2 history, which serves waits on past indexes (etcd: 1,000). */
 export const V2_HISTORY_EVENTS_MAX = 10_000;
@@ -191,31 +191,31 @@ export const V2ErrorCode = {
 export type V2ErrorCode = (typeof V2ErrorCode)[keyof typeof V2ErrorCode];
 
 /** A v2 error. Its index is that of the enclosing V2Answer. */
-export type V2Refusal = {
+export type V2Rejection = {
   readonly errorCode: V2ErrorCode;
   /** The affected path or the failed comparison, in etcd's format. */
   readonly cause: string;
 };
 
 /** The result of a v2 write, read or wait. */
-export type V2Answer = {
+export type V2Response = {
   /** The current v2 index, which counts changes (X-Etcd-Index). */
   readonly index: number;
   /** The log index that the state reflects (X-Raft-Index). */
   readonly logIndex: number;
   /** The v2 error; undefined on success. */
-  readonly refusal: V2Refusal | undefined;
+  readonly refusal: V2Rejection | undefined;
   /** One event for a successful write or read; zero or more for a wait. */
   readonly events: readonly V2Event[];
 };
 
 /** The result of applying a v2 write. `revision` is the v3 revision, which does not change. */
-export type V2Result = { readonly revision: number; readonly v2: V2Answer };
+export type V2Result = { readonly revision: number; readonly v2: V2Response };
 
 /** The receiver of a pending v2 wait. */
 export type V2Waiter = {
   /** Called when an event matches or the events are no longer available. This ends the wait. */
-  readonly onAnswer: (answer: V2Answer) => void;
+  readonly onResponse: (response: V2Response) => void;
 };
 
 /** The v2 tree of one store. */
@@ -234,17 +234,17 @@ export type V2Tree = {
   /**
    * Reads a path synchronously.
    * @param clockMs the current time (see V2Time)
-   * @returns ReplyTooLarge beyond V2_ANSWER_NODES_MAX or V2_ANSWER_BYTES_MAX, or beyond the
+   * @returns ReplyTooLarge beyond V2_RESPONSE_NODES_MAX or V2_RESPONSE_BYTES_MAX, or beyond the
    *   member's response limits (MemoryBudget); DataLoss
    */
-  readonly read: (request: V2ReadRequest, clockMs: number) => V2Answer | ErrorCode;
+  readonly read: (request: V2ReadRequest, clockMs: number) => V2Response | ErrorCode;
   /**
    * Returns the matching events in the history. If there are none and no error, registers the
    * waiter, which is notified of the next match.
    * @param waiter undefined to check only the history
    * @returns TooManyWatches beyond V2_WAITS_MAX, DataLoss
    */
-  readonly wait: (request: V2WaitRequest, waiter: V2Waiter | undefined) => V2Answer | ErrorCode;
+  readonly wait: (request: V2WaitRequest, waiter: V2Waiter | undefined) => V2Response | ErrorCode;
   /** Removes a waiter if it is registered. */
   readonly endWait: (waiter: V2Waiter) => void;
   /** Returns the number of pending waits. */
@@ -253,7 +253,7 @@ export type V2Tree = {
   readonly nextExpirationMs: () => number;
   /** Returns the last time recorded by a log entry, or NO_V2_TIME. */
   readonly time: () => V2Time;
-  /** Returns true if the path is a directory. @throws StoreDamage */
+  /** Returns true if the path is a directory. @throws StoreCorruption */
   readonly isDirectory: (path: string) => boolean;
   /** Returns the current v2 index, which counts changes. */
   readonly index: () => number;

@@ -129,7 +129,7 @@ export type WatchHub = {
    * Sends a progress notification to each watch that requested them and has received nothing since
    * the last one. If there are many, catchUp sends the rest.
    */
-  readonly tellProgress: () => void;
+  readonly notifyProgress: () => void;
   /**
    * Cancels watches with `code`, a batch per call. Used when the store's data must not be served.
    * @returns true if watches remain

@@ -9,11 +9,11 @@ import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type { Plugin } from 'esbuild';
 
-const STAND_INS = resolve(import.meta.dirname, '../test/lab/browser');
+const SHIMS = resolve(import.meta.dirname, '../test/lab/browser');
 const require = createRequire(import.meta.url);
 
 /** The shim for Node's globals. Pass it to esbuild's `inject`. */
-export const globals = join(STAND_INS, 'globals.ts');
+export const globals = join(SHIMS, 'globals.ts');
 
 /** npm packages that port Node's built-in modules to browsers. */
 const PACKAGES: Readonly<Record<string, string>> = {
@@ -25,19 +25,19 @@ export const browserNode: Plugin = {
   name: 'browser-node',
   setup(build) {
     // readable-stream imports `nextTick` from a package with this name.
-    build.onResolve({ filter: /^process\/$/ }, () => ({ path: join(STAND_INS, 'event-loop.ts') }));
+    build.onResolve({ filter: /^process\/$/ }, () => ({ path: join(SHIMS, 'event-loop.ts') }));
     build.onResolve({ filter: /^(?:node:.+|buffer|lmdb)$/ }, ({ path, importer }) => {
-      const isOurs = importer === join(STAND_INS, 'buffer.ts');
+      const isOurs = importer === join(SHIMS, 'buffer.ts');
       const name = PACKAGES[isOurs ? path.replace('node:', '') : path];
       return name === undefined ? { path, namespace: 'node' } : { path: packageFile(name) };
     });
     build.onLoad({ filter: /./, namespace: 'node' }, ({ path }) => {
-      const file = join(STAND_INS, `${path.replace('node:', '')}.ts`);
+      const file = join(SHIMS, `${path.replace('node:', '')}.ts`);
       const there = existsSync(file) ? `require(${JSON.stringify(file)})` : '{}';
       const contents = `
         const absent = (_, name) => () => { throw new Error('no ${path} here: ' + String(name)); };
         module.exports = Object.assign(Object.create(new Proxy({}, { get: absent })), ${there});`;
-      return { contents, resolveDir: STAND_INS };
+      return { contents, resolveDir: SHIMS };
     });
   },
 };

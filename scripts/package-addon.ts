@@ -35,8 +35,8 @@ export default function loadAddon(): unknown {
       failures.push(failure);
     }
   }
-  const why = `lmdb cannot be loaded from ${DIRECTORIES.join(', ')}: set TMPDIR to a directory`;
-  throw new AggregateError(failures, `${why} that is writable and not mounted noexec`);
+  const reason = `lmdb cannot be loaded from ${DIRECTORIES.join(', ')}: set TMPDIR to a directory`;
+  throw new AggregateError(failures, `${reason} that is writable and not mounted noexec`);
 }
 
 function loadFrom(parent: string, bytes: Buffer): unknown {

@@ -74,7 +74,7 @@ export async function writeChunks(
 const LOAD = '$loadChunk';
 
 /** Each form of import and export that esbuild emits, with its replacement in a script. */
-const WORDS: readonly (readonly [RegExp, (...found: string[]) => string])[] = [
+const REWRITES: readonly (readonly [RegExp, (...found: string[]) => string])[] = [
   [/^#!.*$/m, () => ''],
   [/^import "([^"]+)";$/gm, (_, from) => load(from)],
   [
@@ -115,14 +115,14 @@ function bind(names = '', from = ''): string {
 }
 
 /** Module syntax that must not remain in a script. A method named `import` is allowed. */
-const LEFT =
+const LEFTOVER_SYNTAX =
   /^(import|export)\b.*|\b__esm\b.*|import\.meta.*|^(?!\s*import\(.*\{$).*(?<!\.)\bimport\(.*/m;
 
 /** Converts an ES module to a script that evaluates to a function of `exports` and the loader. */
 function toScript(module: string, name: string): string {
   let text = module;
-  for (const [form, words] of WORDS) text = text.replace(form, words);
-  const left = LEFT.exec(text)?.[0];
-  if (left !== undefined) throw new Error(`${name}: not made for a script: ${left}`);
+  for (const [form, replacement] of REWRITES) text = text.replace(form, replacement);
+  const leftover = LEFTOVER_SYNTAX.exec(text)?.[0];
+  if (leftover !== undefined) throw new Error(`${name}: not made for a script: ${leftover}`);
   return `(function (exports, ${LOAD}) { 'use strict'; const require = ${LOAD};\n${text}\n})`;
 }

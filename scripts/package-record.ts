@@ -51,24 +51,24 @@ export async function record(node: string, directory: string): Promise<void> {
   const home = mkdtempSync(join(tmpdir(), 'kvorum-record-'));
   const main = join(directory, MAIN);
   writeFileSync(main, `${readFileSync(join(directory, 'loader.js'), 'utf8')}start('main');`);
-  const start = (words: readonly string[]): ChildProcess =>
-    spawn(node, [MAIN, ...words], { cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] });
+  const start = (args: readonly string[]): ChildProcess =>
+    spawn(node, [MAIN, ...args], { cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] });
   try {
     const [peerPort, clientPort] = await freePorts(2);
     const [peer, client] = [peerPort, clientPort].map((port) => `http://127.0.0.1:${port}`);
     const urls = `--listen-peer-urls=${peer} --initial-advertise-peer-urls=${peer}
       --listen-client-urls=${client} --advertise-client-urls=${client}
       --initial-cluster=default=${peer} --data-dir=${join(home, 'etcd')}`;
-    await during(start(['etcd', ...urls.split(/\s+/)]), async () => {
-      for (const words of COMMANDS) {
-        await end(start([...words, `--endpoints=127.0.0.1:${peerPort}`]));
+    await withServer(start(['etcd', ...urls.split(/\s+/)]), async () => {
+      for (const args of COMMANDS) {
+        await waitForSuccess(start([...args, `--endpoints=127.0.0.1:${peerPort}`]));
       }
-      for (const [path, body] of REQUESTS) await ask(`${client}${path}`, body);
+      for (const [path, body] of REQUESTS) await request(`${client}${path}`, body);
     });
     const conf = join(home, 'nodes.conf');
     writeFileSync(conf, `0 127.0.0.1 ${peerPort} client=${clientPort}\n`);
     const serve = ['serve', '--id=0', `--conf=${conf}`, `--data-dir=${join(home, 'serve')}`];
-    await during(start(serve), async () => undefined);
+    await withServer(start(serve), async () => undefined);
     convertCaches(directory);
   } finally {
     rmSync(main);
@@ -96,30 +96,30 @@ function convertCaches(directory: string): void {
 }
 
 /** Waits for a server to start, calls `use`, then shuts the server down gracefully. */
-async function during(server: ChildProcess, use: () => Promise<void>): Promise<void> {
+async function withServer(server: ChildProcess, use: () => Promise<void>): Promise<void> {
   let output = '';
   const isServing = await new Promise<boolean>((resolve) => {
-    const look = (chunk: Buffer): void => {
+    const onOutput = (chunk: Buffer): void => {
       output += chunk;
       if (output.includes(SERVING)) resolve(true);
     };
-    server.stdout!.on('data', look);
-    server.stderr!.on('data', look);
+    server.stdout!.on('data', onOutput);
+    server.stderr!.on('data', onOutput);
     server.once('close', () => resolve(false));
   });
   if (!isServing) throw new Error(`${server.spawnargs.join(' ')}: ${output}`);
   await use();
   server.kill('SIGTERM');
-  await end(server);
+  await waitForSuccess(server);
 }
 
-async function end(child: ChildProcess): Promise<void> {
-  const complaint = text(child.stderr!);
+async function waitForSuccess(child: ChildProcess): Promise<void> {
+  const stderrText = text(child.stderr!);
   if (child.exitCode === null) await once(child, 'close');
-  if (child.exitCode !== 0) throw new Error(`${child.spawnargs.join(' ')}: ${await complaint}`);
+  if (child.exitCode !== 0) throw new Error(`${child.spawnargs.join(' ')}: ${await stderrText}`);
 }
 
-async function ask(url: string, body: string): Promise<void> {
+async function request(url: string, body: string): Promise<void> {
   const response = await fetch(url, body === '' ? {} : { method: 'POST', body });
   if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`);
 }

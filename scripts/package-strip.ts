@@ -22,8 +22,8 @@ const FLAGS = 0x08;
 const OFFSET = 0x18;
 const SIZE = 0x20;
 
-const TYPE_NO_BYTES = 8;
-const FLAG_LOADED = 2n;
+const SHT_NOBITS = 8;
+const SHF_ALLOC = 2n;
 
 /** A section's header and its byte range in the file. */
 type Section = { readonly header: Buffer; readonly start: number; readonly end: number };
@@ -35,7 +35,7 @@ export function strip(file: Buffer): Buffer {
   const names = sections[file.readUInt16LE(NAMES_AT)]!;
   // Section 0 is the reserved null section and must stay.
   const isKept = ({ header }: Section, slot: number): boolean =>
-    slot === 0 || (header.readBigUInt64LE(FLAGS) & FLAG_LOADED) !== 0n;
+    slot === 0 || (header.readBigUInt64LE(FLAGS) & SHF_ALLOC) !== 0n;
   const kept = sections.filter(isKept);
   assert.ok(
     kept.every((section, slot) => section === sections[slot]),
@@ -67,7 +67,7 @@ function readSections(file: Buffer): Section[] {
     const at = tableAt + slot * HEADER_BYTES;
     const header = file.subarray(at, at + HEADER_BYTES);
     const start = Number(header.readBigUInt64LE(OFFSET));
-    const hasBytes = header.readUInt32LE(TYPE) !== TYPE_NO_BYTES;
+    const hasBytes = header.readUInt32LE(TYPE) !== SHT_NOBITS;
     return { header, start, end: start + (hasBytes ? Number(header.readBigUInt64LE(SIZE)) : 0) };
   });
 }

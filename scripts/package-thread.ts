@@ -4,8 +4,8 @@ import { basename } from 'node:path';
 import { getAsset } from 'node:sea';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 
-export function startThread(body: URL, options: WorkerOptions): Worker {
-  const name = basename(body.pathname, '.ts');
+export function startThread(entry: URL, options: WorkerOptions): Worker {
+  const name = basename(entry.pathname, '.ts');
   const code = `${getAsset('loader.js', 'utf8')}\nstart('${name}');`;
   return new Worker(code, { ...options, eval: true });
 }

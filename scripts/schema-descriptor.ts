@@ -27,15 +27,15 @@ export function describeFile(file: ProtoFile, files: readonly ProtoFile[]): Buff
     text(1, file.name),
     text(2, file.package),
     ...known.map((name) => text(3, name)),
-    ...file.messages.map((message) => sized(4, describeMessage(file, message, files))),
-    ...file.enums.map((each) => sized(5, describeEnum(each))),
+    ...file.messages.map((message) => lengthDelimited(4, describeMessage(file, message, files))),
+    ...file.enums.map((each) => lengthDelimited(5, describeEnum(each))),
     ...file.services.map((service) =>
-      sized(
+      lengthDelimited(
         6,
         Buffer.concat([
           text(1, service.name),
           ...service.methods.map((method) =>
-            sized(
+            lengthDelimited(
               2,
               Buffer.concat([
                 text(1, method.name),
@@ -61,9 +61,11 @@ function describeMessage(
   const oneofs = [...new Set(message.fields.flatMap((each) => each.oneof ?? []))];
   return Buffer.concat([
     text(1, message.name),
-    ...message.fields.map((each) => sized(2, describeField(file, message, each, oneofs, files))),
-    ...message.enums.map((each) => sized(4, describeEnum(each))),
-    ...oneofs.map((name) => sized(8, text(1, name))),
+    ...message.fields.map((each) =>
+      lengthDelimited(2, describeField(file, message, each, oneofs, files)),
+    ),
+    ...message.enums.map((each) => lengthDelimited(4, describeEnum(each))),
+    ...oneofs.map((name) => lengthDelimited(8, text(1, name))),
   ]);
 }
 
@@ -82,7 +84,7 @@ function describeField(
     number(4, each.isRepeated ? LABEL_REPEATED : LABEL_OPTIONAL),
     number(5, scalar ?? (named?.isEnum ? TYPE_ENUM : TYPE_MESSAGE)),
     ...(named === undefined ? [] : [text(6, named.path)]),
-    ...(each.isNumber ? [sized(8, number(6, JS_NUMBER))] : []),
+    ...(each.isNumber ? [lengthDelimited(8, number(6, JS_NUMBER))] : []),
     ...(each.oneof === undefined ? [] : [number(9, oneofs.indexOf(each.oneof))]),
     text(
       10,
@@ -93,7 +95,7 @@ function describeField(
 
 function describeEnum({ name, values }: ProtoEnum): Buffer {
   const value = (each: string, slot: number): Buffer =>
-    sized(2, Buffer.concat([text(1, each), number(2, slot)]));
+    lengthDelimited(2, Buffer.concat([text(1, each), number(2, slot)]));
   return Buffer.concat([text(1, name), ...values.map(value)]);
 }
 
@@ -118,10 +120,10 @@ function pathOf(
 }
 
 function text(field: number, value: string): Buffer {
-  return sized(field, Buffer.from(value));
+  return lengthDelimited(field, Buffer.from(value));
 }
 
-function sized(field: number, bytes: Buffer): Buffer {
+function lengthDelimited(field: number, bytes: Buffer): Buffer {
   return Buffer.concat([varint((field << 3) | 2), varint(bytes.length), bytes]);
 }
 

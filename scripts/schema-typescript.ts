@@ -14,22 +14,22 @@ const SCALARS: Readonly<Record<string, readonly [kind: string, type: string, zer
 };
 
 /** The definition that a type name refers to. */
-type Meaning =
+type ResolvedType =
   | { readonly kind: 'enum'; readonly enumeration: ProtoEnum; readonly file: ProtoFile }
   | { readonly kind: 'message'; readonly message: ProtoMessage; readonly file: ProtoFile };
 
 /** Resolves a type name as used in `file`, optionally in the scope of a message. */
-function meaningOf(
+function resolveType(
   name: string,
   file: ProtoFile,
   within: ProtoMessage | undefined,
   files: readonly ProtoFile[],
-): Meaning {
+): ResolvedType {
   const nested = within?.enums.find((each) => each.name === name);
   if (nested !== undefined) return { kind: 'enum', enumeration: nested, file };
   for (const other of [file, ...files]) {
-    const isNear = other === file || file.imports.includes(other.name);
-    if (!isNear) continue;
+    const isVisible = other === file || file.imports.includes(other.name);
+    if (!isVisible) continue;
     const prefix = `${other.package}.`;
     const bare = name.startsWith(prefix) ? name.slice(prefix.length) : name;
     if (bare === name && other.package !== file.package) continue;
@@ -103,13 +103,15 @@ function typeOf(
   if (each.isNumber) return 'number';
   const scalar = SCALARS[each.type];
   if (scalar !== undefined) return scalar[1];
-  const meaning = meaningOf(each.type, file, message, files);
-  return meaning.kind === 'enum' ? 'number' : meaning.message.name;
+  const resolved = resolveType(each.type, file, message, files);
+  return resolved.kind === 'enum' ? 'number' : resolved.message.name;
 }
 
 function writeTable(file: ProtoFile, message: ProtoMessage, files: readonly ProtoFile[]): string {
   const { name } = message;
-  const zeros = message.fields.map((each) => `${each.name}: ${zeroOf(file, message, each, files)}`);
+  const zeros = message.fields.map(
+    (each) => `${each.name}: ${defaultValueOf(file, message, each, files)}`,
+  );
   const fields = [...message.fields].sort((a, b) => a.number - b.number);
   const rows = fields.map((each) => `    ${rowOf(file, message, each, files)},`);
   const list = rows.length === 0 ? '[]' : `[\n${rows.join('\n')}\n  ]`;
@@ -121,7 +123,7 @@ function writeTable(file: ProtoFile, message: ProtoMessage, files: readonly Prot
 `;
 }
 
-function zeroOf(
+function defaultValueOf(
   file: ProtoFile,
   message: ProtoMessage,
   each: ProtoField,
@@ -143,10 +145,10 @@ function rowOf(
   let kind = SCALARS[each.type]?.[0];
   if (each.isNumber) kind = `${kind}Number`;
   if (kind === undefined) {
-    const meaning = meaningOf(each.type, file, message, files);
-    kind = meaning.kind === 'enum' ? 'Int32' : 'Message';
-    if (meaning.kind === 'enum') traits.push(`values: ${meaning.enumeration.name}`);
-    else traits.push(`message: ${meaning.message.name}`);
+    const resolved = resolveType(each.type, file, message, files);
+    kind = resolved.kind === 'enum' ? 'Int32' : 'Message';
+    if (resolved.kind === 'enum') traits.push(`values: ${resolved.enumeration.name}`);
+    else traits.push(`message: ${resolved.message.name}`);
   }
   if (each.isRepeated) traits.push('isRepeated: true');
   if (each.oneof !== undefined) traits.push(`oneof: '${each.oneof}'`);
@@ -161,8 +163,8 @@ function writeService(
 ): string[] {
   const rows = service.methods.map((method) => {
     const nameOf = (type: string): string => {
-      const meaning = meaningOf(type, file, undefined, files);
-      return meaning.kind === 'message' ? meaning.message.name : '';
+      const resolved = resolveType(type, file, undefined, files);
+      return resolved.kind === 'message' ? resolved.message.name : '';
     };
     const [request, response] = [nameOf(method.request), nameOf(method.response)];
     const type = `Method<${request}, ${response}>`;

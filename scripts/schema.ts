@@ -19,25 +19,25 @@ const folder = join(root, 'src', 'gateway', 'schema');
 main();
 
 function main(): void {
-  const made = makeAll();
+  const generated = generateAll();
   const isCheck = process.argv.includes('--check');
-  const stale = [...made].filter(([path, text]) => current(path) !== text);
+  const stale = [...generated].filter(([path, text]) => current(path) !== text);
   if (!isCheck) for (const [path, text] of stale) writeFileSync(path, text);
   for (const [path] of stale) process.stdout.write(`${isCheck ? 'stale' : 'written'}: ${path}\n`);
   process.exitCode = isCheck && stale.length > 0 ? 1 : 0;
 }
 
 /** Returns the contents of all generated files, by path. */
-function makeAll(): Map<string, string> {
+function generateAll(): Map<string, string> {
   const names = readdirSync(join(root, 'proto')).filter((name) => name.endsWith('.proto'));
   const files: ProtoFile[] = names
     .sort()
     .map((name) => parseProto(name, readFileSync(join(root, 'proto', name), 'utf8')));
-  const made = new Map<string, string>();
-  for (const file of files) made.set(pathOf(file.name), writeSchema(file, files));
+  const generated = new Map<string, string>();
+  for (const file of files) generated.set(pathOf(file.name), writeSchema(file, files));
   const descriptors = files.map((file) => describeFile(file, files));
-  made.set(join(folder, 'descriptors.ts'), writeDescriptors(descriptors));
-  return new Map([...made].map(([path, text]) => [path, format(path, text)]));
+  generated.set(join(folder, 'descriptors.ts'), writeDescriptors(descriptors));
+  return new Map([...generated].map(([path, text]) => [path, format(path, text)]));
 }
 
 function pathOf(name: string): string {

@@ -39,7 +39,7 @@ async function main(): Promise<void> {
   const conf = join(directory, 'nodes.conf');
   writeFileSync(conf, nodesConf(ports));
 
-  await step('version answers at once in an empty environment', versionAnswers);
+  await step('version answers at once in an empty environment', printsVersionQuickly);
   await step('its Node has the flags that a server needs', hasNodeFlags);
   await step("a node starts by etcd's flags and answers its clients", () => {
     return startsAsEtcd(ports.slice(2 * NODE_COUNT));
@@ -75,7 +75,7 @@ async function step(name: string, run: () => void | Promise<void>): Promise<void
   }
 }
 
-function versionAnswers(): void {
+function printsVersionQuickly(): void {
   const start = performance.now();
   const { code, text } = kvorum(['version']);
   const elapsedMs = Math.round(performance.now() - start);

@@ -16,12 +16,12 @@ export class AssertionError extends Error {
  *   passing call builds no string
  * @throws AssertionError
  */
-export function assert(ok: boolean, sentence: string, a?: unknown, b?: unknown): asserts ok {
-  if (!ok) fail(sentence, a, b);
+export function assert(ok: boolean, invariant: string, a?: unknown, b?: unknown): asserts ok {
+  if (!ok) fail(invariant, a, b);
 }
 
-function fail(sentence: string, a: unknown, b: unknown): never {
+function fail(invariant: string, a: unknown, b: unknown): never {
   const values = [a, b].filter((value) => value !== undefined).map(String);
   const detail = values.length === 0 ? '' : ` (${values.join(', ')})`;
-  throw new AssertionError(`assertion failed: ${sentence}${detail}`);
+  throw new AssertionError(`assertion failed: ${invariant}${detail}`);
 }

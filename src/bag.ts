@@ -10,42 +10,42 @@
 import { assert } from './assert.ts';
 
 /** An item that can be in one bag at a time. */
-export type Bagged = {
+export type BagItem = {
   /** The item's index in its bag, or NOWHERE. Only the bag may modify it. */
   place: number;
 };
 
 /** The `place` of an item that is not in a bag. */
-export const NOWHERE = -1;
+export const NOT_IN_BAG = -1;
 
 /** An unordered collection with constant-time add and delete. */
-export class Bag<T extends Bagged> {
-  readonly #things: T[] = [];
+export class Bag<T extends BagItem> {
+  readonly #items: T[] = [];
 
   get size(): number {
-    return this.#things.length;
+    return this.#items.length;
   }
 
-  add(thing: T): void {
-    assert(thing.place === NOWHERE, 'a thing is in one bag at a time', thing.place);
-    thing.place = this.#things.length;
-    this.#things.push(thing);
+  add(item: T): void {
+    assert(item.place === NOT_IN_BAG, 'a thing is in one bag at a time', item.place);
+    item.place = this.#items.length;
+    this.#items.push(item);
   }
 
   /** Removes an item. Returns true if it was in the bag. */
-  delete(thing: T): boolean {
-    const { place } = thing;
-    if (this.#things[place] !== thing) return false;
-    thing.place = NOWHERE;
-    const last = this.#things.pop()!;
-    if (last === thing) return true;
-    this.#things[place] = last;
+  delete(item: T): boolean {
+    const { place } = item;
+    if (this.#items[place] !== item) return false;
+    item.place = NOT_IN_BAG;
+    const last = this.#items.pop()!;
+    if (last === item) return true;
+    this.#items[place] = last;
     last.place = place;
     return true;
   }
 
   /** Returns a copy of the items, so the bag may change while the caller iterates. */
   all(): T[] {
-    return [...this.#things];
+    return [...this.#items];
   }
 }

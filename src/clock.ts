@@ -37,16 +37,16 @@ export function createSystemClock(): Clock {
     },
     every: (periodMs, run) => {
       let timer: NodeJS.Timeout;
-      const plan = (): void => {
+      const schedule = (): void => {
         // hrtime is system-wide, so all threads align to the same period boundaries.
         const nowMs = Number(process.hrtime.bigint()) / 1_000_000;
-        timer = setTimeout(ring, untilNextPeriod(nowMs, periodMs)).unref();
+        timer = setTimeout(fire, untilNextPeriod(nowMs, periodMs)).unref();
       };
-      const ring = (): void => {
-        plan();
+      const fire = (): void => {
+        schedule();
         run();
       };
-      plan();
+      schedule();
       return { cancel: () => clearTimeout(timer) };
     },
   };

@@ -34,7 +34,7 @@ const INCARNATION_ROW_BYTES = 4 + INCARNATION_BYTES + 1;
 const ADDRESS_BYTES_MAX = 255;
 
 /** A sequential reader. `isShort` is set once the input is found truncated or invalid. */
-type Cursor = { readonly bytes: Buffer; offset: number; isShort: boolean };
+type Cursor = { readonly bytes: Buffer; offset: number; isInvalid: boolean };
 
 /** Encodes a configuration. */
 export function encodeConfiguration(configuration: Configuration): Buffer {
@@ -69,7 +69,7 @@ export function withoutIncarnations(configuration: Configuration): Configuration
  * @returns undefined if the encoding is invalid
  */
 export function decodeConfiguration(bytes: Buffer): Configuration | undefined {
-  const cursor: Cursor = { bytes, offset: 0, isShort: false };
+  const cursor: Cursor = { bytes, offset: 0, isInvalid: false };
   const lists: (readonly NodeId[])[] = [];
   for (let list = 0; list < LISTS; list += 1) {
     const ids = takeIds(cursor);
@@ -111,14 +111,14 @@ function takeIncarnations(cursor: Cursor): Incarnations | undefined {
     const incarnation = take(cursor, INCARNATION_BYTES);
     members.push({ id, incarnation, isAdmitted: takeFlag(cursor) });
   }
-  if (cursor.isShort || !isAscending(members.map(({ id }) => id))) return undefined;
+  if (cursor.isInvalid || !isAscending(members.map(({ id }) => id))) return undefined;
   return { cluster, isUpgraded, members };
 }
 
 /** Reads a byte that must be 0 or 1. Any other value sets `isShort`. */
 function takeFlag(cursor: Cursor): boolean {
   const value = take(cursor, 1);
-  if (value > 1) cursor.isShort = true;
+  if (value > 1) cursor.isInvalid = true;
   return value === 1;
 }
 
@@ -143,13 +143,13 @@ function takeIds(cursor: Cursor): readonly NodeId[] | undefined {
   if (count * 4 > cursor.bytes.length - cursor.offset) return undefined;
   const ids: NodeId[] = [];
   for (let slot = 0; slot < count; slot += 1) ids.push(take(cursor, 4));
-  return !cursor.isShort && isAscending(ids) ? ids : undefined;
+  return !cursor.isInvalid && isAscending(ids) ? ids : undefined;
 }
 
 function takeRoster(cursor: Cursor): Roster | undefined {
   const nextId = take(cursor, 4);
   const count = take(cursor, 4);
-  if (cursor.isShort || count * RECORD_BYTES_MIN > cursor.bytes.length - cursor.offset)
+  if (cursor.isInvalid || count * RECORD_BYTES_MIN > cursor.bytes.length - cursor.offset)
     return undefined;
   const members: MemberRecord[] = [];
   for (let slot = 0; slot < count; slot += 1) {
@@ -168,7 +168,7 @@ function takeRecord(cursor: Cursor): MemberRecord | undefined {
   const clientPort = take(cursor, 2);
   const name = takeText(cursor, MEMBER_NAME_BYTES_MAX);
   const address = takeText(cursor, ADDRESS_BYTES_MAX);
-  if (cursor.isShort || goal === undefined || port === 0) return undefined;
+  if (cursor.isInvalid || goal === undefined || port === 0) return undefined;
   return { id, name, address, port, clientPort: clientPort === 0 ? undefined : clientPort, goal };
 }
 
@@ -178,15 +178,15 @@ function takeText(cursor: Cursor, bytesMax: number): string {
   const start = cursor.offset;
   cursor.offset += sizeBytes;
   const text = cursor.bytes.toString('utf8', start, cursor.offset);
-  if (sizeBytes > bytesMax || Buffer.byteLength(text) !== sizeBytes) cursor.isShort = true;
+  if (sizeBytes > bytesMax || Buffer.byteLength(text) !== sizeBytes) cursor.isInvalid = true;
   return text;
 }
 
 /** Reads an unsigned integer of 1 to 6 bytes. Returns 0 if the input is truncated. */
 function take(cursor: Cursor, sizeBytes: number): number {
   const { bytes, offset } = cursor;
-  if (cursor.isShort || offset + sizeBytes > bytes.length) {
-    cursor.isShort = true;
+  if (cursor.isInvalid || offset + sizeBytes > bytes.length) {
+    cursor.isInvalid = true;
     return 0;
   }
   cursor.offset += sizeBytes;

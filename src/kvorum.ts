@@ -11,7 +11,7 @@ import type { ClusterConfig } from '../include/node.ts';
 import { RELEASE } from '../include/release.ts';
 import { connect } from './client/connect.ts';
 import { formatEndpoint, parseEndpoint } from './client/routing/endpoint.ts';
-import { openMemberWay } from './client/routing/member-way.ts';
+import { openMemberTransport } from './client/routing/member-way.ts';
 import { createSystemClock } from './clock.ts';
 
 export * from '../include/embed.ts';
@@ -28,7 +28,7 @@ export { registerService, resolveService, watchService } from './client/recipes/
 export { transact } from './client/recipes/transact.ts';
 
 /** The nodes.conf of a standalone node. Never change it: it is part of the directory's identity. */
-const ALONE = '0 embedded 1';
+const STANDALONE_CONF = '0 embedded 1';
 
 /**
  * Starts a node in this process.
@@ -59,14 +59,15 @@ export async function createNode(options: CreateNodeOptions): Promise<EmbeddedNo
   });
   const endpoint = formatEndpoint(self.address, self.port);
   const openOwn = node.openStream;
-  const way = openMemberWay(parseEndpoint(endpoint), { tls, openOwn, clock, log });
+  const dialer = openMemberTransport(parseEndpoint(endpoint), { tls, openOwn, clock, log });
   const endpoints = [endpoint];
   return {
     id,
-    client: (how = {}) => connect({ ...how, endpoints }, { openStream: way.open }),
+    client: (clientOptions = {}) =>
+      connect({ ...clientOptions, endpoints }, { openStream: dialer.open }),
     stop: async () => {
       await node.stop();
-      way.close();
+      dialer.close();
     },
   };
 }
@@ -74,7 +75,7 @@ export async function createNode(options: CreateNodeOptions): Promise<EmbeddedNo
 /**
  * Formats the cluster as nodes.conf text, so that one parser validates every form of the option.
  */
-function clusterText({ cluster = ALONE }: CreateNodeOptions): string {
+function clusterText({ cluster = STANDALONE_CONF }: CreateNodeOptions): string {
   if (typeof cluster === 'string') return cluster;
   return cluster
     .map(({ id, address, port, role = 'voter' }) => `${id} ${address} ${port} role=${role}`)

@@ -8,63 +8,63 @@
  * Invariants: the capacity is a power of two, and at least half of the slots are free.
  */
 
-const PLACES_MIN = 4;
+const SLOTS_MIN = 4;
 
 /** A table with more slots than this shrinks when it becomes empty. */
-const PLACES_KEPT = 256;
+const SLOTS_KEPT = 256;
 
 /** Marks a free slot. */
 const FREE = -1;
 
 /** A map with non-negative integer keys. */
 export class NumberTable<T> {
-  #numbers: number[] = new Array(PLACES_MIN).fill(FREE);
-  #elements: (T | undefined)[] = new Array(PLACES_MIN).fill(undefined);
+  #numbers: number[] = new Array(SLOTS_MIN).fill(FREE);
+  #elements: (T | undefined)[] = new Array(SLOTS_MIN).fill(undefined);
   #size = 0;
   /** An upper bound on any element's distance from its home slot. */
-  #wayMax = 0;
+  #probeDistanceMax = 0;
 
   get size(): number {
     return this.#size;
   }
 
   get(number: number): T | undefined {
-    return this.#elements[this.#placeOf(number)];
+    return this.#elements[this.#slotOf(number)];
   }
 
   has(number: number): boolean {
-    return this.#numbers[this.#placeOf(number)] === number;
+    return this.#numbers[this.#slotOf(number)] === number;
   }
 
   set(number: number, element: T): void {
-    let place = this.#placeOf(number);
-    if (this.#numbers[place] === FREE) {
+    let slot = this.#slotOf(number);
+    if (this.#numbers[slot] === FREE) {
       this.#size += 1;
       if (2 * this.#size > this.#numbers.length) {
         this.#grow();
-        place = this.#placeOf(number);
+        slot = this.#slotOf(number);
       }
     }
-    this.#lay(place, number, element);
+    this.#store(slot, number, element);
   }
 
   /** Removes a key. Returns true if it was present. */
   delete(number: number): boolean {
     const numbers = this.#numbers;
-    const free = this.#placeOf(number);
+    const free = this.#slotOf(number);
     if (numbers[free] === FREE) return false;
     this.#size -= 1;
-    if (this.#size === 0 && numbers.length > PLACES_KEPT) this.clear();
+    if (this.#size === 0 && numbers.length > SLOTS_KEPT) this.clear();
     else this.#free(free);
-    if (this.#size === 0) this.#wayMax = 0;
+    if (this.#size === 0) this.#probeDistanceMax = 0;
     return true;
   }
 
   clear(): void {
-    this.#numbers = new Array(PLACES_MIN).fill(FREE);
-    this.#elements = new Array(PLACES_MIN).fill(undefined);
+    this.#numbers = new Array(SLOTS_MIN).fill(FREE);
+    this.#elements = new Array(SLOTS_MIN).fill(undefined);
     this.#size = 0;
-    this.#wayMax = 0;
+    this.#probeDistanceMax = 0;
   }
 
   /** Returns a copy of the keys, in unspecified order. */
@@ -78,18 +78,21 @@ export class NumberTable<T> {
   }
 
   /** Returns the slot that holds a key, or the free slot where it would be inserted. */
-  #placeOf(number: number): number {
+  #slotOf(number: number): number {
     const numbers = this.#numbers;
     const mask = numbers.length - 1;
-    let place = number & mask;
-    while (numbers[place] !== number && numbers[place] !== FREE) place = (place + 1) & mask;
-    return place;
+    let slot = number & mask;
+    while (numbers[slot] !== number && numbers[slot] !== FREE) slot = (slot + 1) & mask;
+    return slot;
   }
 
-  #lay(place: number, number: number, element: T | undefined): void {
-    this.#numbers[place] = number;
-    this.#elements[place] = element;
-    this.#wayMax = Math.max(this.#wayMax, (place - number) & (this.#numbers.length - 1));
+  #store(slot: number, number: number, element: T | undefined): void {
+    this.#numbers[slot] = number;
+    this.#elements[slot] = element;
+    this.#probeDistanceMax = Math.max(
+      this.#probeDistanceMax,
+      (slot - number) & (this.#numbers.length - 1),
+    );
   }
 
   /** Frees a slot by backward-shift deletion: elements that probed past it move back. */
@@ -98,13 +101,13 @@ export class NumberTable<T> {
     const elements = this.#elements;
     const mask = numbers.length - 1;
     let free = from;
-    for (let place = (free + 1) & mask; numbers[place] !== FREE; place = (place + 1) & mask) {
-      const distance = (place - free) & mask;
-      if (distance > this.#wayMax) break;
-      if (((place - numbers[place]!) & mask) < distance) continue;
-      numbers[free] = numbers[place]!;
-      elements[free] = elements[place];
-      free = place;
+    for (let slot = (free + 1) & mask; numbers[slot] !== FREE; slot = (slot + 1) & mask) {
+      const distance = (slot - free) & mask;
+      if (distance > this.#probeDistanceMax) break;
+      if (((slot - numbers[slot]!) & mask) < distance) continue;
+      numbers[free] = numbers[slot]!;
+      elements[free] = elements[slot];
+      free = slot;
     }
     numbers[free] = FREE;
     elements[free] = undefined;
@@ -115,10 +118,10 @@ export class NumberTable<T> {
     const elements = this.#elements;
     this.#numbers = new Array(2 * numbers.length).fill(FREE);
     this.#elements = new Array(2 * numbers.length).fill(undefined);
-    this.#wayMax = 0;
+    this.#probeDistanceMax = 0;
     for (let from = 0; from < numbers.length; from += 1) {
       const number = numbers[from]!;
-      if (number !== FREE) this.#lay(this.#placeOf(number), number, elements[from]);
+      if (number !== FREE) this.#store(this.#slotOf(number), number, elements[from]);
     }
   }
 }

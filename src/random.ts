@@ -24,6 +24,6 @@ export function createRandom(seed: number): Random {
 }
 
 /** Returns a nondeterministic 32-bit seed. */
-export function drawSeed(): number {
+export function generateSeed(): number {
   return Math.floor(Math.random() * 0x1_0000_0000);
 }

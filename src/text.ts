@@ -11,7 +11,7 @@ const LOOP_LENGTH_MAX = 64;
 const ASCII_MAX = 0x7f;
 
 /** Returns the length of a string in UTF-8 bytes. */
-export function bytesOfText(text: string): number {
+export function utf8Length(text: string): number {
   return isShortAscii(text) ? text.length : Buffer.byteLength(text);
 }
 

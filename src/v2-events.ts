@@ -12,7 +12,7 @@
 
 import { V2_ACTIONS, V2_PATH_NAMES_MAX, type V2Event, type V2Node } from '../include/v2.ts';
 import { assert } from './assert.ts';
-import { bytesOfText, readText, writeText } from './text.ts';
+import { readText, utf8Length, writeText } from './text.ts';
 
 const EventFlag = { hasPrev: 1, isRefresh: 2 } as const;
 const NodeFlag = { isDirectory: 1, hasExpiration: 2, hasValue: 4, hasNodes: 8 } as const;
@@ -99,7 +99,7 @@ export function bytesOfV2Node(keyBytes: number, valueBytes: number): number {
 }
 
 function bytesOf({ key, value, nodes, expirationMs }: V2Node): number {
-  let sizeBytes = NODE_HEAD_BYTES + bytesOfText(key);
+  let sizeBytes = NODE_HEAD_BYTES + utf8Length(key);
   if (expirationMs !== undefined) sizeBytes += 8;
   if (value !== undefined) sizeBytes += 4 + value.length;
   if (nodes === undefined) return sizeBytes;

@@ -1,14 +1,14 @@
 import t from 'tap';
-import { Bag, type Bagged, NOWHERE } from '../src/bag.ts';
+import { Bag, type BagItem, NOT_IN_BAG } from '../src/bag.ts';
 import { createRandom } from '../src/random.ts';
 
-const create = (): Bagged => ({ place: NOWHERE });
+const create = (): BagItem => ({ place: NOT_IN_BAG });
 
 t.test('a bag behaves like a Set under random adds and deletes', async (t) => {
   const random = createRandom(7);
   const things = Array.from({ length: 20 }, create);
   const bag = new Bag();
-  const set = new Set<Bagged>();
+  const set = new Set<BagItem>();
   for (let step = 0; step < 2_000; step += 1) {
     const thing = things[random.below(things.length)]!;
     if (set.has(thing)) {
@@ -41,5 +41,5 @@ t.test('all() returns a copy, so items can be deleted during iteration', async (
   for (const thing of things) bag.add(thing);
   for (const thing of bag.all()) bag.delete(thing);
   t.equal(bag.size, 0);
-  t.ok(things.every(({ place }) => place === NOWHERE));
+  t.ok(things.every(({ place }) => place === NOT_IN_BAG));
 });

@@ -1,11 +1,11 @@
 import t from 'tap';
-import { bytesOfText, readText, writeText } from '../src/text.ts';
+import { readText, utf8Length, writeText } from '../src/text.ts';
 
 t.test('text is encoded and decoded as UTF-8 exactly as Node does it', async (t) => {
   const long = ['a'.repeat(64), 'a'.repeat(65)];
   for (const text of ['', '/a/b', '\0\x7f', 'a\x80', '/ä/€/😀', '\ufffd', '\ufeffa', ...long]) {
     const expected = Buffer.from(`--${text}-`);
-    const bytes = Buffer.alloc(bytesOfText(text) + 3, '-');
+    const bytes = Buffer.alloc(utf8Length(text) + 3, '-');
     t.equal(writeText(bytes, 2, text), expected.length - 3);
     t.strictSame(bytes, expected);
     t.equal(readText(bytes, 2, bytes.length - 1), text);

@@ -27,31 +27,30 @@ import {
 } from '../../include/rpc.ts';
 import { type Clock, createSystemClock } from '../clock.ts';
 import { checkPassword } from '../passwords/check-password.ts';
-import { createRandom, drawSeed, type Random } from '../random.ts';
+import { createRandom, generateSeed, type Random } from '../random.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { FileSettings } from '../tls/server-side.ts';
 import { authRequests } from './operations/auth.ts';
 import { readHistory } from './operations/history.ts';
-import { LeaseKeeper, RENEWALS_IN_TTL } from './operations/lease-keeper.ts';
+import { LeaseKeeper, RENEWALS_PER_TTL } from './operations/lease-keeper.ts';
 import { memberRequests } from './operations/members.ts';
 import { readPages } from './operations/pages.ts';
 import { v2Requests } from './operations/v2.ts';
-import { WatchTask } from './operations/watcher.ts';
+import { IterableWatch } from './operations/watcher.ts';
 import {
   compactRequest,
   deleteRequest,
   grantRequest,
   integer,
   leaseOf,
-  moveRequest,
+  moveLeaderRequest,
   putRequest,
   rangeRequest,
   watchRequest,
 } from './requests/key-requests.ts';
 import { swapReply, swapRequest, txnRequest } from './requests/transactions.ts';
 import {
-  type Ask,
-  createAsk,
+  createSendRequest,
   pickAlarms,
   pickCompact,
   pickDelete,
@@ -73,11 +72,12 @@ import {
   pickStatus,
   pickTimeToLive,
   pickTxn,
+  type SendRequest,
 } from './routing/ask.ts';
 import { type Credentials, credentialsOf } from './routing/credentials.ts';
 import { type Endpoint, parseEndpoint } from './routing/endpoint.ts';
 import { Router } from './routing/router.ts';
-import { openWay } from './routing/way.ts';
+import { openTransport } from './routing/way.ts';
 
 export * from '../../include/client.ts';
 export {
@@ -100,13 +100,13 @@ export type Machine = {
 };
 
 /** The client components that requests use. */
-type Parts = {
+type ClientParts = {
   readonly clock: Clock;
   readonly router: Router;
-  readonly ask: Ask;
+  readonly send: SendRequest;
   readonly keeper: LeaseKeeper;
   /** Returns a watch ID that is unique within this client. */
-  readonly drawWatchId: () => number;
+  readonly nextWatchId: () => number;
 };
 
 /** Watch IDs range from 1 to this value. */
@@ -125,10 +125,10 @@ export function connect(options: ClientOptions, machine: Partial<Machine> = {}):
   const endpoints = parseEndpoints(options.endpoints);
   const clock = machine.clock ?? createSystemClock();
   const { dialTimeoutMs = DIAL_TIMEOUT_MS } = options;
-  const credentials = credentialsIn(options);
-  const within = machine.openStream && { open: machine.openStream, close: () => {} };
-  const way = within ?? openWay(options, clock, machine.fileSettings);
-  const openStream = way.open;
+  const credentials = credentialsFromOptions(options);
+  const injected = machine.openStream && { open: machine.openStream, close: () => {} };
+  const transport = injected ?? openTransport(options, clock, machine.fileSettings);
+  const openStream = transport.open;
   const router = new Router({
     endpoints,
     credentials,
@@ -136,93 +136,117 @@ export function connect(options: ClientOptions, machine: Partial<Machine> = {}):
     requestBytesMax: options.requestBytesMax,
     hasSessions: options.sessions ?? true,
     // A program that embeds a node talks only to that node.
-    learnsMembers: within === undefined,
+    discoversMembers: injected === undefined,
     clock,
-    random: machine.random ?? createRandom(drawSeed()),
+    random: machine.random ?? createRandom(generateSeed()),
     openStream,
     onEvent: options.onEvent ?? ignoreEvent,
   });
-  const ask = createAsk(router, options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS);
-  const keeper = new LeaseKeeper(router, clock, (id) => revoke(ask, id, {}));
-  const parts: Parts = { clock, router, ask, keeper, drawWatchId: numberWatches() };
+  const send = createSendRequest(router, options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS);
+  const keeper = new LeaseKeeper(router, clock, (id) => revoke(send, id, {}));
+  const parts: ClientParts = { clock, router, send, keeper, nextWatchId: createWatchIdGenerator() };
 
   return {
     endpoints: endpoints.map((endpoint) => endpoint.name),
     ...keyRequests(parts),
     ...txnRequests(parts),
     ...watchRequests(parts),
-    v2: v2Requests(ask, router, parts.drawWatchId),
+    v2: v2Requests(send, router, parts.nextWatchId),
     ...leaseRequests(parts),
     ...clusterRequests(parts),
-    snapshot: async (take, how = {}) => {
-      const endpoint = how.endpoint === undefined ? endpoints[0]! : parseEndpoint(how.endpoint);
+    snapshot: async (onChunk, callOptions = {}) => {
+      const endpoint =
+        callOptions.endpoint === undefined ? endpoints[0]! : parseEndpoint(callOptions.endpoint);
       const { downloadSnapshot } = await import('./operations/snapshot-download.ts');
       const from = { endpoint, dialTimeoutMs, clock, openStream, credentials };
-      return downloadSnapshot(from, take, how);
+      return downloadSnapshot(from, onChunk, callOptions);
     },
-    ...memberRequests(ask),
-    ...authRequests(ask),
+    ...memberRequests(send),
+    ...authRequests(send),
     close: async () => {
       keeper.close();
       router.close();
-      way.close();
+      transport.close();
     },
   };
 }
 
 type KeyRequests = Pick<Client, 'put' | 'get' | 'range' | 'delete' | 'pages'>;
 
-function keyRequests({ ask }: Parts): KeyRequests {
+function keyRequests({ send }: ClientParts): KeyRequests {
   return {
-    put: (key, value, how = {}) =>
-      ask(how, () => ({ type: FrameType.Put, body: putRequest(key, value, how) }), pickPut),
-    get: (key, how = {}) =>
-      ask(how, () => ({ type: FrameType.Range, body: rangeRequest(key, how) }), pickPair),
-    range: (key, how = {}) =>
-      ask(how, () => ({ type: FrameType.Range, body: rangeRequest(key, how) }), pickRange),
-    delete: (key, how = {}) =>
-      ask(how, () => ({ type: FrameType.DeleteRange, body: deleteRequest(key, how) }), pickDelete),
-    pages: (key, how = {}) => readPages(ask, key, how),
+    put: (key, value, callOptions = {}) =>
+      send(
+        callOptions,
+        () => ({ type: FrameType.Put, body: putRequest(key, value, callOptions) }),
+        pickPut,
+      ),
+    get: (key, callOptions = {}) =>
+      send(
+        callOptions,
+        () => ({ type: FrameType.Range, body: rangeRequest(key, callOptions) }),
+        pickPair,
+      ),
+    range: (key, callOptions = {}) =>
+      send(
+        callOptions,
+        () => ({ type: FrameType.Range, body: rangeRequest(key, callOptions) }),
+        pickRange,
+      ),
+    delete: (key, callOptions = {}) =>
+      send(
+        callOptions,
+        () => ({ type: FrameType.DeleteRange, body: deleteRequest(key, callOptions) }),
+        pickDelete,
+      ),
+    pages: (key, callOptions = {}) => readPages(send, key, callOptions),
   };
 }
 
 type TxnRequests = Pick<Client, 'txn' | 'compareAndSwap' | 'compareAndDelete'>;
 
-function txnRequests({ ask }: Parts): TxnRequests {
+function txnRequests({ send }: ClientParts): TxnRequests {
   const asTxn = (body: TxnRequest) => ({ type: FrameType.Txn, body });
   return {
-    txn: (transaction, how = {}) => ask(how, () => asTxn(txnRequest(transaction)), pickTxn),
-    compareAndSwap: async (key, expected, value, how = {}) => {
-      const shape = () => {
-        const request = putRequest(key, value, how);
+    txn: (transaction, callOptions = {}) =>
+      send(callOptions, () => asTxn(txnRequest(transaction)), pickTxn),
+    compareAndSwap: async (key, expected, value, callOptions = {}) => {
+      const build = () => {
+        const request = putRequest(key, value, callOptions);
         return asTxn(swapRequest(key, expected, { kind: OpKind.Put, request }));
       };
-      return swapReply(await ask(how, shape, pickTxn));
+      return swapReply(await send(callOptions, build, pickTxn));
     },
-    compareAndDelete: async (key, expected, how = {}) => {
-      const shape = () => {
+    compareAndDelete: async (key, expected, callOptions = {}) => {
+      const build = () => {
         const request = deleteRequest(key, {});
         return asTxn(swapRequest(key, expected, { kind: OpKind.DeleteRange, request }));
       };
-      return swapReply(await ask(how, shape, pickTxn));
+      return swapReply(await send(callOptions, build, pickTxn));
     },
   };
 }
 
 type WatchRequests = Pick<Client, 'watch' | 'history'>;
 
-function watchRequests({ clock, router, ask, drawWatchId }: Parts): WatchRequests {
-  const watch = (key: Bytes, how: WatchOptions = {}) => {
-    const only = how.endpoint === undefined ? undefined : parseEndpoint(how.endpoint);
-    return new WatchTask({ router, request: watchRequest(key, how), only, drawWatchId });
+function watchRequests({ clock, router, send, nextWatchId }: ClientParts): WatchRequests {
+  const watch = (key: Bytes, callOptions: WatchOptions = {}) => {
+    const only =
+      callOptions.endpoint === undefined ? undefined : parseEndpoint(callOptions.endpoint);
+    return new IterableWatch({
+      router,
+      request: watchRequest(key, callOptions),
+      only,
+      nextWatchId,
+    });
   };
   return {
     watch,
-    history: (key, how = {}) => readHistory({ ask, watch, clock }, key, how),
+    history: (key, callOptions = {}) => readHistory({ send, watch, clock }, key, callOptions),
   };
 }
 
-function numberWatches(): () => number {
+function createWatchIdGenerator(): () => number {
   let watchId = 0;
   return () => {
     watchId = (watchId % WATCH_ID_MAX) + 1;
@@ -241,37 +265,46 @@ type LeaseRequests = Pick<
   | 'keepLease'
 >;
 
-function leaseRequests({ clock, ask, keeper }: Parts): LeaseRequests {
-  const grantLease: Client['grantLease'] = (ttlSeconds, how = {}) =>
-    ask(
-      how,
-      () => ({ type: FrameType.LeaseGrant, body: grantRequest(ttlSeconds, how) }),
+function leaseRequests({ clock, send, keeper }: ClientParts): LeaseRequests {
+  const grantLease: Client['grantLease'] = (ttlSeconds, callOptions = {}) =>
+    send(
+      callOptions,
+      () => ({ type: FrameType.LeaseGrant, body: grantRequest(ttlSeconds, callOptions) }),
       pickGrant,
     );
-  const keepAliveLease: Client['keepAliveLease'] = (id, how = {}) =>
-    ask(how, () => ({ type: FrameType.LeaseKeepAlive, body: leaseNamed(id) }), pickKeepAlive);
-  const keepLease: Client['keepLease'] = async (id, how = {}) => {
-    const askedMs = clock.nowMs();
-    const { ttlSeconds } = await keepAliveLease(id, how);
+  const keepAliveLease: Client['keepAliveLease'] = (id, callOptions = {}) =>
+    send(
+      callOptions,
+      () => ({ type: FrameType.LeaseKeepAlive, body: leaseIdRequest(id) }),
+      pickKeepAlive,
+    );
+  const keepLease: Client['keepLease'] = async (id, callOptions = {}) => {
+    const sentMs = clock.nowMs();
+    const { ttlSeconds } = await keepAliveLease(id, callOptions);
     if (ttlSeconds <= 0) throw new KvorumError(ErrorCode.LeaseNotFound);
-    return keeper.keep(id, ttlSeconds, askedMs);
+    return keeper.keep(id, ttlSeconds, sentMs);
   };
   return {
     grantLease,
-    revokeLease: (id, how = {}) => revoke(ask, id, how),
+    revokeLease: (id, callOptions = {}) => revoke(send, id, callOptions),
     keepAliveLease,
-    leaseTimeToLive: (id, how = {}) => {
-      const shape = () => ({ ...leaseNamed(id), keys: how.keys ?? false });
-      return ask(how, () => ({ type: FrameType.LeaseTimeToLive, body: shape() }), pickTimeToLive);
+    leaseTimeToLive: (id, callOptions = {}) => {
+      const build = () => ({ ...leaseIdRequest(id), keys: callOptions.keys ?? false });
+      return send(
+        callOptions,
+        () => ({ type: FrameType.LeaseTimeToLive, body: build() }),
+        pickTimeToLive,
+      );
     },
-    leases: (how = {}) => ask(how, () => ({ type: FrameType.LeaseList }), pickLeases),
-    holdLease: async (ttlSeconds, how = {}) => {
-      const askedMs = clock.nowMs();
-      const granted = await grantLease(ttlSeconds, how);
+    leases: (callOptions = {}) =>
+      send(callOptions, () => ({ type: FrameType.LeaseList }), pickLeases),
+    holdLease: async (ttlSeconds, callOptions = {}) => {
+      const sentMs = clock.nowMs();
+      const granted = await grantLease(ttlSeconds, callOptions);
       // After a slow grant the local estimate of the remaining TTL is too low, so renew at once.
-      const isLate = clock.nowMs() - askedMs > (granted.ttlSeconds * 1_000) / RENEWALS_IN_TTL;
-      if (isLate) return keepLease(granted.id, how);
-      return keeper.keep(granted.id, granted.ttlSeconds, askedMs);
+      const isLate = clock.nowMs() - sentMs > (granted.ttlSeconds * 1_000) / RENEWALS_PER_TTL;
+      if (isLate) return keepLease(granted.id, callOptions);
+      return keeper.keep(granted.id, granted.ttlSeconds, sentMs);
     },
     keepLease,
   };
@@ -293,56 +326,81 @@ type ClusterRequests = Pick<
   | 'moveLeader'
 >;
 
-function clusterRequests({ ask }: Parts): ClusterRequests {
+function clusterRequests({ send }: ClientParts): ClusterRequests {
   return {
-    compact: (revision, how = {}) =>
-      ask(
-        how,
-        () => ({ type: FrameType.Compact, body: compactRequest(revision, how) }),
+    compact: (revision, callOptions = {}) =>
+      send(
+        callOptions,
+        () => ({ type: FrameType.Compact, body: compactRequest(revision, callOptions) }),
         pickCompact,
       ),
-    status: (how = {}) => ask(how, () => ({ type: FrameType.Status }), pickStatus, how.endpoint),
-    metrics: (how = {}) => ask(how, () => ({ type: FrameType.Metrics }), pickMetrics, how.endpoint),
-    setLogLevel: (level, how = {}) => {
+    status: (callOptions = {}) =>
+      send(callOptions, () => ({ type: FrameType.Status }), pickStatus, callOptions.endpoint),
+    metrics: (callOptions = {}) =>
+      send(callOptions, () => ({ type: FrameType.Metrics }), pickMetrics, callOptions.endpoint),
+    setLogLevel: (level, callOptions = {}) => {
       const body = { level };
-      return ask(how, () => ({ type: FrameType.LogLevel, body }), pickLogLevel, how.endpoint);
+      return send(
+        callOptions,
+        () => ({ type: FrameType.LogLevel, body }),
+        pickLogLevel,
+        callOptions.endpoint,
+      );
     },
-    logTail: (how = {}) => ask(how, () => ({ type: FrameType.LogTail }), pickLogTail, how.endpoint),
-    hashKv: (how = {}) => {
-      const shape = () => ({ revision: integer('revision', how.revision) });
-      const request = () => ({ type: FrameType.HashKv, body: shape() }) as const;
-      return ask(how, request, pickHash, how.endpoint);
+    logTail: (callOptions = {}) =>
+      send(callOptions, () => ({ type: FrameType.LogTail }), pickLogTail, callOptions.endpoint),
+    hashKv: (callOptions = {}) => {
+      const build = () => ({ revision: integer('revision', callOptions.revision) });
+      const request = () => ({ type: FrameType.HashKv, body: build() }) as const;
+      return send(callOptions, request, pickHash, callOptions.endpoint);
     },
-    alarms: (how = {}) => ask(how, () => ({ type: FrameType.AlarmList }), pickAlarms),
-    disarmAlarm: (alarm, how = {}) => {
+    alarms: (callOptions = {}) =>
+      send(callOptions, () => ({ type: FrameType.AlarmList }), pickAlarms),
+    disarmAlarm: (alarm, callOptions = {}) => {
       const body = { ...alarm, action: AlarmAction.Disarm };
-      return ask(how, () => ({ type: FrameType.AlarmSet, body }), pickAlarms);
+      return send(callOptions, () => ({ type: FrameType.AlarmSet, body }), pickAlarms);
     },
-    downgrade: (body, how = {}) =>
-      ask(how, () => ({ type: FrameType.Downgrade, body }), pickDowngrade),
-    sessions: (how = {}) => {
-      const shape = () => ({ from: integer('from', how.from) });
-      const request = () => ({ type: FrameType.SessionList, body: shape() }) as const;
-      return ask(how, request, pickSessions, how.endpoint);
+    downgrade: (body, callOptions = {}) =>
+      send(callOptions, () => ({ type: FrameType.Downgrade, body }), pickDowngrade),
+    sessions: (callOptions = {}) => {
+      const build = () => ({ from: integer('from', callOptions.from) });
+      const request = () => ({ type: FrameType.SessionList, body: build() }) as const;
+      return send(callOptions, request, pickSessions, callOptions.endpoint);
     },
-    endSession: (id, how = {}) => {
-      const shape = () => ({ session: integer('session', id) });
-      return ask(how, () => ({ type: FrameType.SessionEnd, body: shape() }), pickSessionEnd);
+    endSession: (id, callOptions = {}) => {
+      const build = () => ({ session: integer('session', id) });
+      return send(
+        callOptions,
+        () => ({ type: FrameType.SessionEnd, body: build() }),
+        pickSessionEnd,
+      );
     },
-    moveLeader: (target, how = {}) =>
-      ask(how, () => ({ type: FrameType.MoveLeader, body: moveRequest(target) }), pickMoveLeader),
+    moveLeader: (target, callOptions = {}) =>
+      send(
+        callOptions,
+        () => ({ type: FrameType.MoveLeader, body: moveLeaderRequest(target) }),
+        pickMoveLeader,
+      ),
   };
 }
 
-function revoke(ask: Ask, id: bigint, how: CallOptions): Promise<LeaseRevokeReply> {
-  return ask(how, () => ({ type: FrameType.LeaseRevoke, body: leaseNamed(id) }), pickRevoke);
+function revoke(
+  send: SendRequest,
+  id: bigint,
+  callOptions: CallOptions,
+): Promise<LeaseRevokeReply> {
+  return send(
+    callOptions,
+    () => ({ type: FrameType.LeaseRevoke, body: leaseIdRequest(id) }),
+    pickRevoke,
+  );
 }
 
-function leaseNamed(id: bigint): LeaseKeepAliveRequest {
+function leaseIdRequest(id: bigint): LeaseKeepAliveRequest {
   return { id: leaseOf(id) };
 }
 
-function credentialsIn({ user, password, token }: ClientOptions): Credentials | undefined {
+function credentialsFromOptions({ user, password, token }: ClientOptions): Credentials | undefined {
   if (token !== undefined) return credentialsOf({ method: LoginMethod.Token, token });
   if (user === undefined) return undefined;
   if (password === undefined) {
@@ -361,8 +419,8 @@ function credentialsIn({ user, password, token }: ClientOptions): Credentials | 
 function parseEndpoints(texts: readonly string[]): readonly Endpoint[] {
   if (texts.length === 0) throw new KvorumError(ErrorCode.BadEndpoint, 'no endpoints are given');
   if (texts.length > ENDPOINTS_MAX) {
-    const why = `${texts.length} endpoints are given, at most ${ENDPOINTS_MAX} are allowed`;
-    throw new KvorumError(ErrorCode.BadEndpoint, why);
+    const reason = `${texts.length} endpoints are given, at most ${ENDPOINTS_MAX} are allowed`;
+    throw new KvorumError(ErrorCode.BadEndpoint, reason);
   }
   const byName = new Map<string, Endpoint>();
   for (const endpoint of texts.map(parseEndpoint)) byName.set(endpoint.name, endpoint);

@@ -3,8 +3,8 @@
 import type { Argv, CommandModule } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectArguments } from './line/errors.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 
 /** Creates the `kvorum alarm` command. */
 export function alarmCommand(context: CommandContext): CommandModule {
@@ -16,7 +16,7 @@ export function alarmCommand(context: CommandContext): CommandModule {
         .usage('$0 alarm <command>')
         .command(alarmListCommand(context))
         .command(alarmDisarmCommand(context)),
-    handler: (argv) => refuseSubcommand(argv, 'alarm', ['list', 'disarm']),
+    handler: (argv) => rejectSubcommand(argv, 'alarm', ['list', 'disarm']),
   };
 }
 
@@ -26,7 +26,7 @@ function alarmListCommand(context: CommandContext): CommandModule {
     describe: 'print the alarms that are raised',
     builder: (yargs) => yargs.usage('$0 alarm list [flags]'),
     handler: async (argv) => {
-      refuseAny(argv, 'list');
+      rejectAnyArguments(argv, 'list');
       const { client, printer } = await openInvocation(context, argv, 'alarms');
       printer.alarms(await client.alarms());
     },
@@ -39,7 +39,7 @@ function alarmDisarmCommand(context: CommandContext): CommandModule {
     describe: 'disarm all alarms, and print them',
     builder: (yargs) => yargs.usage('$0 alarm disarm [flags]'),
     handler: async (argv) => {
-      refuseAny(argv, 'disarm');
+      rejectAnyArguments(argv, 'disarm');
       const { client, printer } = await openInvocation(context, argv, 'alarms');
       const raised = await client.alarms();
       const disarmed = await Promise.all(raised.alarms.map((alarm) => client.disarmAlarm(alarm)));
@@ -48,7 +48,7 @@ function alarmDisarmCommand(context: CommandContext): CommandModule {
   };
 }
 
-function refuseAny(argv: Parameters<typeof commandArguments>[0], command: string): void {
+function rejectAnyArguments(argv: Parameters<typeof commandArguments>[0], command: string): void {
   if (commandArguments(argv, 2).length === 0) return;
-  refuseArguments(`alarm ${command} command accepts no arguments`);
+  rejectArguments(`alarm ${command} command accepts no arguments`);
 }

@@ -6,8 +6,8 @@ import { ROOT } from '../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectArguments } from './line/errors.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 
 /** Creates the `kvorum auth` command. */
 export function authCommand(context: CommandContext): CommandModule {
@@ -20,7 +20,7 @@ export function authCommand(context: CommandContext): CommandModule {
         .command(enableCommand(context))
         .command(disableCommand(context))
         .command(statusCommand(context)),
-    handler: (argv) => refuseSubcommand(argv, 'auth', ['enable', 'disable', 'status']),
+    handler: (argv) => rejectSubcommand(argv, 'auth', ['enable', 'disable', 'status']),
   };
 }
 
@@ -30,7 +30,7 @@ function enableCommand(context: CommandContext): CommandModule {
     describe: 'let only users in, with their rights; needs a user root',
     builder: (yargs) => yargs.usage('$0 auth enable [flags]'),
     handler: async (argv) => {
-      refuseAny(argv, 'enable');
+      rejectAnyArguments(argv, 'enable');
       const { client } = await openInvocation(context, argv, undefined);
       await enable(client);
       context.terminal.write('Authentication Enabled\n');
@@ -43,16 +43,16 @@ async function enable(client: Client): Promise<void> {
   try {
     await client.enableAuth();
   } catch (error) {
-    if (!isRefusal(error, ErrorCode.RootRoleMissing)) throw error;
+    if (!hasErrorCode(error, ErrorCode.RootRoleMissing)) throw error;
     await client.addRole(ROOT).catch((failure: unknown) => {
-      if (!isRefusal(failure, ErrorCode.RoleExists)) throw failure;
+      if (!hasErrorCode(failure, ErrorCode.RoleExists)) throw failure;
     });
     await client.grantRole(ROOT, ROOT);
     await client.enableAuth();
   }
 }
 
-function isRefusal(error: unknown, code: ErrorCode): boolean {
+function hasErrorCode(error: unknown, code: ErrorCode): boolean {
   return error instanceof KvorumError && error.code === code;
 }
 
@@ -62,7 +62,7 @@ function disableCommand(context: CommandContext): CommandModule {
     describe: 'let everybody do everything',
     builder: (yargs) => yargs.usage('$0 auth disable [flags]'),
     handler: async (argv) => {
-      refuseAny(argv, 'disable');
+      rejectAnyArguments(argv, 'disable');
       const { client } = await openInvocation(context, argv, undefined);
       await client.disableAuth();
       context.terminal.write('Authentication Disabled\n');
@@ -76,14 +76,14 @@ function statusCommand(context: CommandContext): CommandModule {
     describe: 'print whether users count',
     builder: (yargs) => yargs.usage('$0 auth status [flags]'),
     handler: async (argv) => {
-      refuseAny(argv, 'status');
+      rejectAnyArguments(argv, 'status');
       const { client, printer } = await openInvocation(context, argv, 'authStatus');
       printer.authStatus(await client.authStatus());
     },
   };
 }
 
-function refuseAny(argv: ParsedArguments, command: string): void {
+function rejectAnyArguments(argv: ParsedArguments, command: string): void {
   if (commandArguments(argv, 2).length === 0) return;
-  refuseArguments(`auth ${command} command does not accept any arguments`);
+  rejectArguments(`auth ${command} command does not accept any arguments`);
 }

@@ -7,12 +7,12 @@ import {
   CERTIFICATE_DAYS_MAX,
   CERTIFICATE_WARNING_DAYS,
 } from '../../include/certificates.ts';
-import { commandArguments, refuseWords } from './line/arguments.ts';
+import { commandArguments, rejectPositionals } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 import { UsageError } from './line/errors.ts';
 import { parseInteger, readFlag } from './line/flag-values.ts';
 import { type Flags, readSettings } from './line/settings.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 
 const DIRECTORY_DEFAULT = 'certs';
 const NAME_DEFAULT = 'kvorum CA';
@@ -104,7 +104,7 @@ export function certCommand(context: CommandContext): CommandModule {
         .command(issueCommand(context))
         .command(renewCommand(context))
         .command(showCommand(context)),
-    handler: (argv) => refuseSubcommand(argv, 'cert', ['init', 'issue', 'renew', 'show']),
+    handler: (argv) => rejectSubcommand(argv, 'cert', ['init', 'issue', 'renew', 'show']),
   };
 }
 
@@ -116,7 +116,7 @@ function initCommand({
     describe: 'make an authority, which signs the others',
     builder: (yargs) => yargs.usage('$0 cert init [flags]').options(CERT_INIT_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv, 2);
+      rejectPositionals(argv, 2);
       const { initAuthority } = await import('./cert/issue.ts');
       const { dir = DIRECTORY_DEFAULT, name = NAME_DEFAULT, force = false } = argv;
       const validity = { nowMs: Date.now(), days: argv.days ?? AUTHORITY_DAYS };
@@ -133,7 +133,7 @@ function issueCommand({
     describe: 'make certificates for the nodes of nodes.conf, or for a client',
     builder: (yargs) => yargs.usage('$0 cert issue [flags]').options(CERT_ISSUE_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv, 2);
+      rejectPositionals(argv, 2);
       const { issueCertificates } = await import('./cert/issue.ts');
       const { dir = DIRECTORY_DEFAULT, force = false } = argv;
       const validity = { nowMs: Date.now(), days: argv.days ?? CERTIFICATE_DAYS };

@@ -6,14 +6,14 @@
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import type { Client } from '../../include/client.ts';
 import { MetricKind } from '../../include/metrics.ts';
-import { type PutTimes, putAll } from './check/put-load.ts';
-import { refuseWords } from './line/arguments.ts';
+import { type PutStats, putAll } from './check/put-load.ts';
+import { rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { CommandError, ExitCode, ReportedFailure } from './line/errors.ts';
 import { durationFlag } from './line/flag-values.ts';
-import { releasingWhenInterrupted } from './line/interrupts.ts';
+import { withInterruptCleanup } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 import { KEYS, Progress, ProgressLine, type Unit } from './terminal/progress-line.ts';
 
 /** Flags shared by `check perf` and `check datascale`. */
@@ -50,10 +50,10 @@ type CheckArguments = InferredOptionTypes<typeof CHECK_FLAGS>;
 
 /** Workloads: puts per second (perf), number of pairs (datascale) and concurrent puts. */
 const LOADS = new Map([
-  ['s', { perSecond: 150, pairs: 10_000, atOnce: 50 }],
-  ['m', { perSecond: 1_000, pairs: 100_000, atOnce: 200 }],
-  ['l', { perSecond: 8_000, pairs: 1_000_000, atOnce: 500 }],
-  ['xl', { perSecond: 15_000, pairs: 3_000_000, atOnce: 1_000 }],
+  ['s', { perSecond: 150, pairs: 10_000, concurrency: 50 }],
+  ['m', { perSecond: 1_000, pairs: 100_000, concurrency: 200 }],
+  ['l', { perSecond: 8_000, pairs: 1_000_000, concurrency: 500 }],
+  ['xl', { perSecond: 15_000, pairs: 3_000_000, concurrency: 1_000 }],
 ]);
 
 const LONG_NAMES = new Map([
@@ -66,7 +66,7 @@ const LONG_NAMES = new Map([
 const DURATION_MS = 60_000;
 
 /** Thresholds that a cluster must meet to pass `check perf`. */
-const THROUGHPUT_PART_MIN = 0.9;
+const THROUGHPUT_RATIO_MIN = 0.9;
 const SLOWEST_SECONDS_MAX = 0.5;
 const DEVIATION_SECONDS_MAX = 0.1;
 
@@ -82,7 +82,7 @@ export function checkCommand(context: CommandContext): CommandModule {
         .usage('$0 check <command>')
         .command(checkPerfCommand(context))
         .command(checkDatascaleCommand(context)),
-    handler: (argv) => refuseSubcommand(argv, 'check', ['perf', 'datascale']),
+    handler: (argv) => rejectSubcommand(argv, 'check', ['perf', 'datascale']),
   };
 }
 
@@ -94,14 +94,14 @@ function checkPerfCommand(
     describe: 'write for a minute, and judge throughput and latency',
     builder: (yargs) => yargs.usage('$0 check perf [flags]').options(CHECK_PERF_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv, 2);
-      const { perSecond, atOnce } = loadOf(argv);
+      rejectPositionals(argv, 2);
+      const { perSecond, concurrency } = loadOf(argv);
       const { client } = await openInvocation(context, argv, undefined);
       const prefix = argv.prefix ?? '/etcdctl-check-perf/';
       const durationMs = argv.duration ?? DURATION_MS;
       const line = new ProgressLine(context.terminal);
       const progress = new Progress(line);
-      const times = await onFreshKeys(context, client, prefix, argv, (signal) => {
+      const times = await withTemporaryPrefix(context, client, prefix, argv, (signal) => {
         const startMs = performance.now();
         const due = (): number | undefined => {
           const elapsedMs = Math.min(durationMs, performance.now() - startMs);
@@ -109,10 +109,17 @@ function checkPerfCommand(
           if (elapsedMs === durationMs) return undefined;
           return Math.ceil((elapsedMs * perSecond) / 1_000);
         };
-        return putAll(client, { prefix, keyBytes: 256, valueBytes: 1_024, atOnce, due, signal });
+        return putAll(client, {
+          prefix,
+          keyBytes: 256,
+          valueBytes: 1_024,
+          concurrency,
+          due,
+          signal,
+        });
       });
       line.end();
-      judge(times, perSecond, context.terminal.write);
+      printVerdict(times, perSecond, context.terminal.write);
     },
   };
 }
@@ -123,35 +130,35 @@ function checkDatascaleCommand(context: CommandContext): CommandModule<object, C
     describe: 'write many pairs, and say how much memory they take on the first endpoint',
     builder: (yargs) => yargs.usage('$0 check datascale [flags]').options(CHECK_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv, 2);
-      const { pairs, atOnce } = loadOf(argv);
+      rejectPositionals(argv, 2);
+      const { pairs, concurrency } = loadOf(argv);
       const { client, settings } = await openInvocation(context, argv, undefined);
       const prefix = argv.prefix ?? '/etcdctl-check-datascale/';
       const endpoint = settings.endpoints[0]!;
       const { write, flush } = context.terminal;
       const load = `${pairs} key-value pairs, 1024 bytes per key-value`;
-      write(`Start data scale check for work load [${load}, ${atOnce} concurrent clients].\n`);
+      write(`Start data scale check for work load [${load}, ${concurrency} concurrent clients].\n`);
       flush();
       const line = new ProgressLine(context.terminal);
       const progress = new Progress(line);
-      const due = (begun: number): number | undefined => {
-        progress.show(begun, pairs, KEYS);
-        return begun < pairs ? pairs : undefined;
+      const due = (startedCount: number): number | undefined => {
+        progress.show(startedCount, pairs, KEYS);
+        return startedCount < pairs ? pairs : undefined;
       };
-      const { failures, usedBytes } = await onFreshKeys(
+      const { failures, usedBytes } = await withTemporaryPrefix(
         context,
         client,
         prefix,
         argv,
         async (signal) => {
           const before = await residentBytes(client, endpoint);
-          const load = { prefix, keyBytes: 512, valueBytes: 512, atOnce, due, signal };
+          const load = { prefix, keyBytes: 512, valueBytes: 512, concurrency, due, signal };
           const times = await putAll(client, load);
           return { ...times, usedBytes: (await residentBytes(client, endpoint)) - before };
         },
       );
       line.end();
-      if (!tellFailures(failures, write)) throw new ReportedFailure(ExitCode.Error);
+      if (!printFailures(failures, write)) throw new ReportedFailure(ExitCode.Error);
       write(`PASS: Approximate system memory used : ${(usedBytes / 1024 ** 2).toFixed(2)} MB.\n`);
     },
   };
@@ -164,7 +171,7 @@ function loadOf({ load = 's' }: Pick<CheckArguments, 'load'>) {
 }
 
 /** Runs a workload under a prefix that must be empty, then deletes its keys, even on Ctrl-C. */
-async function onFreshKeys<T>(
+async function withTemporaryPrefix<T>(
   context: CommandContext,
   client: Client,
   prefix: string,
@@ -176,7 +183,7 @@ async function onFreshKeys<T>(
     const remedy = `Delete with kvorum del --prefix ${prefix} first`;
     throw new CommandError(ExitCode.Error, `prefix "${prefix}" has keys. ${remedy}`);
   }
-  return releasingWhenInterrupted(context, async (signal) => {
+  return withInterruptCleanup(context, async (signal) => {
     try {
       return await run(signal);
     } finally {
@@ -194,29 +201,29 @@ async function residentBytes(client: Client, endpoint: string): Promise<number> 
 }
 
 /** Prints the failures. Returns true if there were none. */
-function tellFailures(failures: PutTimes['failures'], write: (text: string) => void): boolean {
+function printFailures(failures: PutStats['failures'], write: (text: string) => void): boolean {
   if (failures.size > 0) write('FAIL: too many errors\n');
-  for (const [why, count] of failures) write(`FAIL: ERROR(${why}) -> ${count}\n`);
+  for (const [reason, count] of failures) write(`FAIL: ERROR(${reason}) -> ${count}\n`);
   return failures.size === 0;
 }
 
-function judge(times: PutTimes, perSecond: number, write: (text: string) => void): void {
+function printVerdict(times: PutStats, perSecond: number, write: (text: string) => void): void {
   const { slowestSeconds, deviationSeconds } = times;
   const slowest = `${slowestSeconds.toFixed(6)}s\n`;
   const deviation = `${deviationSeconds.toFixed(6)}s\n`;
   const rate = `${Math.floor(times.perSecond) + 1} writes/s\n`;
-  const isFast = times.perSecond / perSecond > THROUGHPUT_PART_MIN;
-  const isPrompt = slowestSeconds <= SLOWEST_SECONDS_MAX;
-  const isEven = deviationSeconds <= DEVIATION_SECONDS_MAX;
-  const isSound = tellFailures(times.failures, write);
+  const isFast = times.perSecond / perSecond > THROUGHPUT_RATIO_MIN;
+  const isLatencyOk = slowestSeconds <= SLOWEST_SECONDS_MAX;
+  const isStddevOk = deviationSeconds <= DEVIATION_SECONDS_MAX;
+  const hasNoFailures = printFailures(times.failures, write);
   write(isFast ? `PASS: Throughput is ${rate}` : `FAIL: Throughput too low: ${rate}`);
   write(
-    isPrompt
+    isLatencyOk
       ? `PASS: Slowest request took ${slowest}`
       : `Slowest request took too long: ${slowest}`,
   );
-  write(isEven ? `PASS: Stddev is ${deviation}` : `Stddev too high: ${deviation}`);
-  const hasPassed = isSound && isFast && isPrompt && isEven;
+  write(isStddevOk ? `PASS: Stddev is ${deviation}` : `Stddev too high: ${deviation}`);
+  const hasPassed = hasNoFailures && isFast && isLatencyOk && isStddevOk;
   write(hasPassed ? 'PASS\n' : 'FAIL\n');
   if (!hasPassed) throw new ReportedFailure(ExitCode.Error);
 }

@@ -3,7 +3,7 @@
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import { parseInteger } from './line/flag-values.ts';
 import type { Flags } from './line/settings.ts';
 
@@ -23,7 +23,7 @@ export function compactionCommand(
     builder: (yargs) => yargs.usage('$0 compaction [flags] <revision>').options(COMPACTION_FLAGS),
     handler: async (argv) => {
       const args = commandArguments(argv);
-      if (args.length !== 1) refuseArguments('compaction command needs 1 argument');
+      if (args.length !== 1) rejectArguments('compaction command needs 1 argument');
       const revision = parseInteger(args[0] ?? '');
       const { client } = await openInvocation(context, argv, undefined);
       await client.compact(revision, { physical: argv.physical ?? false });

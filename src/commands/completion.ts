@@ -1,6 +1,6 @@
 /**
  * `kvorum completion`: prints a shell completion script. On each Tab, the script runs this program
- * with COMPLETE_WORD and the arguments typed so far, and offers what it prints. If there are no
+ * with COMPLETE_COMMAND and the arguments typed so far, and offers what it prints. If there are no
  * candidates, the shell completes file names.
  */
 
@@ -8,7 +8,7 @@ import type { CommandModule } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 import { UsageError } from './line/errors.ts';
-import { COMPLETE_WORD } from './line/program-words.ts';
+import { COMPLETE_COMMAND } from './line/program-words.ts';
 
 const BASH = `# kvorum: completion for bash. source <(kvorum completion bash)
 _kvorum() {
@@ -16,7 +16,7 @@ _kvorum() {
   COMPREPLY=()
   while IFS= read -r word; do
     COMPREPLY+=("$word")
-  done < <("\${COMP_WORDS[0]}" ${COMPLETE_WORD} "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
+  done < <("\${COMP_WORDS[0]}" ${COMPLETE_COMMAND} "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
 }
 complete -o default -F _kvorum kvorum
 `;
@@ -25,7 +25,7 @@ const ZSH = `#compdef kvorum
 # kvorum: completion for zsh. source <(kvorum completion zsh)
 _kvorum() {
   local -a found
-  found=(\${(f)"$("\${words[1]}" ${COMPLETE_WORD} "\${(@)words[2,CURRENT]}" 2>/dev/null)"})
+  found=(\${(f)"$("\${words[1]}" ${COMPLETE_COMMAND} "\${(@)words[2,CURRENT]}" 2>/dev/null)"})
   if (( $#found )); then compadd -a found; else _files; fi
 }
 if [[ $funcstack[1] == _kvorum ]]; then _kvorum "$@"; else compdef _kvorum kvorum; fi
@@ -37,7 +37,7 @@ function __kvorum_complete
     set -l last (commandline -ct)
     set -l program $words[1]
     set -e words[1]
-    set -l found ($program ${COMPLETE_WORD} $words "$last" 2>/dev/null)
+    set -l found ($program ${COMPLETE_COMMAND} $words "$last" 2>/dev/null)
     if test (count $found) -gt 0
         printf '%s\\n' $found
     else
@@ -53,7 +53,7 @@ Register-ArgumentCompleter -Native -CommandName kvorum -ScriptBlock {
   param($word, $line, $cursor)
   $words = @($line.CommandElements | Select-Object -Skip 1 | ForEach-Object { "$_" })
   if ($word -eq '') { $words += '' }
-  & "$($line.CommandElements[0])" ${COMPLETE_WORD} @words 2>$null | ForEach-Object {
+  & "$($line.CommandElements[0])" ${COMPLETE_COMMAND} @words 2>$null | ForEach-Object {
     [System.Management.Automation.CompletionResult]::new($_, $_, 'ParameterValue', $_)
   }
 }

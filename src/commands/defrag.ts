@@ -7,7 +7,7 @@ import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { KvorumError } from '../../include/rpc.ts';
 import { formatByteSize } from '../client/terminal/byte-size.ts';
 import { chooseEndpoints, ENDPOINT_FLAGS, targetOf } from './endpoint.ts';
-import { refuseWords } from './line/arguments.ts';
+import { rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { ExitCode, ReportedFailure } from './line/errors.ts';
 import type { Flags } from './line/settings.ts';
@@ -31,7 +31,7 @@ export function defragCommand(
     describe: 'say how much of each store is free, which is used again by itself',
     builder: (yargs) => yargs.usage('$0 defrag [flags]').options(DEFRAG_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv);
+      rejectPositionals(argv);
       const directory = argv['data-dir'];
       if (directory !== undefined) {
         context.terminal.writeError(`${directory}: nothing was moved: free room is used first\n`);

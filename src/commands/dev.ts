@@ -1,11 +1,11 @@
 /** `kvorum dev`: runs a development cluster in one process, with a worker thread per node. */
 
 import type { CommandModule } from 'yargs';
-import { refuseWords } from './line/arguments.ts';
+import { rejectPositionals } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 import type { Flags } from './line/settings.ts';
 import { DEV_DNS_FLAG } from './server/dns-flags.ts';
-import { flagReader, readSwitch, SERVER_FLAGS } from './server/flags.ts';
+import { flagReader, readBooleanFlag, SERVER_FLAGS } from './server/flags.ts';
 
 /** Flags of `kvorum dev`. */
 export const DEV_FLAGS = {
@@ -29,13 +29,13 @@ export function devCommand(context: CommandContext): CommandModule {
     describe: 'run a development cluster in this process',
     builder: (yargs) => yargs.usage(USAGE).options(DEV_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv);
+      rejectPositionals(argv);
       const { runDev } = await import('./server/run-dev.ts');
       const flag = flagReader(argv, context.terminal.environment);
-      if (!readSwitch(argv, flag, 'tls')) return runDev(argv, context);
-      const { makeOwnCertificates } = await import('./cert/development.ts');
-      const { flags, proof } = await makeOwnCertificates(argv, context.terminal);
-      await runDev({ ...argv, ...flags }, context, proof);
+      if (!readBooleanFlag(argv, flag, 'tls')) return runDev(argv, context);
+      const { createDevCertificates } = await import('./cert/development.ts');
+      const { flags, clientFlags } = await createDevCertificates(argv, context.terminal);
+      await runDev({ ...argv, ...flags }, context, clientFlags);
     },
   };
 }

@@ -6,8 +6,8 @@ import { createElection } from '../client/recipes/election.ts';
 import { commandArguments } from './line/arguments.ts';
 import { textToBytes } from './line/byte-text.ts';
 import { type CommandContext, type Invocation, openInvocation } from './line/context.ts';
-import { CommandError, ExitCode, refuseArguments } from './line/errors.ts';
-import { releasingWhenInterrupted, whenAborted } from './line/interrupts.ts';
+import { CommandError, ExitCode, rejectArguments } from './line/errors.ts';
+import { whenAborted, withInterruptCleanup } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
 import { cancelled } from './lock.ts';
 
@@ -32,16 +32,16 @@ export function electCommand(
       const [name, value, ...rest] = commandArguments(argv);
       if (name === undefined || rest.length > 0) {
         const what = 'elect takes one election name argument and an optional proposal argument';
-        return refuseArguments(what);
+        return rejectArguments(what);
       }
       const isListening = argv.listen ?? false;
-      if (isListening && value !== undefined) refuseArguments('proposal given but -l is set');
+      if (isListening && value !== undefined) rejectArguments('proposal given but -l is set');
       if (!isListening && value === undefined) {
-        refuseArguments('no proposal argument but -l not set');
+        rejectArguments('no proposal argument but -l not set');
       }
       const invocation = await openInvocation(context, argv, isListening ? 'observed' : 'range');
       const election = createElection(invocation.client, textToBytes(name));
-      await releasingWhenInterrupted(context, (signal) =>
+      await withInterruptCleanup(context, (signal) =>
         value === undefined
           ? printLeaders(context, invocation, election, signal)
           : lead(context, invocation, election, value, signal),

@@ -2,9 +2,9 @@
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { KvorumError } from '../../include/rpc.ts';
-import { surveyCluster } from '../client/operations/survey.ts';
+import { discoverNodes } from '../client/operations/survey.ts';
 import type { EndpointHealth, EndpointStatus } from '../client/terminal/printer.ts';
-import { refuseWords } from './line/arguments.ts';
+import { rejectPositionals } from './line/arguments.ts';
 import {
   type CommandContext,
   type Invocation,
@@ -14,7 +14,7 @@ import {
 import { CommandError, ExitCode, ReportedFailure } from './line/errors.ts';
 import { integerFlag } from './line/flag-values.ts';
 import type { Flags } from './line/settings.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 
 /** Flags of `kvorum endpoint`. */
 export const ENDPOINT_FLAGS = {
@@ -49,7 +49,7 @@ export function endpointCommand(context: CommandContext): CommandModule {
         .command(endpointStatusCommand(context))
         .command(endpointHealthCommand(context))
         .command(endpointHashkvCommand(context)),
-    handler: (argv) => refuseSubcommand(argv, 'endpoint', ['status', 'health', 'hashkv']),
+    handler: (argv) => rejectSubcommand(argv, 'endpoint', ['status', 'health', 'hashkv']),
   };
 }
 
@@ -59,16 +59,16 @@ function endpointStatusCommand(context: CommandContext): EndpointModule {
     describe: 'print the status of each endpoint',
     builder: (yargs) => yargs.usage('$0 endpoint status [flags]').options(ENDPOINT_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv, 2);
+      rejectPositionals(argv, 2);
       const invocation = await openInvocation(context, argv, 'endpointStatus', targetOf(argv));
       const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
-      const { answers, failures } = await askEach(
+      const { responses, failures } = await queryEach(
         context,
         endpoints,
         'get the status of endpoint',
         (endpoint) => invocation.client.status({ endpoint }),
       );
-      const statuses: EndpointStatus[] = answers.map(([endpoint, status]) => ({
+      const statuses: EndpointStatus[] = responses.map(([endpoint, status]) => ({
         endpoint,
         status,
       }));
@@ -84,7 +84,7 @@ function endpointHealthCommand(context: CommandContext): EndpointModule {
     describe: 'check that each endpoint can answer linearizable reads',
     builder: (yargs) => yargs.usage('$0 endpoint health [flags]').options(ENDPOINT_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv, 2);
+      rejectPositionals(argv, 2);
       const invocation = await openInvocation(context, argv, 'endpointHealth', targetOf(argv));
       const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
       const healths = await Promise.all(
@@ -106,17 +106,17 @@ function endpointHashkvCommand(
     describe: 'print a hash of the history of keys at each endpoint',
     builder: (yargs) => yargs.usage('$0 endpoint hashkv [flags]').options(ENDPOINT_HASHKV_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv, 2);
+      rejectPositionals(argv, 2);
       const invocation = await openInvocation(context, argv, 'endpointHash', targetOf(argv));
       const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
       const revision = argv.rev ?? 0;
-      const { answers, failures } = await askEach(
+      const { responses, failures } = await queryEach(
         context,
         endpoints,
         'get the hash of endpoint',
         (endpoint) => invocation.client.hashKv({ endpoint, revision }),
       );
-      const hashes = answers.map(([endpoint, reply]) => ({ endpoint, reply }));
+      const hashes = responses.map(([endpoint, reply]) => ({ endpoint, reply }));
       invocation.printer.endpointHash(hashes);
       const last = failures.at(-1);
       if (last !== undefined) throw new CommandError(ExitCode.Error, last);
@@ -125,29 +125,29 @@ function endpointHashkvCommand(
 }
 
 /** Calls `ask` for each endpoint and logs failures to stderr. Returns responses and failures. */
-export async function askEach<T>(
+export async function queryEach<T>(
   { terminal }: CommandContext,
   endpoints: readonly string[],
   what: string,
-  ask: (endpoint: string) => Promise<T>,
+  query: (endpoint: string) => Promise<T>,
 ): Promise<{
-  readonly answers: readonly (readonly [endpoint: string, answer: T])[];
+  readonly responses: readonly (readonly [endpoint: string, answer: T])[];
   readonly failures: readonly string[];
 }> {
-  const settled = await Promise.allSettled(endpoints.map(ask));
-  const answers: [string, T][] = [];
+  const settled = await Promise.allSettled(endpoints.map(query));
+  const responses: [string, T][] = [];
   const failures: string[] = [];
-  for (const [slot, answer] of settled.entries()) {
+  for (const [slot, result] of settled.entries()) {
     const endpoint = endpoints[slot] ?? '';
-    if (answer.status === 'fulfilled') {
-      answers.push([endpoint, answer.value]);
+    if (result.status === 'fulfilled') {
+      responses.push([endpoint, result.value]);
     } else {
-      const reason = describeFailure(answer.reason);
+      const reason = describeFailure(result.reason);
       terminal.writeError(`Failed to ${what} ${endpoint} (${reason})\n`);
       failures.push(reason);
     }
   }
-  return { answers, failures };
+  return { responses, failures };
 }
 
 /** Checks that a node can serve a linearizable read. */
@@ -174,7 +174,7 @@ export function targetOf(argv: { readonly cluster?: boolean | undefined }): 'clu
 /** Returns the given endpoints or, if `cluster` is set, those of all members they know. */
 export async function chooseEndpoints(invocation: Invocation, cluster: boolean): Promise<string[]> {
   if (!cluster) return [...invocation.client.endpoints];
-  const nodes = await surveyCluster(invocation.client);
+  const nodes = await discoverNodes(invocation.client);
   return nodes.map((node) => node.endpoint);
 }
 

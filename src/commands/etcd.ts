@@ -12,7 +12,7 @@ import { parseBoolean } from './line/flag-values.ts';
 import type { Flags } from './line/settings.ts';
 
 /** Arguments that request help in Go's flag package. */
-const HELP_WORDS = ['-h', '-help', '--h', '--help'];
+const HELP_ARGS = ['-h', '-help', '--h', '--help'];
 
 /** etcd's flags in the form that shell completion uses. */
 export const ETCD_COMMAND_FLAGS: Flags = Object.fromEntries(
@@ -37,7 +37,7 @@ export async function etcdCommand(args: readonly string[], context: CommandConte
     const { runTcpGateway } = await import('./etcd/tcp-gateway.ts');
     return runTcpGateway(args.slice(1), context);
   }
-  if (args.some((word) => HELP_WORDS.includes(word))) return write(helpText());
+  if (args.some((word) => HELP_ARGS.includes(word))) return write(helpText());
   const { optionOf, readOptions } = await import('./etcd/options.ts');
   const { given, warnings } = await readOptions(args, environment);
   if (parseBoolean(optionOf(given, 'version'))) {
@@ -62,10 +62,10 @@ function helpText(): string {
     lines.push(`  --${name} '${initial}'`, `    ${text}`);
   }
   const ignored = [...ETCD_FLAGS].filter(([, { fate }]) => fate === 'ignored');
-  const refused = [...ETCD_FLAGS].filter(([, { fate }]) => fate === 'refused');
+  const rejected = [...ETCD_FLAGS].filter(([, { fate }]) => fate === 'refused');
   lines.push('', 'Without effect, and warned about when given another value than the default:');
   for (const [name, { text }] of ignored) lines.push(`  --${name}: ${text}`);
   lines.push('', 'Refused when given another value than the default:');
-  for (const [name, { text }] of refused) lines.push(`  --${name}: ${text}`);
+  for (const [name, { text }] of rejected) lines.push(`  --${name}: ${text}`);
   return `${lines.join('\n')}\n`;
 }

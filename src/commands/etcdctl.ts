@@ -6,9 +6,9 @@
 
 import { ETCD_VERSION } from '../../include/gateway.ts';
 import { CommandError, ExitCode } from './line/errors.ts';
-import { isValued } from './line/parser-configuration.ts';
+import { flagTakesValue } from './line/parser-configuration.ts';
 import { environmentName, type Flags, GLOBAL_FLAGS } from './line/settings.ts';
-import { V2_WORDS } from './v2/words.ts';
+import { V2_SUBCOMMANDS } from './v2/words.ts';
 
 /** etcdctl's default endpoint. */
 const ENDPOINT = '127.0.0.1:2379';
@@ -20,7 +20,7 @@ export const DISCOVERY_FLAGS = {
 } as const satisfies Flags;
 
 /** Flags that are accepted and ignored: connection and memory tuning, or existing behaviour. */
-export const UNUSED_FLAGS = {
+export const IGNORED_FLAGS = {
   'keepalive-time': { type: 'string' },
   'keepalive-timeout': { type: 'string' },
   'insecure-discovery': { type: 'boolean' },
@@ -32,14 +32,14 @@ export const UNUSED_FLAGS = {
 } as const satisfies Flags;
 
 /** etcdctl and etcdutl commands that have a different name in kvorum. */
-export const OTHER_WORDS: ReadonlyMap<string, readonly string[]> = new Map([
+export const RENAMED_COMMANDS: ReadonlyMap<string, readonly string[]> = new Map([
   ['downgrade', ['downgrade', '--etcd']],
   ['hashkv', ['snapshot', 'hashkv']],
   ['options', ['--help']],
 ]);
 
 /** Unsupported commands that work on etcd's data directory, each with its error message. */
-export const REFUSED_WORDS: ReadonlyMap<string, string> = new Map([
+export const UNSUPPORTED_COMMANDS: ReadonlyMap<string, string> = new Map([
   ['backup', 'a member of kvorum is backed up while it runs, by `etcdctl snapshot save`'],
   ['check v2store', 'the keys of the v2 API stay in kvorum, there is nothing to look for'],
 ]);
@@ -61,10 +61,10 @@ export async function readEtcdctl(
   [program = '', ...words]: readonly string[],
   environment: Environment,
 ): Promise<EtcdctlLine> {
-  const used = takeFlags(words, UNUSED_FLAGS).rest;
+  const used = takeFlags(words, IGNORED_FLAGS).rest;
   const { rest: args, values } = takeFlags(used, DISCOVERY_FLAGS);
   const place = args.findIndex((word, at) => {
-    return !word.startsWith('-') && !isValued(args[at - 1] ?? '', GLOBAL_FLAGS);
+    return !word.startsWith('-') && !flagTakesValue(args[at - 1] ?? '', GLOBAL_FLAGS);
   });
   const command = args[place] ?? '';
   if (command === 'version') {
@@ -75,13 +75,15 @@ export async function readEtcdctl(
     const { completionScript } = await import('./completion.ts');
     return { answer: completionScript(args.slice(place + 1), program) };
   }
-  const refusal = REFUSED_WORDS.get(command) ?? REFUSED_WORDS.get(`${command} ${args[place + 1]}`);
-  if (refusal !== undefined) throw new CommandError(ExitCode.BadFeature, `${command}: ${refusal}`);
+  const unsupportedReason =
+    UNSUPPORTED_COMMANDS.get(command) ?? UNSUPPORTED_COMMANDS.get(`${command} ${args[place + 1]}`);
+  if (unsupportedReason !== undefined)
+    throw new CommandError(ExitCode.BadFeature, `${command}: ${unsupportedReason}`);
 
-  const isV2 = environment.ETCDCTL_API === '2' && Object.hasOwn(V2_WORDS, command);
-  const meant = isV2 ? ['v2', command] : (OTHER_WORDS.get(command) ?? [command]);
+  const isV2 = environment.ETCDCTL_API === '2' && Object.hasOwn(V2_SUBCOMMANDS, command);
+  const translated = isV2 ? ['v2', command] : (RENAMED_COMMANDS.get(command) ?? [command]);
   return {
-    args: place < 0 ? args : args.toSpliced(place, 1, ...meant),
+    args: place < 0 ? args : args.toSpliced(place, 1, ...translated),
     environment: {
       ...environment,
       ...variables(environment),

@@ -6,12 +6,12 @@ import type { KeyValue } from '../../include/kvstore.ts';
 import { commandArguments } from './line/arguments.ts';
 import { textToBytes } from './line/byte-text.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import { integerFlag } from './line/flag-values.ts';
 import { untilInterrupted } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
 import { KEYS, Progress, ProgressLine } from './terminal/progress-line.ts';
-import { isScreen } from './terminal/terminal.ts';
+import { isTtyStream } from './terminal/terminal.ts';
 import { type RecordLease, writeRecord } from './transfer/pair-record.ts';
 
 /** Flags of `kvorum export`. */
@@ -35,7 +35,7 @@ export function exportCommand(
     describe: 'write all pairs as lines of JSON',
     builder: (yargs) => yargs.usage(USAGE).options(EXPORT_FLAGS),
     handler: async (argv) => {
-      if (commandArguments(argv).length > 0) refuseArguments('export command needs no arguments');
+      if (commandArguments(argv).length > 0) rejectArguments('export command needs no arguments');
       const revision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
       const prefix = textToBytes(argv.prefix ?? '');
       const { client } = await openInvocation(context, argv, undefined);
@@ -54,22 +54,22 @@ async function exportPairs(
   signal: AbortSignal,
 ): Promise<void> {
   const leases = new Map<bigint, RecordLease | undefined>();
-  const askLeases = async (pairs: readonly KeyValue[]): Promise<void> => {
+  const fetchLeases = async (pairs: readonly KeyValue[]): Promise<void> => {
     const ids = new Set(pairs.map(({ lease }) => lease));
     const unknown = [...ids].filter((id) => id !== 0n && !leases.has(id));
-    const found = await Promise.all(unknown.map((id) => askLease(client, id)));
+    const found = await Promise.all(unknown.map((id) => fetchLease(client, id)));
     for (const [slot, id] of unknown.entries()) leases.set(id, found[slot]);
   };
 
   const line = new ProgressLine(terminal);
   const progress = new Progress(line);
-  const total = line.isOnScreen ? await countPairs(client, prefix, revision) : undefined;
+  const total = line.isTty ? await countPairs(client, prefix, revision) : undefined;
   let count = 0;
   let shown = total?.revision ?? revision;
   for await (const page of client.pages(prefix, { prefix: true, revision: shown })) {
     shown = page.revision;
-    await askLeases(page.kvs);
-    if (isScreen(terminal.output)) line.clear();
+    await fetchLeases(page.kvs);
+    if (isTtyStream(terminal.output)) line.clear();
     for (const pair of page.kvs) terminal.write(writeRecord(pair, leases.get(pair.lease)));
     count += page.kvs.length;
     await terminal.drained();
@@ -87,7 +87,7 @@ async function countPairs(client: Client, prefix: Buffer, revision: number) {
 }
 
 /** Returns the lease's granted TTL, or undefined if it is gone; its keys then have no lease. */
-async function askLease(client: Client, id: bigint): Promise<RecordLease | undefined> {
+async function fetchLease(client: Client, id: bigint): Promise<RecordLease | undefined> {
   const { ttlSeconds, grantedTtlSeconds } = await client.leaseTimeToLive(id);
   return ttlSeconds < 0 ? undefined : { id, ttlSeconds: grantedTtlSeconds };
 }

@@ -11,7 +11,7 @@ import { printPair } from '../client/terminal/pair-lines.ts';
 import type { PairStyle } from '../client/terminal/printer.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, type Invocation, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import type { Flags, Format } from './line/settings.ts';
 import { GET_FLAGS, type RangeFlags, readRange } from './operations/range.ts';
 
@@ -66,7 +66,7 @@ async function readStream(client: Client, key: Buffer, options: RangeOptions): P
   const isFiltered =
     (options.minModRevision || options.maxModRevision) !== 0 ||
     (options.minCreateRevision || options.maxCreateRevision) !== 0;
-  if (!isInKeyOrder(options) || isFiltered) refuseArguments('--stream does not sort or filter');
+  if (!isInKeyOrder(options) || isFiltered) rejectArguments('--stream does not sort or filter');
 
   const whole = await client.range(key, { ...kept, countOnly: true });
   if (countOnly) return whole;
@@ -95,13 +95,13 @@ async function printPages(
 
 function checkFormat(argv: RangeFlags, format: Format): void {
   if (argv['print-value-only'] === true && format !== 'simple') {
-    refuseArguments('print-value-only is only for `--write-out=simple`');
+    rejectArguments('print-value-only is only for `--write-out=simple`');
   }
   if (argv['count-only'] !== true) return;
   if (argv['keys-only'] === true) {
-    refuseArguments('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
+    rejectArguments('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
   }
   if (format !== 'fields' && format !== 'json') {
-    refuseArguments('--count-only is only for `--write-out=fields` and `--write-out=json`');
+    rejectArguments('--count-only is only for `--write-out=fields` and `--write-out=json`');
   }
 }

@@ -4,7 +4,7 @@ import type { CommandModule } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
 import { textToBytes } from './line/byte-text.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import { untilInterrupted } from './line/interrupts.ts';
 
 const USAGE = `$0 history [flags] <key>
@@ -19,7 +19,7 @@ export function historyCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage(USAGE),
     handler: async (argv) => {
       const args = commandArguments(argv);
-      if (args.length !== 1) refuseArguments('history command needs 1 argument');
+      if (args.length !== 1) rejectArguments('history command needs 1 argument');
       const { client, printer, style } = await openInvocation(context, argv, 'history');
       await untilInterrupted(context, async (signal) => {
         for await (const entry of client.history(textToBytes(args[0] ?? ''))) {

@@ -15,7 +15,7 @@ import { TXN_OPS_MAX } from '../../include/kvstore.ts';
 import { formatByteSize } from '../client/terminal/byte-size.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { CommandError, ExitCode, exitCodeOf, refuseArguments } from './line/errors.ts';
+import { CommandError, ExitCode, exitCodeOf, rejectArguments } from './line/errors.ts';
 import { untilInterrupted } from './line/interrupts.ts';
 import { KEYS, Progress, ProgressLine } from './terminal/progress-line.ts';
 import type { Terminal } from './terminal/terminal.ts';
@@ -47,10 +47,10 @@ export function importCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage(USAGE),
     handler: async (argv) => {
       const [path, ...rest] = commandArguments(argv);
-      if (rest.length > 0) refuseArguments('import command needs at most 1 argument');
+      if (rest.length > 0) rejectArguments('import command needs at most 1 argument');
       const { client } = await openInvocation(context, argv, undefined);
       const input = path === undefined ? context.terminal.input : createReadStream(path);
-      if (input === undefined) refuseArguments('import command needs 1 argument in a shell');
+      if (input === undefined) rejectArguments('import command needs 1 argument in a shell');
       await untilInterrupted(context, (signal) => importPairs(context, client, input, signal));
     },
   };
@@ -68,19 +68,19 @@ function sizeOfFile(input: ReadStream): number | undefined {
 }
 
 /** Returns a progress callback: it redraws a line on a TTY and prints periodically otherwise. */
-function tellProgress(terminal: Terminal, line: ProgressLine, input: Readable) {
+function createProgressReporter(terminal: Terminal, line: ProgressLine, input: Readable) {
   const progress = new Progress(line);
-  const file = line.isOnScreen && input instanceof ReadStream ? input : undefined;
+  const file = line.isTty && input instanceof ReadStream ? input : undefined;
   const sizeBytes = file && sizeOfFile(file);
-  let toldCount = PROGRESS_KEYS;
+  let nextReportCount = PROGRESS_KEYS;
   return (writtenCount: number): void => {
     if (file !== undefined && sizeBytes !== undefined) {
       progress.show(Math.min(file.bytesRead, sizeBytes), sizeBytes, formatByteSize);
-    } else if (line.isOnScreen) {
+    } else if (line.isTty) {
       progress.show(writtenCount, undefined, KEYS);
-    } else if (writtenCount >= toldCount) {
+    } else if (writtenCount >= nextReportCount) {
       terminal.writeError(`imported ${writtenCount} keys so far\n`);
-      toldCount += PROGRESS_KEYS;
+      nextReportCount += PROGRESS_KEYS;
     }
   };
 }
@@ -94,17 +94,17 @@ async function importPairs(
   const importer = new Importer(client);
   let lineNumber = 0;
   const progressLine = new ProgressLine(terminal);
-  const tell = tellProgress(terminal, progressLine, input);
+  const report = createProgressReporter(terminal, progressLine, input);
   try {
     for await (const line of readLines(input)) {
       lineNumber += 1;
       signal.throwIfAborted();
       if (line.trim() === '') continue;
       await importer.add(parseLine(line, lineNumber), lineNumber);
-      tell(importer.writtenCount);
+      report(importer.writtenCount);
     }
     await importer.finish();
-    tell(importer.writtenCount);
+    report(importer.writtenCount);
   } finally {
     await importer.settle();
     const { writtenCount, batchCount } = importer;
@@ -125,20 +125,20 @@ function parseLine(line: string, lineNumber: number): PairRecord {
   try {
     return readRecord(line);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new CommandError(ExitCode.BadInput, `line ${lineNumber}: ${why}`);
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new CommandError(ExitCode.BadInput, `line ${lineNumber}: ${reason}`);
   }
 }
 
 /** A transaction in flight. */
-type Flight = { readonly keys: ReadonlySet<string>; readonly ended: Promise<void> };
+type PendingTxn = { readonly keys: ReadonlySet<string>; readonly ended: Promise<void> };
 
 /** Writes pairs in batches, with several transactions in flight. */
 class Importer {
   writtenCount = 0;
   batchCount = 0;
   readonly #client: Client;
-  readonly #flights: Set<Flight> = new Set();
+  readonly #inFlight: Set<PendingTxn> = new Set();
   readonly #leases: Map<bigint, Promise<void>> = new Map();
   #batch: WriteBatch = newBatch();
   /** Lease grants that the current batch must wait for. */
@@ -156,7 +156,7 @@ class Importer {
     const sizeBytes = key.length + value.length;
     if (!this.#batch.fits([{ key, sizeBytes }])) await this.#send();
     const name = keyName(key);
-    while ([...this.#flights].some(({ keys }) => keys.has(name))) await this.#landOne();
+    while ([...this.#inFlight].some(({ keys }) => keys.has(name))) await this.#awaitOne();
     if (this.#batch.count === 0) this.#firstLine = lineNumber;
     this.#lastLine = lineNumber;
     if (lease !== undefined) this.#granted.push(this.#ensureLease(lease, lineNumber));
@@ -166,13 +166,13 @@ class Importer {
   /** Sends the last batch and waits for all transactions. */
   async finish(): Promise<void> {
     await this.#send();
-    while (this.#flights.size > 0) await this.#landOne();
+    while (this.#inFlight.size > 0) await this.#awaitOne();
     if (this.#failure !== undefined) throw this.#failure;
   }
 
   /** Waits for the transactions in flight, ignoring failures. */
   async settle(): Promise<void> {
-    await Promise.all([...this.#flights].map(({ ended }) => ended));
+    await Promise.all([...this.#inFlight].map(({ ended }) => ended));
   }
 
   async #send(): Promise<void> {
@@ -182,7 +182,7 @@ class Importer {
     const place = linesText(this.#firstLine, this.#lastLine);
     this.#batch = newBatch();
     this.#granted = [];
-    while (this.#flights.size >= BATCHES_MAX) await this.#landOne();
+    while (this.#inFlight.size >= BATCHES_MAX) await this.#awaitOne();
     const ended = Promise.all(granted)
       .then(() => batch.write(this.#client))
       .then(
@@ -194,13 +194,13 @@ class Importer {
           this.#failure ??= explainFailure(error, place);
         },
       );
-    const flight = { keys: batch.keys, ended };
-    this.#flights.add(flight);
-    void ended.then(() => this.#flights.delete(flight));
+    const pending = { keys: batch.keys, ended };
+    this.#inFlight.add(pending);
+    void ended.then(() => this.#inFlight.delete(pending));
   }
 
-  async #landOne(): Promise<void> {
-    await Promise.race([...this.#flights].map(({ ended }) => ended));
+  async #awaitOne(): Promise<void> {
+    await Promise.race([...this.#inFlight].map(({ ended }) => ended));
     if (this.#failure !== undefined) throw this.#failure;
   }
 
@@ -211,8 +211,9 @@ class Importer {
       granted = this.#client.grantLease(ttlSeconds, { id }).then(
         () => {},
         (error: unknown) => {
-          const isThere = error instanceof KvorumError && error.code === ErrorCode.LeaseExists;
-          if (!isThere) throw explainFailure(error, linesText(lineNumber, lineNumber));
+          const alreadyExists =
+            error instanceof KvorumError && error.code === ErrorCode.LeaseExists;
+          if (!alreadyExists) throw explainFailure(error, linesText(lineNumber, lineNumber));
         },
       );
       granted.catch(() => {}); // reported by the batch that needs the lease

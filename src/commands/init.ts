@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 import type { CommandModule, InferredOptionTypes } from 'yargs';
-import { refuseWords } from './line/arguments.ts';
+import { rejectPositionals } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 import { CommandError, ExitCode } from './line/errors.ts';
 import { type Flags, NODES_CONF_DEFAULT } from './line/settings.ts';
@@ -28,7 +28,7 @@ export function initCommand({
     describe: 'write a commented nodes.conf for three nodes',
     builder: (yargs) => yargs.usage('$0 init [flags]').options(INIT_FLAGS),
     handler: (argv) => {
-      refuseWords(argv);
+      rejectPositionals(argv);
       const path = flagReader(argv, terminal.environment)('conf') ?? NODES_CONF_DEFAULT;
       createFile(path);
       terminal.write(`Wrote ${path}: three nodes on this machine. Edit it to list your servers.\n`);

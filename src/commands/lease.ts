@@ -2,13 +2,13 @@
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { ERRORS, ErrorCode, KvorumError } from '../../include/errors.ts';
-import { commandArguments, refuseWords } from './line/arguments.ts';
+import { commandArguments, rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, type Invocation, openInvocation } from './line/context.ts';
-import { CommandError, ExitCode, failAsConnection, refuseArguments } from './line/errors.ts';
+import { CommandError, ExitCode, failAsConnection, rejectArguments } from './line/errors.ts';
 import { parseInteger, parseLeaseArgument } from './line/flag-values.ts';
 import { untilInterrupted, whenAborted } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 
 /** Flags of `lease timetolive`. */
 export const LEASE_TIMETOLIVE_FLAGS = {
@@ -34,7 +34,7 @@ export function leaseCommand(context: CommandContext): CommandModule {
         .command(leaseListCommand(context))
         .command(leaseKeepAliveCommand(context)),
     handler: (argv) =>
-      refuseSubcommand(argv, 'lease', ['grant', 'revoke', 'timetolive', 'list', 'keep-alive']),
+      rejectSubcommand(argv, 'lease', ['grant', 'revoke', 'timetolive', 'list', 'keep-alive']),
   };
 }
 
@@ -45,7 +45,7 @@ function leaseGrantCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage('$0 lease grant [flags] <seconds>'),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
-      if (args.length !== 1) refuseArguments('lease grant command needs TTL argument');
+      if (args.length !== 1) rejectArguments('lease grant command needs TTL argument');
       const ttlSeconds = readSeconds(args[0] ?? '');
       const { client, printer } = await openInvocation(context, argv, 'leaseGrant');
       const reply = await client.grantLease(ttlSeconds).catch(explain('failed to grant lease'));
@@ -61,7 +61,7 @@ function leaseRevokeCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage('$0 lease revoke [flags] <id>'),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
-      if (args.length !== 1) refuseArguments('lease revoke command needs 1 argument');
+      if (args.length !== 1) rejectArguments('lease revoke command needs 1 argument');
       const id = parseLeaseArgument(args[0] ?? '');
       const { client, printer } = await openInvocation(context, argv, 'leaseRevoke');
       const reply = await client.revokeLease(id).catch(explain('failed to revoke lease'));
@@ -80,7 +80,7 @@ function leaseTimeToLiveCommand(
       yargs.usage('$0 lease timetolive [flags] <id>').options(LEASE_TIMETOLIVE_FLAGS),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
-      if (args.length !== 1) refuseArguments('lease timetolive command needs lease ID as argument');
+      if (args.length !== 1) rejectArguments('lease timetolive command needs lease ID as argument');
       const id = parseLeaseArgument(args[0] ?? '');
       const keys = argv.keys ?? false;
       const { client, printer } = await openInvocation(context, argv, 'leaseTimeToLive');
@@ -96,7 +96,7 @@ function leaseListCommand(context: CommandContext): CommandModule {
     describe: 'print all leases',
     builder: (yargs) => yargs.usage('$0 lease list [flags]'),
     handler: async (argv) => {
-      refuseWords(argv, 2);
+      rejectPositionals(argv, 2);
       const { client, printer } = await openInvocation(context, argv, 'leaseList');
       printer.leaseList(await client.leases().catch(failAsConnection));
     },
@@ -113,7 +113,7 @@ function leaseKeepAliveCommand(
       yargs.usage('$0 lease keep-alive [flags] <id>').options(LEASE_KEEP_ALIVE_FLAGS),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
-      if (args.length !== 1) refuseArguments('lease keep-alive command needs lease ID as argument');
+      if (args.length !== 1) rejectArguments('lease keep-alive command needs lease ID as argument');
       const id = parseLeaseArgument(args[0] ?? '');
       const invocation = await openInvocation(context, argv, 'leaseKeepAlive');
       if (argv.once === true) return renewOnce(invocation, id);
@@ -125,8 +125,8 @@ function leaseKeepAliveCommand(
 async function renewOnce({ client, printer }: Invocation, id: bigint): Promise<void> {
   const reply = await client.keepAliveLease(id).catch(failAsConnection);
   if (reply.ttlSeconds <= 0) {
-    const why = ERRORS.get(ErrorCode.LeaseNotFound)?.text ?? '';
-    throw new CommandError(ExitCode.BadConnection, why);
+    const reason = ERRORS.get(ErrorCode.LeaseNotFound)?.text ?? '';
+    throw new CommandError(ExitCode.BadConnection, reason);
   }
   printer.leaseKeepAlive(reply);
 }
@@ -158,7 +158,7 @@ function readSeconds(text: string): number {
   try {
     return parseInteger(text);
   } catch (error) {
-    return refuseArguments(`bad TTL (${error instanceof Error ? error.message : error})`);
+    return rejectArguments(`bad TTL (${error instanceof Error ? error.message : error})`);
   }
 }
 

@@ -6,9 +6,9 @@ import { createLock } from '../client/recipes/lock.ts';
 import { commandArguments } from './line/arguments.ts';
 import { textToBytes } from './line/byte-text.ts';
 import { type CommandContext, type Invocation, openInvocation } from './line/context.ts';
-import { CommandError, ExitCode, refuseArguments } from './line/errors.ts';
+import { CommandError, ExitCode, rejectArguments } from './line/errors.ts';
 import { integerFlag } from './line/flag-values.ts';
-import { releasingWhenInterrupted, whenAborted, whileChildRuns } from './line/interrupts.ts';
+import { whenAborted, whileChildRuns, withInterruptCleanup } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
 import { runChild } from './terminal/child-command.ts';
 
@@ -39,7 +39,7 @@ export function lockCommand(
     handler: async (argv) => {
       const [name, ...command] = commandArguments(argv);
       if (name === undefined) {
-        return refuseArguments(
+        return rejectArguments(
           'lock takes a lock name argument and an optional command to execute',
         );
       }
@@ -48,7 +48,7 @@ export function lockCommand(
       const lock = createLock(invocation.client, textToBytes(name), { ttlSeconds });
       // Keep an interrupt handler installed until the lock is released. Otherwise an interrupt
       // would kill the process and leave the lock held.
-      await releasingWhenInterrupted(context, async (signal) => {
+      await withInterruptCleanup(context, async (signal) => {
         const held = await lock.acquire({ signal }).catch((error: unknown) => {
           throw signal.aborted ? cancelled() : error;
         });

@@ -2,11 +2,11 @@
 
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { LOG_LEVELS } from '../../include/log.ts';
-import { surveyCluster } from '../client/operations/survey.ts';
+import { discoverNodes } from '../client/operations/survey.ts';
 import { ENDPOINT_FLAGS, targetOf } from './endpoint.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { ExitCode, ReportedFailure, refuseArguments } from './line/errors.ts';
+import { ExitCode, ReportedFailure, rejectArguments } from './line/errors.ts';
 
 /** Creates the `kvorum log-level` command. */
 export function logLevelCommand(
@@ -21,12 +21,12 @@ export function logLevelCommand(
       const [word, ...more] = commandArguments(argv);
       const level = LOG_LEVELS.find((each) => each === word);
       if (level === undefined || more.length > 0) {
-        refuseArguments(`log-level command needs one of ${LOG_LEVELS.join(', ')}`);
+        rejectArguments(`log-level command needs one of ${LOG_LEVELS.join(', ')}`);
       }
       const { client } = await openInvocation(context, argv, undefined, targetOf(argv));
       const isCluster = argv.cluster ?? false;
       const endpoints = isCluster
-        ? (await surveyCluster(client)).map(({ endpoint }) => endpoint)
+        ? (await discoverNodes(client)).map(({ endpoint }) => endpoint)
         : client.endpoints;
       let failedCount = 0;
       for (const endpoint of endpoints) {
@@ -35,8 +35,8 @@ export function logLevelCommand(
           context.terminal.write(`${endpoint} logs from ${level} on\n`);
         } catch (failure) {
           failedCount += 1;
-          const why = failure instanceof Error ? failure.message : String(failure);
-          context.terminal.writeError(`Failed to set the log level of ${endpoint} (${why})\n`);
+          const reason = failure instanceof Error ? failure.message : String(failure);
+          context.terminal.writeError(`Failed to set the log level of ${endpoint} (${reason})\n`);
         }
       }
       if (failedCount > 0) throw new ReportedFailure(ExitCode.Error);

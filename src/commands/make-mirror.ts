@@ -11,7 +11,7 @@ import type { FileSettings } from '../tls/server-side.ts';
 import { commandArguments } from './line/arguments.ts';
 import { textToBytes } from './line/byte-text.ts';
 import { type CommandContext, completeLogin, openClient, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import { integerFlag } from './line/flag-values.ts';
 import { untilInterrupted } from './line/interrupts.ts';
 import { type Flags, readLogin, type Settings } from './line/settings.ts';
@@ -82,22 +82,25 @@ export function makeMirrorCommand(
     builder: (yargs) => yargs.usage(USAGE).options(MAKE_MIRROR_FLAGS),
     handler: async (argv) => {
       const args = commandArguments(argv);
-      if (args.length !== 1) refuseArguments('make-mirror takes one destination argument');
+      if (args.length !== 1) rejectArguments('make-mirror takes one destination argument');
       const prefix = textToBytes(argv.prefix ?? '');
       const destinationPrefix = readDestinationPrefix(argv, prefix);
       const startRevision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
       const operationsMax = readOperationsMax(argv);
       const { client, settings } = await openInvocation(context, argv, undefined);
       const endpoints = (args[0] ?? '').split(',');
-      const there = await completeLogin(context, { ...settings, ...readDestination(argv) });
+      const destinationSettings = await completeLogin(context, {
+        ...settings,
+        ...readDestination(argv),
+      });
       const mirror = new Mirror({
         source: client,
-        destination: openClient(context, there, endpoints, DESTINATION_FILES),
+        destination: openClient(context, destinationSettings, endpoints, DESTINATION_FILES),
         prefix,
         destinationPrefix,
         startRevision,
         operationsMax,
-        onTrouble: (text) => context.terminal.writeError(`${text}\n`),
+        onWarning: (text) => context.terminal.writeError(`${text}\n`),
       });
       await runReporting(context, mirror);
     },
@@ -130,7 +133,7 @@ function readDestinationPrefix(argv: Argv, prefix: Buffer): Buffer {
   const isNone = argv['no-dest-prefix'] ?? false;
   if (given !== undefined && isNone) {
     const what = '`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time';
-    refuseArguments(`${what}, choose one.`);
+    rejectArguments(`${what}, choose one.`);
   }
   if (isNone) return Buffer.alloc(0);
   return given === undefined ? prefix : textToBytes(given);
@@ -140,5 +143,5 @@ function readOperationsMax(argv: Argv): number {
   const given = argv['max-txn-ops'];
   if (given === undefined) return TXN_OPS_MAX;
   const count = integerFlag('max-txn-ops')(given);
-  return count > 0 ? count : refuseArguments('--max-txn-ops must be 1 or more');
+  return count > 0 ? count : rejectArguments('--max-txn-ops must be 1 or more');
 }

@@ -4,12 +4,12 @@ import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import type { MemberChange, NewMember } from '../../include/client.ts';
 import { parseEndpoint } from '../client/routing/endpoint.ts';
 import type { MemberChanged } from '../client/terminal/printer.ts';
-import { commandArguments, refuseWords } from './line/arguments.ts';
+import { commandArguments, rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import { parseNodeId } from './line/flag-values.ts';
 import type { Flags } from './line/settings.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 import { readPort } from './server/flags.ts';
 import { awaitVoters } from './terminal/member-progress.ts';
 
@@ -21,7 +21,7 @@ const WAIT_FLAGS = {
   wait: { type: 'boolean', describe: 'until who is added votes; shows how far it is' },
 } as const satisfies Flags;
 
-const PLACE_FLAGS = {
+const ADDRESS_FLAGS = {
   'peer-urls': {
     type: 'string',
     requiresArg: true,
@@ -41,7 +41,7 @@ export const MEMBER_LIST_FLAGS = {
 
 /** The flags of `member add`. */
 export const MEMBER_ADD_FLAGS = {
-  ...PLACE_FLAGS,
+  ...ADDRESS_FLAGS,
   learner: { type: 'boolean', describe: 'to receive the log, but never vote' },
   ...WAIT_FLAGS,
   ...FORCE_FLAGS,
@@ -52,7 +52,7 @@ export const MEMBER_FORCE_FLAGS = FORCE_FLAGS;
 
 /** The flags of `member update`. */
 export const MEMBER_UPDATE_FLAGS = {
-  ...PLACE_FLAGS,
+  ...ADDRESS_FLAGS,
   name: { type: 'string', requiresArg: true, describe: 'what it is called' },
 } as const satisfies Flags;
 
@@ -96,7 +96,7 @@ export function memberCommand(context: CommandContext): CommandModule {
         .command(updateCommand(context))
         .command(changeCommand(context)),
     handler: (argv) =>
-      refuseSubcommand(argv, 'member', ['list', 'add', 'promote', 'remove', 'update', 'change']),
+      rejectSubcommand(argv, 'member', ['list', 'add', 'promote', 'remove', 'update', 'change']),
   };
 }
 
@@ -108,7 +108,7 @@ function listCommand(
     describe: 'print every member',
     builder: (yargs) => yargs.usage('$0 member list [flags]').options(MEMBER_LIST_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv, 2);
+      rejectPositionals(argv, 2);
       const { client, printer, scheme } = await openInvocation(context, argv, 'memberList');
       const serializable = argv.consistency === 's';
       printer.memberList(await client.members({ serializable }), scheme);
@@ -125,10 +125,10 @@ function addCommand(context: CommandContext): AddModule {
     builder: (yargs) => yargs.usage('$0 member add <name> [flags]').options(MEMBER_ADD_FLAGS),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
-      if (args.length < 1) refuseArguments('member name not provided');
-      if (args.length > 1) refuseArguments('too many arguments');
+      if (args.length < 1) rejectArguments('member name not provided');
+      if (args.length > 1) rejectArguments('too many arguments');
       const urls = argv['peer-urls'];
-      if (urls === undefined) return refuseArguments('member peer urls not provided');
+      if (urls === undefined) return rejectArguments('member peer urls not provided');
       const { force = false } = argv;
       const clientPort = readPort('client-port', argv['client-port']);
       const member = { ...newMember(urls, argv.learner ?? false), ...portGiven(clientPort) };
@@ -187,11 +187,11 @@ function updateCommand(context: CommandContext): UpdateModule {
       const { name, 'peer-urls': urls } = argv;
       const clientPort = readPort('client-port', argv['client-port']);
       if (urls === undefined && name === undefined && clientPort === undefined) {
-        refuseArguments('member peer urls not provided');
+        rejectArguments('member peer urls not provided');
       }
       const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
       const reply = await client.updateMember(id, {
-        ...(urls === undefined ? {} : placeOf(urls)),
+        ...(urls === undefined ? {} : parsePeerUrl(urls)),
         ...(name === undefined ? {} : { name }),
         ...portGiven(clientPort),
       });
@@ -220,7 +220,7 @@ function changeCommand(context: CommandContext): ChangeModule {
         ...remove.map((id) => ({ remove: parseNodeId(id) })),
       ];
       if (changes.length === 0)
-        refuseArguments('member change needs a flag that changes something');
+        rejectArguments('member change needs a flag that changes something');
       const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
       const reply = await client.changeMembers(changes, { force });
       const done: MemberChanged[] = [
@@ -239,16 +239,16 @@ function changeCommand(context: CommandContext): ChangeModule {
 
 function onlyId(argv: Parameters<typeof commandArguments>[0]): number {
   const args = commandArguments(argv, 2);
-  if (args.length !== 1) refuseArguments('member ID is not provided');
+  if (args.length !== 1) rejectArguments('member ID is not provided');
   return parseNodeId(args[0] ?? '');
 }
 
 function newMember(url: string, isLearner: boolean): NewMember {
-  return { ...placeOf(url), isLearner };
+  return { ...parsePeerUrl(url), isLearner };
 }
 
 /** Parses a peer URL into address and port. @throws KvorumError BadEndpoint */
-function placeOf(url: string): { readonly address: string; readonly port: number } {
+function parsePeerUrl(url: string): { readonly address: string; readonly port: number } {
   const { host, port } = parseEndpoint(url);
   return { address: host, port };
 }

@@ -7,17 +7,17 @@ import type { ArgumentsCamelCase, CommandModule, InferredOptionTypes } from 'yar
 import type { JsonGatewayOptions } from './discovery/json-gateway.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, completeLogin, openInvocation } from './line/context.ts';
-import { CommandError, ExitCode, ReportedFailure, refuseArguments } from './line/errors.ts';
+import { CommandError, ExitCode, ReportedFailure, rejectArguments } from './line/errors.ts';
 import {
   EXIT_INTERRUPTED,
-  releasingWhenInterrupted,
   untilInterrupted,
   whenAborted,
+  withInterruptCleanup,
 } from './line/interrupts.ts';
 import { type Flags, readLogin, type Settings } from './line/settings.ts';
 import { readTls } from './line/tls-flags.ts';
 import type { Side } from './migrate/side.ts';
-import type { Outcome, Takeover } from './migrate/takeover.ts';
+import type { MigrationRunner, Outcome } from './migrate/takeover.ts';
 
 /** Flags of `kvorum migrate`. */
 export const MIGRATE_FLAGS = {
@@ -39,7 +39,7 @@ export const MIGRATE_FLAGS = {
   'etcd-user': {
     type: 'string',
     requiresArg: true,
-    describe: 'who asks there, name[:password]; without a password it is asked for',
+    describe: 'serverName asks there, name[:password]; without a password it is asked for',
   },
   'etcd-password': { type: 'string', requiresArg: true, describe: 'the password of --etcd-user' },
 } as const satisfies Flags;
@@ -63,11 +63,11 @@ export function migrateCommand(
     describe: 'move a running etcd to kvorum, or back',
     builder: (yargs) => yargs.usage(USAGE).options(MIGRATE_FLAGS),
     handler: async (argv) => {
-      if (commandArguments(argv).length > 0) refuseArguments('migrate takes no arguments');
+      if (commandArguments(argv).length > 0) rejectArguments('migrate takes no arguments');
       const { from, to } = argv;
       const given = from ?? to;
       if (given === undefined || (from !== undefined && to !== undefined)) {
-        refuseArguments('migrate needs --from or --to, one of them');
+        rejectArguments('migrate needs --from or --to, one of them');
       }
       const { client, settings } = await openInvocation(context, argv, undefined);
       const { createKvorumSide } = await import('./migrate/kvorum-side.ts');
@@ -91,9 +91,9 @@ async function migrate(
   source: Side,
   destination: Side,
 ): Promise<void> {
-  const { Takeover } = await import('./migrate/takeover.ts');
-  const takeover = new Takeover(context.terminal, source, destination);
-  const outcome = await runUntilTold(context, argv, takeover);
+  const { MigrationRunner } = await import('./migrate/takeover.ts');
+  const runner = new MigrationRunner(context.terminal, source, destination);
+  const outcome = await runUntilCutover(context, argv, runner);
   const { revision, keyCount, differences, sourceRevision } = outcome;
   if (differences.length > 0) {
     const lines = differences.map((each) => `${each}\n`).join('');
@@ -107,21 +107,25 @@ async function migrate(
 }
 
 /** Runs the migration. The first interrupt starts the cutover; a second one aborts. */
-function runUntilTold(context: CommandContext, argv: Argv, takeover: Takeover): Promise<Outcome> {
-  if (argv.verify === true) return untilInterrupted(context, (signal) => takeover.verify(signal));
+function runUntilCutover(
+  context: CommandContext,
+  argv: Argv,
+  runner: MigrationRunner,
+): Promise<Outcome> {
+  if (argv.verify === true) return untilInterrupted(context, (signal) => runner.verify(signal));
   if (argv['until-equal'] === true) {
-    return untilInterrupted(context, (signal) => takeover.run(AbortSignal.abort(), signal));
+    return untilInterrupted(context, (signal) => runner.run(AbortSignal.abort(), signal));
   }
-  return releasingWhenInterrupted(context, async (switching) => {
+  return withInterruptCleanup(context, async (cutover) => {
     const over = new AbortController();
     const giveUp = (): void => over.abort(new ReportedFailure(EXIT_INTERRUPTED));
     let stop = (): void => {};
     // A second signal kills a standalone process; inside `kvorum shell` it needs a listener.
-    whenAborted(switching).then(() => {
+    whenAborted(cutover).then(() => {
       stop = context.interrupts?.listen(giveUp) ?? stop;
     });
     try {
-      return await takeover.run(switching, over.signal);
+      return await runner.run(cutover, over.signal);
     } finally {
       stop();
     }
@@ -148,11 +152,11 @@ async function readGateway(
   const isBad = (origin: string): boolean =>
     !URL.canParse(origin) || origin.startsWith('https:') !== isSecure;
   if (origins.length === 0 || origins.some(isBad)) {
-    refuseArguments(`"${endpoints}": expected host:port, all by TLS or none`);
+    rejectArguments(`"${endpoints}": expected host:port, all by TLS or none`);
   }
   const { Agent } = isSecure ? await import('node:https') : await import('node:http');
   return {
-    ...{ origins, who: 'etcd', agent: new Agent({ keepAlive: true }) },
+    ...{ origins, serverName: 'etcd', agent: new Agent({ keepAlive: true }) },
     ...(login === undefined ? {} : { login: { ...login, password: login.password ?? '' } }),
     files: {
       caFile: tls?.trustedCaFile,

@@ -3,7 +3,7 @@
 import type { CommandModule } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import { parseNodeId } from './line/flag-values.ts';
 
 /** Creates the `kvorum move-leader` command. */
@@ -14,7 +14,7 @@ export function moveLeaderCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage('$0 move-leader [flags] <node-id>'),
     handler: async (argv) => {
       const args = commandArguments(argv);
-      if (args.length !== 1) refuseArguments('move-leader command needs 1 argument');
+      if (args.length !== 1) rejectArguments('move-leader command needs 1 argument');
       const target = parseNodeId(args[0] ?? '');
       const { client, printer } = await openInvocation(context, argv, 'moveLeader');
       printer.moveLeader(await client.moveLeader(target), target);

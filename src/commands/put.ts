@@ -3,7 +3,7 @@
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import { PUT_FLAGS, readPut, VALUE_NEEDED } from './operations/put.ts';
 
 /** Explains how to pass values that could be mistaken for a missing value. */
@@ -34,11 +34,11 @@ export function putCommand(
 
 async function readInput(context: CommandContext): Promise<Buffer> {
   const input = context.terminal.input;
-  if (input === undefined) return refuseArguments('put command needs 2 arguments in a shell');
+  if (input === undefined) return rejectArguments('put command needs 2 arguments in a shell');
   const chunks: Buffer[] = [];
   for await (const chunk of input) chunks.push(Buffer.from(chunk));
   const value = Buffer.concat(chunks);
   // A failed command earlier in a pipeline also yields empty input, which must not blank the key.
-  if (value.length === 0) refuseArguments(`${VALUE_NEEDED}; ${VALUE_HINT}`);
+  if (value.length === 0) rejectArguments(`${VALUE_NEEDED}; ${VALUE_HINT}`);
   return value;
 }

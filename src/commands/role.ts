@@ -11,10 +11,10 @@ import { describeKeys } from '../client/terminal/auth-printer.ts';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
 import { textToBytes } from './line/byte-text.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import { SPAN_FLAGS } from './line/key-arguments.ts';
 import type { Flags } from './line/settings.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 
 /** The flags of `role grant-permission`. */
 export const ROLE_GRANT_FLAGS = {
@@ -36,7 +36,7 @@ const TYPES: ReadonlyMap<string, PermissionType> = new Map([
   ['readwrite', PermissionType.ReadWrite],
 ]);
 
-const OWN = [
+const SUBCOMMANDS = [
   ...['add', 'delete', 'get', 'list', 'grant-permission', 'revoke-permission'],
   'filter-ranges',
 ];
@@ -56,7 +56,7 @@ export function roleCommand(context: CommandContext): CommandModule {
         .command(grantCommand(context))
         .command(revokeCommand(context))
         .command(filterCommand(context)),
-    handler: (argv) => refuseSubcommand(argv, 'role', OWN),
+    handler: (argv) => rejectSubcommand(argv, 'role', SUBCOMMANDS),
   };
 }
 
@@ -106,7 +106,7 @@ function listCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage('$0 role list [flags]'),
     handler: async (argv) => {
       if (commandArguments(argv, 2).length > 0) {
-        refuseArguments('role list command requires no arguments');
+        rejectArguments('role list command requires no arguments');
       }
       const { client, printer } = await openInvocation(context, argv, 'roleList');
       printer.roleList(await client.roles());
@@ -127,13 +127,13 @@ function grantCommand(context: CommandContext): GrantModule {
     handler: async (argv) => {
       const [role = '', word, ...keys] = commandArguments(argv, 2);
       if (word === undefined || keys.length === 0 || keys.length > 2) {
-        refuseArguments(
+        rejectArguments(
           'role grant command requires role name, permission type, ' +
             'and key [endkey] as its argument',
         );
       }
       const type = TYPES.get(word.toLowerCase());
-      if (type === undefined) refuseArguments(`invalid permission type: ${word}`);
+      if (type === undefined) rejectArguments(`invalid permission type: ${word}`);
       const { key, span } = readKeys(keys, argv);
       const { client, printer } = await openInvocation(context, argv, 'authChange');
       const how = { ...span, type, denies: argv.deny ?? false };
@@ -156,7 +156,7 @@ function revokeCommand(context: CommandContext): RevokeModule {
     handler: async (argv) => {
       const [role = '', ...keys] = commandArguments(argv, 2);
       if (keys.length === 0 || keys.length > 2) {
-        refuseArguments(
+        rejectArguments(
           'role revoke-permission command requires role name and key [endkey] as its argument',
         );
       }
@@ -192,7 +192,7 @@ function filterCommand(context: CommandContext): FilterModule {
 function onlyRole(argv: ParsedArguments, command: string): string {
   const [role = '', ...rest] = commandArguments(argv, 2);
   if (role !== '' && rest.length === 0) return role;
-  return refuseArguments(`role ${command} command requires role name as its argument`);
+  return rejectArguments(`role ${command} command requires role name as its argument`);
 }
 
 /** Parses a permission's key range. Invalid combinations produce etcdctl's error messages. */
@@ -202,9 +202,9 @@ function readKeys(
 ): { readonly key: Buffer; readonly span: KeySpan } {
   const [first = '', end] = args;
   const { prefix = false, 'from-key': fromKey = false } = flags;
-  if (prefix && fromKey) refuseArguments('--from-key and --prefix flags are mutually exclusive');
+  if (prefix && fromKey) rejectArguments('--from-key and --prefix flags are mutually exclusive');
   if (end !== undefined && (prefix || fromKey)) {
-    refuseArguments(`unexpected endkey argument with --${prefix ? 'prefix' : 'from-key'} flag`);
+    rejectArguments(`unexpected endkey argument with --${prefix ? 'prefix' : 'from-key'} flag`);
   }
   const key = textToBytes(first);
   return { key, span: end === undefined ? { prefix, fromKey } : { rangeEnd: textToBytes(end) } };

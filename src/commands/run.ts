@@ -8,8 +8,12 @@ import type { Argv } from 'yargs';
 import { startThread } from '../thread.ts';
 import { type CommandContext, closeClients, type StartWorker } from './line/context.ts';
 import { ExitCode, exitCodeOf, ReportedFailure, UsageError } from './line/errors.ts';
-import { bindSwitches, isSwitchGuess, PARSER_CONFIGURATION } from './line/parser-configuration.ts';
-import { COMPLETE_WORD, ETCD_WORD, ETCDCTL_WORDS } from './line/program-words.ts';
+import {
+  bindBooleanFlags,
+  isFollowedByBoolean,
+  PARSER_CONFIGURATION,
+} from './line/parser-configuration.ts';
+import { COMPLETE_COMMAND, ETCD_COMMAND, ETCDCTL_COMMANDS } from './line/program-words.ts';
 import { GLOBAL_FLAGS } from './line/settings.ts';
 import { unknownCommand } from './line/subcommands.ts';
 import { addCommands } from './table/commands.ts';
@@ -22,7 +26,7 @@ const HELP_COLUMNS_MAX = 100;
 const EXIT_BROKEN_PIPE = 141;
 
 /** Entry modules of the worker threads that a server starts. */
-const BODIES = {
+const WORKER_ENTRY_POINTS = {
   dns: new URL('./server/dns-thread.ts', import.meta.url),
   gateway: new URL('./server/gateway-thread.ts', import.meta.url),
   node: new URL('./server/node-thread.ts', import.meta.url),
@@ -32,7 +36,7 @@ const BODIES = {
 const resourceLimits = { maxYoungGenerationSizeMb: 24 };
 
 const startWorker: StartWorker = (data) =>
-  startThread(BODIES[data.kind], { workerData: data, resourceLimits });
+  startThread(WORKER_ENTRY_POINTS[data.kind], { workerData: data, resourceLimits });
 
 /** Runs the command line of this process and sets its exit code. */
 export async function runProcess(): Promise<void> {
@@ -58,9 +62,9 @@ export async function runProcess(): Promise<void> {
   };
   // When invoked through a link named etcd, etcdctl or etcdutl, act as that program.
   const name = basename(process.argv0);
-  const stands = name === ETCD_WORD || ETCDCTL_WORDS.includes(name);
+  const isAlias = name === ETCD_COMMAND || ETCDCTL_COMMANDS.includes(name);
   const args = process.argv.slice(2);
-  process.exitCode = await run(stands ? [name, ...args] : args, context);
+  process.exitCode = await run(isAlias ? [name, ...args] : args, context);
   await closeClients(context);
   // A command may finish before stdin has ended.
   if (isInputOpen) process.stdin.destroy();
@@ -86,25 +90,25 @@ export async function run(args: readonly string[], context: CommandContext): Pro
 
 async function parse(args: readonly string[], context: CommandContext): Promise<void> {
   // Completion gets an unfinished command line, which the parser would reject.
-  if (args[0] === COMPLETE_WORD) return printCompletions(args.slice(1), context);
-  if (args[0] === ETCD_WORD) {
+  if (args[0] === COMPLETE_COMMAND) return printCompletions(args.slice(1), context);
+  if (args[0] === ETCD_COMMAND) {
     // `kvorum etcd` parses its flags in Go's style, without yargs.
     const { etcdCommand } = await import('./etcd.ts');
     return etcdCommand(args.slice(1), context);
   }
-  if (ETCDCTL_WORDS.includes(args[0] ?? '')) {
+  if (ETCDCTL_COMMANDS.includes(args[0] ?? '')) {
     const { readEtcdctl } = await import('./etcdctl.ts');
     const { terminal } = context;
-    const meant = await readEtcdctl(args, terminal.environment);
-    if ('answer' in meant) return terminal.write(meant.answer);
-    return parse(meant.args, {
+    const translated = await readEtcdctl(args, terminal.environment);
+    if ('answer' in translated) return terminal.write(translated.answer);
+    return parse(translated.args, {
       ...context,
       isEtcdctl: true,
-      terminal: withEnvironment(terminal, meant.environment),
+      terminal: withEnvironment(terminal, translated.environment),
     });
   }
   let help = '';
-  const line = context.isEtcdctl ? await readSwitches(translate(args)) : translate(args);
+  const line = context.isEtcdctl ? await readBooleanFlags(translate(args)) : translate(args);
   const parser = await createParser(line, context);
   await parser.parseAsync([...line], {}, (_error, _argv, output) => {
     help = output;
@@ -120,11 +124,11 @@ function translate(args: readonly string[]): readonly string[] {
 }
 
 /** Parses boolean flags as etcdctl does. Loads the flags of all commands only when needed. */
-async function readSwitches(line: readonly string[]): Promise<readonly string[]> {
-  if (!line.some((_, place) => isSwitchGuess(line, place))) return line;
+async function readBooleanFlags(line: readonly string[]): Promise<readonly string[]> {
+  if (!line.some((_, place) => isFollowedByBoolean(line, place))) return line;
   const { PROGRAM_COMMANDS } = await import('./table/command-words.ts');
   const { takesValue } = await import('./line/next-words.ts');
-  return bindSwitches(line, (word) => takesValue(word, PROGRAM_COMMANDS));
+  return bindBooleanFlags(line, (word) => takesValue(word, PROGRAM_COMMANDS));
 }
 
 async function printCompletions(

@@ -1,7 +1,7 @@
 /** `kvorum serve`: runs one node in the foreground until a signal or a fatal error stops it. */
 
 import type { CommandModule } from 'yargs';
-import { refuseWords } from './line/arguments.ts';
+import { rejectPositionals } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 import type { Flags } from './line/settings.ts';
 import { DISCOVERY_FLAGS } from './server/discovery.ts';
@@ -49,7 +49,7 @@ export function serveCommand(context: CommandContext): CommandModule {
     describe: 'run a single node, or one node of a cluster',
     builder: (yargs) => yargs.usage(USAGE).options(SERVE_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv);
+      rejectPositionals(argv);
       const { serve } = await import('./server/run-server.ts');
       await serve(argv, context);
     },

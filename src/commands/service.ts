@@ -5,18 +5,18 @@ import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { SERVICES_PREFIX, type ServiceEndpoints } from '../../include/recipes.ts';
 import { countServices, resolveService, watchService } from '../client/recipes/services.ts';
 import { formatEndpoint } from '../client/routing/endpoint.ts';
-import { argumentsBefore, argumentsBehind, commandArguments } from './line/arguments.ts';
+import { argumentsAfterDashes, argumentsBeforeDashes, commandArguments } from './line/arguments.ts';
 import { type CommandContext, type Invocation, openInvocation } from './line/context.ts';
-import { CommandError, ExitCode, refuseArguments } from './line/errors.ts';
+import { CommandError, ExitCode, rejectArguments } from './line/errors.ts';
 import { durationFlag, integerFlag } from './line/flag-values.ts';
-import { releasingWhenInterrupted, untilInterrupted, whileChildRuns } from './line/interrupts.ts';
+import { untilInterrupted, whileChildRuns, withInterruptCleanup } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 import { readPort } from './server/flags.ts';
 import { checksOf } from './service/checks.ts';
 import { type KeepOptions, keepRegistered } from './service/keep-registered.ts';
 import { runChild } from './terminal/child-command.ts';
-import { isScreen } from './terminal/terminal.ts';
+import { isTtyStream } from './terminal/terminal.ts';
 
 const TAG_FLAG = {
   tag: { type: 'string', array: true, requiresArg: true, describe: 'what it is called besides' },
@@ -93,8 +93,8 @@ Prints the addresses of a service, now and whenever they change. A command behin
 time, with KVORUM_SERVICE and KVORUM_SERVICE_ADDRESSES.`;
 
 /** Signals forwarded to the child. TYPED ones are not forwarded on a TTY, which sends them too. */
-const PASSED_ON: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGUSR1', 'SIGUSR2'];
-const TYPED: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT'];
+const FORWARDED_SIGNALS: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGUSR1', 'SIGUSR2'];
+const KEYBOARD_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT'];
 
 /** Creates the `kvorum service` command. */
 export function serviceCommand(context: CommandContext): CommandModule {
@@ -108,7 +108,7 @@ export function serviceCommand(context: CommandContext): CommandModule {
         .command(listCommand(context))
         .command(resolveCommand(context))
         .command(watchCommand(context)),
-    handler: (argv) => refuseSubcommand(argv, 'service', ['register', 'list', 'resolve', 'watch']),
+    handler: (argv) => rejectSubcommand(argv, 'service', ['register', 'list', 'resolve', 'watch']),
   };
 }
 
@@ -121,24 +121,24 @@ function registerCommand(context: CommandContext): CommandModule<object, Registe
     builder: (yargs) => yargs.usage(REGISTER_USAGE).options(SERVICE_REGISTER_FLAGS),
     handler: async (argv) => {
       const [name, ...command] = commandArguments(argv, 2);
-      if (name === undefined) return refuseArguments('service register takes a name');
+      if (name === undefined) return rejectArguments('service register takes a name');
       const what = readRegistration(name, argv);
       const { client } = await openInvocation(context, argv, undefined);
       const tell = (line: string): void => context.terminal.writeError(`${line}\n`);
       const options = { ...what, client, tell };
       if (command.length > 0) return runRegistered(context, options, command);
-      await releasingWhenInterrupted(context, (signal) => keepRegistered(options, signal));
+      await withInterruptCleanup(context, (signal) => keepRegistered(options, signal));
     },
   };
 }
 
 function readRegistration(name: string, argv: RegisterFlags): Omit<KeepOptions, 'client' | 'tell'> {
-  const port = readPort('port', argv.port) ?? refuseArguments('service register needs --port');
+  const port = readPort('port', argv.port) ?? rejectArguments('service register needs --port');
   const { tag: tags, 'check-http': http, 'check-tcp': tcp, 'check-cmd': line } = argv;
   const address = formatEndpoint(argv.address ?? ownAddress(), port);
   const intervalMs = durationFlag('interval')(argv.interval ?? '2s');
   if (intervalMs < INTERVAL_MIN_MS || intervalMs > INTERVAL_MAX_MS) {
-    refuseArguments(`--interval ${argv.interval}: expected 10ms to 24h`);
+    rejectArguments(`--interval ${argv.interval}: expected 10ms to 24h`);
   }
   const weight = argv.weight === undefined ? undefined : integerFlag('weight')(argv.weight);
   return {
@@ -167,7 +167,7 @@ async function runRegistered(
 ): Promise<void> {
   const { terminal, interrupts } = context;
   const { input } = terminal;
-  const isTyped = input !== undefined && isScreen(input);
+  const isTty = input !== undefined && isTtyStream(input);
   const failure = await whileChildRuns(context, async (stopped) => {
     const [gone, leave] = [new AbortController(), new AbortController()];
     const signal = AbortSignal.any([stopped, gone.signal]);
@@ -180,7 +180,10 @@ async function runRegistered(
         input: input === undefined ? 'ignore' : 'inherit',
         signal: leave.signal,
         // Inside `kvorum shell`, the shell handles signals.
-        passedOn: interrupts === undefined ? [...PASSED_ON, ...(isTyped ? [] : TYPED)] : [],
+        passedOn:
+          interrupts === undefined
+            ? [...FORWARDED_SIGNALS, ...(isTty ? [] : KEYBOARD_SIGNALS)]
+            : [],
       });
     } finally {
       gone.abort();
@@ -196,9 +199,9 @@ function listCommand(context: CommandContext): CommandModule {
     describe: 'print the services, and how many instances each has',
     builder: (yargs) => yargs.usage('$0 service list [flags]'),
     handler: async (argv) => {
-      if (commandArguments(argv, 2).length > 0) refuseArguments('service list takes no argument');
+      if (commandArguments(argv, 2).length > 0) rejectArguments('service list takes no argument');
       const { client, settings } = await openInvocation(context, argv, undefined);
-      const isJson = readsJson(settings);
+      const isJson = wantsJson(settings);
       const counts = await countServices(client, SERVICES_PREFIX);
       for (const [name, count] of counts) {
         context.terminal.write(
@@ -220,10 +223,10 @@ function resolveCommand(context: CommandContext): FindModule {
     handler: async (argv) => {
       const [name, ...rest] = commandArguments(argv, 2);
       if (name === undefined || rest.length > 0) {
-        return refuseArguments('service resolve takes a name');
+        return rejectArguments('service resolve takes a name');
       }
       const { client, settings } = await openInvocation(context, argv, undefined);
-      const isJson = readsJson(settings);
+      const isJson = wantsJson(settings);
       const found = withTags(await resolveService(client, `${SERVICES_PREFIX}${name}`), argv.tag);
       if (found.length === 0) {
         throw new CommandError(ExitCode.Error, `no instance of ${name} is registered`);
@@ -241,11 +244,11 @@ function watchCommand(context: CommandContext): FindModule {
     describe: 'follow where the instances of a service are',
     builder: (yargs) => yargs.usage(WATCH_USAGE).options(SERVICE_FIND_FLAGS),
     handler: async (argv) => {
-      const [name, ...rest] = argumentsBefore(argv, 2);
+      const [name, ...rest] = argumentsBeforeDashes(argv, 2);
       if (name === undefined || rest.length > 0)
-        return refuseArguments('service watch takes a name');
+        return rejectArguments('service watch takes a name');
       const invocation = await openInvocation(context, argv, undefined);
-      const command = argumentsBehind(argv) ?? [];
+      const command = argumentsAfterDashes(argv) ?? [];
       await untilInterrupted(context, (signal) =>
         follow(context, invocation, { name, tags: argv.tag, command }, signal),
       );
@@ -253,7 +256,7 @@ function watchCommand(context: CommandContext): FindModule {
   };
 }
 
-type Followed = {
+type WatchTarget = {
   readonly name: string;
   readonly tags: readonly string[] | undefined;
   readonly command: readonly string[];
@@ -262,10 +265,10 @@ type Followed = {
 async function follow(
   { terminal }: CommandContext,
   { client, settings }: Invocation,
-  { name, tags, command }: Followed,
+  { name, tags, command }: WatchTarget,
   signal: AbortSignal,
 ): Promise<void> {
-  const isJson = readsJson(settings);
+  const isJson = wantsJson(settings);
   let before: string | undefined;
   for await (const all of watchService(client, `${SERVICES_PREFIX}${name}`, { signal })) {
     const found = withTags(all, tags);
@@ -295,7 +298,7 @@ function withTags(found: ServiceEndpoints, tags: readonly string[] = []) {
 }
 
 /** Returns true for JSON output and false for simple output. Throws for any other format. */
-function readsJson({ format }: Invocation['settings']): boolean {
+function wantsJson({ format }: Invocation['settings']): boolean {
   if (format === 'simple' || format === 'json') return format === 'json';
   throw new CommandError(ExitCode.BadFeature, `${format} not supported as output format`);
 }

@@ -2,13 +2,13 @@
 
 import type { Argv, CommandModule } from 'yargs';
 import type { Client } from '../../include/client.ts';
-import type { SessionFacts } from '../../include/kvstore.ts';
+import type { SessionInfo } from '../../include/kvstore.ts';
 import type { SessionListReply } from '../../include/rpc.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { CommandError, ExitCode, failAsConnection, refuseArguments } from './line/errors.ts';
+import { CommandError, ExitCode, failAsConnection, rejectArguments } from './line/errors.ts';
 import { parseInteger } from './line/flag-values.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 
 /** Creates the `kvorum session` command. */
 export function sessionCommand(context: CommandContext): CommandModule {
@@ -20,7 +20,7 @@ export function sessionCommand(context: CommandContext): CommandModule {
         .usage('$0 session <command>')
         .command(sessionListCommand(context))
         .command(sessionEndCommand(context)),
-    handler: (argv) => refuseSubcommand(argv, 'session', ['list', 'end']),
+    handler: (argv) => rejectSubcommand(argv, 'session', ['list', 'end']),
   };
 }
 
@@ -31,7 +31,7 @@ function sessionListCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage('$0 session list [flags]'),
     handler: async (argv) => {
       if (commandArguments(argv, 2).length > 0) {
-        refuseArguments('session list command accepts no arguments');
+        rejectArguments('session list command accepts no arguments');
       }
       const { client, printer } = await openInvocation(context, argv, 'sessionList');
       printer.sessionList(await listAll(client).catch(failAsConnection));
@@ -46,7 +46,7 @@ function sessionEndCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage('$0 session end [flags] <id>'),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
-      if (args.length !== 1) refuseArguments('session end command needs a session as argument');
+      if (args.length !== 1) rejectArguments('session end command needs a session as argument');
       const id = readSession(args[0] ?? '');
       const { client, printer } = await openInvocation(context, argv, 'sessionEnd');
       const reply = await client.endSession(id);
@@ -58,7 +58,7 @@ function sessionEndCommand(context: CommandContext): CommandModule {
 
 /** Reads all pages of the session list from one node. */
 async function listAll(client: Client): Promise<SessionListReply> {
-  const sessions: SessionFacts[] = [];
+  const sessions: SessionInfo[] = [];
   const [endpoint] = client.endpoints;
   const how = endpoint === undefined ? {} : { endpoint };
   for (let from = 0; ; ) {
@@ -74,6 +74,6 @@ function readSession(text: string): number {
   try {
     return parseInteger(text);
   } catch (error) {
-    return refuseArguments(`bad session (${error instanceof Error ? error.message : error})`);
+    return rejectArguments(`bad session (${error instanceof Error ? error.message : error})`);
   }
 }

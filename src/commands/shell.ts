@@ -8,15 +8,15 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { CommandModule } from 'yargs';
 import type { Client } from '../../include/client.ts';
-import { refuseWords } from './line/arguments.ts';
+import { rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { CommandError, ExitCode, ReportedFailure, refuseArguments } from './line/errors.ts';
+import { CommandError, ExitCode, ReportedFailure, rejectArguments } from './line/errors.ts';
 import { createInterrupts, untilInterrupted } from './line/interrupts.ts';
-import { type KnownWords, plainWords } from './line/next-words.ts';
-import { ETCD_WORD } from './line/program-words.ts';
+import { type CommandTables, positionalWords } from './line/next-words.ts';
+import { ETCD_COMMAND } from './line/program-words.ts';
 import { environmentName, GLOBAL_FLAGS, type Login, loginVariables } from './line/settings.ts';
-import { cutWords } from './line/shell-words.ts';
-import { Curtain } from './shell/curtain.ts';
+import { tokenizeShellLine } from './line/shell-words.ts';
+import { MutedOutput } from './shell/curtain.ts';
 import {
   HISTORY_LINES_MAX,
   historyPath,
@@ -26,13 +26,13 @@ import {
 } from './shell/history.ts';
 import { type Completion, completeLine } from './shell/key-completion.ts';
 import { LineQueue } from './terminal/line-queue.ts';
-import { isScreen, type Terminal } from './terminal/terminal.ts';
+import { isTtyStream, type Terminal } from './terminal/terminal.ts';
 
 /** Commands of the shell itself. */
-const EXIT_WORDS = ['exit', 'quit'];
+const EXIT_COMMANDS = ['exit', 'quit'];
 
 /** Commands that make no sense within a shell. */
-const REFUSED_WORDS = ['shell', 'init', 'serve', 'dev', ETCD_WORD, 'completion'];
+const DISALLOWED_COMMANDS = ['shell', 'init', 'serve', 'dev', ETCD_COMMAND, 'completion'];
 
 const HELP = `Type a command as behind kvorum: put a 10, get a, status. Tab completes commands,
 flags and keys. exit or the end of input leaves the shell.
@@ -43,18 +43,18 @@ flags and keys. exit or the end of input leaves the shell.
  *
  * @param words command tables, used for completion and to recognise disallowed commands
  */
-export function shellCommand(context: CommandContext, words: KnownWords): CommandModule {
+export function shellCommand(context: CommandContext, words: CommandTables): CommandModule {
   return {
     command: 'shell',
     describe: 'run commands line by line',
     builder: (yargs) => yargs.usage('$0 shell [flags]\n\nThe flags hold for every line.'),
     handler: async (argv) => {
-      refuseWords(argv);
+      rejectPositionals(argv);
       const input = context.terminal.input;
-      if (input === undefined) return refuseArguments('a shell within a shell');
+      if (input === undefined) return rejectArguments('a shell within a shell');
       const { client, settings } = await openInvocation(context, argv, undefined);
       const lines = { ...context, terminal: lineTerminal(context.terminal, argv, settings.login) };
-      const exitCode = isScreen(input)
+      const exitCode = isTtyStream(input)
         ? await runInteractive(lines, words, input, client)
         : await runLines(lines, words);
       if (exitCode !== ExitCode.Success) throw new ReportedFailure(exitCode);
@@ -63,7 +63,7 @@ export function shellCommand(context: CommandContext, words: KnownWords): Comman
 }
 
 /** Runs each line of a pipe. The exit code is that of the last line that failed. */
-async function runLines(outer: CommandContext, words: KnownWords): Promise<ExitCode> {
+async function runLines(outer: CommandContext, words: CommandTables): Promise<ExitCode> {
   const { nextLine } = outer.terminal;
   const hiddenLine = async (): Promise<string> => (await nextLine()) ?? '';
   const context = { ...outer, terminal: { ...outer.terminal, hiddenLine } };
@@ -78,13 +78,13 @@ async function runLines(outer: CommandContext, words: KnownWords): Promise<ExitC
 
 async function runInteractive(
   context: CommandContext,
-  words: KnownWords,
+  words: CommandTables,
   input: Readable,
   client: Client,
 ): Promise<ExitCode> {
   const { terminal } = context;
   const path = historyPath(terminal.environment);
-  const screen = new Curtain(terminal.output);
+  const screen = new MutedOutput(terminal.output);
   const reader = createInterface({
     input,
     output: screen,
@@ -99,7 +99,7 @@ async function runInteractive(
   });
   // Save after every line, because closing the terminal kills the shell without cleanup.
   reader.on('history', (lines) => {
-    if (screen.isDrawn || isSecret(lines[0] ?? '')) lines.shift();
+    if (screen.isMuted || isSecret(lines[0] ?? '')) lines.shift();
     else saveHistory(path, lines);
   });
   // Never pause the reader: it must see Ctrl-C while a command runs.
@@ -117,7 +117,7 @@ async function runInteractive(
 
   const nextLine = (signal?: AbortSignal) => lines.next(signal);
   const hiddenLine = (): Promise<string> =>
-    screen.hide(async () => (await untilInterrupted({ interrupts }, nextLine)) ?? '');
+    screen.whileMuted(async () => (await untilInterrupted({ interrupts }, nextLine)) ?? '');
   const within = { ...context, interrupts, terminal: { ...terminal, nextLine, hiddenLine } };
   for (;;) {
     reader.prompt();
@@ -133,15 +133,16 @@ async function runInteractive(
 async function runLine(
   line: string,
   context: CommandContext,
-  known: KnownWords,
+  known: CommandTables,
 ): Promise<ExitCode | 'exit'> {
   try {
-    const { words } = cutWords(line);
+    const { words } = tokenizeShellLine(line);
     if (words.length === 0) return ExitCode.Success;
     // Skip leading flags, so that `-v serve` is rejected too.
-    const [command = ''] = plainWords(words, known.program);
-    if (EXIT_WORDS.includes(command)) return 'exit';
-    if (REFUSED_WORDS.includes(command)) refuseArguments(`${command} runs outside of a shell only`);
+    const [command = ''] = positionalWords(words, known.program);
+    if (EXIT_COMMANDS.includes(command)) return 'exit';
+    if (DISALLOWED_COMMANDS.includes(command))
+      rejectArguments(`${command} runs outside of a shell only`);
     if (command === 'help' && words.length === 1) context.terminal.write(HELP);
     return await context.run(words, context);
   } catch (failure) {

@@ -4,10 +4,10 @@ import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { ENDPOINT_DEFAULT } from '../../include/client.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import { integerFlag } from './line/flag-values.ts';
 import type { Flags } from './line/settings.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 
 /** Flags of `snapshot save`. */
 export const SNAPSHOT_SAVE_FLAGS = {
@@ -102,7 +102,7 @@ export function snapshotCommand(context: CommandContext): CommandModule {
         .command(snapshotStatusCommand(context))
         .command(restoreCommand(context))
         .command(hashkvCommand(context)),
-    handler: (argv) => refuseSubcommand(argv, 'snapshot', ['save', 'status', 'restore', 'hashkv']),
+    handler: (argv) => rejectSubcommand(argv, 'snapshot', ['save', 'status', 'restore', 'hashkv']),
   };
 }
 
@@ -118,7 +118,7 @@ function saveCommand(
       const { client } = await openInvocation(context, argv, undefined, 'node');
       if (client.endpoints.length !== 1) {
         const given = client.endpoints.join(' ');
-        refuseArguments(`snapshot must be requested to one selected node, not multiple [${given}]`);
+        rejectArguments(`snapshot must be requested to one selected node, not multiple [${given}]`);
       }
       const { saveSnapshot } = await import('./snapshot/save.ts');
       await saveSnapshot(context, client, path, argv.format ?? 'kvorum');
@@ -178,5 +178,5 @@ function onlyPath(argv: Parameters<typeof commandArguments>[0], command: string)
   const args = commandArguments(argv, 2);
   const [path] = args;
   if (args.length === 1 && path !== undefined && path !== '') return path;
-  return refuseArguments(`snapshot ${command} expects one argument`);
+  return rejectArguments(`snapshot ${command} expects one argument`);
 }

@@ -1,9 +1,9 @@
 /** `kvorum status`: prints the status of all nodes in one table. */
 
 import type { CommandModule } from 'yargs';
-import { surveyCluster } from '../client/operations/survey.ts';
+import { discoverNodes } from '../client/operations/survey.ts';
 import { printClusterStatus } from '../client/terminal/cluster-status.ts';
-import { refuseWords } from './line/arguments.ts';
+import { rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { ExitCode, ReportedFailure } from './line/errors.ts';
 import { textFormat } from './line/settings.ts';
@@ -16,10 +16,10 @@ export function statusCommand(context: CommandContext): CommandModule {
     builder: (yargs) =>
       yargs.usage('$0 status [flags]\n\nAsks every endpoint, and every node that those know of.'),
     handler: async (argv) => {
-      refuseWords(argv);
+      rejectPositionals(argv);
       const { client, settings } = await openInvocation(context, argv, undefined);
       const format = textFormat(settings.format);
-      const nodes = await surveyCluster(client);
+      const nodes = await discoverNodes(client);
       printClusterStatus(context.terminal.write, format, nodes);
       if (nodes.some((node) => node.status === undefined)) {
         for (const { error } of nodes) {

@@ -5,17 +5,17 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CommandModule, InferredOptionTypes } from 'yargs';
-import { Lookout } from '../client/operations/lookout.ts';
+import { ClusterMonitor } from '../client/operations/lookout.ts';
 import { drawTop } from '../client/terminal/top-table.ts';
 import { createSystemClock } from '../clock.ts';
-import { refuseWords } from './line/arguments.ts';
+import { rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { CommandError, ExitCode } from './line/errors.ts';
 import { durationFlag } from './line/flag-values.ts';
-import { releasingWhenInterrupted, whenAborted } from './line/interrupts.ts';
+import { whenAborted, withInterruptCleanup } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
 import { Screen } from './terminal/screen.ts';
-import { isScreen } from './terminal/terminal.ts';
+import { isTtyStream } from './terminal/terminal.ts';
 
 /** Minimum polling interval, in milliseconds. */
 const INTERVAL_MS_MIN = 100;
@@ -40,31 +40,31 @@ export function topCommand(
     describe: 'show what every node does, over and over',
     builder: (yargs) => yargs.usage('$0 top [--interval 1s]').options(TOP_FLAGS),
     handler: async (argv) => {
-      refuseWords(argv);
+      rejectPositionals(argv);
       const intervalMs = argv.interval;
       if (intervalMs < INTERVAL_MS_MIN) {
         const what = `--interval ${intervalMs} ms: give at least ${INTERVAL_MS_MIN}ms`;
         throw new CommandError(ExitCode.Error, what);
       }
       const { client } = await openInvocation(context, argv, undefined);
-      const top = new Lookout(client, createSystemClock());
-      if (isScreen(context.terminal.output)) await showAlways(context, top, intervalMs);
+      const top = new ClusterMonitor(client, createSystemClock());
+      if (isTtyStream(context.terminal.output)) await showContinuously(context, top, intervalMs);
       else await printOnce(context, top, intervalMs);
     },
   };
 }
 
 /** Redraws the table until Ctrl-C, which counts as a normal exit. */
-async function showAlways(
+async function showContinuously(
   context: CommandContext,
-  top: Lookout,
+  top: ClusterMonitor,
   intervalMs: number,
 ): Promise<void> {
   const screen = new Screen(context.terminal);
   try {
-    await releasingWhenInterrupted(context, async (signal) => {
+    await withInterruptCleanup(context, async (signal) => {
       while (!signal.aborted) {
-        const nodes = await Promise.race([top.look(), whenAborted(signal)]);
+        const nodes = await Promise.race([top.poll(), whenAborted(signal)]);
         if (nodes === undefined) return;
         screen.show((columns) => `${drawTop(nodes, columns)}Ctrl-C ends\n`);
         await pause(intervalMs, undefined, { signal }).catch(() => {});
@@ -75,8 +75,12 @@ async function showAlways(
   }
 }
 
-async function printOnce(context: CommandContext, top: Lookout, intervalMs: number): Promise<void> {
-  await top.look();
+async function printOnce(
+  context: CommandContext,
+  top: ClusterMonitor,
+  intervalMs: number,
+): Promise<void> {
+  await top.poll();
   await pause(intervalMs);
-  context.terminal.write(drawTop(await top.look(), Number.POSITIVE_INFINITY));
+  context.terminal.write(drawTop(await top.poll(), Number.POSITIVE_INFINITY));
 }

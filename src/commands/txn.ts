@@ -3,7 +3,7 @@
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
+import { rejectArguments } from './line/errors.ts';
 import { untilInterrupted } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
 import { readTransaction } from './txn/script.ts';
@@ -36,7 +36,7 @@ export function txnCommand(
     builder: (yargs) => yargs.usage(USAGE).options(TXN_FLAGS),
     handler: async (argv) => {
       if (commandArguments(argv).length > 0) {
-        refuseArguments('txn command does not accept argument');
+        rejectArguments('txn command does not accept argument');
       }
       const { terminal } = context;
       const { client, printer, style } = await openInvocation(context, argv, 'txn');

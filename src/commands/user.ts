@@ -3,10 +3,10 @@
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
-import { refuseArguments } from './line/errors.ts';
-import { askNewPassword, readPassword } from './line/secrets.ts';
+import { rejectArguments } from './line/errors.ts';
+import { promptNewPassword, readPassword } from './line/secrets.ts';
 import type { Flags } from './line/settings.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
 
 const INTERACTIVE = {
   type: 'boolean',
@@ -49,7 +49,7 @@ export function userCommand(context: CommandContext): CommandModule {
         .command(grantRoleCommand(context))
         .command(revokeRoleCommand(context)),
     handler: (argv) =>
-      refuseSubcommand(argv, 'user', [
+      rejectSubcommand(argv, 'user', [
         ...['add', 'delete', 'get', 'list', 'passwd', 'grant-role', 'revoke-role'],
       ]),
   };
@@ -86,14 +86,14 @@ async function readNewUser(
   if (hasNone === true) return { user: given };
   if (password !== undefined && password !== '') return { user: given, password };
   const colon = given.indexOf(':');
-  if (colon === 0) refuseArguments('empty user name is not allowed');
+  if (colon === 0) rejectArguments('empty user name is not allowed');
   if (colon > 0) {
-    const behind = given.slice(colon + 1);
-    if (behind === '') refuseArguments('empty password');
-    return { user: given.slice(0, colon), password: behind };
+    const inlinePassword = given.slice(colon + 1);
+    if (inlinePassword === '') rejectArguments('empty password');
+    return { user: given.slice(0, colon), password: inlinePassword };
   }
-  const asked = interactive ? askNewPassword(terminal, given) : readPassword(terminal);
-  return { user: given, password: await asked };
+  const prompted = interactive ? promptNewPassword(terminal, given) : readPassword(terminal);
+  return { user: given, password: await prompted };
 }
 
 function deleteCommand(context: CommandContext): CommandModule {
@@ -118,8 +118,8 @@ function getCommand(context: CommandContext): GetModule {
     builder: (yargs) => yargs.usage('$0 user get <name> [flags]').options(USER_GET_FLAGS),
     handler: async (argv) => {
       const user = onlyUser(argv, 'get');
-      const answer = argv.detail === true ? 'role' : 'rolesOf';
-      const { client, printer } = await openInvocation(context, argv, answer);
+      const responseKind = argv.detail === true ? 'role' : 'rolesOf';
+      const { client, printer } = await openInvocation(context, argv, responseKind);
       const reply = await client.rolesOf(user);
       if (argv.detail !== true) return printer.rolesOf(reply, user);
       // Like etcdctl, print this header as plain text in every output format.
@@ -140,7 +140,7 @@ function listCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage('$0 user list [flags]'),
     handler: async (argv) => {
       if (commandArguments(argv, 2).length > 0) {
-        refuseArguments('user list command requires no arguments');
+        rejectArguments('user list command requires no arguments');
       }
       const { client, printer } = await openInvocation(context, argv, 'userList');
       printer.userList(await client.users());
@@ -159,7 +159,7 @@ function passwdCommand(context: CommandContext): PasswdModule {
       const { terminal } = context;
       const user = onlyUser(argv, 'passwd');
       const password = await (argv.interactive
-        ? askNewPassword(terminal, user)
+        ? promptNewPassword(terminal, user)
         : readPassword(terminal));
       const { client, printer } = await openInvocation(context, argv, 'authChange');
       printer.authChange(await client.setPassword(user, password), 'Password updated');
@@ -175,7 +175,7 @@ function grantRoleCommand(context: CommandContext): CommandModule {
     handler: async (argv) => {
       const [user = '', role = '', ...rest] = commandArguments(argv, 2);
       if (role === '' || rest.length > 0) {
-        refuseArguments('user grant command requires user name and role name as its argument');
+        rejectArguments('user grant command requires user name and role name as its argument');
       }
       const { client, printer } = await openInvocation(context, argv, 'authChange');
       const reply = await client.grantRole(user, role);
@@ -192,7 +192,7 @@ function revokeRoleCommand(context: CommandContext): CommandModule {
     handler: async (argv) => {
       const [user = '', role = '', ...rest] = commandArguments(argv, 2);
       if (role === '' || rest.length > 0) {
-        refuseArguments('user revoke-role requires user name and role name as its argument');
+        rejectArguments('user revoke-role requires user name and role name as its argument');
       }
       const { client, printer } = await openInvocation(context, argv, 'authChange');
       const reply = await client.revokeRole(user, role);
@@ -204,5 +204,5 @@ function revokeRoleCommand(context: CommandContext): CommandModule {
 function onlyUser(argv: ParsedArguments, command: string): string {
   const [user = '', ...rest] = commandArguments(argv, 2);
   if (user !== '' && rest.length === 0) return user;
-  return refuseArguments(`user ${command} command requires user name as its argument`);
+  return rejectArguments(`user ${command} command requires user name as its argument`);
 }

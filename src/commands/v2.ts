@@ -5,10 +5,10 @@ import { KvorumError } from '../../include/rpc.ts';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { ExitCode, exitCodeOf } from './line/errors.ts';
-import { refuseSubcommand } from './line/subcommands.ts';
-import { V2_FLAGS, V2_WORDS, type V2Command } from './v2/words.ts';
+import { rejectSubcommand } from './line/subcommands.ts';
+import { V2_FLAGS, V2_SUBCOMMANDS, type V2Command } from './v2/words.ts';
 
-const COMMANDS = Object.keys(V2_WORDS) as readonly V2Command[];
+const COMMANDS = Object.keys(V2_SUBCOMMANDS) as readonly V2Command[];
 
 const USAGE = `$0 v2 <command>
 
@@ -23,12 +23,12 @@ export function v2Command(context: CommandContext): CommandModule {
       const all = yargs.usage(USAGE).options(V2_FLAGS);
       return COMMANDS.reduce((to, word) => to.command(moduleOf(word, context)), all);
     },
-    handler: (argv) => refuseSubcommand(argv, 'v2', COMMANDS),
+    handler: (argv) => rejectSubcommand(argv, 'v2', COMMANDS),
   };
 }
 
 function moduleOf(command: V2Command, context: CommandContext): CommandModule {
-  const { usage, describe, flags } = V2_WORDS[command];
+  const { usage, describe, flags } = V2_SUBCOMMANDS[command];
   return {
     command,
     describe,
@@ -42,7 +42,7 @@ async function run(
   argv: ParsedArguments & Readonly<Record<string, unknown>>,
   context: CommandContext,
 ): Promise<void> {
-  const { complaint, EXIT_REFUSED, readFormat } = await import('./v2/answers.ts');
+  const { v2Error, EXIT_REJECTED, readFormat } = await import('./v2/answers.ts');
   const format = readFormat(String(argv.output ?? 'simple'));
   const { client } = await openInvocation(context, argv, undefined);
   const { terminal } = context;
@@ -55,7 +55,7 @@ async function run(
     const { runForChanges, watchKey } = await import('./v2/follow.ts');
     await (command === 'watch' ? watchKey : runForChanges)(line, context);
   } catch (failure) {
-    const isRefusal = failure instanceof KvorumError && exitCodeOf(failure) === ExitCode.Error;
-    throw isRefusal ? complaint(failure.message, EXIT_REFUSED) : failure;
+    const isRejection = failure instanceof KvorumError && exitCodeOf(failure) === ExitCode.Error;
+    throw isRejection ? v2Error(failure.message, EXIT_REJECTED) : failure;
   }
 }

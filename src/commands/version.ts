@@ -3,7 +3,7 @@
 import type { CommandModule } from 'yargs';
 import { RELEASE } from '../../include/release.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { refuseWords } from './line/arguments.ts';
+import { rejectPositionals } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 
 /** Creates the `kvorum version` command. */
@@ -13,7 +13,7 @@ export function versionCommand(context: CommandContext): CommandModule {
     describe: 'print the version',
     builder: (yargs) => yargs.usage('$0 version'),
     handler: (argv) => {
-      refuseWords(argv);
+      rejectPositionals(argv);
       context.terminal.write(`kvorum version: ${RELEASE}\n`);
       context.terminal.write(`protocol version: ${PROTOCOL_VERSION}\n`);
       context.terminal.write(`node version: ${process.versions.node}\n`);

@@ -5,7 +5,7 @@ import { type CommandContext, type Invocation, openInvocation } from './line/con
 import { CommandError, ExitCode } from './line/errors.ts';
 import { untilInterrupted } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
-import { readWatch, WATCH_LINE_FLAGS, type WatchWanted } from './watch/arguments.ts';
+import { readWatch, WATCH_LINE_FLAGS, type WatchSpec } from './watch/arguments.ts';
 import { watchLines } from './watch/lines.ts';
 import { printWatch } from './watch/print.ts';
 
@@ -45,7 +45,7 @@ export function watchCommand(
 async function watchOne(
   context: CommandContext,
   invocation: Invocation,
-  { key, options, command }: WatchWanted,
+  { key, options, command }: WatchSpec,
   signal: AbortSignal,
 ): Promise<void> {
   const watcher = invocation.client.watch(key, options);

@@ -3,6 +3,6 @@
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 
 /** Returns the error for a corrupt etcd file. @param how a short description of the corruption */
-export function damaged(how: string): KvorumError {
-  return new KvorumError(ErrorCode.FrameMalformed, `not a whole file of etcd: ${how}`);
+export function corruptFileError(detail: string): KvorumError {
+  return new KvorumError(ErrorCode.FrameMalformed, `not a whole file of etcd: ${detail}`);
 }

@@ -2,7 +2,7 @@
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { ByteSource } from '../../include/etcd-files.ts';
-import { damaged } from './damaged.ts';
+import { corruptFileError } from './damaged.ts';
 
 /** Bounds of the read-ahead size, which doubles while reads are sequential. */
 const AHEAD_BYTES_MIN = 4_096;
@@ -28,26 +28,30 @@ function createSource(descriptor: number, sizeBytes: number): ByteSource {
   let ahead = Buffer.alloc(0);
   let aheadOffset = 0;
   let aheadBytes = AHEAD_BYTES_MIN;
-  const read = (offset: number, askedBytes: number): Buffer => {
+  const read = (offset: number, requestedBytes: number): Buffer => {
     const start = offset - aheadOffset;
-    if (start >= 0 && start + askedBytes <= ahead.length) {
-      return ahead.subarray(start, start + askedBytes);
+    if (start >= 0 && start + requestedBytes <= ahead.length) {
+      return ahead.subarray(start, start + requestedBytes);
     }
-    const goesOn = start >= 0 && start <= ahead.length;
-    aheadBytes = goesOn ? Math.min(2 * aheadBytes, AHEAD_BYTES_MAX) : AHEAD_BYTES_MIN;
-    const restBytes = Math.max(askedBytes, sizeBytes - offset);
-    ahead = readWhole(descriptor, offset, Math.min(restBytes, Math.max(askedBytes, aheadBytes)));
+    const isSequential = start >= 0 && start <= ahead.length;
+    aheadBytes = isSequential ? Math.min(2 * aheadBytes, AHEAD_BYTES_MAX) : AHEAD_BYTES_MIN;
+    const restBytes = Math.max(requestedBytes, sizeBytes - offset);
+    ahead = readExactly(
+      descriptor,
+      offset,
+      Math.min(restBytes, Math.max(requestedBytes, aheadBytes)),
+    );
     aheadOffset = offset;
-    return ahead.subarray(0, askedBytes);
+    return ahead.subarray(0, requestedBytes);
   };
   return { sizeBytes, read };
 }
 
-function readWhole(descriptor: number, offset: number, sizeBytes: number): Buffer<ArrayBuffer> {
+function readExactly(descriptor: number, offset: number, sizeBytes: number): Buffer<ArrayBuffer> {
   const bytes = Buffer.allocUnsafeSlow(sizeBytes);
   for (let end = 0; end < sizeBytes; ) {
     const readBytes = readSync(descriptor, bytes, end, sizeBytes - end, offset + end);
-    if (readBytes === 0) throw damaged('it became shorter');
+    if (readBytes === 0) throw corruptFileError('it became shorter');
     end += readBytes;
   }
   return bytes;

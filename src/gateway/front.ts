@@ -14,28 +14,28 @@ import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { ClientCertificates, TLS_HANDSHAKES_MAX, type TlsNodeSettings } from '../../include/tls.ts';
 import type { Clock, Timer } from '../clock.ts';
 import { KEEP_ALIVE_MS } from '../rpc/connections/dial.ts';
-import { Refusals } from '../rpc/connections/refusals.ts';
+import { RejectionLog } from '../rpc/connections/refusals.ts';
 import { remoteName } from '../rpc/connections/remote-name.ts';
 import { FlushQueue } from '../rpc/frames/flush-queue.ts';
-import { Door, type Guest } from '../tls/door.ts';
+import { type AcceptedConnection, TlsAcceptor } from '../tls/door.ts';
 import { CLIENT_FLAGS, openServerSide } from '../tls/server-side.ts';
-import { type Visitor, visitorOf } from './calls/asker.ts';
+import { type ConnectionIdentity, connectionIdentityOf } from './calls/asker.ts';
 import type { Budget } from './calls/budget.ts';
 import type { Methods } from './calls/methods.ts';
 import type { NodeClient } from './calls/node-client.ts';
 import { Outboxes } from './calls/outbox.ts';
 import type { ClientTraffic } from './connections/client-traffic.ts';
 import { isNativeClient, redirectClient } from './connections/native-client.ts';
-import { turnAway } from './connections/turn-away.ts';
+import { rejectConnection } from './connections/turn-away.ts';
 import { serveGrpc } from './grpc/grpc-server.ts';
 import { admit } from './http/access-rules.ts';
 import type { Exchange } from './http/exchange.ts';
 import { type HttpServerOptions, serveHttp } from './http/http-server.ts';
 import { Http1Server } from './http/http1.ts';
 import { Http2Exchange } from './http/http2-exchange.ts';
-import { KeptAnswers } from './http/kept-answers.ts';
+import { ResponseCache } from './http/kept-answers.ts';
 import type { Pages } from './http/pages.ts';
-import { PlainHttp1 } from './http/plain-http1.ts';
+import { FastHttp1 } from './http/plain-http1.ts';
 import { RequestTimeouts } from './http/request-timeouts.ts';
 import { Http2Connection } from './http2/connection.ts';
 import { PREFACE } from './http2/frames.ts';
@@ -52,7 +52,7 @@ const STOP_MS = 2_000;
 const APPLICATION_PROTOCOLS = ['h2', 'http/1.1'];
 
 /** Settings and dependencies for serving connections. */
-export type FrontOptions = {
+export type DispatcherOptions = {
   readonly clock: Clock;
   readonly log: Log;
   /** The node's TLS settings. Only the client-facing part applies here. */
@@ -72,24 +72,24 @@ export type FrontOptions = {
 };
 
 /** The path served by the HTTP/1.1 fast path, because it gets many requests and long polls. */
-const PLAIN_TARGET = '/v2/keys';
+const FAST_PATH_TARGET = '/v2/keys';
 
 /** Owns a gateway's client connections. */
-export class Front {
-  readonly #options: FrontOptions;
+export class ConnectionDispatcher {
+  readonly #options: DispatcherOptions;
   readonly #http1: Http1Server;
-  readonly #plainHttp1: PlainHttp1 | undefined;
+  readonly #fastHttp1: FastHttp1 | undefined;
   readonly #outboxes: Outboxes;
   readonly #timeouts: RequestTimeouts;
   readonly #flushQueue: FlushQueue;
   readonly #budget: Budget;
-  readonly #refusals: Refusals;
+  readonly #rejections: RejectionLog;
   readonly #connections: Set<Http2Connection> = new Set();
   readonly #keepAlive: KeepAlive;
-  readonly #door: Door | undefined;
+  readonly #tlsAcceptor: TlsAcceptor | undefined;
 
   /** @throws KvorumError BadCredentials */
-  constructor(options: FrontOptions) {
+  constructor(options: DispatcherOptions) {
     this.#options = options;
     const { limits, memory } = options.node;
     const { threadCount } = options;
@@ -100,98 +100,99 @@ export class Front {
       messageBytesMax,
     };
     this.#keepAlive = new KeepAlive(options.clock, limits);
-    this.#refusals = new Refusals(options.clock, options.log);
+    this.#rejections = new RejectionLog(options.clock, options.log);
     this.#outboxes = new Outboxes(options.clock, memory.unreadBytesMax / threadCount);
     this.#timeouts = new RequestTimeouts(options.clock);
     this.#http1 = new Http1Server(this.#outboxes, this.#timeouts, (exchange) =>
       this.#onExchange(exchange),
     );
-    this.#plainHttp1 = options.v2 === undefined ? undefined : this.#createPlainHttp1();
+    this.#fastHttp1 = options.v2 === undefined ? undefined : this.#createFastHttp1();
     this.#flushQueue = new FlushQueue(options.clock);
-    this.#door = this.#createDoor();
+    this.#tlsAcceptor = this.#createTlsAcceptor();
   }
 
   /** Accepts a connection. @param isSecure whether its port uses TLS */
   readonly accept = (socket: Socket, isSecure: boolean): void => {
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
-    const refusal = this.#options.traffic.add(socket);
-    if (refusal !== undefined) {
+    const rejection = this.#options.traffic.add(socket);
+    if (rejection !== undefined) {
       // The protocol is not known yet, so the gateway cannot send an error.
-      this.#refusals.add(refusal, remoteOf(socket));
+      this.#rejections.add(rejection, remoteOf(socket));
       socket.on('error', () => undefined).resetAndDestroy();
       return;
     }
-    if (isSecure && this.#door !== undefined) this.#door.accept(socket);
-    else this.#listen(socket);
+    if (isSecure && this.#tlsAcceptor !== undefined) this.#tlsAcceptor.accept(socket);
+    else this.#detectProtocol(socket);
   };
 
   /** Gives in-flight requests up to STOP_MS to finish, then closes all connections. */
   async close(): Promise<void> {
-    this.#door?.close();
+    this.#tlsAcceptor?.close();
     this.#keepAlive.close();
     this.#timeouts.stop();
-    for (const connection of this.#connections) connection.leave();
+    for (const connection of this.#connections) connection.shutdown();
     this.#http1.closeIdle();
-    this.#plainHttp1?.closeIdle();
+    this.#fastHttp1?.closeIdle();
     const { clock, traffic } = this.#options;
-    const gone = [...traffic.sockets].map(
+    const closed = [...traffic.sockets].map(
       (socket) => new Promise<void>((resolve) => socket.once('close', () => resolve())),
     );
     let timer: Timer | undefined;
     const isLate = new Promise<void>((resolve) => {
       timer = clock.after(STOP_MS, resolve);
     });
-    await Promise.race([Promise.all(gone), isLate]);
+    await Promise.race([Promise.all(closed), isLate]);
     timer?.cancel();
     for (const socket of traffic.sockets) socket.destroy();
   }
 
-  #createPlainHttp1(): PlainHttp1 {
+  #createFastHttp1(): FastHttp1 {
     const { mark } = this.#options.node;
-    return new PlainHttp1({
+    return new FastHttp1({
       clock: this.#options.clock,
       outboxes: this.#outboxes,
       timeouts: this.#timeouts,
-      target: PLAIN_TARGET,
-      kept: mark && new KeptAnswers(mark),
+      target: FAST_PATH_TARGET,
+      cache: mark && new ResponseCache(mark),
       onExchange: (exchange) => this.#onExchange(exchange),
-      giveAway: (socket, head) => this.#http1.accept(socket, head),
+      handOver: (socket, head) => this.#http1.accept(socket, head),
     });
   }
 
-  #createDoor(): Door | undefined {
+  #createTlsAcceptor(): TlsAcceptor | undefined {
     const { tls, clock, log, threadCount } = this.#options;
     if (tls?.client === undefined) return undefined;
-    return new Door({
+    return new TlsAcceptor({
       client: openServerSide(tls.client, CLIENT_FLAGS, clock, log),
       peer: undefined,
       applicationProtocols: APPLICATION_PROTOCOLS,
       handshakesMax: Math.ceil(TLS_HANDSHAKES_MAX / threadCount),
       ...{ clock, log },
-      onGuest: (guest) => this.#welcome(guest),
+      onAccepted: (accepted) => this.#onTlsAccepted(accepted),
       onFailed: (reason, stream) => {
         const error = new KvorumError(ErrorCode.CertificateRefused, reason);
-        this.#refusals.add(error, remoteOf(stream));
+        this.#rejections.add(error, remoteOf(stream));
       },
     });
   }
 
-  #welcome({ stream, isSecure, refusal, certificate }: Guest): void {
+  #onTlsAccepted({ stream, isSecure, rejection, certificate }: AcceptedConnection): void {
     const isPlainAllowed = this.#options.tls?.isPlainAllowed === true;
     const isMissingTls = !isSecure && !isPlainAllowed;
-    const error = isMissingTls ? new KvorumError(ErrorCode.TlsExpected) : refusal;
+    const error = isMissingTls ? new KvorumError(ErrorCode.TlsExpected) : rejection;
     if (error === undefined) {
       // As in etcd, an optional client certificate does not authenticate the client.
-      const isProof = this.#options.tls?.client?.clientCertificates === ClientCertificates.Demanded;
-      this.#listen(stream, isProof ? certificate?.commonName : undefined);
+      const authenticatesClient =
+        this.#options.tls?.client?.clientCertificates === ClientCertificates.Demanded;
+      this.#detectProtocol(stream, authenticatesClient ? certificate?.commonName : undefined);
       return;
     }
-    this.#refusals.add(error, remoteOf(stream));
-    turnAway(stream, error, this.#options.clock);
+    this.#rejections.add(error, remoteOf(stream));
+    rejectConnection(stream, error, this.#options.clock);
   }
 
   /** Waits for a connection's first bytes. @param user the client certificate's common name */
-  #listen(socket: Socket, user?: string): void {
+  #detectProtocol(socket: Socket, user?: string): void {
     socket.on('error', () => undefined); // 'close' follows
     const timer = this.#options.clock.after(FIRST_BYTES_MS, () => socket.destroy());
     socket.once('close', () => timer.cancel());
@@ -206,21 +207,21 @@ export class Front {
       if (isNative === undefined) return;
       socket.off('data', onData);
       timer.cancel();
-      if (isHttp2) this.#serveHttp2(socket, head, visitorOf(socket.remoteAddress, user));
+      if (isHttp2) this.#serveHttp2(socket, head, connectionIdentityOf(socket.remoteAddress, user));
       else if (isNative) redirectClient(socket, node.nodeId, node.endpoint);
-      else if (this.#plainHttp1?.wants(head) === true) this.#plainHttp1.accept(socket, head);
+      else if (this.#fastHttp1?.wants(head) === true) this.#fastHttp1.accept(socket, head);
       else this.#http1.accept(socket, head);
     };
     socket.on('data', onData);
   }
 
-  #serveHttp2(socket: Socket, head: Buffer, visitor: Visitor): void {
+  #serveHttp2(socket: Socket, head: Buffer, identity: ConnectionIdentity): void {
     const connection = new Http2Connection(socket, head, {
       limits: this.#options.node.limits,
       clock: this.#options.clock,
       flushQueue: this.#flushQueue,
       outboxes: this.#outboxes,
-      onStream: (stream) => this.#onStream(stream, visitor),
+      onStream: (stream) => this.#onStream(stream, identity),
       onClosed: (connection) => {
         this.#connections.delete(connection);
         this.#keepAlive.delete(connection);
@@ -230,10 +231,10 @@ export class Front {
     this.#keepAlive.add(connection, socket);
   }
 
-  #onStream(stream: Http2Stream, visitor: Visitor): void {
+  #onStream(stream: Http2Stream, identity: ConnectionIdentity): void {
     const { clock, methods } = this.#options;
-    if (serveGrpc({ methods, budget: this.#budget, clock }, stream, visitor)) return;
-    const exchange = new Http2Exchange(stream, visitor.origin);
+    if (serveGrpc({ methods, budget: this.#budget, clock }, stream, identity)) return;
+    const exchange = new Http2Exchange(stream, identity.origin);
     stream.listener = exchange;
     this.#onExchange(exchange);
   }

@@ -15,15 +15,15 @@ import { Passwords } from '../passwords/passwords.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
 import { unixPath } from '../rpc/connections/unix-path.ts';
 import { CallMeters } from './calls/call-meters.ts';
-import { LeaderSight } from './calls/leader-sight.ts';
+import { LeaderMonitor } from './calls/leader-sight.ts';
 import { Methods } from './calls/methods.ts';
 import { NodeClient, type NodeClientOptions } from './calls/node-client.ts';
 import { ClientTraffic } from './connections/client-traffic.ts';
-import { type ListenPlace, listen } from './connections/listen.ts';
-import { Front } from './front.ts';
+import { type ListenAddress, listen } from './connections/listen.ts';
+import { ConnectionDispatcher } from './front.ts';
 import { HealthCounts } from './http/health-counts.ts';
 import { createPages, metricsPages } from './http/pages.ts';
-import { CommonCounts, placeAlone, type ThreadPlace } from './threads/common-counts.ts';
+import { SharedCounters, singleThreadSlot, type ThreadSlot } from './threads/common-counts.ts';
 import { Siblings } from './threads/siblings.ts';
 import type { Tracer } from './tracing/tracer.ts';
 import type { FaultSwitch } from './ui/faults-page.ts';
@@ -43,9 +43,9 @@ import { addWatch, type WatchStreams } from './v3/watch.ts';
 /** Options for starting a gateway. */
 export type GatewayOptions = NodeClientOptions & {
   /** Addresses to listen on; at least one. */
-  readonly listens: readonly ListenPlace[];
+  readonly listens: readonly ListenAddress[];
   /** This thread's position among the node's gateway threads. Defaults to a single thread. */
-  readonly place?: ThreadPlace | undefined;
+  readonly place?: ThreadSlot | undefined;
   readonly log: Log;
   /** Defaults to GATEWAY_CONNECTIONS_MAX and GATEWAY_CONNECTIONS_PER_ADDRESS_MAX. */
   readonly connectionsMax?: ConnectionsMax;
@@ -78,12 +78,12 @@ export type Gateway = {
 /** Starts a gateway. Rejects if one of its ports cannot be opened. */
 export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const node = new NodeClient(options);
-  const sight = new LeaderSight(node, options.electionMs);
-  const { tracer, place = placeAlone() } = options;
-  const counts = new CommonCounts(place);
+  const leaderMonitor = new LeaderMonitor(node, options.electionMs);
+  const { tracer, place = singleThreadSlot() } = options;
+  const counts = new SharedCounters(place);
   const siblings = new Siblings(place, options.clock);
   const meters = new CallMeters(options.clock, counts);
-  const methods = new Methods(sight, meters, tracer?.traceCall);
+  const methods = new Methods(leaderMonitor, meters, tracer?.traceCall);
   const passwords = new Passwords();
   const hash: HashPassword = (password) => passwords.hash(password, options.bcryptCost);
   const streams: WatchStreams = new Set();
@@ -100,14 +100,14 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const pages = new Map([...operatorPages, ...(ui?.pages ?? [])]);
   const { clock, log, tls, access } = options;
   const common = { clock, log, tls, node, release, traffic, threadCount: place.count };
-  const front = new Front({ ...common, methods, pages, access, v2 });
-  const metricsFront = new Front({
+  const dispatcher = new ConnectionDispatcher({ ...common, methods, pages, access, v2 });
+  const metricsDispatcher = new ConnectionDispatcher({
     ...common,
-    methods: new Methods(sight, meters),
+    methods: new Methods(leaderMonitor, meters),
     pages: metricsPages(operatorPages),
   });
   const servers = options.listens.map(({ isForMetrics, isSecure = false }) => {
-    const { accept } = isForMetrics === true ? metricsFront : front;
+    const { accept } = isForMetrics === true ? metricsDispatcher : dispatcher;
     return createServer({ noDelay: true }, (socket) => accept(socket, isSecure));
   });
   const opened = options.listens.map((place, slot) => listen(servers[slot]!, place));
@@ -116,19 +116,19 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     node.close();
     throw error;
   });
-  const tell = place.number === 0 ? log.info : log.debug; // avoids one line per thread
+  const logStart = place.number === 0 ? log.info : log.debug; // avoids one line per thread
   for (const [slot, { host, isShared = false }] of options.listens.entries()) {
     const path = unixPath(host);
     const where = path === undefined ? { address: host, port: ports[slot] } : { path };
-    tell('gateway started', { ...where, ...(isShared && { threads: place.count }) });
+    logStart('gateway started', { ...where, ...(isShared && { threads: place.count }) });
   }
   return {
     ports,
     stop: async () => {
       for (const server of servers) server.close();
-      await Promise.all([front.close(), metricsFront.close()]);
+      await Promise.all([dispatcher.close(), metricsDispatcher.close()]);
       ui?.close();
-      sight.close();
+      leaderMonitor.close();
       siblings.close();
       await passwords.close();
       await tracer?.close();

@@ -1,11 +1,11 @@
 /**
- * Handles requests that encounter store corruption (StoreDamage).
+ * Handles requests that encounter store corruption (StoreCorruption).
  *
  * A read fails with DataLoss and changes nothing. A write may be left half applied, so it halts the
  * store: nothing more is changed or flushed.
  */
 
-import { type LongRead, StoreDamage } from '../../include/kvstore.ts';
+import { type LongRead, StoreCorruption } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import { assert } from '../assert.ts';
 
@@ -13,13 +13,13 @@ import { assert } from '../assert.ts';
 export class Halt {
   isHalted = false;
 
-  /** Runs a state change. @throws StoreDamage, after halting the store */
+  /** Runs a state change. @throws StoreCorruption, after halting the store */
   change<T>(run: () => T): T {
     assert(!this.isHalted, 'a halted store is not changed');
     try {
       return run();
     } catch (cause) {
-      this.isHalted ||= cause instanceof StoreDamage;
+      this.isHalted ||= cause instanceof StoreCorruption;
       throw cause;
     }
   }
@@ -35,7 +35,7 @@ export class Halt {
       await run();
       return true;
     } catch (cause) {
-      if (!(cause instanceof StoreDamage)) throw cause;
+      if (!(cause instanceof StoreCorruption)) throw cause;
       this.isHalted = true;
       return false;
     }
@@ -43,11 +43,11 @@ export class Halt {
 }
 
 /** Runs a read synchronously. Returns DataLoss if it encounters corruption. */
-export function readAll<T>(read: () => T): T | ErrorCode {
+export function guardRead<T>(read: () => T): T | ErrorCode {
   try {
     return read();
   } catch (cause) {
-    if (cause instanceof StoreDamage) return ErrorCode.DataLoss;
+    if (cause instanceof StoreCorruption) return ErrorCode.DataLoss;
     throw cause;
   }
 }
@@ -56,7 +56,7 @@ export function readAll<T>(read: () => T): T | ErrorCode {
 export function beginLongRead<T extends object>(
   begin: () => T | ErrorCode | LongRead<T>,
 ): T | ErrorCode | LongRead<T> {
-  const begun = readAll(begin);
+  const begun = guardRead(begin);
   if (typeof begun !== 'object' || !('step' in begun)) return begun;
-  return { step: () => readAll(() => begun.step()) };
+  return { step: () => guardRead(() => begun.step()) };
 }

@@ -2,7 +2,7 @@
 
 import type { KeySpan, LongRead, RangeRequest, RangeResult, Store } from '../../include/kvstore.ts';
 import type { ErrorCode } from '../../include/rpc.ts';
-import { beginLongRead, readAll } from './halt-on-damage.ts';
+import { beginLongRead, guardRead } from './halt-on-damage.ts';
 import { isSingleKey } from './reads/key-range.ts';
 import { range, readRange } from './reads/range.ts';
 import { beginSteps, runAll } from './reads/steps.ts';
@@ -18,9 +18,9 @@ export function createReads(
   state: () => StoreState,
 ): Pick<Store, 'range' | 'readTxn' | 'beginRange' | 'beginReadTxn' | 'beginHash'> {
   return {
-    range: (request, bytesMax = NO_LIMIT) => readAll(() => range(state(), request, bytesMax)),
+    range: (request, bytesMax = NO_LIMIT) => guardRead(() => range(state(), request, bytesMax)),
     readTxn: (request, bytesMax = NO_LIMIT) =>
-      readAll(() => runAll(state(), (pace) => readTxn(pace, request, bytesMax))),
+      guardRead(() => runAll(state(), (pace) => readTxn(pace, request, bytesMax))),
     beginRange: (request, bytesMax = NO_LIMIT, parts = undefined) =>
       beginLongRead(() => beginRange(state, request, bytesMax, parts)),
     beginReadTxn: (request, bytesMax = NO_LIMIT) =>

@@ -2,11 +2,11 @@
 
 import type { V2Tree } from '../../include/kvstore.ts';
 import { assert } from '../assert.ts';
-import { readAll } from './halt-on-damage.ts';
+import { guardRead } from './halt-on-damage.ts';
 import type { StoreState } from './state/store-state.ts';
 import { findNode, nextExpiring } from './state/v2-table.ts';
 import { expireTree, writeTree } from './v2/change-tree.ts';
-import { type Ground, removalStep, type TellChange } from './v2/remove-nodes.ts';
+import { type NotifyChange, removalStep, type TreeContext } from './v2/remove-nodes.ts';
 import { readTree } from './v2/tree.ts';
 import { V2Waits } from './v2/waits.ts';
 
@@ -26,21 +26,21 @@ export type StoreV2 = V2Tree & {
  */
 export function createV2(state: () => StoreState, change: <T>(run: () => T) => T): StoreV2 {
   const waits = new V2Waits(state);
-  const tellChange: TellChange = (event, removed) => waits.tell(event, removed);
+  const notifyChange: NotifyChange = (event, removed) => waits.notify(event, removed);
   const isAwaited = (path: string): boolean => waits.has(path);
-  const ground = () => ({ state: state(), tellChange, isAwaited });
+  const context = () => ({ state: state(), notifyChange, isAwaited });
   const isRemoving = (): boolean => state().v2.removal !== undefined;
-  const settled = (): Ground => {
+  const settled = (): TreeContext => {
     assert(!isRemoving(), 'v2 entries and reads wait for a removal in progress');
-    return ground();
+    return context();
   };
   return {
     isRemoving,
-    removalStep: () => change(() => removalStep(ground())),
+    removalStep: () => change(() => removalStep(context())),
     write: (request) => change(() => writeTree(settled(), request)),
     expire: (request) => change(() => expireTree(settled(), request)),
-    read: (request, clockMs) => readAll(() => readTree(settled().state, request, clockMs)),
-    wait: (request, waiter) => readAll(() => waits.add(request, waiter)),
+    read: (request, clockMs) => guardRead(() => readTree(settled().state, request, clockMs)),
+    wait: (request, waiter) => guardRead(() => waits.add(request, waiter)),
     endWait: (waiter) => waits.remove(waiter),
     waitsCount: () => waits.count,
     nextExpirationMs: () => {

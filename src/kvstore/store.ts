@@ -7,21 +7,21 @@
  */
 
 import {
-  ANSWERS_BOUND_VERSION,
   type AppliedPosition,
+  type BulkLoad,
   type ByteMapSnapshot,
   type CompactRequest,
   type CompactResult,
-  type EndedDeletion,
+  type FinishedDeletion,
   FLUSH_BYTES,
   FLUSH_MS,
-  type MapFill,
   type PutRequest,
   type PutResult,
+  RESPONSE_LIMITS_VERSION,
   type SnapshotReader,
   type SnapshotWriter,
   type Store,
-  type StoreHome,
+  type StoreLocation,
 } from '../../include/kvstore.ts';
 import type { LogIndex } from '../../include/node.ts';
 import type { ErrorCode } from '../../include/rpc.ts';
@@ -38,10 +38,10 @@ import { countLeaseKeys, findLease, visitLeases } from './state/lease-table.ts';
 import { CHANGED_SESSIONS_MAX, saveSessions } from './state/session-table.ts';
 import {
   loadState,
+  positionOf,
   STORE_LIMITS,
   type StoreState,
   saveState,
-  standOf,
 } from './state/store-state.ts';
 import { createReads } from './store-reads.ts';
 import { createV2, type StoreV2 } from './store-v2.ts';
@@ -59,13 +59,13 @@ import { downgrade, inferDowngrade, markDowngrading } from './writes/downgrade.t
 import { checkpointLeases, expire, grantLease, revokeLease } from './writes/leases.ts';
 import { ReadAhead } from './writes/read-ahead.ts';
 import {
-  beginBound,
   endNamedSession,
   findSession,
   isAnswered,
   listSessions,
   once,
   openSession,
+  startLimitingResponses,
   visitSessions,
 } from './writes/sessions.ts';
 import { TxnPlanner } from './writes/txn-planner.ts';
@@ -77,7 +77,7 @@ export type { SnapshotReader, SnapshotWriter, Store } from '../../include/kvstor
  * Opens the store in `home` (createLmdbHome, or an in-memory disk in tests). A new store is empty.
  * @param limits overridden by tests
  */
-export async function openStore(home: StoreHome, limits = STORE_LIMITS): Promise<Store> {
+export async function openStore(home: StoreLocation, limits = STORE_LIMITS): Promise<Store> {
   const store = new OpenStore(home, loadState(await home.open(), home.path, limits));
   const change = <T>(run: () => T): T => store.halt.change(run);
   return {
@@ -114,9 +114,9 @@ export async function openStore(home: StoreHome, limits = STORE_LIMITS): Promise
       sharesRevision: () => store.state.deletions.some(({ sharesRevision }) => sharesRevision),
       touches: (keys) => touches(store.state, keys),
       touchesLease: (id) => touchesLease(store.state, id),
-      isAnswered: (mark) => isAnswered(store.state, mark),
+      hasCachedResponse: (mark) => isAnswered(store.state, mark),
       step: () => store.deleteStep(),
-      takeEnded: () => store.takeEndedDeletions(),
+      takeFinished: () => store.takeEndedDeletions(),
     },
     auth: createAuth(() => store.state, change),
     v2: store.v2,
@@ -138,7 +138,7 @@ export async function openStore(home: StoreHome, limits = STORE_LIMITS): Promise
     importSnapshot: () => store.importSnapshot(),
     installSnapshot: () => store.installSnapshot(),
     size: () => store.state.map.size(),
-    damage: () => store.state.map.damage(),
+    corruption: () => store.state.map.corruption(),
     scrub: (place) => store.state.map.scrub(place),
     confirm: () => home.confirm(),
     isHalted: () => store.halt.isHalted,
@@ -156,7 +156,7 @@ class OpenStore {
   readonly planner = new TxnPlanner();
   compactedCount = 0;
   readonly v2: StoreV2;
-  readonly #home: StoreHome;
+  readonly #home: StoreLocation;
   /** The flush in flight. A failed flush is never cleared. */
   #flushing: Promise<void> | undefined;
   /** The most recent snapshot installation, finished or in progress. */
@@ -168,11 +168,11 @@ class OpenStore {
   readonly #readAhead = new ReadAhead();
   readonly #exports = new Set<SnapshotStream>();
   /** The map of a snapshot being received, or received and waiting to be installed. */
-  #incoming: MapFill | undefined;
+  #incoming: BulkLoad | undefined;
   #isIncomingComplete = false;
   #importSteps: Promise<unknown> = Promise.resolve();
 
-  constructor(home: StoreHome, state: StoreState) {
+  constructor(home: StoreLocation, state: StoreState) {
     this.#home = home;
     this.state = state;
     this.durableIndex = state.applied.index;
@@ -205,8 +205,9 @@ class OpenStore {
     this.state.clusterVersion = version;
     saveClusterVersion(map, version);
     markDowngrading(this.state, false);
-    const isReached = version >= ANSWERS_BOUND_VERSION && clusterVersion < ANSWERS_BOUND_VERSION;
-    if (isReached) beginBound(this.state);
+    const isReached =
+      version >= RESPONSE_LIMITS_VERSION && clusterVersion < RESPONSE_LIMITS_VERSION;
+    if (isReached) startLimitingResponses(this.state);
   }
 
   setApplied(position: AppliedPosition): void {
@@ -225,7 +226,7 @@ class OpenStore {
     return this.halt.change(() => deleteStep(this.state));
   }
 
-  takeEndedDeletions(): readonly EndedDeletion[] {
+  takeEndedDeletions(): readonly FinishedDeletion[] {
     const ended = this.state.endedDeletions;
     this.state.endedDeletions = [];
     return ended;
@@ -242,7 +243,7 @@ class OpenStore {
     this.#hasStepped = true;
     const end = this.#readAhead.endOf(this.state);
     const swept = this.halt.change(() => compactStep(this.state, end));
-    this.#readAhead.note(swept);
+    this.#readAhead.adjustSize(swept);
     this.compactedCount += swept.removedCount;
     return !isSwept(this.state);
   }
@@ -275,18 +276,18 @@ class OpenStore {
       if (pending === undefined) break;
       await pending;
     }
-    const damage = this.state.map.damage();
+    const damage = this.state.map.corruption();
     if (damage !== undefined) throw damage;
     const views: ByteMapSnapshot[] = [];
     await this.#beginFlush(async () => {
       views.push(await this.state.map.snapshot());
     });
     const [view] = views;
-    if (view === undefined) throw this.state.map.damage();
+    if (view === undefined) throw this.state.map.corruption();
     const stream = new SnapshotStream(view);
     this.#exports.add(stream);
     return {
-      ...standOf(view),
+      ...positionOf(view),
       sizes: view.sizes,
       next: () => stream.next(),
       close: () => {
@@ -297,11 +298,11 @@ class OpenStore {
   }
 
   importSnapshot(): Promise<SnapshotWriter> {
-    return this.#inTurn(() => this.#beginImport());
+    return this.#serialize(() => this.#beginImport());
   }
 
   /** Imports share one directory, so discarding one must end before the next one is created. */
-  #inTurn<T>(step: () => Promise<T>): Promise<T> {
+  #serialize<T>(step: () => Promise<T>): Promise<T> {
     const result = this.#importSteps.then(step);
     this.#importSteps = result.catch(() => {});
     return result;
@@ -321,7 +322,7 @@ class OpenStore {
         return state.applied;
       },
       abort: () =>
-        this.#inTurn(async () => {
+        this.#serialize(async () => {
           if (this.#incoming === fill) await this.#dropIncoming();
         }),
     };

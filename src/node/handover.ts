@@ -3,14 +3,14 @@
  * election.
  */
 
-import { HANDOVER_TIMEOUT_MS, Role } from '../../include/node.ts';
+import { LEADER_TRANSFER_TIMEOUT_MS, Role } from '../../include/node.ts';
 import type { Clock } from '../clock.ts';
 import type { Member } from './member/member.ts';
 import { chooseSuccessor } from './peers/successor.ts';
-import { type Asker, PATIENT } from './requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from './requests/asker.ts';
 
 /** Milliseconds between checks that the successor is still online. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /**
  * Transfers leadership to the most up-to-date online voter, if this member is the leader. Resolves
@@ -27,33 +27,33 @@ export async function handOver(member: Member): Promise<void> {
     chooseSuccessor(member.raft, transport, (id) => voters.includes(id));
   if (target === undefined) return;
   log.info('handing leadership over', { target });
-  const isThere = (): boolean =>
+  const isTargetOnline = (): boolean =>
     transport.peers().some(({ id, isOnline }) => id === target && isOnline);
-  await untilTaken(clock, isThere, (asker) => {
-    member.transfers.begin(asker, 0, target);
+  await waitForTransfer(clock, isTargetOnline, (responder) => {
+    member.transfers.begin(responder, 0, target);
     member.schedulePump();
   });
 }
 
 /**
  * Resolves when the transfer that `begin` starts has ended, when its target goes offline (it may
- * also shut down, during its election), or after HANDOVER_TIMEOUT_MS at the latest.
+ * also shut down, during its election), or after LEADER_TRANSFER_TIMEOUT_MS at the latest.
  */
-export function untilTaken(
+export function waitForTransfer(
   clock: Clock,
-  isThere: () => boolean,
-  begin: (asker: Asker) => void,
+  isTargetOnline: () => boolean,
+  begin: (responder: Responder) => void,
 ): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       limit.cancel();
-      look.cancel();
+      poll.cancel();
       resolve();
     };
-    const limit = clock.after(HANDOVER_TIMEOUT_MS, end);
-    const look = clock.every(LOOK_MS, () => {
-      if (!isThere()) end();
+    const limit = clock.after(LEADER_TRANSFER_TIMEOUT_MS, end);
+    const poll = clock.every(POLL_MS, () => {
+      if (!isTargetOnline()) end();
     });
-    begin({ ...PATIENT, answer: end, refuse: end, redirect: end });
+    begin({ ...NO_FLOW_CONTROL, respond: end, reject: end, redirect: end });
   });
 }

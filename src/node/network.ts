@@ -46,11 +46,11 @@ import { listen, type Server } from '../rpc/connections/server.ts';
 import { FlushQueue } from '../rpc/frames/flush-queue.ts';
 import { receiveSnapshot } from '../rpc/snapshots/receiver.ts';
 import { sendSnapshot } from '../rpc/snapshots/sender.ts';
-import { openPeerWay, openPortTls, type PortTls } from '../tls/member-tls.ts';
-import type { WayOut } from '../tls/way-out.ts';
-import { Gate, type GateOptions } from './clients/gate.ts';
+import { openPeerDialer, openPortTls, type PortTls } from '../tls/member-tls.ts';
+import type { TlsDialer } from '../tls/way-out.ts';
+import { Authenticator, type AuthenticatorOptions } from './clients/gate.ts';
 import { serveClient } from './clients/port.ts';
-import { SnapshotIntake } from './clients/snapshot-intake.ts';
+import { IncomingSnapshots } from './clients/snapshot-intake.ts';
 import type { Member } from './member/member.ts';
 import { networkFamilies } from './metrics/network-families.ts';
 import { wasRemoved } from './peers/roster.ts';
@@ -86,7 +86,7 @@ export type NetworkOptions = {
   /** This member's protocol version. */
   readonly protocolVersion: number;
   /** How the member authenticates clients. */
-  readonly gate: GateOptions | undefined;
+  readonly gate: AuthenticatorOptions | undefined;
   /** Default: LIMITS. */
   readonly limits?: Limits | undefined;
 };
@@ -112,12 +112,12 @@ export class Network {
   #isOpen = false;
   readonly #stopped = new AbortController();
   /** The TLS dialer for peer connections. Set when the network opens. */
-  #way: WayOut | undefined;
+  #dialer: TlsDialer | undefined;
   /** The certificates that the port presents and requires. */
   #tls: PortTls | undefined;
   #member: Member | undefined;
   #server: Server | undefined;
-  #gate: Gate | undefined;
+  #authenticator: Authenticator | undefined;
 
   constructor(options: NetworkOptions) {
     this.#options = options;
@@ -129,11 +129,11 @@ export class Network {
         traffic.sent(message);
         const peer = this.#peers.get(message.to);
         if (peer?.link.isOnline) peer.link.send(message);
-        else this.#server?.answerPeer(message);
+        else this.#server?.sendOnInboundLink(message);
       },
       report: (to, report) => this.#peers.get(to)?.link.report(report),
       flush: () => this.#flushQueue.flush(),
-      follow: (members, learners) => this.#follow(members, learners),
+      setPeers: (members, learners) => this.#setPeers(members, learners),
       dropRemoved: () => this.#server?.dropRemoved(),
       peers: () => this.#statuses(),
       versionOf: (id) => this.#peers.get(id)?.link.peerVersion || this.#assumedVersion(),
@@ -172,12 +172,12 @@ export class Network {
     const { connectionsMax, limits, tls, secret } = this.#options;
     const member = this.#member;
     assert(member !== undefined, 'a network opens with its member');
-    const intake = new SnapshotIntake(member);
+    const incoming = new IncomingSnapshots(member);
     this.#tls = tls && openPortTls(tls, { clock, log });
-    this.#way = tls && openPeerWay(tls, this.#options.openStream, { clock, log });
+    this.#dialer = tls && openPeerDialer(tls, this.#options.openStream, { clock, log });
     const gatewaySecret = secret === undefined ? undefined : Buffer.from(secret);
-    const gate = new Gate(member, { gatewaySecret, ...this.#options.gate }, this.#tls);
-    this.#gate = gate;
+    const gate = new Authenticator(member, { gatewaySecret, ...this.#options.gate }, this.#tls);
+    this.#authenticator = gate;
     this.#server = await listen({
       address,
       port: listens ? port : undefined,
@@ -201,11 +201,11 @@ export class Network {
       onPeer: (id) => this.#peers.get(id)?.link.wake(),
       onMessage: this.#receive,
       onReport: (from, report) => {
-        if (report.type === FrameType.TokenUses) gate.hear(report.body.digests);
-        else member.hear(from, report);
+        if (report.type === FrameType.TokenUses) gate.recordTokenUses(report.body.digests);
+        else member.handleReport(from, report);
       },
       onPeerLost: (id, reason) => this.#hintLost(id, reason),
-      onSnapshot: (connection, from) => receiveSnapshot(connection, intake.receiver(from)),
+      onSnapshot: (connection, from) => receiveSnapshot(connection, incoming.receiver(from)),
     });
     this.#isOpen = true;
     for (const { link } of this.#peers.values()) link.start();
@@ -221,7 +221,7 @@ export class Network {
       counter(
         'kvorum_audit_dropped_lines_total',
         'Lines that the audit log has lost.',
-        this.#gate?.audit?.droppedCount ?? 0,
+        this.#authenticator?.audit?.droppedCount ?? 0,
       ),
     ];
   }
@@ -241,21 +241,21 @@ export class Network {
 
   /** Closes the port and all links, and tells clients which members to use instead. */
   async close(): Promise<void> {
-    const others = this.#othersToAsk();
+    const others = this.#alternativeMembers();
     this.#stopped.abort();
     this.transport.traffic.stop();
     for (const { link } of this.#peers.values()) link.close();
     const server = this.#server;
     this.#server = undefined;
-    this.#way?.close();
+    this.#dialer?.close();
     await Promise.all([
-      server?.close((client) => (this.#gate?.mayKnow(client) ? others : [])),
-      this.#gate?.close(),
+      server?.close((client) => (this.#authenticator?.maySeeCluster(client) ? others : [])),
+      this.#authenticator?.close(),
     ]);
   }
 
   /** Returns the addresses of the other voters, with the leader last. */
-  #othersToAsk(): Redirect[] {
+  #alternativeMembers(): Redirect[] {
     if (this.#member === undefined) return [];
     const { raft, membership } = this.#member;
     const others = raft.configuration.voters.filter((id) => id !== raft.id && id !== raft.leader);
@@ -265,9 +265,9 @@ export class Network {
   }
 
   readonly #openStream: OpenStream = (address, port) =>
-    (this.#way?.open ?? this.#options.openStream)(address, port);
+    (this.#dialer?.open ?? this.#options.openStream)(address, port);
 
-  #follow(members: readonly MemberRecord[], learners: readonly NodeId[]): void {
+  #setPeers(members: readonly MemberRecord[], learners: readonly NodeId[]): void {
     const { selfId } = this.#options;
     const ids = new Set(members.map(({ id }) => id));
     for (const { id, link } of [...this.#peers.values()]) {
@@ -317,12 +317,13 @@ export class Network {
       introducer: this.#introducer(),
       onMessage: this.#receive,
       onRestored: (restoredId) => {
-        if (this.#member?.standing.hearRestored()) this.#options.onRestored?.(restoredId);
+        if (this.#member?.incarnationGuard.handleRestoredPeer())
+          this.#options.onRestored?.(restoredId);
       },
-      onRefused: (_id, error) => this.#hearRefusal(error),
+      onRejected: (_id, error) => this.#handleRejection(error),
       onOnline: (peer) => this.#member?.peerReachable(peer),
       onOffline: (peer, reason, error) => {
-        this.#hearRefusal(error);
+        this.#handleRejection(error);
         this.#hintLost(peer, reason);
       },
     });
@@ -332,16 +333,16 @@ export class Network {
   #introducer(): Introducer | undefined {
     if (this.#options.protocolVersion < INCARNATIONS_VERSION) return undefined;
     return {
-      introduce: (id) => this.#member!.standing.introduce(id),
-      hear: (id, introduction, isDialled) => {
-        this.#member!.standing.hear(id, introduction, isDialled);
+      introduce: (id) => this.#member!.incarnationGuard.introduce(id),
+      receiveIntroduction: (id, introduction, isDialled) => {
+        this.#member!.incarnationGuard.handleIntroduction(id, introduction, isDialled);
       },
     };
   }
 
   /** A new cluster must get its identity even if a member of nodes.conf never starts. */
   #assumedVersion(): number {
-    return this.#member?.standing.isClusterNew ? this.#options.protocolVersion : 0;
+    return this.#member?.incarnationGuard.isClusterNew ? this.#options.protocolVersion : 0;
   }
 
   #versionMin(): number {
@@ -353,7 +354,7 @@ export class Network {
     this.#member?.receive(message);
   };
 
-  #hearRefusal(error: KvorumError | undefined): void {
+  #handleRejection(error: KvorumError | undefined): void {
     if (error?.code === ErrorCode.MemberRemoved) this.#member?.options.onRemoved();
   }
 

@@ -16,24 +16,24 @@ import {
   INFLIGHT_BYTES_MAX,
   INFLIGHT_MESSAGES_MAX,
   LOST_LEADER_STAGGER_MS,
+  MAINTENANCE_DEFAULTS,
   SLOW_REQUEST_MS,
   TICK_MS,
   UNCOMMITTED_BYTES_MAX,
-  UPKEEP,
 } from '../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { createLmdbHome, storeFileOf } from '../kvstore/lmdb/home.ts';
 import { STORE_LIMITS } from '../kvstore/state/store-state.ts';
 import { openStore } from '../kvstore/store.ts';
 import { memoryBudget } from '../memory.ts';
-import { createRandom, drawSeed, type Random } from '../random.ts';
+import { createRandom, generateSeed, type Random } from '../random.ts';
 import { openTcp } from '../rpc/connections/dial.ts';
-import { StateMark } from '../rpc/connections/state-mark.ts';
+import { StateVersion } from '../rpc/connections/state-mark.ts';
 import { createSystemDisk, type Disk } from './disk/disk.ts';
 import { DiskSpace, type DiskSpaceOptions } from './disk/disk-space.ts';
 import { handOver } from './handover.ts';
 import { type LevelledLog, levelled } from './member/levelled-log.ts';
-import { LOG_KEPT } from './member/log-trim.ts';
+import { LOG_RETENTION } from './member/log-trim.ts';
 import { Member } from './member/member.ts';
 import { createMeasuredDisk } from './metrics/measured-disk.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
@@ -41,11 +41,11 @@ import { measureRuntime, type RuntimeMeter } from './metrics/runtime-families.ts
 import { Network } from './network.ts';
 import {
   hasIncarnations,
-  type MemberPlace,
+  type MemberAddress,
   type NodeMachine,
   type NodeOptions,
 } from './options.ts';
-import { closeParts, openParts, type Parts, setAside } from './parts.ts';
+import { closeStorage, type NodeStorage, openStorage, setAside } from './parts.ts';
 import { nodeOf } from './peers/nodes-conf.ts';
 import { recordOf, rosterOfNodes } from './peers/roster.ts';
 import { createRaft, type Raft } from './raft/raft.ts';
@@ -53,10 +53,10 @@ import { type Node, type StartRun, type StopOptions, startRestartable } from './
 import { type DataDirectory, openDataDirectory } from './start/data-directory.ts';
 import { planRollback } from './start/incarnation.ts';
 import { readLeaseOptions } from './start/read-lease-options.ts';
-import { refuseNewer, refuseRemoved, removedFault } from './start/refused-starts.ts';
+import { checkClusterVersion, checkNotRemoved, removedFault } from './start/refused-starts.ts';
 import { reportStart } from './start/report-start.ts';
 
-export type { MemberPlace, Node, NodeMachine, NodeOptions, StopOptions };
+export type { MemberAddress, Node, NodeMachine, NodeOptions, StopOptions };
 
 /**
  * Starts a node.
@@ -94,13 +94,13 @@ async function startRun(
   let member: Member | undefined;
   const onSynced = (ticket: number): void => member?.synced(ticket);
   const disk = createMeasuredDisk(machine.disk, clock, metrics);
-  const parts = await openParts(options, { ...machine, disk }, onSynced, onFatal);
-  const { directory, room, wal, store } = parts;
+  const storage = await openStorage(options, { ...machine, disk }, onSynced, onFatal);
+  const { directory, diskRetry, wal, store } = storage;
   const discard = (reason: string): Promise<void> =>
     stop({ handsOver: false }, () => setAside(options, machine, directory, reason));
-  const raft = createCore(options, parts, machine.random);
-  const place = placeOf(options, raft.configuration);
-  const network = createNetwork(options, machine, parts, place);
+  const raft = createCore(options, storage, machine.random);
+  const place = listenAddressOf(options, raft.configuration);
+  const network = createNetwork(options, machine, storage, place);
   const runtime = machine.measureRuntime();
   member = new Member({
     ...memberSettings(options),
@@ -113,8 +113,8 @@ async function startRun(
     random: machine.random,
     log,
     metrics,
-    measureOthers: () => [...network.families(), ...runtime.families()],
-    isDiskFull: () => room.isFull,
+    collectExternalMetrics: () => [...network.families(), ...runtime.families()],
+    isDiskFull: () => diskRetry.isFull,
     space: new DiskSpace({ raft, store, clock, log, measure: spaceMeterOf(disk, directory) }),
     onRemoved: () => {
       if (stopped !== undefined) return;
@@ -128,14 +128,14 @@ async function startRun(
   let stopped: Promise<void> | undefined;
   const stop = (how?: StopOptions, onClosed?: () => void): Promise<void> => {
     runtime.stop();
-    stopped ??= stopNode(running, network, parts, how, onClosed);
+    stopped ??= stopNode(running, network, storage, how, onClosed);
     return stopped;
   };
   network.attach(member);
-  await openNetwork(options, network, parts, runtime);
+  await openNetwork(options, network, storage, runtime);
   directory.confirm();
   member.start();
-  reportStart(log, place, parts, clock.nowMs() - startedMs);
+  reportStart(log, place, storage, clock.nowMs() - startedMs);
   return {
     member: running,
     openStream: () => network.openStream(),
@@ -148,16 +148,16 @@ async function startRun(
 async function openNetwork(
   options: NodeOptions,
   network: Network,
-  parts: Parts,
+  storage: NodeStorage,
   runtime: RuntimeMeter,
 ): Promise<void> {
   try {
-    refuseRemoved(options, parts.store);
-    refuseNewer(options, parts.store);
+    checkNotRemoved(options, storage.store);
+    checkClusterVersion(options, storage.store);
     await network.open();
   } catch (cause) {
     runtime.stop();
-    await closeParts(parts);
+    await closeStorage(storage);
     throw cause;
   }
 }
@@ -179,10 +179,10 @@ function memberSettings(options: NodeOptions) {
     roster: rosterOfNodes(cluster.nodes),
     leaseTtlSecondsMin: Math.ceil((1.5 * electionMs) / 1_000),
     ...(watchProgressMs === undefined ? {} : { watchProgressMs }),
-    upkeep: { ...UPKEEP, ...options.upkeep },
-    mark: new StateMark(options.mark),
+    maintenance: { ...MAINTENANCE_DEFAULTS, ...options.maintenance },
+    mark: new StateVersion(options.mark),
     limits: options.limits ?? LIMITS,
-    logKept: options.logKept ?? LOG_KEPT,
+    logKept: options.logKept ?? LOG_RETENTION,
     slowRequestMs: options.slowRequestMs ?? SLOW_REQUEST_MS,
   };
 }
@@ -190,8 +190,8 @@ function memberSettings(options: NodeOptions) {
 function createNetwork(
   options: NodeOptions,
   { random, openStream }: NodeMachine,
-  { store, directory }: Parts,
-  place: MemberPlace,
+  { store, directory }: NodeStorage,
+  place: MemberAddress,
 ): Network {
   const { id: selfId, cluster, clock, log, listens = true } = options;
   const { clusterId } = cluster;
@@ -215,7 +215,7 @@ function createNetwork(
 }
 
 /** Returns the address and port that this node listens on. */
-function placeOf(options: NodeOptions, { roster }: Configuration): MemberPlace {
+function listenAddressOf(options: NodeOptions, { roster }: Configuration): MemberAddress {
   if (options.listen !== undefined) return options.listen;
   const known = roster === undefined ? undefined : recordOf(roster, options.id);
   const { address, port } = known ?? options.place ?? nodeOf(options.cluster, options.id);
@@ -226,12 +226,12 @@ function createMachine({ limits }: NodeOptions): NodeMachine {
   const { responseBytesMax, responsePairsMax, watchesBytesMax } = memoryBudget(limits);
   const storeLimits = { ...STORE_LIMITS, responseBytesMax, responsePairsMax, watchesBytesMax };
   return {
-    random: createRandom(drawSeed()),
+    random: createRandom(generateSeed()),
     openDirectory: openDataDirectory,
     disk: createSystemDisk(),
-    openStore: (path, room) =>
+    openStore: (path, diskRetry) =>
       openStore(
-        createLmdbHome(path, (attempt) => room.until(attempt)),
+        createLmdbHome(path, (attempt) => diskRetry.runAsync(attempt)),
         storeLimits,
       ),
     openStream: openTcp,
@@ -241,7 +241,7 @@ function createMachine({ limits }: NodeOptions): NodeMachine {
 
 function createCore(
   options: NodeOptions,
-  { recovered, store, directory }: Parts,
+  { recovered, store, directory }: NodeStorage,
   random: Random,
 ): Raft {
   const { heartbeatMs = HEARTBEAT_MS, electionMs = ELECTION_MS } = options;
@@ -274,7 +274,7 @@ function createCore(
 async function stopNode(
   member: Member,
   network: Network,
-  parts: Parts,
+  storage: NodeStorage,
   { handsOver = true }: StopOptions = {},
   onClosed: () => void = () => {},
 ): Promise<void> {
@@ -283,10 +283,10 @@ async function stopNode(
   if (handsOver) await handOver(member);
   member.stop();
   await network.close();
-  const { store, wal, directory } = parts;
+  const { store, wal, directory } = storage;
   const cutLog = member.isInstalling ? undefined : planRollback(member.raft, store, wal);
-  await closeParts(parts, cutLog, () => {
-    if (cutLog !== undefined && wal.pendingBytes === 0) directory.noteFormat(false);
+  await closeStorage(storage, cutLog, () => {
+    if (cutLog !== undefined && wal.pendingBytes === 0) directory.saveFormat(false);
     onClosed();
   });
   log.info('node stopped', {});

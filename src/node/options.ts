@@ -4,9 +4,9 @@ import type { Log } from '../../include/log.ts';
 import {
   type ClusterConfig,
   INCARNATIONS_VERSION,
+  type MaintenanceSettings,
   type NodeId,
   type ReadMode,
-  type Upkeep,
 } from '../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import type { Clock } from '../clock.ts';
@@ -14,12 +14,12 @@ import type { Store } from '../kvstore/store.ts';
 import type { Random } from '../random.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
-import type { MarkMemory } from '../rpc/connections/state-mark.ts';
-import type { GateOptions } from './clients/gate.ts';
+import type { StateVersionMemory } from '../rpc/connections/state-mark.ts';
+import type { AuthenticatorOptions } from './clients/gate.ts';
 import type { Disk } from './disk/disk.ts';
-import type { DiskRoom } from './disk/room.ts';
+import type { DiskFullRetry } from './disk/room.ts';
 import type { LevelledLog } from './member/levelled-log.ts';
-import type { LogKept } from './member/log-trim.ts';
+import type { LogRetention } from './member/log-trim.ts';
 import type { RuntimeMeter } from './metrics/runtime-families.ts';
 import type { NetworkOptions } from './network.ts';
 import type { DataDirectory, DataDirectoryOptions } from './start/data-directory.ts';
@@ -33,9 +33,9 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits'> & {
    */
   readonly cluster: ClusterConfig;
   /** The peer address to use if the configuration in the log has none. Overrides nodes.conf. */
-  readonly place?: MemberPlace;
+  readonly place?: MemberAddress;
   /** The listen address, if it differs from the peer address that other members dial. */
-  readonly listen?: MemberPlace;
+  readonly listen?: MemberAddress;
   readonly dataDir: string;
   /** Continue as a single-member cluster because the other members are lost. Default: false. */
   readonly forcesNewCluster?: boolean;
@@ -62,23 +62,23 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits'> & {
   readonly electionMs?: number;
   /** How the leader confirms linearizable reads. Default: `quorum`. */
   readonly reads?: ReadMode;
-  readonly logKept?: LogKept;
+  readonly logKept?: LogRetention;
   /** Overrides for the maintenance defaults in UPKEEP. */
-  readonly upkeep?: Partial<Upkeep>;
+  readonly maintenance?: Partial<MaintenanceSettings>;
   /** Client connection limits. Default: CONNECTIONS_MAX and CONNECTIONS_PER_ADDRESS_MAX. */
   readonly connectionsMax?: ConnectionsMax;
   /** How the node authenticates clients while authentication is enabled. */
-  readonly gate?: GateOptions;
+  readonly gate?: AuthenticatorOptions;
   /** Whether to open the port. Default: true. If false, connections arrive only through `adopt`. */
   readonly listens?: boolean;
   /** Shared memory in which the node signals state changes to threads that cache responses. */
-  readonly mark?: MarkMemory | undefined;
+  readonly mark?: StateVersionMemory | undefined;
   /** Milliseconds between progress notifications of an idle watch. Default: WATCH_PROGRESS_MS. */
   readonly watchProgressMs?: number;
 };
 
 /** A member's peer address or listen address. */
-export type MemberPlace = { readonly address: string; readonly port: number };
+export type MemberAddress = { readonly address: string; readonly port: number };
 
 /** The machine resources that a node uses, apart from the clock. A simulator replaces them. */
 export type NodeMachine = {
@@ -89,7 +89,7 @@ export type NodeMachine = {
   /** Size of a WAL segment in bytes. Default: WAL_SEGMENT_BYTES. */
   readonly segmentBytes?: number;
   /** Opens the store in a data directory. @param room makes flushes wait for free disk space */
-  readonly openStore: (path: string, room: DiskRoom) => Promise<Store>;
+  readonly openStore: (path: string, diskRetry: DiskFullRetry) => Promise<Store>;
   /** Dials another member. */
   readonly openStream: OpenStream;
   /** Starts collecting runtime metrics. */

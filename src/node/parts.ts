@@ -2,50 +2,50 @@
 
 import { LOG_START_READ_SHARE } from '../../include/node.ts';
 import type { Store } from '../kvstore/store.ts';
-import { DiskRoom, withRoom } from './disk/room.ts';
-import { drawReplacement } from './incarnation/own-incarnation.ts';
-import { LOG_KEPT } from './member/log-trim.ts';
+import { DiskFullRetry, withDiskFullRetry } from './disk/room.ts';
+import { generateReplacement } from './incarnation/own-incarnation.ts';
+import { LOG_RETENTION } from './member/log-trim.ts';
 import { hasIncarnations, type NodeMachine, type NodeOptions } from './options.ts';
 import { firstConfiguration } from './peers/roster.ts';
 import type { DataDirectory } from './start/data-directory.ts';
 import { startForced } from './start/forced-start.ts';
-import { forgetEmptyUpgrade, isReplaceable, settleIncarnation } from './start/incarnation.ts';
+import { ensureIncarnation, forgetEmptyUpgrade, isReplaceable } from './start/incarnation.ts';
 import { reconcile } from './start/reconcile.ts';
-import { refuseSpentTerm } from './start/usable-term.ts';
+import { checkTermUsable } from './start/usable-term.ts';
 import type { Recovered } from './wal/recover.ts';
 import { openWal, type Wal } from './wal/wal.ts';
 
 /** The open files of a node, and what was recovered from them. */
-export type Parts = {
+export type NodeStorage = {
   directory: DataDirectory;
-  room: DiskRoom;
+  diskRetry: DiskFullRetry;
   wal: Wal;
   recovered: Recovered;
   store: Store;
 };
 
 /** Locks the directory and recovers the WAL and the store. @throws NodeFault (as rejection) */
-export async function openParts(
+export async function openStorage(
   options: NodeOptions,
   machine: NodeMachine,
   onSynced: (ticket: number) => void,
   onFatal: (cause: unknown) => void,
-): Promise<Parts> {
-  const { id: nodeId, cluster, logKept = LOG_KEPT } = options;
+): Promise<NodeStorage> {
+  const { id: nodeId, cluster, logKept = LOG_RETENTION } = options;
   const { clusterId } = cluster;
   const { random, disk, segmentBytes } = machine;
   const directory = await machine.openDirectory({ path: options.dataDir, clusterId, nodeId });
-  const room = new DiskRoom(options.clock, options.log);
+  const diskRetry = new DiskFullRetry(options.clock, options.log);
   const isForced = options.forcesNewCluster === true;
   let store: Store | undefined;
-  let damage: string | undefined;
+  let corruption: string | undefined;
   try {
-    if (hasIncarnations(options)) settleIncarnation(directory, random, options);
-    store = await machine.openStore(directory.path, room);
+    if (hasIncarnations(options)) ensureIncarnation(directory, random, options);
+    store = await machine.openStore(directory.path, diskRetry);
     const { wal, recovered } = openWal({
       clusterId,
       nodeId,
-      disk: withRoom(disk, room),
+      disk: withDiskFullRetry(disk, diskRetry),
       directory: directory.walPath,
       mayCreate: directory.isNew,
       applied: store.applied(),
@@ -56,31 +56,31 @@ export async function openParts(
       onFatal,
       ...(segmentBytes === undefined ? {} : { segmentBytes }),
     });
-    const agreed = reconcile(wal, recovered, store, directory);
+    const reconciled = reconcile(wal, recovered, store, directory);
     forgetEmptyUpgrade(directory, wal);
     if (!isForced) {
-      refuseSpentTerm(agreed, directory.walPath);
-      return { directory, room, wal, recovered: agreed, store };
+      checkTermUsable(reconciled, directory.walPath);
+      return { directory, diskRetry, wal, recovered: reconciled, store };
     }
-    const forced = await startForced(options, agreed, wal, store);
-    if (forced !== undefined) return { directory, room, wal, recovered: forced, store };
+    const forced = await startForced(options, reconciled, wal, store);
+    if (forced !== undefined) return { directory, diskRetry, wal, recovered: forced, store };
   } catch (cause) {
     if (store === undefined || isForced || !isReplaceable(cause, options, directory, store)) {
       await store?.close();
       await directory.close();
       throw cause;
     }
-    damage = cause.message;
+    corruption = cause.message;
   }
   // The revision was bumped or the WAL is corrupt. Close everything and reopen from disk.
   try {
-    room.close();
+    diskRetry.close();
     await store.close();
-    if (damage !== undefined) setAside(options, machine, directory, damage);
+    if (corruption !== undefined) setAside(options, machine, directory, corruption);
   } finally {
     await directory.close();
   }
-  return openParts({ ...options, forcesNewCluster: false }, machine, onSynced, onFatal);
+  return openStorage({ ...options, forcesNewCluster: false }, machine, onSynced, onFatal);
 }
 
 /** Moves the closed WAL and store aside, so that the next start rejoins the cluster. */
@@ -90,7 +90,7 @@ export function setAside(
   directory: DataDirectory,
   reason: string,
 ): void {
-  const path = directory.setAside(drawReplacement(random), clock.wallMs());
+  const path = directory.setAside(generateReplacement(random), clock.wallMs());
   log.error('data moved aside', { reason, path, remedy: 'delete it when it is no longer needed' });
 }
 
@@ -100,12 +100,12 @@ export function setAside(
  * @param onFlushed called when the store is closed and the WAL is still open
  * @param onClosed called when both are closed, before the directory is unlocked
  */
-export async function closeParts(
-  { directory, room, wal, store }: Parts,
+export async function closeStorage(
+  { directory, diskRetry, wal, store }: NodeStorage,
   onFlushed?: () => void,
   onClosed?: () => void,
 ): Promise<void> {
-  room.close();
+  diskRetry.close();
   await store.close();
   onFlushed?.();
   await new Promise<void>((resolve) => wal.close(resolve));

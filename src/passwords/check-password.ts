@@ -6,6 +6,6 @@ import { ErrorCode, KvorumError, PASSWORD_BYTES_MAX } from '../../include/rpc.ts
 export function checkPassword(password: string): void {
   const bytes = Buffer.byteLength(password);
   if (bytes <= PASSWORD_BYTES_MAX) return;
-  const why = `kvorum: a password has at most ${PASSWORD_BYTES_MAX} bytes, this one ${bytes}`;
-  throw new KvorumError(ErrorCode.PasswordTooLong, why);
+  const reason = `kvorum: a password has at most ${PASSWORD_BYTES_MAX} bytes, this one ${bytes}`;
+  throw new KvorumError(ErrorCode.PasswordTooLong, reason);
 }

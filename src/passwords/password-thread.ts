@@ -7,12 +7,12 @@ import { parentPort } from 'node:worker_threads';
 import { compareSync, genSaltSync, hashSync } from 'bcryptjs';
 
 /** A job: hash a password, or compare it with a hash. */
-export type PasswordOrder =
+export type PasswordJob =
   | { readonly password: string; readonly cost: number }
   | { readonly password: string; readonly hash: string };
 
 /** A job's result: the hash, or whether the password matches. */
-export type PasswordAnswer = { readonly number: number; readonly answer: string | boolean };
+export type PasswordResult = { readonly number: number; readonly answer: string | boolean };
 
 /** The thread's nice value. It leaves the thread about a tenth of a busy CPU. */
 const LOW_PRIORITY = 10;
@@ -33,13 +33,13 @@ const PREFIX = '$2a$';
 let drainedMs = 0;
 let isLowPriority = false;
 
-parentPort?.on('message', ({ number, order }: { number: number; order: PasswordOrder }) => {
+parentPort?.on('message', ({ number, order }: { number: number; order: PasswordJob }) => {
   countJob(performance.now());
-  const answer: PasswordAnswer = { number, answer: carryOut(order) };
+  const answer: PasswordResult = { number, answer: runJob(order) };
   parentPort?.postMessage(answer);
 });
 
-function carryOut(order: PasswordOrder): string | boolean {
+function runJob(order: PasswordJob): string | boolean {
   if ('cost' in order) {
     const salt = genSaltSync(order.cost);
     return hashSync(order.password, PREFIX + salt.slice(PREFIX.length));
@@ -55,11 +55,11 @@ function countJob(nowMs: number): void {
   drainedMs = Math.max(drainedMs, nowMs) + JOB_INTERVAL_MS;
   if (isLowPriority || drainedMs - nowMs <= BURST_JOBS * JOB_INTERVAL_MS) return;
   isLowPriority = true;
-  stepBack();
+  lowerPriority();
 }
 
 /** Lowers this thread's priority. Linux accepts a thread ID in place of a process ID. */
-function stepBack(): void {
+function lowerPriority(): void {
   try {
     const threadId = Number(basename(readlinkSync('/proc/thread-self')));
     setPriority(threadId, Math.max(getPriority(threadId), LOW_PRIORITY));

@@ -10,7 +10,7 @@ import type { Worker } from 'node:worker_threads';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { startThread } from '../thread.ts';
 import { checkPassword } from './check-password.ts';
-import type { PasswordAnswer, PasswordOrder } from './password-thread.ts';
+import type { PasswordJob, PasswordResult } from './password-thread.ts';
 
 /** Default bcrypt cost: log2 of the number of rounds (etcd's --bcrypt-cost). */
 export const BCRYPT_COST = 10;
@@ -22,7 +22,7 @@ export const BCRYPT_COST_MAX = 31;
 /** Idle time after which the thread exits. */
 const IDLE_MS = 10_000;
 
-type Waiting = {
+type PendingJob = {
   readonly resolve: (answer: string | boolean) => void;
   readonly reject: (error: Error) => void;
 };
@@ -31,7 +31,7 @@ type Waiting = {
 export class Passwords {
   #worker: Worker | undefined;
   #number = 0;
-  readonly #waiting: Map<number, Waiting> = new Map();
+  readonly #waiting: Map<number, PendingJob> = new Map();
   #idleTimer: NodeJS.Timeout | undefined;
 
   /** Number of pending jobs. */
@@ -46,12 +46,12 @@ export class Passwords {
    */
   async hash(password: string, cost: number = BCRYPT_COST): Promise<string> {
     checkPassword(password);
-    return String(await this.#ask({ password, cost }));
+    return String(await this.#submit({ password, cost }));
   }
 
   /** Returns true if the password matches the hash. A malformed hash never matches. */
-  async isRight(password: string, hash: string): Promise<boolean> {
-    return (await this.#ask({ password, hash })) === true;
+  async verify(password: string, hash: string): Promise<boolean> {
+    return (await this.#submit({ password, hash })) === true;
   }
 
   /** Stops the thread and rejects pending jobs. */
@@ -62,7 +62,7 @@ export class Passwords {
     await worker?.terminate();
   }
 
-  #ask(order: PasswordOrder): Promise<string | boolean> {
+  #submit(order: PasswordJob): Promise<string | boolean> {
     clearTimeout(this.#idleTimer);
     const worker = this.#worker ?? this.#start();
     this.#number += 1;
@@ -77,13 +77,13 @@ export class Passwords {
 
   #start(): Worker {
     const worker = startThread(new URL('./password-thread.ts', import.meta.url), { execArgv: [] });
-    worker.on('message', (answer: PasswordAnswer) => this.#settle(worker, answer));
+    worker.on('message', (answer: PasswordResult) => this.#settle(worker, answer));
     worker.on('error', (error) => this.#fail(error));
     this.#worker = worker;
     return worker;
   }
 
-  #settle(worker: Worker, { number, answer }: PasswordAnswer): void {
+  #settle(worker: Worker, { number, answer }: PasswordResult): void {
     const waiting = this.#waiting.get(number);
     this.#waiting.delete(number);
     if (this.#waiting.size === 0) {

@@ -6,7 +6,11 @@
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 
 /** The TLS 1.3 suites, cheapest first. As in Go, they are always enabled. */
-const ALWAYS = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
+const TLS13_SUITES = [
+  'TLS_AES_128_GCM_SHA256',
+  'TLS_AES_256_GCM_SHA384',
+  'TLS_CHACHA20_POLY1305_SHA256',
+];
 
 /** OpenSSL's names of the TLS 1.2 suites, best first. */
 const NAMES: ReadonlyMap<string, string> = new Map([
@@ -41,13 +45,14 @@ const SAFE_COUNT = 6;
  * @throws KvorumError BadCredentials if a name is unknown
  */
 export function cipherList(names: readonly string[] = []): string {
-  const chosen = names.filter((name) => !ALWAYS.includes(name));
-  if (names.length === 0) return [...ALWAYS, ...[...NAMES.values()].slice(0, SAFE_COUNT)].join(':');
+  const chosen = names.filter((name) => !TLS13_SUITES.includes(name));
+  if (names.length === 0)
+    return [...TLS13_SUITES, ...[...NAMES.values()].slice(0, SAFE_COUNT)].join(':');
   const listed = chosen.map((name) => {
     const known = NAMES.get(name);
     if (known !== undefined) return known;
-    const why = `--cipher-suites: no such suite: ${JSON.stringify(name)}; one is ${ALWAYS[0]}`;
-    throw new KvorumError(ErrorCode.BadCredentials, why);
+    const reason = `--cipher-suites: no such suite: ${JSON.stringify(name)}; one is ${TLS13_SUITES[0]}`;
+    throw new KvorumError(ErrorCode.BadCredentials, reason);
   });
-  return [...ALWAYS, ...listed].join(':');
+  return [...TLS13_SUITES, ...listed].join(':');
 }

@@ -8,7 +8,7 @@ import { CERTIFICATE_WARNING_DAYS } from '../../include/certificates.ts';
 import type { Log } from '../../include/log.ts';
 import { TLS_RELOAD_MS } from '../../include/tls.ts';
 import type { Clock, Timer } from '../clock.ts';
-import { FollowedFiles } from './followed-files.ts';
+import { FilePoller } from './followed-files.ts';
 import { type CredentialFiles, type LoadedCredentials, loadCredentials } from './secure-context.ts';
 
 const DAY_MS = 24 * 3_600_000;
@@ -25,10 +25,10 @@ export function openCredentials(files: CredentialFiles, clock: Clock, log: Log):
   const open = shared.get(clock) ?? new Map<string, Credentials>();
   shared.set(clock, open);
   const name = JSON.stringify(files, (key, value) => (key === 'setting' ? undefined : value));
-  const there = open.get(name);
-  const credentials = there ?? new Credentials(files, clock, log, () => open.delete(name));
+  const existing = open.get(name);
+  const credentials = existing ?? new Credentials(files, clock, log, () => open.delete(name));
   open.set(name, credentials);
-  credentials.userCount += 1;
+  credentials.referenceCount += 1;
   return credentials;
 }
 
@@ -36,12 +36,12 @@ export function openCredentials(files: CredentialFiles, clock: Clock, log: Log):
 export class Credentials {
   /** The result of the last successful load. */
   current: LoadedCredentials;
-  userCount = 0;
+  referenceCount = 0;
   /** Called when `current` has been replaced. */
   readonly onChange: Set<() => void> = new Set();
 
   readonly #files: CredentialFiles;
-  readonly #followed: FollowedFiles;
+  readonly #poller: FilePoller;
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #ticker: Timer;
@@ -53,7 +53,7 @@ export class Credentials {
     this.#files = files;
     this.#onClosed = onClosed;
     const named = [files.certFile, files.keyFile, files.trustedCaFile, files.crlFile];
-    this.#followed = new FollowedFiles(named.flatMap((file) => file?.path ?? []));
+    this.#poller = new FilePoller(named.flatMap((file) => file?.path ?? []));
     this.#clock = clock;
     this.#log = log;
     this.current = loadCredentials(files, clock.wallMs());
@@ -63,15 +63,15 @@ export class Credentials {
 
   /** Releases one reference. Stops polling the files when none is left. */
   close(): void {
-    this.userCount -= 1;
-    if (this.userCount > 0) return;
+    this.referenceCount -= 1;
+    if (this.referenceCount > 0) return;
     this.#ticker.cancel();
     this.#onClosed();
   }
 
   #tick(): void {
     this.#warn();
-    if (!this.#followed.hasChanged()) return;
+    if (!this.#poller.hasChanged()) return;
     try {
       this.current = loadCredentials(this.#files, this.#clock.wallMs());
     } catch (cause) {
@@ -79,10 +79,10 @@ export class Credentials {
       this.#log.error('new credentials refused, the old ones go on', { reason });
       return;
     }
-    this.#log.info('credentials read again', { files: this.#followed.paths.join(' ') });
+    this.#log.info('credentials read again', { files: this.#poller.paths.join(' ') });
     this.#warnedMs = Number.NEGATIVE_INFINITY;
     this.#warn();
-    for (const tell of this.onChange) tell();
+    for (const listener of this.onChange) listener();
   }
 
   /** Warns at most once a day if the certificate expires soon or the CRL is out of date. */

@@ -14,7 +14,7 @@ export const DerTag = {
 } as const;
 
 /** A DER element: its tag and the offsets of its start, its content and its end. */
-export type DerPart = {
+export type DerElement = {
   readonly tag: number;
   readonly start: number;
   readonly contentStart: number;
@@ -22,7 +22,7 @@ export type DerPart = {
 };
 
 /** Reads the element at `start`. @throws RangeError if it extends past `end` */
-export function derPart(bytes: Buffer, start: number, end: number): DerPart {
+export function derElement(bytes: Buffer, start: number, end: number): DerElement {
   const tag = bytes.readUInt8(start);
   const first = bytes.readUInt8(start + 1);
   const lengthBytes = first < 0x80 ? 0 : first & 0x7f;
@@ -33,9 +33,9 @@ export function derPart(bytes: Buffer, start: number, end: number): DerPart {
 }
 
 /** Yields an element's children in order. @throws RangeError if one extends past the parent */
-export function* derParts(bytes: Buffer, parent: DerPart): Generator<DerPart, void> {
+export function* derChildren(bytes: Buffer, parent: DerElement): Generator<DerElement, void> {
   for (let start = parent.contentStart; start < parent.end; ) {
-    const part = derPart(bytes, start, parent.end);
+    const part = derElement(bytes, start, parent.end);
     yield part;
     start = part.end;
   }

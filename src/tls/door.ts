@@ -24,19 +24,19 @@ import {
 } from '../../include/tls.ts';
 import { assert } from '../assert.ts';
 import type { Clock } from '../clock.ts';
-import { tlsCode, tlsFault } from './fault-words.ts';
+import { describeTlsError, tlsCode } from './fault-words.ts';
 import { Handshakes } from './handshakes.ts';
 import { isValidFor, namesOf } from './names.ts';
 import { nodeTls } from './node-tls.ts';
-import { isRevokedAt, refuseGuest, type ServerSide } from './server-side.ts';
+import { checkClientCertificate, isRevokedAt, type ServerSide } from './server-side.ts';
 
 /** The TLS record type of a handshake, which is the first byte of a TLS connection. */
 const HANDSHAKE_RECORD = 0x16;
 
 /** An accepted connection whose protocol and identity are known. */
-export type Guest = {
+export type AcceptedConnection = {
   /**
-   * The plaintext stream. Add a `data` listener before `onGuest` returns, when it starts to flow.
+   * The plaintext stream. Add a `data` listener before `onAccepted` returns, when it starts to flow.
    */
   readonly stream: Socket;
   readonly isSecure: boolean;
@@ -47,11 +47,11 @@ export type Guest = {
   /** Returns true if that certificate is valid for a host. */
   readonly isValidFor: (host: string) => boolean;
   /** If set, the port must send this error and close the connection. */
-  readonly refusal: KvorumError | undefined;
+  readonly rejection: KvorumError | undefined;
 };
 
 /** Options of a TLS acceptor. */
-export type DoorOptions = {
+export type TlsAcceptorOptions = {
   /** If one side is missing, its connections use the other. At least one is required. */
   readonly client: ServerSide | undefined;
   readonly peer: ServerSide | undefined;
@@ -61,47 +61,47 @@ export type DoorOptions = {
   readonly handshakesMax?: number;
   readonly clock: Clock;
   readonly log: Log;
-  readonly onGuest: (guest: Guest) => void;
+  readonly onAccepted: (accepted: AcceptedConnection) => void;
   /** Called when a handshake fails, in which case no error can be sent to the other side. */
   readonly onFailed: (reason: string, stream: Socket) => void;
 };
 
 /** The TLS acceptor of one port. */
-export class Door {
+export class TlsAcceptor {
   readonly handshakes: Handshakes;
-  readonly #options: DoorOptions;
+  readonly #options: TlsAcceptorOptions;
   readonly #sides: readonly ServerSide[];
   /** Connections to check against each new CRL. */
   readonly #watched: Map<Socket, X509Certificate> = new Map();
-  readonly #closings: (() => void)[] = [];
+  readonly #cleanups: (() => void)[] = [];
   /** Does not listen itself. It receives the connections that the port accepted. */
   readonly #tls: Server;
   /** Raw sockets by address pair, because Node does not report a TLS socket's raw socket. */
   readonly #sockets: Map<string, Socket> = new Map();
 
-  constructor(options: DoorOptions) {
+  constructor(options: TlsAcceptorOptions) {
     this.#options = options;
     this.handshakes = new Handshakes(options.clock, options.handshakesMax);
     const { client, peer, applicationProtocols } = options;
     this.#sides = [client, peer].filter((side) => side !== undefined);
-    const { credentials } = this.#first;
+    const { credentials } = this.#defaultSide;
     this.#tls = nodeTls().createServer({
       ...credentials.current.options,
       requestCert: wantsCertificate(client) || wantsCertificate(peer),
       rejectUnauthorized: false, // so that the port can send the reason
       handshakeTimeout: TLS_HANDSHAKE_TIMEOUT_MS,
-      SNICallback: (name, answer) => answer(null, this.#contextFor(name)),
+      SNICallback: (name, callback) => callback(null, this.#contextFor(name)),
       ...(applicationProtocols && { ALPNProtocols: [...applicationProtocols] }),
     });
-    this.#tls.on('secureConnection', (stream) => this.#welcome(stream));
+    this.#tls.on('secureConnection', (stream) => this.#onSecureConnection(stream));
     this.#tls.on('tlsClientError', (cause, stream) => {
       // A client that disconnects is not an error.
-      if (tlsCode(cause) !== 'ECONNRESET') options.onFailed(tlsFault(cause), stream);
+      if (tlsCode(cause) !== 'ECONNRESET') options.onFailed(describeTlsError(cause), stream);
     });
     for (const side of this.#sides) {
       const renew = (): void => this.#renew(side);
       side.credentials.onChange.add(renew);
-      this.#closings.push(() => {
+      this.#cleanups.push(() => {
         side.credentials.onChange.delete(renew);
         side.credentials.close();
       });
@@ -109,7 +109,7 @@ export class Door {
   }
 
   /** The default side, for connections that do not select one by SNI. */
-  get #first(): ServerSide {
+  get #defaultSide(): ServerSide {
     const { client, peer } = this.#options;
     const first = client ?? peer;
     assert(first !== undefined, 'a door has a side');
@@ -123,9 +123,9 @@ export class Door {
     socket.once('data', (head: Buffer) => {
       socket.pause();
       socket.unshift(head);
-      if (head[0] === HANDSHAKE_RECORD) return this.#secure(socket);
+      if (head[0] === HANDSHAKE_RECORD) return this.#startTls(socket);
       this.handshakes.end(socket);
-      this.#options.onGuest({ ...PLAIN, stream: socket });
+      this.#options.onAccepted({ ...PLAIN, stream: socket });
       socket.resume();
     });
   }
@@ -133,11 +133,11 @@ export class Door {
   /** Closes connections that are still in their handshake, and releases the credentials. */
   close(): void {
     this.handshakes.close();
-    for (const close of this.#closings.splice(0)) close();
+    for (const close of this.#cleanups.splice(0)) close();
   }
 
-  #secure(socket: Socket): void {
-    const ends = endsOf(socket);
+  #startTls(socket: Socket): void {
+    const ends = addressPairOf(socket);
     if (ends === undefined) {
       this.handshakes.end(socket); // Unix socket: rely on Node's handshake timeout
     } else {
@@ -149,42 +149,42 @@ export class Door {
 
   #contextFor(name: string): SecureContext | undefined {
     const side = this.#sideFor(name);
-    return side === this.#first ? undefined : side.credentials.current.context;
+    return side === this.#defaultSide ? undefined : side.credentials.current.context;
   }
 
   #sideFor(name: string | false | null): ServerSide {
     const { peer } = this.#options;
-    return name === PEER_SERVER_NAME && peer !== undefined ? peer : this.#first;
+    return name === PEER_SERVER_NAME && peer !== undefined ? peer : this.#defaultSide;
   }
 
-  #welcome(stream: TLSSocket): void {
-    const socket = this.#sockets.get(endsOf(stream) ?? '');
+  #onSecureConnection(stream: TLSSocket): void {
+    const socket = this.#sockets.get(addressPairOf(stream) ?? '');
     if (socket !== undefined) this.handshakes.end(socket);
     stream.on('error', () => undefined); // 'close' follows
     const side = this.#sideFor(stream.servername);
-    const shown = wantsCertificate(side) ? stream.getPeerX509Certificate() : undefined;
-    const refusal = refuseGuest(side, this.#sides, stream, shown);
+    const presented = wantsCertificate(side) ? stream.getPeerX509Certificate() : undefined;
+    const rejection = checkClientCertificate(side, this.#sides, stream, presented);
     const mayBeRevoked = this.#sides.some(({ hasRevocations }) => hasRevocations);
-    if (refusal === undefined && shown !== undefined && mayBeRevoked) {
-      this.#watched.set(stream, shown);
+    if (rejection === undefined && presented !== undefined && mayBeRevoked) {
+      this.#watched.set(stream, presented);
       stream.once('close', () => this.#watched.delete(stream));
     }
-    this.#options.onGuest({
+    this.#options.onAccepted({
       stream,
       isSecure: true,
-      isPeer: side === this.#options.peer && refusal === undefined,
-      certificate: shown && namesOf(shown),
-      isValidFor: (host) => shown !== undefined && isValidFor(shown, host),
-      refusal,
+      isPeer: side === this.#options.peer && rejection === undefined,
+      certificate: presented && namesOf(presented),
+      isValidFor: (host) => presented !== undefined && isValidFor(presented, host),
+      rejection,
     });
   }
 
   #renew(side: ServerSide): void {
-    if (side === this.#first) this.#tls.setSecureContext(side.credentials.current.options);
-    this.#cutRevoked();
+    if (side === this.#defaultSide) this.#tls.setSecureContext(side.credentials.current.options);
+    this.#closeRevoked();
   }
 
-  #cutRevoked(): void {
+  #closeRevoked(): void {
     for (const [socket, certificate] of [...this.#watched]) {
       if (!isRevokedAt(this.#sides, certificate)) continue;
       const { commonName, serialNumber } = namesOf(certificate);
@@ -202,7 +202,7 @@ const PLAIN = {
   isPeer: false,
   certificate: undefined,
   isValidFor: () => false,
-  refusal: undefined,
+  rejection: undefined,
 } as const;
 
 function wantsCertificate(side: ServerSide | undefined): boolean {
@@ -210,6 +210,6 @@ function wantsCertificate(side: ServerSide | undefined): boolean {
 }
 
 /** Returns a key made of a connection's two addresses, or undefined for a Unix socket. */
-function endsOf({ localAddress, remoteAddress, remotePort }: Socket): string | undefined {
+function addressPairOf({ localAddress, remoteAddress, remotePort }: Socket): string | undefined {
   return remotePort === undefined ? undefined : `${localAddress} ${remoteAddress} ${remotePort}`;
 }

@@ -1,12 +1,12 @@
 /** Translates OpenSSL's and Node's TLS error codes into messages that suggest a remedy. */
 
 const NO_TLS = 'this port speaks no TLS: ask it by http://, or start the node with a certificate';
-const DISBELIEVED = 'the other side does not believe the certificate shown: give it the CA file';
+const UNTRUSTED = 'the other side does not believe the certificate shown: give it the CA file';
 const UNKNOWN_CA =
   'its certificate is signed by none of the trusted CAs: give the right CA file (--cacert)';
 
 /** The message for each error code, from the point of view of the connecting side. */
-export const TLS_WORDS: ReadonlyMap<string, string> = new Map([
+export const TLS_ERROR_MESSAGES: ReadonlyMap<string, string> = new Map([
   ['ERR_SSL_WRONG_VERSION_NUMBER', NO_TLS],
   ['ERR_SSL_PACKET_LENGTH_TOO_LONG', NO_TLS],
   ['ERR_SSL_RECORD_LAYER_FAILURE', NO_TLS],
@@ -24,9 +24,9 @@ export const TLS_WORDS: ReadonlyMap<string, string> = new Map([
   ['ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION', 'no version of TLS that both sides speak'],
   ['ERR_SSL_NO_SHARED_CIPHER', 'no cipher suite that both sides know: --cipher-suites'],
   ['ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE', 'no cipher suite that both sides know'],
-  ['ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE', DISBELIEVED],
-  ['ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_UNKNOWN', DISBELIEVED],
-  ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', DISBELIEVED],
+  ['ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE', UNTRUSTED],
+  ['ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_UNKNOWN', UNTRUSTED],
+  ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', UNTRUSTED],
   ['ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED', 'it demands a certificate: --cert and --key'],
 ]);
 
@@ -42,6 +42,6 @@ export function tlsCode(cause: unknown): string {
 }
 
 /** Returns a readable message for a handshake error, falling back to OpenSSL's. */
-export function tlsFault(cause: Error): string {
-  return TLS_WORDS.get(tlsCode(cause)) ?? REASON.exec(cause.message)?.[1] ?? cause.message;
+export function describeTlsError(cause: Error): string {
+  return TLS_ERROR_MESSAGES.get(tlsCode(cause)) ?? REASON.exec(cause.message)?.[1] ?? cause.message;
 }

@@ -3,7 +3,7 @@
 import { statSync } from 'node:fs';
 
 /** Tracks whether a set of files has changed since it was last read. */
-export class FollowedFiles {
+export class FilePoller {
   readonly paths: readonly string[];
   /** Fingerprints of the files at the last read and at the last poll. */
   #read: string;
@@ -12,27 +12,27 @@ export class FollowedFiles {
   /** Construct this before reading the files for the first time. */
   constructor(paths: readonly string[]) {
     this.paths = paths;
-    this.#read = this.#look();
+    this.#read = this.#fingerprint();
     this.#seen = this.#read;
   }
 
   /** Returns true if the files have changed since the last read but not since the last poll. */
   hasChanged(): boolean {
-    const seen = this.#look();
-    const isStill = seen === this.#seen;
+    const seen = this.#fingerprint();
+    const isStable = seen === this.#seen;
     this.#seen = seen;
-    if (!isStill || seen === this.#read) return false;
+    if (!isStable || seen === this.#read) return false;
     this.#read = seen;
     return true;
   }
 
   /** Returns a fingerprint that changes when a file is replaced or written. */
-  #look(): string {
-    return this.paths.map(markOf).join();
+  #fingerprint(): string {
+    return this.paths.map(fingerprintOf).join();
   }
 }
 
-function markOf(path: string): string {
+function fingerprintOf(path: string): string {
   try {
     const { ino, size, mtimeMs } = statSync(path);
     return `${ino} ${size} ${mtimeMs}`;

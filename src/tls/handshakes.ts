@@ -15,7 +15,7 @@ export class Handshakes {
   /** The oldest first. */
   readonly #timers: Map<Socket, Timer> = new Map();
   /** Number of connections closed for timing out or exceeding the limit. */
-  cutCount = 0;
+  droppedCount = 0;
 
   constructor(clock: Clock, max: number = TLS_HANDSHAKES_MAX) {
     this.#clock = clock;
@@ -31,9 +31,9 @@ export class Handshakes {
   begin(socket: Socket): void {
     if (this.#timers.size >= this.#max) {
       const [oldest] = this.#timers.keys();
-      this.#cut(oldest!);
+      this.#drop(oldest!);
     }
-    const timer = this.#clock.after(TLS_HANDSHAKE_TIMEOUT_MS, () => this.#cut(socket));
+    const timer = this.#clock.after(TLS_HANDSHAKE_TIMEOUT_MS, () => this.#drop(socket));
     this.#timers.set(socket, timer);
     socket.once('close', () => this.end(socket));
   }
@@ -52,9 +52,9 @@ export class Handshakes {
     }
   }
 
-  #cut(socket: Socket): void {
+  #drop(socket: Socket): void {
     this.end(socket);
-    this.cutCount += 1;
+    this.droppedCount += 1;
     socket.destroy();
   }
 }

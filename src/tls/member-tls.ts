@@ -11,10 +11,10 @@ import {
 import type { Clock } from '../clock.ts';
 import { allowedNamesOf } from './names.ts';
 import { CLIENT_FLAGS, openServerSide, PEER_FLAGS, type ServerSide } from './server-side.ts';
-import { type OpenPlain, WayOut } from './way-out.ts';
+import { type OpenPlain, TlsDialer } from './way-out.ts';
 
 /** The clock and log used to reload credentials. */
-export type TlsMachine = { readonly clock: Clock; readonly log: Log };
+export type TlsEnvironment = { readonly clock: Clock; readonly log: Log };
 
 /** TLS settings of the native port, which serves both clients and peers. */
 export type PortTls = {
@@ -23,30 +23,30 @@ export type PortTls = {
   /** True if plaintext connections are also accepted. */
   readonly isPlainAllowed: boolean;
   /** True if a peer's certificate must be valid for the peer's known address. */
-  readonly arePeersNamed: boolean;
+  readonly checksPeerNames: boolean;
 };
 
 /** Loads the native port's TLS credentials. @throws KvorumError BadCredentials */
-export function openPortTls(settings: TlsNodeSettings, { clock, log }: TlsMachine): PortTls {
+export function openPortTls(settings: TlsNodeSettings, { clock, log }: TlsEnvironment): PortTls {
   const { client, peer, isPlainAllowed = false } = settings;
   return {
     client: client && openServerSide(client, CLIENT_FLAGS, clock, log),
     peer: peer && openServerSide(peerRules(peer), PEER_FLAGS, clock, log),
     isPlainAllowed,
-    arePeersNamed: peer?.skipVerify !== true && peer?.skipNameCheck !== true,
+    checksPeerNames: peer?.skipVerify !== true && peer?.skipNameCheck !== true,
   };
 }
 
 /** Opens the dialer for peers; returns undefined without TLS. @throws KvorumError BadCredentials */
-export function openPeerWay(
+export function openPeerDialer(
   { peer, isPlainAllowed = false }: TlsNodeSettings,
   openPlain: OpenPlain,
-  machine: TlsMachine,
-): WayOut | undefined {
+  environment: TlsEnvironment,
+): TlsDialer | undefined {
   if (peer === undefined) return undefined;
   // A leader sends its log on the connections that it opens, so names are checked both ways.
-  const how = { isPeer: true, isPlainAllowed, allowed: allowedNamesOf(peer) };
-  return new WayOut(asDialler(peer), PEER_FLAGS, openPlain, machine, how);
+  const options = { isPeer: true, isPlainAllowed, allowed: allowedNamesOf(peer) };
+  return new TlsDialer(dialerSettings(peer), PEER_FLAGS, openPlain, environment, options);
 }
 
 /**
@@ -55,17 +55,17 @@ export function openPeerWay(
  *
  * @throws KvorumError BadCredentials
  */
-export function openGatewayWay(
+export function openGatewayDialer(
   settings: TlsNodeSettings,
   openPlain: OpenPlain,
-  machine: TlsMachine,
-): WayOut | undefined {
+  environment: TlsEnvironment,
+): TlsDialer | undefined {
   const { client, peer, isPlainAllowed = false } = settings;
   if (client === undefined || (peer !== undefined && peer.skipVerify !== true)) {
-    return openPeerWay(settings, openPlain, machine);
+    return openPeerDialer(settings, openPlain, environment);
   }
-  const asClient = { ...asDialler(client), skipVerify: client.trustedCaFile === undefined };
-  return new WayOut(asClient, CLIENT_FLAGS, openPlain, machine, { isPlainAllowed });
+  const asClient = { ...dialerSettings(client), skipVerify: client.trustedCaFile === undefined };
+  return new TlsDialer(asClient, CLIENT_FLAGS, openPlain, environment, { isPlainAllowed });
 }
 
 /** Requires peer certificates (mTLS), unless `skipVerify` is set for self-signed ones. */
@@ -75,7 +75,7 @@ function peerRules(peer: TlsPeerSettings): TlsPeerSettings {
 }
 
 /** Uses the separate client certificate, if any. A server-only certificate cannot dial out. */
-function asDialler(side: TlsServerSettings & TlsClientSettings): TlsClientSettings {
+function dialerSettings(side: TlsServerSettings & TlsClientSettings): TlsClientSettings {
   const { clientCertFile, clientKeyFile } = side;
   if (clientCertFile === undefined) return side;
   return { ...side, certFile: clientCertFile, keyFile: clientKeyFile };

@@ -55,7 +55,7 @@ export function isValidFor(certificate: X509Certificate, host: string): boolean 
 }
 
 /** Returns why a certificate's names are not allowed, or undefined if they are. */
-export function refuseNames(
+export function checkAllowedNames(
   certificate: X509Certificate,
   { commonNames, hostnames }: AllowedNames,
 ): string | undefined {

@@ -16,35 +16,35 @@ const CERTIFICATE =
   /-----BEGIN (?:TRUSTED )?CERTIFICATE-----[^-]+-----END (?:TRUSTED )?CERTIFICATE-----/g;
 
 /** Rejects a file. @throws KvorumError BadCredentials, always */
-export function refuseFile({ path, setting }: PemFile, why: string, cause?: unknown): never {
-  throw new KvorumError(ErrorCode.BadCredentials, `${setting} ${path}: ${why}`, { cause });
+export function rejectFile({ path, setting }: PemFile, reason: string, cause?: unknown): never {
+  throw new KvorumError(ErrorCode.BadCredentials, `${setting} ${path}: ${reason}`, { cause });
 }
 
 /** Reads a file's contents. @throws KvorumError BadCredentials */
 export function readPemFile(file: PemFile): Buffer {
-  let why: string;
+  let reason: string;
   try {
     const { size } = statSync(file.path);
     if (size > 0 && size <= TLS_FILE_BYTES_MAX) return readFileSync(file.path);
-    why = size === 0 ? 'is empty' : `has ${size} bytes, more than ${TLS_FILE_BYTES_MAX}`;
+    reason = size === 0 ? 'is empty' : `has ${size} bytes, more than ${TLS_FILE_BYTES_MAX}`;
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
-    if (code === 'ENOENT') refuseFile(file, 'no such file: check the path', cause);
-    if (code === 'EACCES') refuseFile(file, 'may not be read: check its owner and mode', cause);
-    refuseFile(file, `cannot be read: ${code ?? String(cause)}`, cause);
+    if (code === 'ENOENT') rejectFile(file, 'no such file: check the path', cause);
+    if (code === 'EACCES') rejectFile(file, 'may not be read: check its owner and mode', cause);
+    rejectFile(file, `cannot be read: ${code ?? String(cause)}`, cause);
   }
-  refuseFile(file, why);
+  rejectFile(file, reason);
 }
 
 /** Reads the certificates in a file, at least one. @throws KvorumError BadCredentials */
 export function readCertificates(file: PemFile): X509Certificate[] {
   const blocks = readPemFile(file).toString('latin1').match(CERTIFICATE);
-  if (blocks === null) refuseFile(file, 'holds no certificate: give a PEM file');
+  if (blocks === null) rejectFile(file, 'holds no certificate: give a PEM file');
   return blocks.map((block, slot) => {
     try {
       return new (nodeCrypto().X509Certificate)(block);
     } catch (cause) {
-      return refuseFile(file, `certificate ${slot + 1} is damaged: write the file anew`, cause);
+      return rejectFile(file, `certificate ${slot + 1} is damaged: write the file anew`, cause);
     }
   });
 }
@@ -54,8 +54,8 @@ export function readAuthorities(file: PemFile): X509Certificate[] {
   const certificates = readCertificates(file);
   if (certificates.some((certificate) => certificate.ca)) return certificates;
   const [first] = certificates;
-  const why = `holds no CA: ${subjectOf(first!)} may not sign others; give that of its issuer`;
-  refuseFile(file, why);
+  const reason = `holds no CA: ${subjectOf(first!)} may not sign others; give that of its issuer`;
+  rejectFile(file, reason);
 }
 
 /** A certificate with its chain, and its key. */
@@ -67,8 +67,8 @@ export function readKeyPair(certFile: PemFile, keyFile: PemFile): KeyPair {
   const key = readPemFile(keyFile);
   const [own] = certificates;
   if (!own!.checkPrivateKey(parseKey(keyFile, key))) {
-    const why = `is not the key of ${subjectOf(own!)} in ${certFile.setting} ${certFile.path}`;
-    refuseFile(keyFile, `${why}: give the one that it was made with`);
+    const reason = `is not the key of ${subjectOf(own!)} in ${certFile.setting} ${certFile.path}`;
+    rejectFile(keyFile, `${reason}: give the one that it was made with`);
   }
   return { certificates, key };
 }
@@ -77,22 +77,22 @@ function parseKey(file: PemFile, key: Buffer): KeyObject {
   try {
     return nodeCrypto().createPrivateKey(key);
   } catch (cause) {
-    const why = key.includes('ENCRYPTED')
+    const reason = key.includes('ENCRYPTED')
       ? 'is encrypted: write it without a passphrase, mode 0600'
       : 'holds no private key: give a PEM file';
-    return refuseFile(file, why, cause);
+    return rejectFile(file, reason, cause);
   }
 }
 
 /** Rejects a certificate that has expired or is not yet valid. */
-export function checkTime(file: PemFile, certificate: X509Certificate, wallMs: number): void {
+export function checkValidity(file: PemFile, certificate: X509Certificate, wallMs: number): void {
   const validFromDate = new Date(certificate.validFrom);
   const validToDate = new Date(certificate.validTo);
   if (wallMs > validToDate.getTime()) {
-    refuseFile(file, `expired on ${validToDate.toISOString()}: renew the certificate`);
+    rejectFile(file, `expired on ${validToDate.toISOString()}: renew the certificate`);
   }
   if (wallMs < validFromDate.getTime()) {
-    refuseFile(file, `is valid from ${validFromDate.toISOString()} on: check the clock`);
+    rejectFile(file, `is valid from ${validFromDate.toISOString()} on: check the clock`);
   }
 }
 

@@ -11,9 +11,9 @@
  */
 
 import type { X509Certificate } from 'node:crypto';
-import { type DerPart, DerTag, derPart, derParts } from './der.ts';
+import { type DerElement, DerTag, derChildren, derElement } from './der.ts';
 import { nodeTls } from './node-tls.ts';
-import { type PemFile, readPemFile, refuseFile } from './pem-files.ts';
+import { type PemFile, readPemFile, rejectFile } from './pem-files.ts';
 
 const LIST = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
 
@@ -37,7 +37,7 @@ export function readRevocations(
   const blocks = [...content.toString('latin1').matchAll(LIST)];
   const lists: Buffer[] = blocks.map(([, body = '']) => Buffer.from(body, 'base64'));
   if (lists.length === 0 && content[0] === DerTag.Sequence) lists.push(content);
-  if (lists.length === 0) refuseFile(file, 'holds no revocation list: give a file with X509 CRL');
+  if (lists.length === 0) rejectFile(file, 'holds no revocation list: give a file with X509 CRL');
 
   const names = new Map(authorities.map((each) => [subjectBytesOf(each), each.subject ?? '']));
   const serialNumbers = new Map<string, Set<string>>();
@@ -52,7 +52,7 @@ export function readRevocations(
       serialNumbers.set(name, known);
       if (nextUpdateMs !== undefined) updates.push(nextUpdateMs);
     } catch (cause) {
-      refuseFile(file, 'is damaged: write the revocation list anew', cause);
+      rejectFile(file, 'is damaged: write the revocation list anew', cause);
     }
   }
   return { serialNumbers, nextUpdateMs: updates.sort((a, b) => a - b)[0] };
@@ -86,18 +86,18 @@ function readList(list: Buffer): {
   readonly serials: string[];
   readonly nextUpdateMs: number | undefined;
 } {
-  const [signed] = derParts(list, derPart(list, 0, list.length));
-  const parts = [...derParts(list, signed!)];
+  const [signed] = derChildren(list, derElement(list, 0, list.length));
+  const parts = [...derChildren(list, signed!)];
   if (parts[0]!.tag === DerTag.Integer) parts.shift();
   const [, issuer, , ...rest] = parts;
-  const isTime = ({ tag }: DerPart): boolean =>
+  const isTime = ({ tag }: DerElement): boolean =>
     tag === DerTag.UtcTime || tag === DerTag.GeneralizedTime;
   const nextUpdate = rest.find(isTime);
   const revoked = rest.find(({ tag }) => tag === DerTag.Sequence);
   const serials: string[] = [];
   if (revoked !== undefined) {
-    for (const entry of derParts(list, revoked)) {
-      const serial = derPart(list, entry.contentStart, entry.end);
+    for (const entry of derChildren(list, revoked)) {
+      const serial = derElement(list, entry.contentStart, entry.end);
       serials.push(serialNumberOf(list, serial));
     }
   }
@@ -109,14 +109,14 @@ function readList(list: Buffer): {
 }
 
 /** Formats a serial number as Node does: uppercase hex, whole bytes, no leading sign byte. */
-function serialNumberOf(bytes: Buffer, { contentStart, end }: DerPart): string {
+function serialNumberOf(bytes: Buffer, { contentStart, end }: DerElement): string {
   let start = contentStart;
   while (start < end - 1 && bytes[start] === 0) start += 1;
   return bytes.toString('hex', start, end).toUpperCase();
 }
 
 /** Parses `YYMMDDHHMMSSZ`, where years from 50 mean 19YY, or `YYYYMMDDHHMMSSZ`. */
-function timeOf(bytes: Buffer, { tag, contentStart, end }: DerPart): number {
+function timeOf(bytes: Buffer, { tag, contentStart, end }: DerElement): number {
   const text = bytes.toString('latin1', contentStart, end);
   const century = tag === DerTag.GeneralizedTime ? '' : text < '50' ? '20' : '19';
   const digits = `${century}${text}`;
@@ -127,8 +127,8 @@ function timeOf(bytes: Buffer, { tag, contentStart, end }: DerPart): number {
 
 /** Certificate { tbs { version?, serial, algorithm, issuer, validity, subject, … }, … }. */
 function subjectBytesOf({ raw }: X509Certificate): string {
-  const [signed] = derParts(raw, derPart(raw, 0, raw.length));
-  const parts = [...derParts(raw, signed!)];
+  const [signed] = derChildren(raw, derElement(raw, 0, raw.length));
+  const parts = [...derChildren(raw, signed!)];
   if (parts[0]!.tag === DerTag.Context0) parts.shift();
   const subject = parts[4]!;
   return raw.toString('latin1', subject.start, subject.end);

@@ -10,12 +10,12 @@ import { TLS_VERSIONS, type TlsProtocol } from '../../include/tls.ts';
 import { cipherList } from './cipher-suites.ts';
 import { nodeCrypto, nodeTls } from './node-tls.ts';
 import {
-  checkTime,
+  checkValidity,
   type PemFile,
   readAuthorities,
   readKeyPair,
   readPemFile,
-  refuseFile,
+  rejectFile,
 } from './pem-files.ts';
 import { type Revocations, readRevocations } from './revocation.ts';
 import { systemAuthorities } from './system-authorities.ts';
@@ -25,7 +25,7 @@ export const Trust = {
   /** Against the CAs in `trustedCaFile`, or the system's CAs if there is none. */
   Authorities: 'authorities',
   /** No verification. */
-  Anybody: 'anybody',
+  SkipVerify: 'anybody',
 } as const;
 /** One of the values of Trust. */
 export type Trust = (typeof Trust)[keyof typeof Trust];
@@ -63,7 +63,7 @@ function secureOptions(): number {
 export function loadCredentials(files: CredentialFiles, wallMs: number): LoadedCredentials {
   const { certFile, keyFile, trustedCaFile, crlFile } = files;
   if ((certFile === undefined) !== (keyFile === undefined)) {
-    refuseFile(
+    rejectFile(
       certFile ?? keyFile!,
       'a certificate and its key are given together: one is missing',
     );
@@ -72,7 +72,7 @@ export function loadCredentials(files: CredentialFiles, wallMs: number): LoadedC
   const pair =
     certFile === undefined || keyFile === undefined ? undefined : readKeyPair(certFile, keyFile);
   const [certificate] = pair?.certificates ?? [];
-  if (certificate !== undefined) checkTime(certFile!, certificate, wallMs);
+  if (certificate !== undefined) checkValidity(certFile!, certificate, wallMs);
   const authorities = trustedCaFile === undefined ? [] : readAuthorities(trustedCaFile);
   const options = {
     ...protocol,
@@ -93,8 +93,8 @@ function protocolOf({ minVersion, maxVersion, cipherSuites }: TlsProtocol) {
   const [lowest, highest] = TLS_VERSIONS;
   const [min, max] = [minVersion ?? lowest, maxVersion ?? highest];
   if (min > max) {
-    const why = `--tls-min-version ${min} is above --tls-max-version ${max}: swap them`;
-    throw new KvorumError(ErrorCode.BadCredentials, why);
+    const reason = `--tls-min-version ${min} is above --tls-max-version ${max}: swap them`;
+    throw new KvorumError(ErrorCode.BadCredentials, reason);
   }
   const ciphers = cipherList(cipherSuites);
   return { minVersion: openSslVersion(min), maxVersion: openSslVersion(max), ciphers };
@@ -108,7 +108,7 @@ function authoritiesOf(
   { trust, trustedCaFile }: CredentialFiles,
   authorities: readonly X509Certificate[],
 ): string[] {
-  if (trust === Trust.Anybody) return [];
+  if (trust === Trust.SkipVerify) return [];
   if (trustedCaFile !== undefined) return authorities.map((each) => each.toString());
   return systemAuthorities();
 }

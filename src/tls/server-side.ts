@@ -11,8 +11,8 @@ import {
 } from '../../include/tls.ts';
 import type { Clock } from '../clock.ts';
 import { type Credentials, openCredentials } from './credentials.ts';
-import { TLS_WORDS } from './fault-words.ts';
-import { type AllowedNames, allowedNamesOf, refuseNames } from './names.ts';
+import { TLS_ERROR_MESSAGES } from './fault-words.ts';
+import { type AllowedNames, allowedNamesOf, checkAllowedNames } from './names.ts';
 import type { PemFile } from './pem-files.ts';
 import { isRevoked } from './revocation.ts';
 import { type CredentialFiles, Trust } from './secure-context.ts';
@@ -58,7 +58,7 @@ export function openServerSide(
 ): ServerSide {
   const { clientCertificates = ClientCertificates.Ignored, crlFile } = settings;
   const isVerified = clientCertificates !== ClientCertificates.Ignored;
-  const files = credentialFiles(settings, flags, isVerified ? Trust.Authorities : Trust.Anybody);
+  const files = credentialFiles(settings, flags, isVerified ? Trust.Authorities : Trust.SkipVerify);
   return {
     credentials: openCredentials(files, clock, log),
     clientCertificates,
@@ -102,7 +102,7 @@ export function isRevokedAt(sides: readonly ServerSide[], certificate: X509Certi
  *
  * @param sides all sides of the port
  */
-export function refuseGuest(
+export function checkClientCertificate(
   side: ServerSide,
   sides: readonly ServerSide[],
   socket: TLSSocket,
@@ -112,20 +112,21 @@ export function refuseGuest(
   if (clientCertificates === ClientCertificates.Ignored) return undefined;
   if (certificate === undefined) {
     if (clientCertificates !== ClientCertificates.Demanded) return undefined;
-    return refused('this port demands a certificate: give --cert and --key');
+    return certificateError('this port demands a certificate: give --cert and --key');
   }
-  if (!socket.authorized) return refused(`the certificate shown: ${whyUnverified(socket)}`);
-  if (isRevokedAt(sides, certificate)) return refused('the certificate shown is revoked');
-  const why = refuseNames(certificate, allowed);
-  return why === undefined ? undefined : refused(`the certificate shown: ${why}`);
+  if (!socket.authorized)
+    return certificateError(`the certificate shown: ${describeVerifyError(socket)}`);
+  if (isRevokedAt(sides, certificate)) return certificateError('the certificate shown is revoked');
+  const reason = checkAllowedNames(certificate, allowed);
+  return reason === undefined ? undefined : certificateError(`the certificate shown: ${reason}`);
 }
 
 /** Explains a failed verification. Node supplies a code, although its types declare an Error. */
-function whyUnverified({ authorizationError }: TLSSocket): string {
+function describeVerifyError({ authorizationError }: TLSSocket): string {
   const code = String(authorizationError);
-  return TLS_WORDS.get(code) ?? code;
+  return TLS_ERROR_MESSAGES.get(code) ?? code;
 }
 
-function refused(why: string): KvorumError {
-  return new KvorumError(ErrorCode.CertificateRefused, why);
+function certificateError(reason: string): KvorumError {
+  return new KvorumError(ErrorCode.CertificateRefused, reason);
 }

@@ -11,7 +11,7 @@ import { PEER_SERVER_NAME, type TlsClientSettings } from '../../include/tls.ts';
 import type { Clock } from '../clock.ts';
 import { type Credentials, openCredentials } from './credentials.ts';
 import { tlsCode } from './fault-words.ts';
-import { type AllowedNames, isValidFor, namesOf, refuseNames } from './names.ts';
+import { type AllowedNames, checkAllowedNames, isValidFor, namesOf } from './names.ts';
 import { nodeTls } from './node-tls.ts';
 import { isRevoked } from './revocation.ts';
 import { Trust } from './secure-context.ts';
@@ -32,7 +32,7 @@ export const LIBRARY_SETTINGS: FileSettings = {
 const NO_TLS_CODES = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
 
 /** Dialer options beyond those of an ordinary client. */
-export type WayOutOptions = {
+export type TlsDialerOptions = {
   /** Connect as a peer, selecting the server's peer settings by SNI. */
   readonly isPeer?: boolean;
   /** If the server does not use TLS, use plaintext on the next attempt. */
@@ -42,35 +42,35 @@ export type WayOutOptions = {
 };
 
 /** The TLS dialer of one client or node. Close it when done. */
-export class WayOut {
+export class TlsDialer {
   readonly #settings: TlsClientSettings;
   readonly #credentials: Credentials;
-  readonly #options: WayOutOptions;
+  readonly #options: TlsDialerOptions;
   readonly #openPlain: OpenPlain;
   /** Addresses where the last attempt found no TLS. */
-  readonly #plainPlaces: Set<string> = new Set();
+  readonly #plaintextEndpoints: Set<string> = new Set();
 
   /** @throws KvorumError BadCredentials */
   constructor(
     settings: TlsClientSettings,
     names: FileSettings,
     openPlain: OpenPlain,
-    machine: { readonly clock: Clock; readonly log: Log },
-    options: WayOutOptions = {},
+    environment: { readonly clock: Clock; readonly log: Log },
+    options: TlsDialerOptions = {},
   ) {
     this.#settings = settings;
     this.#options = options;
     this.#openPlain = openPlain;
-    const trust = settings.skipVerify === true ? Trust.Anybody : Trust.Authorities;
+    const trust = settings.skipVerify === true ? Trust.SkipVerify : Trust.Authorities;
     const files = credentialFiles(settings, names, trust);
-    this.#credentials = openCredentials(files, machine.clock, machine.log);
+    this.#credentials = openCredentials(files, environment.clock, environment.log);
   }
 
   /** Opens a stream. Implements OpenStream of src/rpc/connections/dial.ts. */
   readonly open = (address: string, port: number): Duplex => {
-    const place = `${address} ${port}`;
+    const endpoint = `${address} ${port}`;
     const plain = this.#openPlain(address, port);
-    if (this.#plainPlaces.delete(place)) return plain;
+    if (this.#plaintextEndpoints.delete(endpoint)) return plain;
     const stream: TLSSocket = nodeTls().connect({
       socket: plain as Socket,
       secureContext: this.#credentials.current.context,
@@ -80,7 +80,7 @@ export class WayOut {
     });
     if (this.#options.isPlainAllowed === true) {
       stream.once('error', (cause) => {
-        if (NO_TLS_CODES.includes(tlsCode(cause))) this.#plainPlaces.add(place);
+        if (NO_TLS_CODES.includes(tlsCode(cause))) this.#plaintextEndpoints.add(endpoint);
       });
     }
     return stream;
@@ -107,8 +107,8 @@ export class WayOut {
       return new Error('its certificate is revoked');
     }
     const { allowed } = this.#options;
-    const why = allowed && refuseNames(certificate, allowed);
-    if (why !== undefined) return new Error(`its certificate is rejected: ${why}`);
+    const reason = allowed && checkAllowedNames(certificate, allowed);
+    if (reason !== undefined) return new Error(`its certificate is rejected: ${reason}`);
     const host = this.#settings.serverName ?? (address.startsWith('unix:') ? 'localhost' : address);
     if (isValidFor(certificate, host)) return undefined;
     const { hostnames, addresses } = namesOf(certificate);

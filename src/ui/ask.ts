@@ -6,13 +6,13 @@
 import { signal } from '@preact/signals';
 
 /** True from when the node requires a login until the user logs in. */
-export const isLoginWanted = signal(false);
+export const isLoginRequired = signal(false);
 
 /** The logged-in user, as stored in this browser. Empty if none, or outside a browser. */
 export const user = signal<string>(globalThis.localStorage?.user ?? '');
 
 /** An error response, with the node's message. */
-export class Refusal extends Error {
+export class ApiError extends Error {
   /** The gRPC status code. */
   readonly code: number;
 
@@ -33,7 +33,7 @@ export type Pair = {
 };
 
 /** A range response. Zero-valued fields are omitted. */
-export type RangeAnswer = {
+export type RangeResponse = {
   readonly header: { readonly revision?: string };
   readonly kvs?: readonly Pair[];
   readonly count?: string;
@@ -41,38 +41,41 @@ export type RangeAnswer = {
 };
 
 /** Error messages which mean that a login is required. */
-const NOBODY = /user name is empty|invalid auth token|user name not found/;
+const LOGIN_REQUIRED = /user name is empty|invalid auth token|user name not found/;
 
 /** Calls a JSON gateway method, such as `kv/range`. @throws Refusal */
-export async function ask<Answer>(
+export async function callGateway<Result>(
   path: string,
   body: object,
   signal?: AbortSignal,
-): Promise<Answer> {
+): Promise<Result> {
   const response = await send(`v3/${path}`, 'POST', JSON.stringify(body), {}, signal);
-  return (await response.json()) as Answer;
+  return (await response.json()) as Result;
 }
 
 /** Gets JSON from a web UI endpoint or a v2 path. @throws Refusal */
-export async function read<Answer>(path: string): Promise<Answer> {
-  return (await send(path, 'GET')).json() as Promise<Answer>;
+export async function getJson<Result>(path: string): Promise<Result> {
+  return (await send(path, 'GET')).json() as Promise<Result>;
 }
 
 /** Sends a PUT to a web UI endpoint or a v2 path. @throws Refusal */
-export async function change(path: string, form?: Readonly<Record<string, string>>): Promise<void> {
+export async function sendPut(
+  path: string,
+  form?: Readonly<Record<string, string>>,
+): Promise<void> {
   const type = { 'content-type': 'application/x-www-form-urlencoded' };
   if (form === undefined) await send(path, 'PUT');
   else await send(path, 'PUT', new URLSearchParams(form).toString(), type);
 }
 
 /** Deletes a v2 path. @throws Refusal */
-export async function remove(path: string): Promise<void> {
+export async function sendDelete(path: string): Promise<void> {
   await send(path, 'DELETE');
 }
 
 /** Logs in. The session cookie authenticates later requests. @throws Refusal */
 export async function logIn(name: string, password: string): Promise<void> {
-  const { token } = await ask<{ token: string }>('auth/authenticate', { name, password });
+  const { token } = await callGateway<{ token: string }>('auth/authenticate', { name, password });
   await send('session', 'PUT', undefined, { authorization: token });
   remember(name);
 }
@@ -86,7 +89,7 @@ export async function logOut(): Promise<void> {
 function remember(name: string): void {
   localStorage.user = name;
   user.value = name;
-  isLoginWanted.value = name === '';
+  isLoginRequired.value = name === '';
 }
 
 async function send(
@@ -103,22 +106,22 @@ async function send(
     signal: signal ?? null,
   }).catch((cause: Error) => {
     if (cause.name === 'AbortError') throw cause;
-    throw new Refusal(14, 'the node does not answer');
+    throw new ApiError(14, 'the node does not answer');
   });
   if (response.ok) return response;
   const text = await response.text();
   const { code = 2, message = text } = parse(text);
-  if (NOBODY.test(message)) isLoginWanted.value = true;
-  throw new Refusal(code, message);
+  if (LOGIN_REQUIRED.test(message)) isLoginRequired.value = true;
+  throw new ApiError(code, message);
 }
 
 /** Streams JSON lines from a web UI endpoint until the node ends the response. @throws Refusal */
-export function follow<Line>(
+export function streamJson<Line>(
   path: string,
-  tell: (line: Line) => void,
+  onLine: (line: Line) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  return readLines(path, undefined, (line) => tell(JSON.parse(line)), signal);
+  return readLines(path, undefined, (line) => onLine(JSON.parse(line)), signal);
 }
 
 /**
@@ -130,11 +133,11 @@ export function follow<Line>(
 export async function readLines(
   path: string,
   body: string | undefined,
-  tell: (line: string) => void,
+  onLine: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const { body: answer } = await send(path, body === undefined ? 'GET' : 'POST', body, {}, signal);
-  const reader = answer!.pipeThrough(new TextDecoderStream()).getReader();
+  const { body: stream } = await send(path, body === undefined ? 'GET' : 'POST', body, {}, signal);
+  const reader = stream!.pipeThrough(new TextDecoderStream()).getReader();
   const parts: string[] = [];
   for (;;) {
     const { done, value } = await reader.read();
@@ -142,7 +145,7 @@ export async function readLines(
     const [end = '', ...lines] = value.split('\n');
     parts.push(end);
     for (const next of lines) {
-      tell(parts.splice(0).join(''));
+      onLine(parts.splice(0).join(''));
       parts.push(next);
     }
   }

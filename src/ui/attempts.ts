@@ -6,20 +6,20 @@ import { type ReadonlySignal, useSignal } from '@preact/signals';
 export type Attempt = (run: () => Promise<unknown>) => Promise<boolean>;
 
 /** Returns an action runner and its last error. @param look refreshes the page after each action */
-export function useAttempts(look: () => Promise<void>): {
+export function useAction(refresh: () => Promise<void>): {
   readonly attempt: Attempt;
   /** The last action's error; empty if it succeeded. */
-  readonly trouble: ReadonlySignal<string>;
+  readonly errorMessage: ReadonlySignal<string>;
 } {
-  const trouble = useSignal('');
+  const errorMessage = useSignal('');
   const attempt: Attempt = async (run) => {
-    trouble.value = '';
-    const say = (cause: Error): void => {
-      trouble.value ||= cause.message;
+    errorMessage.value = '';
+    const reportError = (cause: Error): void => {
+      errorMessage.value ||= cause.message;
     };
-    await run().catch(say);
-    await look().catch(say);
-    return trouble.value === '';
+    await run().catch(reportError);
+    await refresh().catch(reportError);
+    return errorMessage.value === '';
   };
-  return { attempt, trouble };
+  return { attempt, errorMessage };
 }

@@ -2,7 +2,7 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import { fromBase64, Refusal, readLines } from './ask.ts';
+import { ApiError, fromBase64, readLines } from './ask.ts';
 import type { Attempt } from './attempts.ts';
 import { showBytes } from './words.ts';
 
@@ -30,12 +30,12 @@ export function Backup({ revision, attempt }: BackupProps) {
   useEffect(() => () => leaving.current.abort(), []);
   const save = async (): Promise<void> => {
     leaving.current = new AbortController();
-    const tell = (done: number, all: number): void => {
+    const onProgress = (done: number, all: number): void => {
       progress.value = { done, all };
     };
     await attempt(async () => {
-      const file = await download(tell, leaving.current.signal);
-      if (file !== undefined) offer(file, `kvorum-${revision}.db`);
+      const file = await download(onProgress, leaving.current.signal);
+      if (file !== undefined) saveFile(file, `kvorum-${revision}.db`);
     });
     progress.value = undefined;
   };
@@ -66,7 +66,7 @@ export function Backup({ revision, attempt }: BackupProps) {
 
 /** Downloads the snapshot. Returns undefined if the download was cancelled. */
 async function download(
-  tell: (done: number, all: number) => void,
+  onProgress: (done: number, all: number) => void,
   signal: AbortSignal,
 ): Promise<Blob | undefined> {
   let whole = new Blob([]);
@@ -76,19 +76,19 @@ async function download(
     pieces = [];
   };
   let done = 0;
-  tell(0, 0);
-  const take = (line: string): void => {
+  onProgress(0, 0);
+  const onLine = (line: string): void => {
     const { result = {}, error }: Piece = JSON.parse(line);
-    if (error !== undefined) throw new Refusal(error.grpc_code, error.message);
+    if (error !== undefined) throw new ApiError(error.grpc_code, error.message);
     const piece = fromBase64(result.blob);
     done += piece.length;
     pieces.push(piece as BlobPart);
     if (pieces.length < PIECES_MAX) return;
     keep();
-    tell(done, done + Number(result.remaining_bytes ?? 0));
+    onProgress(done, done + Number(result.remaining_bytes ?? 0));
   };
   try {
-    await readLines('v3/maintenance/snapshot', '{}', take, signal);
+    await readLines('v3/maintenance/snapshot', '{}', onLine, signal);
   } catch (cause) {
     if (signal.aborted) return undefined;
     throw cause;
@@ -98,7 +98,7 @@ async function download(
 }
 
 /** Saves a file as a browser download. */
-function offer(file: Blob, name: string): void {
+function saveFile(file: Blob, name: string): void {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(file);
   link.download = name;

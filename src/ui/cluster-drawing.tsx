@@ -171,10 +171,10 @@ function Dot({ flight, from, to }: { flight: Flight; from: Point; to: Point }) {
   const distance = Math.hypot(to.x - from.x, to.y - from.y);
   const [alongX, alongY] = [(to.x - from.x) / distance, (to.y - from.y) / distance];
   // Travel from rim to rim in the right-hand lane.
-  const way = distance - 2 * TIMER_RADIUS;
-  const gone = TIMER_RADIUS + way * flight.progress * (isLost ? LOST_AT : 1);
-  const x = from.x + alongX * gone - alongY * LANE;
-  const y = from.y + alongY * gone + alongX * LANE;
+  const travel = distance - 2 * TIMER_RADIUS;
+  const offset = TIMER_RADIUS + travel * flight.progress * (isLost ? LOST_AT : 1);
+  const x = from.x + alongX * offset - alongY * LANE;
+  const y = from.y + alongY * offset + alongX * LANE;
   const classes = ['dot', kind, isReply && 'reply', isRefusal && 'refusal', isLost && 'lost'];
   return (
     <g class={classes.filter(Boolean).join(' ')} transform={`translate(${x} ${y})`}>
@@ -204,8 +204,8 @@ function Snapshot({ start, end, share }: { start: Point; end: Point; share: numb
 
 /** Returns the note below a member: its vote, or that it is joining or leaving. */
 function noteOn({ id, vote }: RaftMemberView, members: readonly RaftMemberView[]): string {
-  const teller = members.find(({ role }) => role === 'leader') ?? members[0];
-  const { voters = [], outgoing = [] } = teller ?? {};
+  const reporter = members.find(({ role }) => role === 'leader') ?? members[0];
+  const { voters = [], outgoing = [] } = reporter ?? {};
   if (outgoing.length > 0 && voters.includes(id) !== outgoing.includes(id)) {
     return voters.includes(id) ? 'joins' : 'leaves';
   }

@@ -3,20 +3,20 @@
 import { useSignal } from '@preact/signals';
 import { useFocus } from './focus.ts';
 
-type ConsideredProps = {
+type ConfirmButtonProps = {
   readonly label: string;
   /** Describes the action's effect. */
-  readonly what: string;
-  readonly onDecided: () => void;
+  readonly effect: string;
+  readonly onConfirm: () => void;
 };
 
-export function Considered({ label, what, onDecided }: ConsideredProps) {
-  const isAsked = useSignal(false);
+export function ConfirmButton({ label, effect, onConfirm }: ConfirmButtonProps) {
+  const isConfirming = useSignal(false);
   const toggle = () => {
-    isAsked.value = !isAsked.value;
+    isConfirming.value = !isConfirming.value;
   };
-  const focused = useFocus(isAsked.value);
-  if (!isAsked.value) {
+  const focused = useFocus(isConfirming.value);
+  if (!isConfirming.value) {
     return (
       <button ref={focused} type="button" onClick={toggle}>
         {label}
@@ -25,13 +25,13 @@ export function Considered({ label, what, onDecided }: ConsideredProps) {
   }
   return (
     <span ref={focused} class="considered" tabIndex={-1}>
-      {what}{' '}
+      {effect}{' '}
       <button
         type="button"
         class="main"
         onClick={() => {
           toggle();
-          onDecided();
+          onConfirm();
         }}
       >
         {label}

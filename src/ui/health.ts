@@ -19,30 +19,33 @@ const NEARLY_FULL = 0.9;
 const DAY_SECONDS = 86_400;
 
 /** Returns the cluster's health, reporting the most severe problem. */
-export function judge({ members, atSeconds }: ClusterView): Health {
+export function assessHealth({ members, atSeconds }: ClusterView): Health {
   const voters = members.filter(({ role }) => role !== 'learner');
   const up = voters.filter(({ error }) => error === '');
   const needed = Math.floor(voters.length / 2) + 1;
-  const away = members.filter(({ error }) => error !== '').map(nameOf);
+  const unreachable = members.filter(({ error }) => error !== '').map(nameOf);
   if (up.length < needed) {
-    return { level: 'bad', text: `No majority: ${silent(away)} Nothing can be written.` };
+    return {
+      level: 'bad',
+      text: `No majority: ${describeUnreachable(unreachable)} Nothing can be written.`,
+    };
   }
   if (!members.some(({ role }) => role === 'leader')) {
     return { level: 'bad', text: 'No leader: an election is under way.' };
   }
   for (const [alarm, what] of ALARMS) {
     const raised = members.filter(({ alarms = [] }) => alarms.includes(alarm)).map(nameOf);
-    if (raised.length > 0) return { level: 'bad', text: `${begin(raised)} ${what}` };
+    if (raised.length > 0) return { level: 'bad', text: `${capitalizedList(raised)} ${what}` };
   }
   const spare = `${mayFail(up, needed)} may fail now.`;
   const warn = (text: string): Health => ({ level: 'warning', text: `${text} ${spare}` });
-  if (away.length > 0) return warn(silent(away));
+  if (unreachable.length > 0) return warn(describeUnreachable(unreachable));
   const full = members.filter(isNearlyFull).map(nameOf);
-  if (full.length > 0) return warn(`${begin(full)}: nearly full.`);
+  if (full.length > 0) return warn(`${capitalizedList(full)}: nearly full.`);
   const behind = members.filter(isBehind).map(nameOf);
-  if (behind.length > 0) return warn(`${begin(behind)}: behind the others.`);
-  const ending = findEnding(members, atSeconds);
-  if (ending !== undefined) return warn(ending);
+  if (behind.length > 0) return warn(`${capitalizedList(behind)}: behind the others.`);
+  const expiring = findExpiringCertificate(members, atSeconds);
+  if (expiring !== undefined) return warn(expiring);
   return { level: 'well', text: `All is well. ${spare}` };
 }
 
@@ -55,8 +58,8 @@ const ALARMS: readonly (readonly [string, string])[] = [
   ],
 ];
 
-function silent(names: readonly string[]): string {
-  return `${begin(names)} ${names.length === 1 ? 'does' : 'do'} not answer.`;
+function describeUnreachable(names: readonly string[]): string {
+  return `${capitalizedList(names)} ${names.length === 1 ? 'does' : 'do'} not answer.`;
 }
 
 /** Describes which members can fail without an outage. An up-to-date majority must remain. */
@@ -76,7 +79,10 @@ function isNearlyFull({ inUseBytes = 0, quotaBytes = 0 }: MemberView): boolean {
 }
 
 /** Returns a warning about the first certificate to expire, if it expires soon. */
-function findEnding(members: readonly MemberView[], atSeconds: number): string | undefined {
+function findExpiringCertificate(
+  members: readonly MemberView[],
+  atSeconds: number,
+): string | undefined {
   const endOf = ({ work }: MemberView): number =>
     work?.certificateEndSeconds ?? Number.POSITIVE_INFINITY;
   const [first] = members.toSorted((a, b) => endOf(a) - endOf(b));
@@ -92,7 +98,7 @@ export function nameOf({ id, address }: MemberView): string {
 }
 
 /** Joins names and capitalizes them for the start of a sentence. */
-function begin(names: readonly string[]): string {
+function capitalizedList(names: readonly string[]): string {
   const text = list(names);
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

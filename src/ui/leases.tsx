@@ -1,13 +1,13 @@
 /** Lists the leases with their remaining TTLs and attached keys. */
 
-import { ask, fromBase64 } from './ask.ts';
+import { callGateway, fromBase64 } from './ask.ts';
 import type { Attempt } from './attempts.ts';
-import { Considered } from './considered.tsx';
+import { ConfirmButton } from './considered.tsx';
 import { showKey } from './key-text.ts';
 import { usePolled } from './polled.ts';
-import { Trouble } from './trouble.tsx';
+import { ErrorAlert } from './trouble.tsx';
 
-const LOOK_MS = 3_000;
+const POLL_MS = 3_000;
 
 /** Maximum leases shown, and keys per lease. */
 const LEASES_MAX = 50;
@@ -24,19 +24,22 @@ type Shown = { readonly count: number; readonly leases: readonly Lease[] };
 
 /** Reads the first leases with their keys. */
 export async function readLeases(): Promise<Shown> {
-  const { leases = [] } = await ask<{ leases?: readonly { ID: string }[] }>('lease/leases', {});
-  const asked = leases
+  const { leases = [] } = await callGateway<{ leases?: readonly { ID: string }[] }>(
+    'lease/leases',
+    {},
+  );
+  const requests = leases
     .slice(0, LEASES_MAX)
-    .map(({ ID }) => ask<Lease>('lease/timetolive', { ID, keys: true }));
-  const found = await Promise.all(asked);
+    .map(({ ID }) => callGateway<Lease>('lease/timetolive', { ID, keys: true }));
+  const found = await Promise.all(requests);
   // A lease that has ended since the list was read has a TTL of -1.
   return { count: leases.length, leases: found.filter(({ TTL }) => !TTL?.startsWith('-')) };
 }
 
 export function Leases({ attempt }: { attempt: Attempt }) {
-  const { value, trouble, look } = usePolled(LOOK_MS, readLeases);
+  const { value, errorMessage, refresh } = usePolled(POLL_MS, readLeases);
   const { count, leases } = value.value ?? { count: 0, leases: [] };
-  if (count === 0) return <Trouble text={trouble.value} />;
+  if (count === 0) return <ErrorAlert text={errorMessage.value} />;
   return (
     <>
       <h2>Leases</h2>
@@ -55,12 +58,12 @@ export function Leases({ attempt }: { attempt: Attempt }) {
               {keys.length > KEYS_MAX && ` and ${keys.length - KEYS_MAX} more`}
             </code>
             <span class="steps">
-              <Considered
+              <ConfirmButton
                 label="Revoke"
-                what={
+                effect={
                   keys.length === 0 ? 'It has no keys.' : `Its keys (${keys.length}) are deleted.`
                 }
-                onDecided={() => attempt(() => ask('lease/revoke', { ID })).then(look)}
+                onConfirm={() => attempt(() => callGateway('lease/revoke', { ID })).then(refresh)}
               />
             </span>
           </li>

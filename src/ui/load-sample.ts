@@ -3,7 +3,7 @@
  * runs once, when the user requests it.
  */
 
-import { ask, fromBase64, type RangeAnswer, toBase64 } from './ask.ts';
+import { callGateway, fromBase64, type RangeResponse, toBase64 } from './ask.ts';
 import { prefixEnd, showKey } from './key-text.ts';
 import { readFolder } from './keys/folder.ts';
 import { CompactedError, watch } from './watch.ts';
@@ -19,7 +19,7 @@ const FOLDERS_MAX = 50;
 const VALUES_MAX = 20;
 
 /** Number of top entries reported. */
-const TOLD_MAX = 10;
+const REPORTED_MAX = 10;
 
 const SLASH = 0x2f;
 
@@ -48,7 +48,7 @@ export async function sampleWrites(revision: number): Promise<readonly Part[]> {
     if (more.isCut && counts.size > 0) break;
     counts = more.counts;
   }
-  return mostOf(counts);
+  return largestOf(counts);
 }
 
 /** Counts changes per folder from revision `from`, until caught up or over the size limit. */
@@ -88,20 +88,20 @@ export async function sampleSizes(): Promise<readonly Part[]> {
   }
   const sizes = new Map<string, number>();
   for (const { path, isFolder } of entries) {
-    sizes.set(showKey(path), await judgeSize(path, isFolder));
+    sizes.set(showKey(path), await estimateSize(path, isFolder));
   }
-  return mostOf(sizes);
+  return largestOf(sizes);
 }
 
-async function judgeSize(path: Uint8Array, isFolder: boolean): Promise<number> {
+async function estimateSize(path: Uint8Array, isFolder: boolean): Promise<number> {
   const end = isFolder ? { range_end: toBase64(prefixEnd(path)) } : {};
   const what = { key: toBase64(path), ...end, limit: VALUES_MAX, serializable: true };
-  const { kvs = [], count = '0' } = await ask<RangeAnswer>('kv/range', what);
+  const { kvs = [], count = '0' } = await callGateway<RangeResponse>('kv/range', what);
   const characters = kvs.reduce((sum, { key, value = '' }) => sum + key.length + value.length, 0);
   return kvs.length === 0 ? 0 : ((characters * 3) / 4 / kvs.length) * Number(count);
 }
 
-function mostOf(amounts: ReadonlyMap<string, number>): readonly Part[] {
+function largestOf(amounts: ReadonlyMap<string, number>): readonly Part[] {
   const parts = [...amounts].map(([name, amount]) => ({ name, amount }));
-  return parts.sort((a, b) => b.amount - a.amount).slice(0, TOLD_MAX);
+  return parts.sort((a, b) => b.amount - a.amount).slice(0, REPORTED_MAX);
 }

@@ -2,7 +2,7 @@
 
 import { useSignal } from '@preact/signals';
 import type { LoadView } from '../../include/dashboard.ts';
-import { fromBase64, read } from './ask.ts';
+import { fromBase64, getJson } from './ask.ts';
 import type { Attempt } from './attempts.ts';
 import { folderOf, type Part, sampleSizes, sampleWrites } from './load-sample.ts';
 import { showBytes, showNumber } from './words.ts';
@@ -17,10 +17,10 @@ type Found = {
 
 export function Load({ revision, attempt }: { revision: number; attempt: Attempt }) {
   const found = useSignal<Found | undefined>(undefined);
-  const look = (): Promise<boolean> =>
+  const refresh = (): Promise<boolean> =>
     attempt(async () => {
       // Read this first, because sampling the changes adds a watch of its own.
-      const view = await read<LoadView>('load');
+      const view = await getJson<LoadView>('load');
       const [sizes, writes] = await Promise.all([sampleSizes(), sampleWrites(revision)]);
       found.value = { sizes, writes, ...partsOf(view) };
     });
@@ -32,7 +32,7 @@ export function Load({ revision, attempt }: { revision: number; attempt: Attempt
         Judged by the last 2,000 changes, 20 values of each folder and one call in 64 of this node:
         looking takes some milliseconds of it, once.
       </p>
-      <button type="button" onClick={() => void look()}>
+      <button type="button" onClick={() => void refresh()}>
         {now === undefined ? 'Where does it come from?' : 'Look again'}
       </button>
       {now !== undefined && (

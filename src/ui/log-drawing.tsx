@@ -61,8 +61,8 @@ export function Logs({ members, columns }: LogsProps) {
 
 /** Returns how many entries fit beside the ring in a window of this width. */
 export function columnsOf(width: number): number {
-  const room = (width < NARROW ? width : width * 0.6) - BESIDE_ENTRIES;
-  return Math.max(3, Math.min(16, Math.floor(room / ENTRY_WIDTH)));
+  const space = (width < NARROW ? width : width * 0.6) - BESIDE_ENTRIES;
+  return Math.max(3, Math.min(16, Math.floor(space / ENTRY_WIDTH)));
 }
 
 function entryAt({ log }: RaftMemberView, index: number): RaftEntryView | undefined {

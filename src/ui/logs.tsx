@@ -2,14 +2,14 @@
 
 import type { MemberLog } from '../../include/dashboard.ts';
 import { LOG_LEVELS } from '../../include/log.ts';
-import { change, read } from './ask.ts';
+import { getJson, sendPut } from './ask.ts';
 import type { Attempt } from './attempts.ts';
 import { HeadedTable } from './headed-table.tsx';
 import { usePolled } from './polled.ts';
-import { Trouble } from './trouble.tsx';
+import { ErrorAlert } from './trouble.tsx';
 import { list, showMoment, showSeconds } from './words.ts';
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 
 /** Number of recent slow requests shown. */
 const SHOWN_MAX = 20;
@@ -40,9 +40,9 @@ function part(ms: string | number | undefined): string {
 }
 
 export function Logs({ attempt }: { attempt: Attempt }) {
-  const { value, trouble, look } = usePolled(LOOK_MS, () => read<MemberLog[]>('log'));
+  const { value, errorMessage, refresh } = usePolled(POLL_MS, () => getJson<MemberLog[]>('log'));
   const logs = value.value;
-  if (logs === undefined) return <Trouble text={trouble.value} />;
+  if (logs === undefined) return <ErrorAlert text={errorMessage.value} />;
   const levels = new Set(logs.map(({ level }) => level));
   const slow = slowOf(logs);
   return (
@@ -54,7 +54,7 @@ export function Logs({ attempt }: { attempt: Attempt }) {
           <select
             value={levels.size === 1 ? logs[0]?.level : ''}
             onChange={({ currentTarget }) =>
-              void attempt(() => change(`log?level=${currentTarget.value}`)).then(look)
+              void attempt(() => sendPut(`log?level=${currentTarget.value}`)).then(refresh)
             }
           >
             {levels.size > 1 && <option value="">{list([...levels])}</option>}

@@ -2,18 +2,18 @@
 
 import { computed, effect, signal, useSignal } from '@preact/signals';
 import { type ComponentChildren, render } from 'preact';
-import { isLoginWanted, logIn, logOut, user } from './ask.ts';
+import { isLoginRequired, logIn, logOut, user } from './ask.ts';
 import { Keys } from './keys/keys.tsx';
 import { Operate } from './operate.tsx';
 import { Overview } from './overview.tsx';
 import { LiveRaft } from './raft/live-raft.tsx';
-import { Trouble } from './trouble.tsx';
+import { ErrorAlert } from './trouble.tsx';
 import { Users } from './users.tsx';
 import './main.css';
 
-const place = signal(location.hash);
+const route = signal(location.hash);
 addEventListener('hashchange', () => {
-  place.value = location.hash;
+  route.value = location.hash;
 });
 
 /** The pages by URL fragment. */
@@ -25,7 +25,7 @@ const PAGES: readonly (readonly [place: string, name: string, Page: () => Compon
   ['#users', 'Users', Users],
 ];
 
-const shown = computed(() => PAGES.find(([to]) => to === place.value) ?? PAGES[0]!);
+const shown = computed(() => PAGES.find(([to]) => to === route.value) ?? PAGES[0]!);
 effect(() => {
   document.title = `${shown.value[1]} – kvorum`;
 });
@@ -50,7 +50,7 @@ function Pages() {
           </button>
         )}
       </header>
-      {isLoginWanted.value ? <Login /> : <Page />}
+      {isLoginRequired.value ? <Login /> : <Page />}
     </>
   );
 }
@@ -79,7 +79,7 @@ function Login() {
         <button type="submit" class="main">
           Log in
         </button>
-        <Trouble text={error.value} />
+        <ErrorAlert text={error.value} />
       </form>
     </main>
   );

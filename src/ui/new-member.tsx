@@ -1,27 +1,27 @@
 /** The form that adds or replaces a member. The new member's row then shows its start command. */
 
 import { useSignal } from '@preact/signals';
-import { change } from './ask.ts';
+import { sendPut } from './ask.ts';
 import type { Attempt } from './attempts.ts';
 import { useFocus } from './focus.ts';
 
 type NewMemberProps = {
   readonly label: string;
   /** Describes the action's effect. */
-  readonly what: string;
+  readonly effect: string;
   /** The etcd member ID of the member being replaced, if any. */
   readonly replaced?: string;
   readonly attempt: Attempt;
 };
 
-export function NewMember({ label, what, replaced, attempt }: NewMemberProps) {
-  const isAsked = useSignal(false);
-  const place = useSignal('');
+export function NewMember({ label, effect, replaced, attempt }: NewMemberProps) {
+  const isConfirming = useSignal(false);
+  const address = useSignal('');
   const toggle = (): void => {
-    isAsked.value = !isAsked.value;
+    isConfirming.value = !isConfirming.value;
   };
-  const focused = useFocus(isAsked.value);
-  if (!isAsked.value) {
+  const focused = useFocus(isConfirming.value);
+  if (!isConfirming.value) {
     return (
       <button ref={focused} type="button" onClick={toggle}>
         {label}
@@ -33,12 +33,12 @@ export function NewMember({ label, what, replaced, attempt }: NewMemberProps) {
       class="considered"
       onSubmit={(event) => {
         event.preventDefault();
-        const query = new URLSearchParams({ at: place.value });
+        const query = new URLSearchParams({ at: address.value });
         if (replaced !== undefined) query.set('replace', replaced);
-        void attempt(() => change(`member?${query}`)).then((isDone) => isDone && toggle());
+        void attempt(() => sendPut(`member?${query}`)).then((isDone) => isDone && toggle());
       }}
     >
-      {what}
+      {effect}
       <span class="row">
         <input
           ref={focused}
@@ -46,9 +46,9 @@ export function NewMember({ label, what, replaced, attempt }: NewMemberProps) {
           pattern="\S+:\d+"
           aria-label="Where the new one will be"
           placeholder="HOST:PORT"
-          value={place.value}
+          value={address.value}
           onInput={({ currentTarget }) => {
-            place.value = currentTarget.value;
+            address.value = currentTarget.value;
           }}
         />
         <button type="submit" class="main">

@@ -1,19 +1,19 @@
 /** The operations page. Each action describes its effect before the operator confirms it. */
 
-import { ask, change } from './ask.ts';
-import { type Attempt, useAttempts } from './attempts.ts';
+import { callGateway, sendPut } from './ask.ts';
+import { type Attempt, useAction } from './attempts.ts';
 import { Backup } from './backup.tsx';
-import { Considered } from './considered.tsx';
+import { ConfirmButton } from './considered.tsx';
 import { Leases } from './leases.tsx';
 import { Load } from './load.tsx';
 import { Logs } from './logs.tsx';
 import { NewMember } from './new-member.tsx';
 import { usePolled } from './polled.ts';
-import { Trouble } from './trouble.tsx';
+import { ErrorAlert } from './trouble.tsx';
 import { showBytes, showNumber } from './words.ts';
 import './operate.css';
 
-const LOOK_MS = 3_000;
+const POLL_MS = 3_000;
 
 const JOINING = 'The new one gets all data first and then its vote';
 
@@ -37,15 +37,15 @@ type Cluster = {
 
 async function readCluster(): Promise<Cluster> {
   const [list, status, alarm] = await Promise.all([
-    ask<{ members: Member[] }>('cluster/member/list', {}),
-    ask<{ leader?: string; dbSizeInUse?: string; header: { revision?: string } }>(
+    callGateway<{ members: Member[] }>('cluster/member/list', {}),
+    callGateway<{ leader?: string; dbSizeInUse?: string; header: { revision?: string } }>(
       'maintenance/status',
       {},
     ),
-    ask<{ alarms?: Alarm[] }>('maintenance/alarm', {}),
+    callGateway<{ alarms?: Alarm[] }>('maintenance/alarm', {}),
   ]);
   return {
-    members: list.members.toSorted((a, b) => called(a).localeCompare(called(b))),
+    members: list.members.toSorted((a, b) => displayName(a).localeCompare(displayName(b))),
     leader: status.leader ?? '0',
     revision: Number(status.header.revision ?? 1),
     inUseBytes: Number(status.dbSizeInUse ?? 0),
@@ -53,8 +53,8 @@ async function readCluster(): Promise<Cluster> {
   };
 }
 
-function called(member: Member): string {
-  return member.name || placeOf(member);
+function displayName(member: Member): string {
+  return member.name || addressOf(member);
 }
 
 /** Returns true if the member has ever started. It has no name until then. */
@@ -67,18 +67,18 @@ function hasStarted({ name = '' }: Member): boolean {
  *
  * @param members the members that it can contact to join
  */
-function startCommand(members: readonly Member[], place: string): string {
-  const join = members.filter((member) => member.isLearner !== true).map(placeOf);
-  return `kvorum serve --join ${join.join()} --listen ${place} --data-dir DIRECTORY`;
+function startCommand(members: readonly Member[], address: string): string {
+  const join = members.filter((member) => member.isLearner !== true).map(addressOf);
+  return `kvorum serve --join ${join.join()} --listen ${address} --data-dir DIRECTORY`;
 }
 
 export function Operate() {
-  const cluster = usePolled(LOOK_MS, readCluster);
-  const { attempt, trouble } = useAttempts(cluster.look);
+  const cluster = usePolled(POLL_MS, readCluster);
+  const { attempt, errorMessage } = useAction(cluster.refresh);
   const now = cluster.value.value;
   return (
     <main>
-      <Trouble text={trouble.value || cluster.trouble.value} />
+      <ErrorAlert text={errorMessage.value || cluster.errorMessage.value} />
       {now !== undefined && (
         <>
           <Alarms cluster={now} attempt={attempt} />
@@ -87,10 +87,12 @@ export function Operate() {
           <p>
             Revision {showNumber(now.revision)}, {showBytes(now.inUseBytes)} in use.
           </p>
-          <Considered
+          <ConfirmButton
             label="Compact"
-            what={`What was before revision ${showNumber(now.revision)} can no longer be read.`}
-            onDecided={() => attempt(() => ask('kv/compaction', { revision: now.revision }))}
+            effect={`What was before revision ${showNumber(now.revision)} can no longer be read.`}
+            onConfirm={() =>
+              attempt(() => callGateway('kv/compaction', { revision: now.revision }))
+            }
           />
           <Backup revision={now.revision} attempt={attempt} />
           <Load revision={now.revision} attempt={attempt} />
@@ -116,12 +118,12 @@ function Alarms({ cluster: { alarms, members }, attempt }: SectionProps) {
         return (
           <p key={memberID + alarm} class="row">
             <strong class="trouble">
-              {alarm} of {member === undefined ? memberID : called(member)}
+              {alarm} of {member === undefined ? memberID : displayName(member)}
             </strong>
-            <Considered
+            <ConfirmButton
               label="Disarm"
-              what="It is raised again if its cause is still there."
-              onDecided={() => attempt(() => ask('maintenance/alarm', body))}
+              effect="It is raised again if its cause is still there."
+              onConfirm={() => attempt(() => callGateway('maintenance/alarm', body))}
             />
           </p>
         );
@@ -138,15 +140,15 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
       <ul class="rows">
         {members.map((member) => (
           <li key={member.ID}>
-            <strong>{called(member)}</strong>
-            {hasStarted(member) && <span class="quiet">{placeOf(member)}</span>}
+            <strong>{displayName(member)}</strong>
+            {hasStarted(member) && <span class="quiet">{addressOf(member)}</span>}
             <span>{roleOf(member, leader)}</span>
             <span class="steps">
-              <Steps {...{ member, leader, voterCount, attempt }} />
+              <MemberActions {...{ member, leader, voterCount, attempt }} />
               {members.length > 1 && hasStarted(member) && (
                 <NewMember
                   label="Replace"
-                  what={`${JOINING}; only then this one goes, for good.`}
+                  effect={`${JOINING}; only then this one goes, for good.`}
                   replaced={member.ID}
                   attempt={attempt}
                 />
@@ -155,7 +157,7 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
             {!hasStarted(member) && (
               <p class="start">
                 It waits to be started, on its machine: <br />
-                <code>{startCommand(members, placeOf(member))}</code>
+                <code>{startCommand(members, addressOf(member))}</code>
               </p>
             )}
           </li>
@@ -164,7 +166,7 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
       <div class="row">
         <NewMember
           label="Add a member"
-          what={`${JOINING}. ${sayFailures(voterCount + 1)}`}
+          effect={`${JOINING}. ${describeFaultTolerance(voterCount + 1)}`}
           attempt={attempt}
         />
       </div>
@@ -177,11 +179,11 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
   );
 }
 
-function sayFailures(voterCount: number): string {
+function describeFaultTolerance(voterCount: number): string {
   return `Of ${voterCount} that vote then, ${Math.floor((voterCount - 1) / 2) || 'none'} may fail.`;
 }
 
-function placeOf({ peerURLs }: Member): string {
+function addressOf({ peerURLs }: Member): string {
   return peerURLs[0]?.replace(/^\w+:\/\//, '') ?? '';
 }
 
@@ -190,38 +192,38 @@ function roleOf({ ID, isLearner }: Member, leader: string): string {
   return ID === leader ? 'leader' : 'voter';
 }
 
-type StepsProps = Pick<SectionProps, 'attempt'> & {
+type MemberActionsProps = Pick<SectionProps, 'attempt'> & {
   readonly member: Member;
   readonly leader: string;
   readonly voterCount: number;
 };
 
 /** Renders the actions for a member. */
-function Steps({ member, leader, voterCount, attempt }: StepsProps) {
+function MemberActions({ member, leader, voterCount, attempt }: MemberActionsProps) {
   const { ID, isLearner } = member;
   const left = voterCount - 1;
-  const loss = isLearner === true ? '' : ` ${sayFailures(left)}`;
+  const loss = isLearner === true ? '' : ` ${describeFaultTolerance(left)}`;
   return (
     <>
       {isLearner === true && hasStarted(member) && (
-        <Considered
+        <ConfirmButton
           label="Promote"
-          what="It votes from then on."
-          onDecided={() => attempt(() => ask('cluster/member/promote', { ID }))}
+          effect="It votes from then on."
+          onConfirm={() => attempt(() => callGateway('cluster/member/promote', { ID }))}
         />
       )}
       {isLearner !== true && ID !== leader && (
-        <Considered
+        <ConfirmButton
           label="Make leader"
-          what="The leader hands over to it: writes wait for some milliseconds."
-          onDecided={() => attempt(() => change(`leader?to=${ID}`))}
+          effect="The leader hands over to it: writes wait for some milliseconds."
+          onConfirm={() => attempt(() => sendPut(`leader?to=${ID}`))}
         />
       )}
       {(isLearner === true || left > 0) && (
-        <Considered
+        <ConfirmButton
           label="Remove"
-          what={`It stops, and cannot come back.${loss}`}
-          onDecided={() => attempt(() => ask('cluster/member/remove', { ID }))}
+          effect={`It stops, and cannot come back.${loss}`}
+          onConfirm={() => attempt(() => callGateway('cluster/member/remove', { ID }))}
         />
       )}
     </>

@@ -1,61 +1,61 @@
 /** The overview page: cluster health, each member's activity, and this node's last hour. */
 
 import type {
+  ActivitySample,
   ClusterView,
+  MemberActivity,
   MemberLog,
   MemberView,
-  MemberWork,
-  PastWork,
 } from '../../include/dashboard.ts';
-import { read } from './ask.ts';
+import { getJson } from './ask.ts';
 import { HeadedTable } from './headed-table.tsx';
-import { judge, nameOf } from './health.ts';
+import { assessHealth, nameOf } from './health.ts';
 import { Plot } from './plot.tsx';
 import { type Polled, usePolled } from './polled.ts';
 import { Requests } from './requests.tsx';
-import { Times } from './times.tsx';
-import { Trouble } from './trouble.tsx';
+import { Timeline } from './times.tsx';
+import { ErrorAlert } from './trouble.tsx';
 import { showBytes, showNumber, showSeconds } from './words.ts';
 
-const LOOK_MS = 2_000;
-const LOOK_BACK_MS = 10_000;
-const LOOK_LOG_MS = 5_000;
+const POLL_MS = 2_000;
+const PAST_POLL_MS = 10_000;
+const LOG_POLL_MS = 5_000;
 
 /** Clock skew from which a warning is shown. No response is delayed that long. */
-const OTHER_CLOCK_MINUTES = 2;
+const CLOCK_SKEW_MINUTES = 2;
 
 /** The health shown while the node does not respond. */
 const UNKNOWN = { level: 'warning', text: 'How the cluster is now is not known.' } as const;
 
 /** Renders the overview page. @param wallMs returns the browser's wall-clock time */
 export function Overview({ wallMs }: { wallMs: () => number }) {
-  const view = usePolled(LOOK_MS, () => readCluster(wallMs));
-  const past = usePolled(LOOK_BACK_MS, () => read<PastWork[]>('past'));
+  const view = usePolled(POLL_MS, () => readCluster(wallMs));
+  const past = usePolled(PAST_POLL_MS, () => getJson<ActivitySample[]>('past'));
   // Not all users may read the log, so its error is hidden. The cluster poll reports outages.
-  const logs = usePolled(LOOK_LOG_MS, () => read<MemberLog[]>('log'));
-  const trouble = view.trouble.value;
+  const logs = usePolled(LOG_POLL_MS, () => getJson<MemberLog[]>('log'));
+  const errorMessage = view.errorMessage.value;
   const now = view.value.value;
-  if (now === undefined) return <main>{<Trouble text={trouble} />}</main>;
+  if (now === undefined) return <main>{<ErrorAlert text={errorMessage} />}</main>;
   const { members, nodeId } = now;
-  const { level, text } = trouble === '' ? judge(now) : UNKNOWN;
-  const pace = members.find(({ role }) => role === 'leader')?.work?.appliedRate ?? 0;
+  const { level, text } = errorMessage === '' ? assessHealth(now) : UNKNOWN;
+  const applyRate = members.find(({ role }) => role === 'leader')?.work?.appliedRate ?? 0;
   return (
     <main>
       <h1 class={`health ${level}`} aria-live="polite">
         {text}
       </h1>
-      <Trouble text={trouble === '' ? '' : `${trouble}: this is how it was.`} />
-      <OtherClock nodeId={nodeId} aheadSeconds={now.aheadSeconds} />
+      <ErrorAlert text={errorMessage === '' ? '' : `${errorMessage}: this is how it was.`} />
+      <ClockSkewWarning nodeId={nodeId} aheadSeconds={now.aheadSeconds} />
       <HeadedTable heads={COLUMNS.map(([head]) => head)}>
         {members.map((member) => (
-          <Row key={member.address} member={member} pace={pace} />
+          <Row key={member.address} member={member} applyRate={applyRate} />
         ))}
       </HeadedTable>
       {/* Render these together, so that the layout does not shift. */}
       {isKnown(past) && isKnown(logs) && (
         <div class="below">
           <Hour nodeId={nodeId} past={past.value.value ?? []} />
-          {logs.value.value !== undefined && <Times logs={logs.value.value} />}
+          {logs.value.value !== undefined && <Timeline logs={logs.value.value} />}
           <Requests members={members} />
         </div>
       )}
@@ -67,13 +67,13 @@ export function Overview({ wallMs }: { wallMs: () => number }) {
 async function readCluster(
   wallMs: () => number,
 ): Promise<ClusterView & { readonly aheadSeconds: number }> {
-  const view = await read<ClusterView>('cluster');
+  const view = await getJson<ClusterView>('cluster');
   return { ...view, aheadSeconds: view.atSeconds - wallMs() / 1_000 };
 }
 
-function OtherClock({ nodeId, aheadSeconds }: { nodeId: number; aheadSeconds: number }) {
+function ClockSkewWarning({ nodeId, aheadSeconds }: { nodeId: number; aheadSeconds: number }) {
   const minutes = Math.round(Math.abs(aheadSeconds) / 60);
-  if (minutes < OTHER_CLOCK_MINUTES) return null;
+  if (minutes < CLOCK_SKEW_MINUTES) return null;
   return (
     <p role="status">
       The clock of node {nodeId} is {showNumber(minutes)} min{' '}
@@ -84,12 +84,12 @@ function OtherClock({ nodeId, aheadSeconds }: { nodeId: number; aheadSeconds: nu
 }
 
 /** Returns true once a poll has returned a value or an error. */
-function isKnown({ value, trouble }: Polled<unknown>): boolean {
-  return value.value !== undefined || trouble.value !== '';
+function isKnown({ value, errorMessage }: Polled<unknown>): boolean {
+  return value.value !== undefined || errorMessage.value !== '';
 }
 
 /** @param pace entries that the leader applies per second */
-type Show = (member: MemberView, work: MemberWork, pace: number) => string;
+type Show = (member: MemberView, work: MemberActivity, applyRate: number) => string;
 type Column = readonly [head: string, show: Show];
 
 const shown = (value: number | undefined, show: (value: number) => string): string =>
@@ -113,9 +113,11 @@ const COLUMNS: readonly Column[] = [
 ];
 
 /** Formats a member's lag in entries, and as the time that the leader takes to apply them. */
-function showLag({ lag }: MemberView, _: MemberWork, pace: number): string {
+function showLag({ lag }: MemberView, _: MemberActivity, applyRate: number): string {
   if (lag === undefined) return '–';
-  return lag > 0 && pace > 0 ? `${showNumber(lag)}, ${showSeconds(lag / pace)}` : showNumber(lag);
+  return lag > 0 && applyRate > 0
+    ? `${showNumber(lag)}, ${showSeconds(lag / applyRate)}`
+    : showNumber(lag);
 }
 
 function showUse({ inUseBytes, quotaBytes = 0 }: MemberView): string {
@@ -124,8 +126,8 @@ function showUse({ inUseBytes, quotaBytes = 0 }: MemberView): string {
   return `${showBytes(inUseBytes)}${share}`;
 }
 
-function Row({ member, pace }: { member: MemberView; pace: number }) {
-  const [name, ...cells] = COLUMNS.map(([, show]) => show(member, member.work ?? {}, pace));
+function Row({ member, applyRate }: { member: MemberView; applyRate: number }) {
+  const [name, ...cells] = COLUMNS.map(([, show]) => show(member, member.work ?? {}, applyRate));
   return (
     <tr class={member.role} title={member.error}>
       <th scope="row">{name}</th>
@@ -136,7 +138,7 @@ function Row({ member, pace }: { member: MemberView; pace: number }) {
   );
 }
 
-function Hour({ nodeId, past }: { nodeId: number; past: readonly PastWork[] }) {
+function Hour({ nodeId, past }: { nodeId: number; past: readonly ActivitySample[] }) {
   return (
     <section class="hour">
       <h2>The last hour of node {nodeId}</h2>
@@ -149,9 +151,9 @@ function Hour({ nodeId, past }: { nodeId: number; past: readonly PastWork[] }) {
   );
 }
 
-function Plots({ past }: { past: readonly PastWork[] }) {
+function Plots({ past }: { past: readonly ActivitySample[] }) {
   const times = past.map(({ atSeconds }) => atSeconds);
-  const line = (field: keyof MemberWork) => past.map((work) => work[field] ?? null);
+  const line = (field: keyof MemberActivity) => past.map((work) => work[field] ?? null);
   return (
     <div class="plots">
       <Plot

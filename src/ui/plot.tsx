@@ -21,13 +21,13 @@ const COLOURS = ['--first', '--second'];
 
 /** Draws a plot that fills the available width. */
 export function Plot({ title, times, lines, show }: PlotData) {
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const data = [times, ...lines.map(([, values]) => values)] as unknown as uPlot.AlignedData;
 
   // Run before paint, so that the content below does not shift.
   useLayoutEffect(() => {
-    const element = place.current!;
+    const element = container.current!;
     const style = getComputedStyle(element);
     const axis = {
       stroke: style.color,
@@ -49,7 +49,10 @@ export function Plot({ title, times, lines, show }: PlotData) {
             label,
             stroke: colourOf(element, COLOURS[slot] ?? '--first'),
             width: 1.5,
-            points: { size: 4, filter: ({ data }: uPlot, line: number) => lonely(data[line]!) },
+            points: {
+              size: 4,
+              filter: ({ data }: uPlot, line: number) => isolatedPoints(data[line]!),
+            },
             value: (_: uPlot, value: number | null) => (value === null ? '–' : show(value)),
           })),
         ],
@@ -77,13 +80,13 @@ export function Plot({ title, times, lines, show }: PlotData) {
   return (
     <figure>
       <figcaption>{title}</figcaption>
-      <div ref={place} />
+      <div ref={container} />
     </figure>
   );
 }
 
 /** Returns the indexes of values without a neighbour, which no line segment reaches. */
-function lonely(values: ArrayLike<number | null | undefined>): number[] {
+function isolatedPoints(values: ArrayLike<number | null | undefined>): number[] {
   const isNone = (slot: number): boolean => (values[slot] ?? null) === null;
   return Array.from(values, (_, at) => at).filter(
     (at) => !isNone(at) && isNone(at - 1) && isNone(at + 1),

@@ -7,35 +7,35 @@ export type Polled<Value> = {
   /** The last value read; undefined before the first response. */
   readonly value: ReadonlySignal<Value | undefined>;
   /** The last poll's error; empty if it succeeded. */
-  readonly trouble: ReadonlySignal<string>;
+  readonly errorMessage: ReadonlySignal<string>;
   /** Polls immediately. */
-  readonly look: () => Promise<void>;
+  readonly refresh: () => Promise<void>;
 };
 
 /** Polls `read`, waiting `periodMs` after each poll, so that scheduled polls never overlap. */
 export function usePolled<Value>(periodMs: number, read: () => Promise<Value>): Polled<Value> {
   const value = useSignal<Value | undefined>(undefined);
-  const trouble = useSignal('');
-  const look = useRef(async () => {
+  const errorMessage = useSignal('');
+  const refresh = useRef(async () => {
     try {
       value.value = await read();
-      trouble.value = '';
+      errorMessage.value = '';
     } catch (cause) {
-      trouble.value = (cause as Error).message;
+      errorMessage.value = (cause as Error).message;
     }
   }).current;
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout>;
     let isShown = true;
-    const turn = async () => {
-      if (!document.hidden) await look();
-      if (isShown) timer = setTimeout(turn, periodMs);
+    const poll = async () => {
+      if (!document.hidden) await refresh();
+      if (isShown) timer = setTimeout(poll, periodMs);
     };
-    void turn();
+    void poll();
     return () => {
       isShown = false;
       clearTimeout(timer);
     };
   }, []);
-  return { value, trouble, look };
+  return { value, errorMessage, refresh };
 }

@@ -1,6 +1,6 @@
 /** Shows the cluster's request rate and latency by request type. */
 
-import type { MemberView, RequestWork } from '../../include/dashboard.ts';
+import type { MemberView, RequestStats } from '../../include/dashboard.ts';
 import { HeadedTable } from './headed-table.tsx';
 import { showNumber, showSeconds } from './words.ts';
 
@@ -25,8 +25,8 @@ export function Requests({ members }: { members: readonly MemberView[] }) {
 }
 
 /** Sums the members' rates and takes their worst latencies. Sorts by descending rate. */
-function addUp(members: readonly MemberView[]): readonly (readonly [string, RequestWork])[] {
-  const sums = new Map<string, RequestWork>();
+function addUp(members: readonly MemberView[]): readonly (readonly [string, RequestStats])[] {
+  const sums = new Map<string, RequestStats>();
   for (const [kind, work] of members.flatMap(({ requests = {} }) => Object.entries(requests))) {
     const { rate, p50, p99 } = sums.get(kind) ?? { rate: 0, p50: 0, p99: 0 };
     sums.set(kind, {

@@ -8,7 +8,7 @@ import type { LoggedEvent } from '../../include/log.ts';
 import { list } from './words.ts';
 
 /** An event in the timeline. */
-export type Happening = {
+export type TimelineEvent = {
   /** Milliseconds since 1970, on the clock of the node that serves the web UI. */
   readonly atMs: number;
   readonly level: 'well' | 'warning' | 'bad';
@@ -25,13 +25,13 @@ const AWAY = ' went away.';
 const BACK = ' is back.';
 
 /** Formatters by log event name. */
-const TELLERS: Readonly<Record<string, (fields: Fields, nodeId: number) => string>> = {
+const FORMATTERS: Readonly<Record<string, (fields: Fields, nodeId: number) => string>> = {
   'leader elected': ({ leader, term }) => `Node ${leader} leads, in term ${term}.`,
   'node started': (_, nodeId) => `Node ${nodeId} has started.`,
   'node stopping': (_, nodeId) => `Node ${nodeId} stops.`,
   'peer offline': ({ peer }) => `Node ${peer}${AWAY}`,
   'peer online': ({ peer }) => `Node ${peer}${BACK}`,
-  configuration: tellMembers,
+  configuration: formatMembers,
   'alarm raised': ({ member, alarm }) => `${alarm}: alarm of node ${member}.`,
   'alarm disarmed': ({ member, alarm }) => `${alarm}: alarm of node ${member} disarmed.`,
   'backup sent': (_, nodeId) => `Node ${nodeId} has sent a backup.`,
@@ -45,7 +45,7 @@ const OTHERS = new Set([
   ...['peer cannot be reached'],
 ]);
 
-function tellMembers({ voters, outgoing, learners }: Fields): string {
+function formatMembers({ voters, outgoing, learners }: Fields): string {
   const [voting, leaving, learning] = [voters, outgoing, learners].map((ids) =>
     Array.isArray(ids) ? ids.map(String) : [],
   );
@@ -55,20 +55,20 @@ function tellMembers({ voters, outgoing, learners }: Fields): string {
 }
 
 /** Returns the timeline's events, newest first. */
-export function tellTimes(logs: readonly MemberLog[]): readonly Happening[] {
-  const told = logs.flatMap(({ nodeId, aheadMs, events }) =>
+export function buildTimeline(logs: readonly MemberLog[]): readonly TimelineEvent[] {
+  const entries = logs.flatMap(({ nodeId, aheadMs, events }) =>
     events.flatMap((logged) => {
       const { atMs, event, level, fields } = logged;
-      const text = tell(logged, nodeId);
+      const text = formatEvent(logged, nodeId);
       if (text === undefined) return [];
       const { index } = JSON.parse(fields) as { readonly index?: number };
       return [{ event, index, what: { atMs: atMs - aheadMs, level: LEVELS[level], text } }];
     }),
   );
-  told.sort((a, b) => a.what.atMs - b.what.atMs);
+  entries.sort((a, b) => a.what.atMs - b.what.atMs);
   const lastMs = new Map<string, number>();
   const members = { index: 0, text: '' };
-  const once = told.filter(({ event, index = 0, what: { atMs, text } }) => {
+  const once = entries.filter(({ event, index = 0, what: { atMs, text } }) => {
     // All peers come online at startup, so list only those that were offline before.
     if (text.endsWith(BACK) && !lastMs.has(text.replace(BACK, AWAY))) return false;
     // A member that starts later logs events that the others logged long before.
@@ -87,12 +87,12 @@ export function tellTimes(logs: readonly MemberLog[]): readonly Happening[] {
 
 const LEVELS = { debug: 'well', info: 'well', warn: 'warning', error: 'bad' } as const;
 
-function tell({ event, level, fields }: LoggedEvent, nodeId: number): string | undefined {
-  const teller = Object.hasOwn(TELLERS, event) ? TELLERS[event] : undefined;
+function formatEvent({ event, level, fields }: LoggedEvent, nodeId: number): string | undefined {
+  const formatter = Object.hasOwn(FORMATTERS, event) ? FORMATTERS[event] : undefined;
   const isOther = level === 'info' || level === 'debug' || OTHERS.has(event);
-  if (teller === undefined && isOther) return undefined;
+  if (formatter === undefined && isOther) return undefined;
   const known: Fields = JSON.parse(fields);
-  if (teller !== undefined) return teller(known, nodeId);
+  if (formatter !== undefined) return formatter(known, nodeId);
   const { reason, remedy } = known;
   return [`Node ${nodeId}: ${event}`, reason, remedy]
     .filter((part) => part !== undefined)
@@ -112,12 +112,12 @@ export function lastBackup(
 }
 
 /** Clock skew between members that is tolerated without a warning. */
-const CLOCKS_MS = 2_000;
+const CLOCK_SKEW_MS = 2_000;
 
 /** Describes the members whose clocks differ from the serving node's; empty if none do. */
-export function tellClocks(logs: readonly MemberLog[]): string {
+export function describeClockSkew(logs: readonly MemberLog[]): string {
   return logs
-    .filter(({ aheadMs }) => Math.abs(aheadMs) > CLOCKS_MS)
+    .filter(({ aheadMs }) => Math.abs(aheadMs) > CLOCK_SKEW_MS)
     .map(({ nodeId, aheadMs }) => {
       const seconds = Math.round(Math.abs(aheadMs) / 1_000);
       return `The clock of node ${nodeId} is ${seconds} s ${aheadMs > 0 ? 'ahead' : 'behind'}.`;

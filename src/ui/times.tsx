@@ -2,22 +2,22 @@
 
 import { useSignal } from '@preact/signals';
 import type { MemberLog } from '../../include/dashboard.ts';
-import { lastBackup, tellClocks, tellTimes } from './time-line.ts';
-import { Trouble } from './trouble.tsx';
+import { buildTimeline, describeClockSkew, lastBackup } from './time-line.ts';
+import { ErrorAlert } from './trouble.tsx';
 import { showAge, showMoment } from './words.ts';
 
 /** Lines that are shown at first. */
 const LINES = 8;
 
-export function Times({ logs }: { logs: readonly MemberLog[] }) {
+export function Timeline({ logs }: { logs: readonly MemberLog[] }) {
   const isWhole = useSignal(false);
-  const told = tellTimes(logs);
-  const shown = isWhole.value ? told : told.slice(0, LINES);
+  const events = buildTimeline(logs);
+  const shown = isWhole.value ? events : events.slice(0, LINES);
   return (
     <section class="happened">
       <h2>What has happened</h2>
       <p class="quiet">{backupOf(logs)}</p>
-      <Trouble text={tellClocks(logs)} />
+      <ErrorAlert text={describeClockSkew(logs)} />
       <ol class="times">
         {shown.map(({ atMs, level, text }) => (
           <li key={`${atMs} ${text}`} class={`health ${level}`}>
@@ -25,14 +25,14 @@ export function Times({ logs }: { logs: readonly MemberLog[] }) {
           </li>
         ))}
       </ol>
-      {told.length > LINES && (
+      {events.length > LINES && (
         <button
           type="button"
           onClick={() => {
             isWhole.value = !isWhole.value;
           }}
         >
-          {isWhole.value ? 'Less' : `All ${told.length}`}
+          {isWhole.value ? 'Less' : `All ${events.length}`}
         </button>
       )}
     </section>

@@ -1,5 +1,5 @@
 /** Shows an error message, or nothing if it is empty. */
-export function Trouble({ text }: { text: string }) {
+export function ErrorAlert({ text }: { text: string }) {
   return text === '' ? null : (
     <p role="alert" class="trouble">
       {text}

@@ -1,13 +1,13 @@
 /** The RBAC page: users with their roles, and roles with their permissions. */
 
-import { ask, fromBase64, toBase64 } from './ask.ts';
-import { type Attempt, useAttempts } from './attempts.ts';
-import { Considered } from './considered.tsx';
+import { callGateway, fromBase64, toBase64 } from './ask.ts';
+import { type Attempt, useAction } from './attempts.ts';
+import { ConfirmButton } from './considered.tsx';
 import { compare, prefixEnd, readKey, showKey } from './key-text.ts';
 import { usePolled } from './polled.ts';
-import { Trouble } from './trouble.tsx';
+import { ErrorAlert } from './trouble.tsx';
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 
 type Permission = {
   /** Left out for READ. */
@@ -25,9 +25,9 @@ type Access = {
 
 async function readAccess(): Promise<Access> {
   const [status, users, roles] = await Promise.all([
-    ask<{ enabled?: boolean }>('auth/status', {}),
-    ask<{ users?: string[] }>('auth/user/list', {}),
-    ask<{ roles?: string[] }>('auth/role/list', {}),
+    callGateway<{ enabled?: boolean }>('auth/status', {}),
+    callGateway<{ users?: string[] }>('auth/user/list', {}),
+    callGateway<{ roles?: string[] }>('auth/role/list', {}),
   ]);
   return {
     isEnabled: status.enabled === true,
@@ -38,23 +38,23 @@ async function readAccess(): Promise<Access> {
 
 /** Reads a user's roles. @throws Refusal */
 export async function readUser(name: string): Promise<User> {
-  const { roles = [] } = await ask<{ roles?: string[] }>('auth/user/get', { name });
+  const { roles = [] } = await callGateway<{ roles?: string[] }>('auth/user/get', { name });
   return { name, roles };
 }
 
 /** Reads a role's permissions. @throws Refusal */
 export async function readRole(name: string): Promise<Role> {
-  const { perm = [] } = await ask<{ perm?: Permission[] }>('auth/role/get', { role: name });
+  const { perm = [] } = await callGateway<{ perm?: Permission[] }>('auth/role/get', { role: name });
   return { name, permissions: perm };
 }
 
 export function Users() {
-  const access = usePolled(LOOK_MS, readAccess);
-  const { attempt, trouble } = useAttempts(access.look);
+  const access = usePolled(POLL_MS, readAccess);
+  const { attempt, errorMessage } = useAction(access.refresh);
   const now = access.value.value;
   return (
     <main>
-      <Trouble text={trouble.value || access.trouble.value} />
+      <ErrorAlert text={errorMessage.value || access.errorMessage.value} />
       {now !== undefined && (
         <>
           <Switch access={now} attempt={attempt} />
@@ -68,7 +68,7 @@ export function Users() {
             fields={['name', 'password']}
             action="Add user"
             onSubmit={({ name, password }) =>
-              attempt(() => ask('auth/user/add', { name, password }))
+              attempt(() => callGateway('auth/user/add', { name, password }))
             }
           />
           <h2>Roles</h2>
@@ -80,7 +80,7 @@ export function Users() {
           <Form
             fields={['name']}
             action="Add role"
-            onSubmit={({ name }) => attempt(() => ask('auth/role/add', { name }))}
+            onSubmit={({ name }) => attempt(() => callGateway('auth/role/add', { name }))}
           />
         </>
       )}
@@ -100,14 +100,16 @@ function Switch({ access: { isEnabled, users }, attempt }: PartProps & { access:
         <p class="quiet">To change that, add a user root first, and give it the role root.</p>
       )}
       {(isEnabled || hasRoot) && (
-        <Considered
+        <ConfirmButton
           label={isEnabled ? 'Serve everybody' : 'Serve users only'}
-          what={
+          effect={
             isEnabled
               ? 'Whoever reaches the cluster may read and change everything.'
               : 'Every client has to log in from then on, you too.'
           }
-          onDecided={() => attempt(() => ask(`auth/${isEnabled ? 'disable' : 'enable'}`, {}))}
+          onConfirm={() =>
+            attempt(() => callGateway(`auth/${isEnabled ? 'disable' : 'enable'}`, {}))
+          }
         />
       )}
     </>
@@ -126,7 +128,7 @@ function UserRow({ user, roles, attempt }: PartProps & { user: User; roles: read
           key={role}
           type="button"
           title={`Take the role ${role} from ${name}`}
-          onClick={() => attempt(() => ask('auth/user/revoke', { name, role }))}
+          onClick={() => attempt(() => callGateway('auth/user/revoke', { name, role }))}
         >
           {role} ×
         </button>
@@ -137,7 +139,8 @@ function UserRow({ user, roles, attempt }: PartProps & { user: User; roles: read
           value=""
           onChange={({ currentTarget }) => {
             const role = currentTarget.value;
-            if (role !== '') void attempt(() => ask('auth/user/grant', { user: name, role }));
+            if (role !== '')
+              void attempt(() => callGateway('auth/user/grant', { user: name, role }));
           }}
         >
           <option value="">Give a role…</option>
@@ -145,10 +148,10 @@ function UserRow({ user, roles, attempt }: PartProps & { user: User; roles: read
             <option key={role}>{role}</option>
           ))}
         </select>
-        <Considered
+        <ConfirmButton
           label="Delete"
-          what="Who is logged in as this user is refused at once."
-          onDecided={() => attempt(() => ask('auth/user/delete', { name }))}
+          effect="Who is logged in as this user is refused at once."
+          onConfirm={() => attempt(() => callGateway('auth/user/delete', { name }))}
         />
       </span>
     </li>
@@ -164,16 +167,18 @@ function RoleRow({ role: { name, permissions }, attempt }: PartProps & { role: R
           key={`${permType} ${key} ${range_end}`}
           type="button"
           title={`Take this from ${name}`}
-          onClick={() => attempt(() => ask('auth/role/revoke', { role: name, key, range_end }))}
+          onClick={() =>
+            attempt(() => callGateway('auth/role/revoke', { role: name, key, range_end }))
+          }
         >
           {permType.toLowerCase()} <code>{showRange(key, range_end)}</code> ×
         </button>
       ))}
       <span class="steps">
-        <Considered
+        <ConfirmButton
           label="Delete"
-          what="Who has it loses what it permits."
-          onDecided={() => attempt(() => ask('auth/role/delete', { role: name }))}
+          effect="Who has it loses what it permits."
+          onConfirm={() => attempt(() => callGateway('auth/role/delete', { role: name }))}
         />
       </span>
       <Form
@@ -187,7 +192,7 @@ function RoleRow({ role: { name, permissions }, attempt }: PartProps & { role: R
             key: toBase64(key),
             range_end: toBase64(prefixEnd(key)),
           };
-          return attempt(() => ask('auth/role/grant', { name, perm }));
+          return attempt(() => callGateway('auth/role/grant', { name, perm }));
         }}
       />
     </li>

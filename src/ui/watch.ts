@@ -1,6 +1,6 @@
 /** Watches keys through etcd's JSON gateway, which sends one response per line. */
 
-import { type Pair, Refusal, readLines } from './ask.ts';
+import { ApiError, type Pair, readLines } from './ask.ts';
 
 /** An event of a watch; a put when it has no type. */
 export type WatchEvent = { readonly type?: 'DELETE'; readonly kv: Pair };
@@ -29,7 +29,7 @@ type WatchLine = {
 };
 
 /** Thrown when a watch's start revision has been compacted. */
-export class CompactedError extends Refusal {
+export class CompactedError extends ApiError {
   /** The oldest available revision. */
   readonly revision: string;
 
@@ -49,7 +49,7 @@ export class CompactedError extends Refusal {
  */
 export async function watch(
   watched: Watched,
-  tell: (events: readonly WatchEvent[]) => void,
+  onEvents: (events: readonly WatchEvent[]) => void,
   signal: AbortSignal,
   onCaughtUp?: () => void,
 ): Promise<void> {
@@ -62,12 +62,12 @@ export async function watch(
     (line) => {
       const { result = {}, error }: WatchLine = JSON.parse(line);
       if (error !== undefined) {
-        throw new Refusal(error.grpc_code ?? error.code ?? 2, error.message);
+        throw new ApiError(error.grpc_code ?? error.code ?? 2, error.message);
       }
       const { events, created, canceled, compact_revision, cancel_reason } = result;
       if (compact_revision !== undefined) throw new CompactedError(compact_revision);
-      if (canceled === true) throw new Refusal(2, cancel_reason ?? 'the watch has ended');
-      if (events !== undefined) tell(events);
+      if (canceled === true) throw new ApiError(2, cancel_reason ?? 'the watch has ended');
+      if (events !== undefined) onEvents(events);
       else if (created !== true) onCaughtUp?.();
     },
     signal,
@@ -75,7 +75,7 @@ export async function watch(
 }
 
 /** Delay before reconnecting to an unavailable node. */
-const AGAIN_MS = 1_000;
+const RECONNECT_MS = 1_000;
 
 /** The gRPC status code UNAVAILABLE. */
 const UNAVAILABLE = 14;
@@ -83,28 +83,28 @@ const UNAVAILABLE = 14;
 /**
  * Watches until `signal` aborts. After a disconnect it reconnects and resumes where it stopped.
  *
- * @param onTrouble receives a message while the watch is interrupted, and '' once it recovers
+ * @param onWarning receives a message while the watch is interrupted, and '' once it recovers
  * @throws Refusal for any error other than UNAVAILABLE
  */
 export async function keepWatching(
   watched: Watched,
-  tell: (events: readonly WatchEvent[]) => void,
+  onEvents: (events: readonly WatchEvent[]) => void,
   signal: AbortSignal,
-  onTrouble: (why: string) => void,
+  onStatus: (reason: string) => void,
 ): Promise<void> {
   let { start_revision } = watched;
-  const hear = (events: readonly WatchEvent[]): void => {
+  const deliver = (events: readonly WatchEvent[]): void => {
     const last = events.at(-1);
     if (last !== undefined) start_revision = String(Number(last.kv.mod_revision) + 1);
-    tell(events);
+    onEvents(events);
   };
   while (!signal.aborted) {
     const from = { ...watched, start_revision };
-    await watch(from, hear, signal, () => onTrouble('')).catch((cause: Error) => {
-      if (cause instanceof Refusal && cause.code !== UNAVAILABLE) throw cause;
+    await watch(from, deliver, signal, () => onStatus('')).catch((cause: Error) => {
+      if (cause instanceof ApiError && cause.code !== UNAVAILABLE) throw cause;
     });
     if (signal.aborted) return;
-    onTrouble('The node does not answer: what follows may be late.');
-    await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
+    onStatus('The node does not answer: what follows may be late.');
+    await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
   }
 }

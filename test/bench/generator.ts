@@ -20,7 +20,7 @@ export type GeneratorJob =
 export type GeneratorReply<T> = { readonly result: T } | { readonly error: string };
 
 // A pause of its collector would count as the latency of whoever is measured.
-tuneHeap(Ballast.BesideNode);
+tuneHeap(Ballast.Frontend);
 
 let finishing = new AbortController();
 

@@ -9,7 +9,7 @@ import { connect } from '../../src/client/connect.ts';
 import type { Random } from '../../src/random.ts';
 import { freePorts } from '../free-ports.ts';
 import { FreezableDisk } from './freezable-disk.ts';
-import type { Leavings } from './leavings.ts';
+import type { Cleanup } from './leavings.ts';
 import type { Machine } from './machine.ts';
 import { NamespaceNetwork } from './namespaces.ts';
 import { createLoopback, type Network } from './network.ts';
@@ -24,7 +24,7 @@ export type ClusterOptions = {
   readonly machine: Machine;
   /** Whether a file system can be frozen. */
   readonly hasFreezing: boolean;
-  readonly leavings: Leavings;
+  readonly cleanup: Cleanup;
   readonly random: Random;
   readonly onUnasked: (node: NodeProcess, how: string) => void;
 };
@@ -58,7 +58,7 @@ export class Cluster {
   #pathCount = 0;
 
   private constructor(options: ClusterOptions, network: Network, ports: readonly number[]) {
-    const { nodeCount, binary, directory, machine, leavings, random, onUnasked } = options;
+    const { nodeCount, binary, directory, machine, cleanup, random, onUnasked } = options;
     this.#options = options;
     this.network = network;
     const endpoints = network.addresses.map((address, slot) => `${address}:${ports[slot]}`);
@@ -69,13 +69,13 @@ export class Cluster {
     this.smallDisk = machine.hasMounts
       ? {
           node: small,
-          disk: new SmallDisk(join(directory, 'small-disk'), SMALL_DISK_MIB, leavings),
+          disk: new SmallDisk(join(directory, 'small-disk'), SMALL_DISK_MIB, cleanup),
         }
       : undefined;
     this.freezableDisk = options.hasFreezing
       ? {
           node: (small + 1) % nodeCount,
-          disk: new FreezableDisk(join(directory, 'freezable-disk'), FREEZABLE_DISK_MIB, leavings),
+          disk: new FreezableDisk(join(directory, 'freezable-disk'), FREEZABLE_DISK_MIB, cleanup),
         }
       : undefined;
     writeFileSync(join(directory, 'nodes.conf'), `${lines.join('\n')}\n`);
@@ -85,16 +85,16 @@ export class Cluster {
       const flags = ['--log-entries-kept', `${logEntriesKept}`];
       const command = [...network.enter(id), binary, ...serve, ...flags];
       const logPath = join(directory, `node-${id}.log`);
-      return new NodeProcess({ id, endpoint, command, directory, logPath, leavings, onUnasked });
+      return new NodeProcess({ id, endpoint, command, directory, logPath, cleanup, onUnasked });
     });
     this.observers = endpoints.map((endpoint) => connect({ endpoints: [endpoint] }));
   }
 
   /** Makes a cluster; nothing runs yet. */
   static async create(options: ClusterOptions): Promise<Cluster> {
-    const { nodeCount, machine, leavings } = options;
+    const { nodeCount, machine, cleanup } = options;
     if (machine.hasNamespaces) {
-      const network = new NamespaceNetwork(nodeCount, machine, leavings);
+      const network = new NamespaceNetwork(nodeCount, machine, cleanup);
       return new Cluster(
         options,
         network,
@@ -123,11 +123,11 @@ export class Cluster {
 
   /** Makes a second process of a member on a copy of its directory; it does not run yet. */
   createTwin(id: number, dataDir: string): NodeProcess {
-    const { directory, leavings, onUnasked } = this.#options;
+    const { directory, cleanup, onUnasked } = this.#options;
     const program = [process.execPath, join(import.meta.dirname, 'twin.ts')];
     const command = [...this.network.enter(id), ...program, `${id}`, 'nodes.conf', dataDir];
     const logPath = `${dataDir}.log`;
-    return new NodeProcess({ id, endpoint: '', command, directory, logPath, leavings, onUnasked });
+    return new NodeProcess({ id, endpoint: '', command, directory, logPath, cleanup, onUnasked });
   }
 
   /** Returns a node's status, or undefined if it does not answer. */

@@ -2,7 +2,7 @@
 
 import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Leavings } from './leavings.ts';
+import type { Cleanup } from './leavings.ts';
 import { run, succeeds } from './system.ts';
 
 /** An ext4 file system on a loop device. */
@@ -13,14 +13,14 @@ export class FreezableDisk {
   #isFrozen = false;
 
   /** Mounts it; it is thawed and unmounted with the leavings. @throws Error if that fails */
-  constructor(path: string, sizeMib: number, leavings: Leavings) {
+  constructor(path: string, sizeMib: number, cleanup: Cleanup) {
     const image = `${path}.img`;
     mkdirSync(path);
     writeFileSync(image, '');
     truncateSync(image, sizeMib * 1024 * 1024);
     run('mkfs.ext4', ['-q', '-E', 'lazy_journal_init=1', image]);
     run('mount', ['-o', 'loop,noinit_itable', image, path]);
-    leavings.add(() => {
+    cleanup.add(() => {
       this.#isFrozen = false;
       unmount(path);
     });

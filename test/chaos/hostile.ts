@@ -21,7 +21,7 @@ import { assert } from '../../src/assert.ts';
 import { connect } from '../../src/client/connect.ts';
 import { freePorts } from '../free-ports.ts';
 import { startHandshakeFlood, startHostileStream, startLoginFlood } from './hostile-stream.ts';
-import { Leavings } from './leavings.ts';
+import { Cleanup } from './leavings.ts';
 import { NodeProcess } from './node-process.ts';
 
 const WINDOW_MS = 3_000;
@@ -70,10 +70,10 @@ function serveAttack(port: number, flood: Flood): void {
 }
 
 async function measure(flood: Flood): Promise<void> {
-  const leavings = new Leavings();
-  leavings.guard();
+  const cleanup = new Cleanup();
+  cleanup.guard();
   const directory = mkdtempSync(join(tmpdir(), 'kvorum-hostile-'));
-  leavings.add(() => rmSync(directory, { recursive: true, force: true }));
+  cleanup.add(() => rmSync(directory, { recursive: true, force: true }));
   const [port = 0] = await freePorts(1);
   writeFileSync(join(directory, 'nodes.conf'), `0 127.0.0.1 ${port}\n`);
   const binary = resolve(process.env.BINARY ?? 'target/kvorum');
@@ -85,7 +85,7 @@ async function measure(flood: Flood): Promise<void> {
     command: [binary, 'serve', '--id', '0', '--conf', 'nodes.conf', '--data-dir', 'data', ...flags],
     directory,
     logPath: join(directory, 'log'),
-    leavings,
+    cleanup,
     onUnasked: (_node, how) => {
       throw new Error(`the node ended: ${how}`);
     },
@@ -100,7 +100,7 @@ async function measure(flood: Flood): Promise<void> {
   let hostile = 0;
   for (let window = 0; window < WINDOWS; window += 1) {
     calm.push(await countPuts(client));
-    const attack = await startAttack(port, flood, leavings);
+    const attack = await startAttack(port, flood, cleanup);
     under.push(await countPuts(client));
     hostile += await attack();
   }
@@ -139,14 +139,14 @@ async function guard(anybody: Client): Promise<{ user: string; password: string 
 async function startAttack(
   port: number,
   flood: Flood,
-  leavings: Leavings,
+  cleanup: Cleanup,
 ): Promise<() => Promise<number>> {
   const env = { ...process.env, ATTACK_PORT: `${port}`, ATTACK_FLOOD: flood };
   const child = spawn(process.execPath, [import.meta.filename], {
     env,
     stdio: ['pipe', 'pipe', 'inherit'],
   });
-  const forget = leavings.add(() => child.kill('SIGKILL'));
+  const forget = cleanup.add(() => child.kill('SIGKILL'));
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   await lines.next();
   return async () => {

@@ -14,7 +14,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const SIGNAL_CODE = 130;
 
 /** The things to be put away. */
-export class Leavings {
+export class Cleanup {
   readonly #things: Set<PutAway> = new Set();
 
   /** Puts everything away when the process ends, by itself, by a signal or by a fault. */

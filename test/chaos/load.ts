@@ -8,11 +8,11 @@ import { KvorumError } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
 import { createRandom, type Random } from '../../src/random.ts';
 import type { History } from '../sim/history.ts';
-import type { LeaseOwner, Leases } from '../sim/leases.ts';
-import { carryOut } from '../sim/requests.ts';
-import type { Truth } from '../sim/truth.ts';
-import type { Watches } from '../sim/watches.ts';
-import { drawRevision, Worker } from '../sim/worker.ts';
+import type { LeaseOwner, LeaseWorkload } from '../sim/leases.ts';
+import { executeAction } from '../sim/requests.ts';
+import type { GroundTruth } from '../sim/truth.ts';
+import type { WatchWorkload } from '../sim/watches.ts';
+import { pickRecentRevision, RequestGenerator } from '../sim/worker.ts';
 import type { Recorder } from './recorder.ts';
 
 const CLIENT_COUNT = 3;
@@ -40,10 +40,10 @@ export type LoadOptions = {
   readonly endpoints: readonly string[];
   readonly random: Random;
   readonly history: History;
-  readonly truth: Truth;
+  readonly truth: GroundTruth;
   readonly recorder: Recorder;
-  readonly watches: Watches;
-  readonly leases: Leases;
+  readonly watches: WatchWorkload;
+  readonly leases: LeaseWorkload;
   readonly onFailed: (cause: unknown) => void;
   /** Told when somebody is answered after a long time in which nobody was. */
   readonly onSilence: (lastedMs: number) => void;
@@ -117,13 +117,13 @@ export class Load {
       return `${name}.${this.#valueCount}`;
     };
     const keys = { keyCount: KEY_COUNT, keyPaddingBytes: KEY_PADDING_BYTES };
-    const worker = new Worker({ random, history, ...keys, drawValue });
+    const worker = new RequestGenerator({ random, history, ...keys, generateValue: drawValue });
     while (!this.#isStopping) {
       await pause(random.below(PAUSE_MS) + 1);
       if (random.below(MEDDLING) === 0) await this.#meddle(client, random);
-      const operation = history.begin(name, worker.draw());
+      const operation = history.begin(name, worker.next());
       try {
-        history.end(operation, await carryOut(client, operation.action));
+        history.end(operation, await executeAction(client, operation.action));
         const { action } = operation;
         if (action.kind !== 'read' || !action.isSerializable) this.noteSilence();
       } catch (error) {
@@ -140,7 +140,7 @@ export class Load {
       if (random.below(2) === 0) await client.moveLeader(random.below(endpoints.length));
       else {
         const oldest = truth.last - random.below(REVISIONS_LEFT);
-        const revision = Math.max(1, Math.min(oldest, drawRevision(random, history)));
+        const revision = Math.max(1, Math.min(oldest, pickRecentRevision(random, history)));
         history.compactedMax = Math.max(history.compactedMax, revision);
         await client.compact(revision);
       }

@@ -4,7 +4,7 @@ import { mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FreezableDisk } from './freezable-disk.ts';
-import { Leavings } from './leavings.ts';
+import { Cleanup } from './leavings.ts';
 import { run, succeeds } from './system.ts';
 
 /** How links can be made bad. */
@@ -80,14 +80,14 @@ function findImpairment(): Impairment {
 /** Whether a file system can be made and frozen, so that a node's disk hangs. */
 export function canFreeze(): boolean {
   const directory = mkdtempSync(join(tmpdir(), `kvorum-chaos-${process.pid}-`));
-  const leavings = new Leavings();
+  const cleanup = new Cleanup();
   try {
-    new FreezableDisk(join(directory, 'probe'), 8, leavings).freeze();
+    new FreezableDisk(join(directory, 'probe'), 8, cleanup).freeze();
     return true;
   } catch {
     return false;
   } finally {
-    leavings.putAway();
+    cleanup.putAway();
     rmSync(directory, { recursive: true, force: true });
   }
 }

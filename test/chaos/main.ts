@@ -12,9 +12,9 @@
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { drawSeed } from '../../src/random.ts';
+import { generateSeed } from '../../src/random.ts';
 import { Violation } from '../sim/violation.ts';
-import { Leavings } from './leavings.ts';
+import { Cleanup } from './leavings.ts';
 import { canFreeze, probeMachine } from './machine.ts';
 import { type Figures, Round } from './round.ts';
 import { showFigures } from './show-figures.ts';
@@ -30,13 +30,13 @@ const HARD_MS_MIN = 10_000;
 const REST_MS = 12_000;
 
 const minutes = Number(process.env.MINUTES ?? MINUTES_DEFAULT);
-const seed = Number(process.env.SEED ?? drawSeed());
+const seed = Number(process.env.SEED ?? generateSeed());
 const binary = resolve(process.env.BINARY ?? 'target/kvorum');
 if (!(minutes > 0)) throw new Error(`MINUTES="${process.env.MINUTES}": expected a number above 0`);
 if (!Number.isSafeInteger(seed)) throw new Error(`SEED="${process.env.SEED}": expected an integer`);
 
-const leavings = new Leavings();
-leavings.guard();
+const cleanup = new Cleanup();
+cleanup.guard();
 const machine = probeMachine();
 sweep(machine);
 for (const line of machine.lacks) console.log(`not possible here: ${line}`);
@@ -66,15 +66,15 @@ process.exitCode = failed === 0 ? 0 : 1;
 async function playRound(count: number, hardMs: number): Promise<Figures | undefined> {
   const nodeCount = count % 2 === 0 ? 3 : 5;
   const home = mkdtempSync(join(tmpdir(), `kvorum-chaos-${process.pid}-`));
-  const forget = leavings.add(() => rmSync(home, { recursive: true, force: true }));
+  const forget = cleanup.add(() => rmSync(home, { recursive: true, force: true }));
   const lines: string[] = [];
   const say = (line: string): void => {
     const seconds = ((performance.now() - startedMs) / 1_000).toFixed(3).padStart(9);
     lines.push(`${seconds} ${line}`);
     console.log(lines.at(-1));
   };
-  const here = new Leavings();
-  const away = leavings.add(() => here.putAway());
+  const here = new Cleanup();
+  const away = cleanup.add(() => here.putAway());
   const round = new Round({
     seed: (seed + count) >>> 0,
     nodeCount,
@@ -83,7 +83,7 @@ async function playRound(count: number, hardMs: number): Promise<Figures | undef
     directory: join(home, 'cluster'),
     machine,
     hasFreezing,
-    leavings: here,
+    cleanup: here,
     say,
   });
   try {

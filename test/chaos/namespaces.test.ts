@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import t from 'tap';
 import { needsAll } from '../requirements.ts';
-import { Leavings } from './leavings.ts';
+import { Cleanup } from './leavings.ts';
 import { probeMachine } from './machine.ts';
 import { NamespaceNetwork } from './namespaces.ts';
 import { run } from './system.ts';
@@ -29,9 +29,9 @@ t.test(
   'a one-way partition drops packets in that direction only, until it is healed',
   needsNamespaces,
   async (t) => {
-    const leavings = new Leavings();
-    t.teardown(() => leavings.putAway());
-    const network = new NamespaceNetwork(1, machine, leavings);
+    const cleanup = new Cleanup();
+    t.teardown(() => cleanup.putAway());
+    const network = new NamespaceNetwork(1, machine, cleanup);
     const [file = '', ...args] = [...network.enter(0), process.execPath, '-e', ECHO];
     const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     t.teardown(() => child.kill('SIGKILL'));
@@ -68,12 +68,12 @@ t.test(
 );
 
 t.test('cleanup removes the links and namespaces', needsNamespaces, async (t) => {
-  const leavings = new Leavings();
-  new NamespaceNetwork(2, machine, leavings);
+  const cleanup = new Cleanup();
+  new NamespaceNetwork(2, machine, cleanup);
   const ours = (text: string): boolean => text.includes(`kv${process.pid}`);
   t.ok(ours(run('ip', ['link'])));
   t.match(run('ip', ['netns', 'list']), `kvorum-chaos-${process.pid}-1`);
-  leavings.putAway();
+  cleanup.putAway();
   t.notOk(ours(run('ip', ['link'])));
   t.notMatch(run('ip', ['netns', 'list']), `kvorum-chaos-${process.pid}`);
 });
@@ -83,12 +83,12 @@ t.test(
   needsNamespaces,
   async (t) => {
     for (let round = 0; round < 3; round += 1) {
-      const leavings = new Leavings();
-      const network = new NamespaceNetwork(1, machine, leavings);
+      const cleanup = new Cleanup();
+      const network = new NamespaceNetwork(1, machine, cleanup);
       const [file = '', ...args] = [...network.enter(0), 'sleep', '60'];
       const child = spawn(file, args, { stdio: 'ignore' });
       await once(child, 'spawn');
-      leavings.putAway();
+      cleanup.putAway();
       t.teardown(() => child.kill('SIGKILL'));
       t.notMatch(run('ip', ['link']), `kv${process.pid}n0`);
     }

@@ -7,7 +7,7 @@
  * works.
  */
 
-import type { Leavings } from './leavings.ts';
+import type { Cleanup } from './leavings.ts';
 import { Impairment, type Machine } from './machine.ts';
 import type { Network, Path } from './network.ts';
 import { run, succeeds } from './system.ts';
@@ -42,7 +42,7 @@ export class NamespaceNetwork implements Network {
   readonly #spoilt: Set<number> = new Set();
 
   /** Makes it; it is put away with the leavings. */
-  constructor(nodeCount: number, { impairment }: Machine, leavings: Leavings) {
+  constructor(nodeCount: number, { impairment }: Machine, cleanup: Cleanup) {
     const { pid } = process;
     const subnet = `10.${128 + ((pid >> 8) & 127)}.${pid & 255}`;
     const slots = Array.from({ length: nodeCount }, (_, slot) => slot);
@@ -51,7 +51,7 @@ export class NamespaceNetwork implements Network {
     this.canSpoil = impairment !== Impairment.None;
     this.#impairment = impairment;
     this.#hostAddresses = [...this.addresses, `${subnet}.254`];
-    leavings.add(() => {
+    cleanup.add(() => {
       // The links first: with a namespace they go when its last process is gone, some time later.
       for (const slot of slots) succeeds('ip', ['link', 'delete', linkOf(slot)]);
       for (const slot of slots) succeeds('ip', ['netns', 'delete', namespaceOf(slot)]);

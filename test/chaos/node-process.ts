@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import type { Leavings } from './leavings.ts';
+import type { Cleanup } from './leavings.ts';
 
 /** What a node is made from. */
 export type NodeOptions = {
@@ -14,7 +14,7 @@ export type NodeOptions = {
   readonly directory: string;
   /** Where its output goes. */
   readonly logPath: string;
-  readonly leavings: Leavings;
+  readonly cleanup: Cleanup;
   /** Told when it ends and nobody asked it to. */
   readonly onUnasked: (node: NodeProcess, how: string) => void;
 };
@@ -54,7 +54,7 @@ export class NodeProcess {
       if (this.#isAsked) void this.#ended.then(() => this.start());
       return;
     }
-    const { command, directory, logPath, leavings, onUnasked } = this.#options;
+    const { command, directory, logPath, cleanup, onUnasked } = this.#options;
     const [file = '', ...args] = command;
     const log = openSync(logPath, 'a');
     const child = spawn(file, args, { cwd: directory, stdio: ['ignore', log, log] });
@@ -62,7 +62,7 @@ export class NodeProcess {
     this.#child = child;
     this.#isAsked = false;
     this.#isFrozen = false;
-    const forget = leavings.add(() => child.kill('SIGKILL'));
+    const forget = cleanup.add(() => child.kill('SIGKILL'));
     this.#ended = new Promise((resolve) => {
       child.once('error', (error) => onUnasked(this, error.message));
       child.once('exit', (code, signal) => {

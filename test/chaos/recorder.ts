@@ -6,20 +6,20 @@
 import { type Client, WatchError } from '../../include/client.ts';
 import type { WatchEvent } from '../../include/kvstore.ts';
 import { KvorumError } from '../../include/rpc.ts';
-import type { Truth } from '../sim/truth.ts';
+import type { GroundTruth } from '../sim/truth.ts';
 
 /** Milliseconds before a watch that failed is opened again. */
 const RETRY_MS = 200;
 
 /** The recorder of a cluster. */
 export class Recorder {
-  readonly #truth: Truth;
+  readonly #truth: GroundTruth;
   /** By node: all revisions below were told. */
   readonly #next: number[] = [];
   #waiting: { readonly revision: number; readonly resolve: () => void }[] = [];
   #isStopping = false;
 
-  constructor(truth: Truth) {
+  constructor(truth: GroundTruth) {
     this.#truth = truth;
   }
 
@@ -75,7 +75,7 @@ export class Recorder {
       const revision = events[from]!.kv.modRevision;
       let to = from + 1;
       while (to < events.length && events[to]!.kv.modRevision === revision) to += 1;
-      this.#truth.tell(node, revision, events.slice(from, to));
+      this.#truth.record(node, revision, events.slice(from, to));
       from = to;
     }
     const { last } = this.#truth;

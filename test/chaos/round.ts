@@ -6,15 +6,15 @@
 import { createRandom, type Random } from '../../src/random.ts';
 import { checkHistory } from '../sim/check-history.ts';
 import { History } from '../sim/history.ts';
-import { Leases } from '../sim/leases.ts';
+import { LeaseWorkload } from '../sim/leases.ts';
 import { pairOf } from '../sim/requests.ts';
-import { isSamePair, Truth } from '../sim/truth.ts';
+import { GroundTruth, isSamePair } from '../sim/truth.ts';
 import { must } from '../sim/violation.ts';
-import { Watches } from '../sim/watches.ts';
+import { WatchWorkload } from '../sim/watches.ts';
 import { ACCIDENTS, findNotVoting } from './accidents.ts';
 import { Cluster } from './cluster.ts';
 import { drawFault } from './faults.ts';
-import type { Leavings } from './leavings.ts';
+import type { Cleanup } from './leavings.ts';
 import { Load } from './load.ts';
 import type { Machine } from './machine.ts';
 import type { NodeProcess } from './node-process.ts';
@@ -32,7 +32,7 @@ export type RoundOptions = {
   readonly machine: Machine;
   /** Whether a file system can be frozen. */
   readonly hasFreezing: boolean;
-  readonly leavings: Leavings;
+  readonly cleanup: Cleanup;
   /** Told what is done, when it is done. */
   readonly say: (line: string) => void;
 };
@@ -77,12 +77,12 @@ const STOP_MS_MAX = 10_000;
 /** A round. */
 export class Round {
   readonly history = new History();
-  readonly truth: Truth;
+  readonly truth: GroundTruth;
   readonly #options: RoundOptions;
   readonly #random: Random;
   readonly #recorder: Recorder;
-  readonly #watches: Watches;
-  readonly #leases: Leases;
+  readonly #watches: WatchWorkload;
+  readonly #leases: LeaseWorkload;
   readonly #faults: Record<string, number> = {};
   readonly #timers: Set<NodeJS.Timeout> = new Set();
   #isHard = true;
@@ -95,15 +95,15 @@ export class Round {
     this.#options = options;
     this.#random = createRandom(options.seed);
     const clocksMs = (): readonly number[] => [performance.now()];
-    this.truth = new Truth(clocksMs);
+    this.truth = new GroundTruth(clocksMs);
     this.#recorder = new Recorder(this.truth);
-    this.#watches = new Watches(this.truth, this.history, this.#fork());
-    this.#leases = new Leases(this.truth, this.#fork(), clocksMs, () => performance.now());
+    this.#watches = new WatchWorkload(this.truth, this.history, this.#fork());
+    this.#leases = new LeaseWorkload(this.truth, this.#fork(), clocksMs, () => performance.now());
   }
 
   /** Runs it. @throws Violation, or whatever else went wrong */
   async run(): Promise<Figures> {
-    const { nodeCount, binary, directory, machine, hasFreezing, leavings } = this.#options;
+    const { nodeCount, binary, directory, machine, hasFreezing, cleanup } = this.#options;
     const failed = new Promise<never>((_, reject) => {
       this.#fail = reject;
     });
@@ -114,7 +114,7 @@ export class Round {
       directory,
       machine,
       hasFreezing,
-      leavings,
+      cleanup,
       random: this.#fork(),
       onUnasked: (node, how) => this.#nodeEnded(node, how),
     });
@@ -271,7 +271,7 @@ export class Round {
     if (untold !== undefined) return `a watch was told of ${untold}, which no node tells of`;
     return (
       this.#recorder.findBehind() ??
-      this.#watches.findBehind() ??
+      this.#watches.findLagging() ??
       this.#leases.findOverdue(LEASE_LATE_MS)
     );
   }
@@ -323,7 +323,7 @@ export class Round {
       answered: operations.filter(({ answer }) => answer !== undefined).length,
       unknown: operations.filter(isUnknown).length,
       revisions: this.truth.last,
-      watched: this.#watches.toldCount,
+      watched: this.#watches.deliveredCount,
       leases: this.#leases.count,
       leaders: cluster.nodes.reduce((sum, node) => sum + node.count('became leader'), 0),
       faults: this.#faults,

@@ -2,7 +2,7 @@
 
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Leavings } from './leavings.ts';
+import type { Cleanup } from './leavings.ts';
 import { run, succeeds } from './system.ts';
 
 /** Written at once. */
@@ -15,10 +15,10 @@ export class SmallDisk {
   readonly #ballastPath: string;
 
   /** Mounts it; it is put away with the leavings. */
-  constructor(path: string, sizeMib: number, leavings: Leavings) {
+  constructor(path: string, sizeMib: number, cleanup: Cleanup) {
     mkdirSync(path);
     run('mount', ['-t', 'tmpfs', '-o', `size=${sizeMib}m`, 'tmpfs', path]);
-    leavings.add(() => succeeds('umount', ['--lazy', path]));
+    cleanup.add(() => succeeds('umount', ['--lazy', path]));
     this.path = join(path, 'data');
     this.#ballastPath = join(path, 'ballast');
   }

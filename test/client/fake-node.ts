@@ -37,23 +37,23 @@ import { freePorts } from '../free-ports.ts';
 export const CLUSTER_ID = 9_151_734_699_010_623_715n;
 
 /** A request that arrived, and the ways to answer it. */
-export type Asked = {
+export type IncomingRequest = {
   readonly request: Request;
   /** The write's number; undefined for what has none. */
   readonly mark: SessionMark | undefined;
   readonly reply: (reply: Reply) => void;
-  readonly refuse: (code: ErrorCode, text?: string) => void;
+  readonly reject: (code: ErrorCode, text?: string) => void;
   readonly redirect: (redirect: Redirect) => void;
   /** Tells events of a watch, on the connection the request came on. */
-  readonly tellEvents: (watchId: number, batch: WatchBatch) => void;
-  readonly tellNote: (watchId: number, revision: number) => void;
-  readonly tellCancelled: (watchId: number, cancellation: WatchCancellation) => void;
+  readonly sendEvents: (watchId: number, batch: WatchBatch) => void;
+  readonly sendProgress: (watchId: number, revision: number) => void;
+  readonly sendCancelled: (watchId: number, cancellation: WatchCancellation) => void;
   /** Breaks the connection it came on. */
   readonly hangUp: () => void;
 };
 
 /** What a node does with a request; nothing at all is an answer too. */
-export type Script = (asked: Asked) => void;
+export type Script = (asked: IncomingRequest) => void;
 
 /** A node made of a server and a script. */
 export type FakeNode = {
@@ -111,13 +111,13 @@ export async function startFakeNode(
           cancelCount += 1;
           return;
         }
-        const asked = askedOn(connection, frameId, decodeRequest(type, buffer, start, end));
+        const asked = incomingOn(connection, frameId, decodeRequest(type, buffer, start, end));
         if (asked.request.type === FrameType.SessionOpen) {
           sessionCount += 1;
           node.onSession(asked);
           return;
         }
-        if (answersMembers(asked, node)) return;
+        if (servesMembers(asked, node)) return;
         if (asked.request.type !== FrameType.SessionEnd) requests.push(asked.request);
         if (asked.mark !== undefined) marks.push(asked.mark);
         node.script(asked);
@@ -153,7 +153,7 @@ export async function startFakeNode(
 }
 
 /** Names the members to a client that learns them. */
-function answersMembers({ request, reply }: Asked, { id, members }: FakeNode): boolean {
+function servesMembers({ request, reply }: IncomingRequest, { id, members }: FakeNode): boolean {
   if (request.type !== FrameType.MemberList || !request.body.serializable) return false;
   const body = { ...headerOf(id), configuration: configurationOf(members) };
   reply({ type: FrameType.MemberList, body });
@@ -169,17 +169,17 @@ function configurationOf(nodes: readonly FakeNode[]): Configuration {
   return { voters, outgoing: [], learners: [], roster: { nextId: 100, members } };
 }
 
-function askedOn(connection: Connection, id: number, received: Request): Asked {
+function incomingOn(connection: Connection, id: number, received: Request): IncomingRequest {
   const isNumbered = received.type === FrameType.Once;
   return {
     request: isNumbered ? received.command : received,
     mark: isNumbered ? received.mark : undefined,
     reply: (reply) => writeReply(connection.writer, id, reply),
-    refuse: (code, text = '') => writeError(connection.writer, id, code, text),
+    reject: (code, text = '') => writeError(connection.writer, id, code, text),
     redirect: (redirect) => writeRedirect(connection.writer, id, redirect),
-    tellEvents: (watchId, batch) => writeWatchEvents(connection.writer, watchId, batch),
-    tellNote: (watchId, revision) => writeWatchNote(connection.writer, watchId, revision),
-    tellCancelled: (watchId, why) => writeWatchCancelled(connection.writer, watchId, why),
+    sendEvents: (watchId, batch) => writeWatchEvents(connection.writer, watchId, batch),
+    sendProgress: (watchId, revision) => writeWatchNote(connection.writer, watchId, revision),
+    sendCancelled: (watchId, why) => writeWatchCancelled(connection.writer, watchId, why),
     hangUp: () => connection.close(),
   };
 }

@@ -2,59 +2,59 @@
 
 import { EventKind, type KeyValue, type WatchEvent } from '../../include/kvstore.ts';
 import { FrameType, type WatchCreateRequest } from '../../include/rpc.ts';
-import type { Asked, Script } from './fake-node.ts';
+import type { IncomingRequest, Script } from './fake-node.ts';
 import { headerOf, serve } from './fake-node.ts';
 
 /** A watch that a fake node was asked for. */
-export type AskedWatch = {
+export type CreatedWatch = {
   readonly body: WatchCreateRequest;
-  readonly asked: Asked;
+  readonly incoming: IncomingRequest;
   /** Tells one whole batch with a put of one key in each of the revisions. */
-  readonly tell: (...revisions: readonly number[]) => void;
+  readonly sendPuts: (...revisions: readonly number[]) => void;
 };
 
 /** The watches a fake node was asked for, oldest first, and those that were cancelled. */
 export class FakeWatches {
-  readonly created: AskedWatch[] = [];
+  readonly created: CreatedWatch[] = [];
   readonly cancelled: number[] = [];
   /** What a node says its revision is. */
   revision = 7;
   /** Called for each watch, once it is accepted; what the node tells of it. */
-  onCreated: (watch: AskedWatch) => void = () => {};
+  onCreated: (watch: CreatedWatch) => void = () => {};
   /** How a question for progress is answered. */
   onProgress: Script = ({ reply }) =>
     reply({ type: FrameType.WatchProgress, body: headerOf(0, this.revision) });
-  #told: (() => void)[] = [];
+  #waiters: (() => void)[] = [];
 
   /** Accepts every watch. */
-  readonly script: Script = (asked) => {
-    const { request } = asked;
+  readonly script: Script = (incoming) => {
+    const { request } = incoming;
     if (request.type === FrameType.WatchCreate) {
-      asked.reply({ type: FrameType.WatchCreate, body: headerOf(0, this.revision) });
+      incoming.reply({ type: FrameType.WatchCreate, body: headerOf(0, this.revision) });
       const { body } = request;
-      const tell = (...revisions: readonly number[]): void =>
-        asked.tellEvents(body.watchId, {
+      const sendPuts = (...revisions: readonly number[]): void =>
+        incoming.sendEvents(body.watchId, {
           revision: revisions.at(-1) ?? 0,
           events: revisions.map((revision) => putAt(revision)),
           isFragment: false,
         });
       // The key is a view of the frame.
-      const watch = { body: { ...body, key: Buffer.from(body.key) }, asked, tell };
+      const watch = { body: { ...body, key: Buffer.from(body.key) }, incoming, sendPuts: sendPuts };
       this.created.push(watch);
       this.onCreated(watch);
     } else if (request.type === FrameType.WatchCancel) {
       this.cancelled.push(request.body.watchId);
-      asked.reply({ type: FrameType.WatchCancel, body: headerOf(0) });
+      incoming.reply({ type: FrameType.WatchCancel, body: headerOf(0) });
     } else if (request.type === FrameType.WatchProgress) {
-      this.onProgress(asked);
+      this.onProgress(incoming);
     } else {
-      serve(0)(asked);
+      serve(0)(incoming);
     }
-    for (const told of this.#told.splice(0)) told();
+    for (const wake of this.#waiters.splice(0)) wake();
   };
 
   /** Waits until the node was asked for so many watches. */
-  async untilCreated(count: number): Promise<AskedWatch> {
+  async untilCreated(count: number): Promise<CreatedWatch> {
     while (this.created.length < count) await this.#changed();
     return this.created[count - 1]!;
   }
@@ -65,7 +65,7 @@ export class FakeWatches {
   }
 
   #changed(): Promise<void> {
-    return new Promise((resolve) => this.#told.push(resolve));
+    return new Promise((resolve) => this.#waiters.push(resolve));
   }
 }
 

@@ -7,7 +7,7 @@ import type { Client } from '../../include/client.ts';
 import { AlarmKind } from '../../include/kvstore.ts';
 import { DEADLINE_CHECK_MS } from '../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
-import { Leavings } from '../chaos/leavings.ts';
+import { Cleanup } from '../chaos/leavings.ts';
 import { probeMachine } from '../chaos/machine.ts';
 import { SmallDisk } from '../chaos/small-disk.ts';
 import { needsAll } from '../requirements.ts';
@@ -62,10 +62,10 @@ t.test(
   needsMounts,
   async (t) => {
     const cluster = await createCluster(t, { size: 1 });
-    const leavings = new Leavings();
-    t.teardown(() => leavings.putAway());
+    const cleanup = new Cleanup();
+    t.teardown(() => cleanup.putAway());
     const directory = join(cluster.directory, 'node-0');
-    const disk = new SmallDisk(directory, 64, leavings);
+    const disk = new SmallDisk(directory, 64, cleanup);
     const node = await cluster.start(0);
     await cluster.leader();
     const client = cluster.client([0], 3_000);
@@ -108,9 +108,9 @@ t.test(
 
 t.test('a node that fills its own disk can restart, delete and compact', needsMounts, async (t) => {
   const cluster = await createCluster(t, { size: 1 });
-  const leavings = new Leavings();
-  t.teardown(() => leavings.putAway());
-  new SmallDisk(join(cluster.directory, 'node-0'), 12, leavings);
+  const cleanup = new Cleanup();
+  t.teardown(() => cleanup.putAway());
+  new SmallDisk(join(cluster.directory, 'node-0'), 12, cleanup);
   const node = await cluster.start(0);
   await cluster.leader();
   const client = cluster.client([0], 10_000);

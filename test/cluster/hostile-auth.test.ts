@@ -25,7 +25,7 @@ import { decodeError, writeHello, writePing } from '../../src/rpc/codecs/connect
 import { writeMessage } from '../../src/rpc/codecs/raft.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
 import { freePorts } from '../free-ports.ts';
-import { addUser, guard } from '../node/clients/guarded.ts';
+import { addUser, enableAuth } from '../node/clients/guarded.ts';
 import { CLIENT_HELLO, RawClient } from '../rpc/raw-client.ts';
 import { SAMPLES } from '../rpc/samples.ts';
 import { createAuthority, type Issued } from '../tls/authority.ts';
@@ -59,7 +59,7 @@ await Promise.all(
   cluster.nodes.map((node) => node?.waitFor(({ event }) => event === 'gateway started')),
 );
 const { endpoints } = cluster;
-const root = await guard(t, endpoints, { tls: { trustedCaFile: ours.caFile, ...operator } });
+const root = await enableAuth(t, endpoints, { tls: { trustedCaFile: ours.caFile, ...operator } });
 await root.put(KEY, VALUE);
 const before = await Promise.all(endpoints.map((endpoint) => root.status({ endpoint })));
 const { clusterId } = before[0]!;

@@ -25,7 +25,7 @@ t.test('make-mirror ends when it is interrupted during its first copy', async (t
     destinationPrefix: Buffer.from('copy/'),
     startRevision: 0,
     operationsMax: 128,
-    onTrouble: (text) => t.fail(text),
+    onWarning: (text) => t.fail(text),
   });
   await t.rejects(mirror.run(interrupt.signal), /interrupted/);
 });

@@ -6,9 +6,9 @@
 import t from 'tap';
 import {
   DISCOVERY_FLAGS,
-  OTHER_WORDS,
-  REFUSED_WORDS,
-  UNUSED_FLAGS,
+  IGNORED_FLAGS,
+  RENAMED_COMMANDS,
+  UNSUPPORTED_COMMANDS,
 } from '../../src/commands/etcdctl.ts';
 import { GLOBAL_FLAGS } from '../../src/commands/line/settings.ts';
 import { PROGRAM_COMMANDS } from '../../src/commands/table/command-words.ts';
@@ -91,15 +91,15 @@ function bare(command: string): readonly [string, string] {
 
 t.test('every command of etcdctl and etcdutl is known, with every flag', async (t) => {
   for (const [command, flags] of COMMANDS) {
-    if (REFUSED_WORDS.has(command)) continue;
-    const own = OTHER_WORDS.get(command)?.join(' ') ?? command;
+    if (UNSUPPORTED_COMMANDS.has(command)) continue;
+    const own = RENAMED_COMMANDS.get(command)?.join(' ') ?? command;
     const known = own === '--help' ? {} : PROGRAM_COMMANDS.get(own);
     t.ok(known, command);
     for (const flag of flags.split(' ').filter((flag) => flag !== '')) {
-      t.ok(flag in { ...known, ...UNUSED_FLAGS }, `${command} --${flag}`);
+      t.ok(flag in { ...known, ...IGNORED_FLAGS }, `${command} --${flag}`);
     }
   }
   for (const flag of GLOBAL.split(' ')) {
-    t.ok(flag in { ...GLOBAL_FLAGS, ...DISCOVERY_FLAGS, ...UNUSED_FLAGS }, `--${flag}`);
+    t.ok(flag in { ...GLOBAL_FLAGS, ...DISCOVERY_FLAGS, ...IGNORED_FLAGS }, `--${flag}`);
   }
 });

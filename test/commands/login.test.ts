@@ -9,7 +9,7 @@ import { serve, startFakeNode } from '../client/fake-node.ts';
 import { runCommand, startCommand, startShell } from './fake-terminal.ts';
 
 const node = await startFakeNode(0, (asked) => {
-  if (asked.request.type === FrameType.Login) asked.refuse(ErrorCode.AuthNotEnabled);
+  if (asked.request.type === FrameType.Login) asked.reject(ErrorCode.AuthNotEnabled);
   else serve(0)(asked);
 });
 t.teardown(() => node.close());
@@ -63,7 +63,7 @@ t.test('a missing password is read from the first line of piped stdin', async (t
 });
 
 t.test('a rejected password exits with code 2 and is not printed', async (t) => {
-  const wary = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.AuthFailed));
+  const wary = await startFakeNode(0, ({ reject }) => reject(ErrorCode.AuthFailed));
   t.teardown(() => wary.close());
   const words = ['get', 'a', '--user', 'ann:no'];
   const { exitCode, err } = await runCommand(words, {

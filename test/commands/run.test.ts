@@ -143,7 +143,7 @@ t.test('--verbose prints each redirect on stderr', async (t) => {
 });
 
 t.test('a server error is printed unchanged', async (t) => {
-  node.script = ({ refuse }) => refuse(ErrorCode.Compacted);
+  node.script = ({ reject }) => reject(ErrorCode.Compacted);
   const { out, err, exitCode } = await asked(['get', 'a', '--rev=1']);
   t.equal(err, 'Error: etcdserver: mvcc: required revision has been compacted\n');
   t.equal(out, '');

@@ -7,7 +7,7 @@
  */
 
 import t, { type Test } from 'tap';
-import { createRandom, drawSeed } from '../../src/random.ts';
+import { createRandom, generateSeed } from '../../src/random.ts';
 import { needs } from '../requirements.ts';
 import { FIXED, NEVER_COMPACTED } from './fixed.ts';
 import { generate } from './generate.ts';
@@ -37,7 +37,7 @@ function compareRandom(protocol: Protocol): void {
       tell(t, name, await lane.difference(sequence));
     }
     const { SEED } = process.env;
-    const first = SEED === undefined ? drawSeed() : Number(SEED);
+    const first = SEED === undefined ? generateSeed() : Number(SEED);
     const end = first + (SEED === undefined ? Math.ceil(SEQUENCES * PARTS[protocol]) : 1);
     t.comment(`seeds ${first} to ${end - 1}`);
     let next = first;

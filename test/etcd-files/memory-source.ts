@@ -3,7 +3,7 @@
 import type { ByteSource } from '../../include/etcd-files.ts';
 import type { Store } from '../../include/kvstore.ts';
 import type { Clock } from '../../src/clock.ts';
-import { type Amount, BoltWriter, pagesFor } from '../../src/etcd-files/bbolt/writer.ts';
+import { BoltWriter, type DataSize, pagesFor } from '../../src/etcd-files/bbolt/writer.ts';
 import { saveDatabase } from '../../src/etcd-files/store/export.ts';
 import { memberIdOf } from '../../src/gateway/calls/member-id.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
@@ -22,7 +22,7 @@ export function sourceOf(bytes: Buffer): ByteSource {
 
 /** Makes a database; with so many free pages more than it may need. */
 export function databaseOf(buckets: Buckets, morePages = 0): Buffer {
-  const amount: Amount = Object.values(buckets).reduce(
+  const amount: DataSize = Object.values(buckets).reduce(
     ({ bucketCount, pairCount, dataBytes }, pairs) => ({
       bucketCount: bucketCount + 1,
       pairCount: pairCount + pairs.length,

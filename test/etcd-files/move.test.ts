@@ -17,7 +17,7 @@ import { BoltReader } from '../../src/etcd-files/bbolt/reader.ts';
 import { crc32c } from '../../src/etcd-files/castagnoli.ts';
 import { Bucket, readRoles } from '../../src/etcd-files/schema/database.ts';
 import { encodeRevisionKey } from '../../src/etcd-files/schema/encode.ts';
-import { adoptDatabase } from '../../src/etcd-files/store/adopt.ts';
+import { importEtcdDatabase } from '../../src/etcd-files/store/adopt.ts';
 import { restoreStore } from '../../src/kvstore/snapshots/restore.ts';
 import { STORE_LIMITS } from '../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../src/kvstore/store.ts';
@@ -34,7 +34,7 @@ const CHANGES = { configuration: CONFIGURATION, bumpRevision: 0, marksCompacted:
 async function adopt(database: Buffer): Promise<Store> {
   const home = createMemoryHome();
   const reader = () => new BoltReader(sourceOf(database));
-  await restoreStore(home, (map, path) => adoptDatabase(map, reader, path), CHANGES);
+  await restoreStore(home, (map, path) => importEtcdDatabase(map, reader, path), CHANGES);
   return openStore(home);
 }
 

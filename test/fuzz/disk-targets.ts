@@ -14,17 +14,17 @@ import {
   addEntry,
   addMarker,
   createGroup,
+  finalizeGroup,
   resetGroup,
-  sealGroup,
 } from '../../src/node/wal/group.ts';
 import { GROUP_HEADER_BYTES, GroupFlag } from '../../src/node/wal/group-header.ts';
-import { judgeTail, readGroups } from '../../src/node/wal/read-segment.ts';
+import { checkTail, readGroups } from '../../src/node/wal/read-segment.ts';
 import { MarkerKind } from '../../src/node/wal/records.ts';
 import { createReplay, replayGroup } from '../../src/node/wal/replay.ts';
 import {
-  damaged,
-  decodeSegmentHead,
-  encodeSegmentHead,
+  decodeSegmentHeader,
+  encodeSegmentHeader,
+  logCorruptFault,
   segmentName,
 } from '../../src/node/wal/segment-head.ts';
 import type { Random } from '../../src/random.ts';
@@ -59,7 +59,7 @@ function drawGroup(random: Random, firstIndex: number): void {
 /** The bytes of a group, without the zeros that follow it. */
 function sealed(number: number, flags: number, offset: number): Buffer {
   const place = { group: number, flags, hardState: HARD_STATE, offset, salt: HEAD.salt };
-  const pieces = sealGroup(group, { ...place, allocatedBytes: Number.MAX_SAFE_INTEGER });
+  const pieces = finalizeGroup(group, { ...place, allocatedBytes: Number.MAX_SAFE_INTEGER });
   return Buffer.concat(pieces);
 }
 
@@ -69,7 +69,7 @@ const payload: Target = {
     drawGroup(random, 1);
     if (random.below(3) === 0) {
       const configuration = drawConfiguration(random);
-      addMarker(group, MarkerKind.Anew, { index: 9, term: 5, configuration });
+      addMarker(group, MarkerKind.Snapshot, { index: 9, term: 5, configuration });
     }
     const { payloadBytes } = group;
     const bytes = sealed(1, GroupFlag.None, 0);
@@ -95,11 +95,11 @@ const payload: Target = {
 const segment: Target = {
   name: 'segment of the log',
   draw: (random) => {
-    const parts = [encodeSegmentHead(HEAD)];
+    const parts = [encodeSegmentHeader(HEAD)];
     let offset = WAL_BLOCK_BYTES;
     let index = 1;
     resetGroup(group);
-    addMarker(group, MarkerKind.Cut, INITIAL);
+    addMarker(group, MarkerKind.Compaction, INITIAL);
     parts.push(sealed(1, GroupFlag.Opening, offset));
     for (let number = 2; number < 4; number += 1) {
       offset += parts.at(-1)!.length;
@@ -113,13 +113,13 @@ const segment: Target = {
     readOrRefuse(() => {
       const bytes = Buffer.alloc(Math.ceil(drawn.length / WAL_EXTEND_BYTES) * WAL_EXTEND_BYTES);
       drawn.copy(bytes);
-      const head = decodeSegmentHead(bytes, PATH, segmentName(1, 1), OWNER);
+      const head = decodeSegmentHeader(bytes, PATH, segmentName(1, 1), OWNER);
       const replay = createReplay(HARD_STATE, INITIAL);
       const extent = readGroups(bytes, head, PATH, (header, records, offset) => {
         const fault = replayGroup(replay, header, records, head.firstIndex);
-        if (fault !== undefined) throw damaged(PATH, offset + fault.offset, fault.why);
+        if (fault !== undefined) throw logCorruptFault(PATH, offset + fault.offset, fault.why);
       });
-      judgeTail(bytes, head, PATH, extent);
+      checkTail(bytes, head, PATH, extent);
     }, [NodeFault]),
 };
 

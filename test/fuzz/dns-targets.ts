@@ -36,8 +36,8 @@ const query: Target = {
     return random.below(2) === 0 ? queryOf(name, type) : queryOf(name, type, random.below(9_000));
   },
   read: (bytes) => {
-    const byDatagram = asked.responder.answerDatagram(bytes, '192.0.2.1');
-    const byStream = asked.responder.answerStream(bytes);
+    const byDatagram = asked.responder.respondUdp(bytes, '192.0.2.1');
+    const byStream = asked.responder.respondTcp(bytes);
     const isLong =
       (byDatagram?.length ?? 0) > DNS_UDP_BYTES_MAX || (byStream?.length ?? 0) > DNS_TCP_BYTES_MAX;
     if (isLong) throw new Error('an answer is longer than may be');

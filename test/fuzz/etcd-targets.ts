@@ -4,7 +4,7 @@ import { StoreError } from '../../include/kvstore.ts';
 import { KvorumError } from '../../include/rpc.ts';
 import { alarmChangeOf, changeOf, principalOf } from '../../src/commands/etcd/raft-request.ts';
 import { BoltReader } from '../../src/etcd-files/bbolt/reader.ts';
-import { adoptDatabase } from '../../src/etcd-files/store/adopt.ts';
+import { importEtcdDatabase } from '../../src/etcd-files/store/adopt.ts';
 import { createLog, readSegment } from '../../src/etcd-files/wal/read-log.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { createRandom, type Random } from '../../src/random.ts';
@@ -71,7 +71,7 @@ const database: Target = {
     const home = createMemoryHome();
     const fill = await home.createIncoming();
     try {
-      await adoptDatabase(fill, () => new BoltReader(sourceOf(bytes)), 'in memory');
+      await importEtcdDatabase(fill, () => new BoltReader(sourceOf(bytes)), 'in memory');
     } catch (error) {
       if (error instanceof KvorumError || error instanceof StoreError) return false;
       throw error;

@@ -12,7 +12,7 @@
 
 import { availableParallelism } from 'node:os';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { drawSeed } from '../../src/random.ts';
+import { generateSeed } from '../../src/random.ts';
 import { CANARIES, type Canary } from './canaries.ts';
 import { createTallies, type Finding, runCase, type Tally } from './cases.ts';
 import type { Target } from './target.ts';
@@ -79,7 +79,7 @@ async function showOne(number: number): Promise<void> {
 }
 
 async function runAll(caseCount: number): Promise<void> {
-  const seed = Number(process.env.SEED ?? drawSeed());
+  const seed = Number(process.env.SEED ?? generateSeed());
   const startedMs = performance.now();
   const tallies = createTallies(targets);
   const faults: string[] = [];

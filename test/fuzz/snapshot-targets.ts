@@ -10,7 +10,7 @@ import { KvorumError } from '../../include/rpc.ts';
 import { AssertionError } from '../../src/assert.ts';
 import {
   SNAPSHOT_HASH_BYTES,
-  SNAPSHOT_HEAD_BYTES,
+  SNAPSHOT_HEADER_BYTES,
   SnapshotFileWriter,
 } from '../../src/client/operations/snapshot-file.ts';
 import { CommandError, ExitCode } from '../../src/commands/line/errors.ts';
@@ -116,9 +116,9 @@ async function readFile(bytes: Buffer): Promise<boolean> {
 function mendFile(bytes: Buffer): Buffer {
   const writer = new SnapshotFileWriter();
   writer.begin(0n);
-  const stream = mend(bytes.subarray(SNAPSHOT_HEAD_BYTES));
+  const stream = mend(bytes.subarray(SNAPSHOT_HEADER_BYTES));
   writer.chunk(stream);
-  const head = bytes.subarray(0, SNAPSHOT_HEAD_BYTES);
+  const head = bytes.subarray(0, SNAPSHOT_HEADER_BYTES);
   const rest = Buffer.concat(writer.end());
   const before = Buffer.concat([head, stream, rest.subarray(0, -SNAPSHOT_HASH_BYTES)]);
   return Buffer.concat([before, createHash('sha256').update(before).digest()]);

@@ -103,5 +103,5 @@ function apply(store: Store, run: () => unknown): void {
   run();
   store.setApplied({ index: index + 1, term, configuration });
   for (let turn = 0; turn < ASKED_MAX && store.deletions.step(); turn += 1);
-  store.deletions.takeEnded();
+  store.deletions.takeFinished();
 }

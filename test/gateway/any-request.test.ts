@@ -22,7 +22,7 @@ import { ServerReflectionService } from '../../src/gateway/schema/reflection-v1.
 import { ElectionService } from '../../src/gateway/schema/v3election.ts';
 import { LockService } from '../../src/gateway/schema/v3lock.ts';
 import { WatchService } from '../../src/gateway/schema/watch.ts';
-import { createRandom, drawSeed, type Random } from '../../src/random.ts';
+import { createRandom, generateSeed, type Random } from '../../src/random.ts';
 import { envelope, GrpcClient } from '../conformance/grpc-client.ts';
 import { startInProcess } from './in-process.ts';
 
@@ -113,7 +113,7 @@ t.test('every method responds to random requests', async (t) => {
   const { port, client } = await startInProcess(t);
   const grpc = new GrpcClient(`127.0.0.1:${port}`);
   t.teardown(() => grpc.close());
-  const seed = Number(process.env.SEED ?? drawSeed());
+  const seed = Number(process.env.SEED ?? generateSeed());
   t.comment(`SEED=${seed}`);
   const random = createRandom(seed);
   for (const method of SERVICES.flatMap((service) => Object.values(service))) {

@@ -9,7 +9,7 @@ import { createSystemClock } from '../../src/clock.ts';
 import { startGateway } from '../../src/gateway/gateway.ts';
 import { openAuditFile } from '../../src/node/audit/audit-file.ts';
 import { createRandom } from '../../src/random.ts';
-import { addUser, clientOf, guard, PASSWORD } from '../node/clients/guarded.ts';
+import { addUser, clientOf, enableAuth, PASSWORD } from '../node/clients/guarded.ts';
 import { LoneMember } from '../node/lone-member.ts';
 
 t.test('audit lines have the user and client address, for native and JSON clients', async (t) => {
@@ -26,7 +26,7 @@ t.test('audit lines have the user and client address, for native and JSON client
   });
   const { endpoint, member } = lone;
   const gateway = await startGateway({
-    ...{ endpoint, clusterId: member.options.clusterId, nodeId: 0, secret, tellsOrigins: true },
+    ...{ endpoint, clusterId: member.options.clusterId, nodeId: 0, secret, forwardsOrigins: true },
     ...{ clock, random: createRandom(1), log: NO_LOG },
     listens: [{ host: '127.0.0.1', port: 0 }],
   });
@@ -40,7 +40,7 @@ t.test('audit lines have the user and client address, for native and JSON client
 
   await clientOf(t, [endpoint]).put('native', 'SECRET');
   t.equal(await put('json'), 200);
-  const root = await guard(t, [endpoint]);
+  const root = await enableAuth(t, [endpoint]);
   await addUser(root, 'ann', 'json');
   const ann = clientOf(t, [endpoint], { user: 'ann', password: PASSWORD });
   await t.rejects(ann.put('native', 'SECRET'));

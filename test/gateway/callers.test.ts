@@ -1,12 +1,12 @@
 /** Sampling of calls by client address. */
 
 import t from 'tap';
-import { CALLS_A_SAMPLE, Callers } from '../../src/gateway/calls/callers.ts';
+import { CALLS_PER_SAMPLE, CallerSampler } from '../../src/gateway/calls/callers.ts';
 
 t.test('samples are proportional to calls, and inactive addresses are dropped', async (t) => {
-  const callers = new Callers();
+  const callers = new CallerSampler();
   const call = (origin: string, samples: number): void => {
-    for (let count = 0; count < samples * CALLS_A_SAMPLE; count += 1) callers.note({ origin });
+    for (let count = 0; count < samples * CALLS_PER_SAMPLE; count += 1) callers.record({ origin });
   };
   call('10.0.0.1', 30);
   call('10.0.0.2', 3);

@@ -10,7 +10,7 @@ import type { Member } from '../../src/node/member/member.ts';
 import type { NodeOptions } from '../../src/node/node.ts';
 import { createRandom } from '../../src/random.ts';
 import { openTcp } from '../../src/rpc/connections/dial.ts';
-import { createMarkMemory } from '../../src/rpc/connections/state-mark.ts';
+import { createStateVersionMemory } from '../../src/rpc/connections/state-mark.ts';
 import { clientOf } from '../node/clients/guarded.ts';
 import { LoneMember } from '../node/lone-member.ts';
 
@@ -38,7 +38,7 @@ export async function startInProcess(
     Partial<Pick<GatewayOptions, 'clock'>> = {},
   nodeOptions: Partial<NodeOptions> = {},
 ): Promise<InProcess> {
-  const mark = createMarkMemory();
+  const mark = createStateVersionMemory();
   const { endpoint, member } = await LoneMember.start(t, { mark, ...nodeOptions });
   const client = clientOf(t, [endpoint]);
   const { clusterId } = member.options;

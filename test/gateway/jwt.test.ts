@@ -9,7 +9,7 @@ import { ROOT } from '../../include/kvstore.ts';
 import { nextTick } from '../cluster/processes.ts';
 import { startGateways } from '../conformance/servers.ts';
 import { grpcCaller } from '../differential/auth/caller.ts';
-import { guard, PASSWORD } from '../node/clients/guarded.ts';
+import { enableAuth, PASSWORD } from '../node/clients/guarded.ts';
 
 t.setTimeout(120_000);
 
@@ -19,7 +19,7 @@ t.test('an etcd client whose JWT has expired logs in again', async (t) => {
   writeFileSync(path, privateKey.export({ type: 'pkcs8', format: 'pem' }));
   const flag = `--auth-token=jwt,priv-key=${path},sign-method=EdDSA,ttl=1s`;
   const { cluster, clientEndpoints } = await startGateways(t, 1, [flag]);
-  await guard(t, cluster.endpoints);
+  await enableAuth(t, cluster.endpoints);
   const [endpoint = ''] = clientEndpoints;
   const auth = { username: ROOT, password: PASSWORD };
   const client = new Etcd3({ hosts: `http://${endpoint}`, auth });

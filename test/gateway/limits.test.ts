@@ -24,10 +24,10 @@ import { CallMeters } from '../../src/gateway/calls/call-meters.ts';
 import { Methods } from '../../src/gateway/calls/methods.ts';
 import type { NodeClient } from '../../src/gateway/calls/node-client.ts';
 import { Outbox, Outboxes } from '../../src/gateway/calls/outbox.ts';
-import { Pace } from '../../src/gateway/calls/pace.ts';
+import { BacklogGuard } from '../../src/gateway/calls/pace.ts';
 import { MessageReader } from '../../src/gateway/grpc/message-reader.ts';
 import type { Exchange, ExchangeListener } from '../../src/gateway/http/exchange.ts';
-import { BODY_SHARE_MAX, JsonCall } from '../../src/gateway/http/json-call.ts';
+import { BODY_FACTOR_MAX, JsonCall } from '../../src/gateway/http/json-call.ts';
 import { KVService } from '../../src/gateway/schema/kv.ts';
 import { LeaseService } from '../../src/gateway/schema/lease.ts';
 import { WatchCreateRequest } from '../../src/gateway/schema/watch.ts';
@@ -117,7 +117,7 @@ t.test('an oversized body is rejected before it is complete', async (t) => {
   const budget = { heldBytes: 0 };
   const { exchange, open } = jsonCall(budget);
   const call = open('/v3/kv/put');
-  call.onBody(Buffer.alloc(BODY_SHARE_MAX * MESSAGE_BYTES_MAX, ' '));
+  call.onBody(Buffer.alloc(BODY_FACTOR_MAX * MESSAGE_BYTES_MAX, ' '));
   t.equal(exchange.status, 0);
   call.onBody(Buffer.from(' '));
   t.equal(exchange.status, 413);
@@ -128,7 +128,7 @@ t.test('a client is too fast if it keeps sending while its backlog keeps growing
   const full = STREAM_QUEUED_BYTES_MAX + 1;
   const grown = full + UNREAD_GROWTH_BYTES_MAX + 1;
   const isTooFast = (...backlogs: readonly (readonly [bytes: number, count: number])[]) => {
-    const pace = new Pace();
+    const pace = new BacklogGuard();
     const requests = backlogs.flatMap(([bytes, count]) => Array<number>(count).fill(bytes));
     return requests.some((bytes) => pace.isTooFast(bytes));
   };
@@ -154,7 +154,7 @@ t.test('a stream whose client reads no responses is ended', async (t) => {
 
 t.test('too many pending lease renewals end the stream', async (t) => {
   const methods = new Methods(ADMIT_ALL, new CallMeters(createSystemClock()));
-  const node: Pick<NodeClient, 'ask'> = { ask: () => {} };
+  const node: Pick<NodeClient, 'send'> = { send: () => {} };
   addLease(methods, node as NodeClient);
   let ended: RpcStatus | undefined;
   const call: Partial<Call> = {
@@ -173,7 +173,7 @@ t.test('too many pending lease renewals end the stream', async (t) => {
 t.test('too many requests queued behind a pending watch end the stream', async (t) => {
   const methods = new Methods(ADMIT_ALL, new CallMeters(createSystemClock()));
   const router = { start: () => undefined, cancel: () => {} };
-  const node = { router, limits: LIMITS, drawWatchId: () => 1 } as unknown as NodeClient;
+  const node = { router, limits: LIMITS, nextWatchId: () => 1 } as unknown as NodeClient;
   addWatch(methods, node, new Set());
   let ended: RpcStatus | undefined;
   const call: Partial<Call> = {

@@ -3,11 +3,11 @@
 import t from 'tap';
 import {
   AuthAction,
-  AuthQuestion,
+  AuthQueryKind,
   CLUSTER,
   PermissionType,
   type Store,
-  type StoreHome,
+  type StoreLocation,
 } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import { STORE_LIMITS } from '../../src/kvstore/state/store-state.ts';
@@ -55,7 +55,7 @@ async function copyOf(source: Store): Promise<Store> {
 }
 
 for (const { name, create } of HOMES) {
-  const open = (home: StoreHome): Promise<Store> => openStore(home, LIMITS);
+  const open = (home: StoreLocation): Promise<Store> => openStore(home, LIMITS);
 
   t.test(`${name}: long keys work with leases, deletions, restarts and history`, async (t) => {
     const home = await create(t);
@@ -109,7 +109,7 @@ t.test('a role may have permissions on long keys, up to a total size', async (t)
   }
   await store.close();
   const again = await openStore(home);
-  const role = again.auth.ask(CLUSTER, { question: AuthQuestion.RoleGet, name: 'r' });
+  const role = again.auth.runQuery(CLUSTER, { question: AuthQueryKind.RoleGet, name: 'r' });
   const kept = typeof role === 'number' ? [] : role.permissions.map(({ key }) => key.length);
   t.strictSame(kept, [1, 70_000, 1_400_000, 1_500_000]);
   t.match(answers, [{}, {}, {}, ErrorCode.AuthFull, {}]);

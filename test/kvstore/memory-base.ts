@@ -1,23 +1,23 @@
 /**
- * An in-memory MapBase and StoreHome: the disk of the simulator and of tests. Flushed data outlives
+ * An in-memory MapBase and StoreLocation: the disk of the simulator and of tests. Flushed data outlives
  * the maps on top of it. A crash loses everything else, including the flush in flight.
  */
 
 import {
+  type BulkLoad,
   type ByteMap,
   type ByteMapSnapshot,
   FLUSH_BYTES,
-  type MapFill,
   SCRUB_BEGIN,
   type ScanBounds,
-  type StoreDamage,
-  type StoreHome,
+  type StoreCorruption,
+  type StoreLocation,
   type StoreSize,
   TABLE_COUNT,
   type Table,
   type TableSize,
 } from '../../include/kvstore.ts';
-import { Findings, sealOf } from '../../src/kvstore/lmdb/seal.ts';
+import { CorruptionTracker, checksumOf } from '../../src/kvstore/lmdb/seal.ts';
 import type { MapBase } from '../../src/kvstore/map/base.ts';
 import { createLayeredMap } from '../../src/kvstore/map/layered-map.ts';
 import { isEmptyRange, mergePairs, type PairCursor } from '../../src/kvstore/map/pair-cursor.ts';
@@ -57,7 +57,7 @@ class MemoryTable {
 type MemoryDisk = { current: Tables; incoming: Tables | undefined };
 
 /** A home in memory. */
-export type MemoryHome = StoreHome & {
+export type MemoryHome = StoreLocation & {
   /**
    * Loses what no completed flush covers. Maps opened before are dead: their flushes never resolve.
    */
@@ -146,7 +146,7 @@ export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
 }
 
 /** Fills a map as if it were any other. */
-function fillOf(map: ByteMap): MapFill {
+function fillOf(map: ByteMap): BulkLoad {
   const lastKeys = new Map<Table, Buffer>();
   return {
     put: (table, key, value) => {
@@ -170,7 +170,7 @@ class MemoryBase implements MapBase {
   readonly #store: (tables: Tables) => void;
   readonly #flushDelay: () => Promise<void>;
   readonly #isAlive: () => boolean;
-  readonly findings = new Findings('in memory');
+  readonly findings = new CorruptionTracker('in memory');
   isOpen = true;
   #view: MemoryView;
 
@@ -219,7 +219,7 @@ class MemoryBase implements MapBase {
 
   readonly snapshot = (): ByteMapSnapshot => new MemoryView(this.#load(), this.findings);
 
-  readonly damage = (): StoreDamage | undefined => this.findings.first;
+  readonly damage = (): StoreCorruption | undefined => this.findings.first;
   readonly scrub: MapBase['scrub'] = ({ table, from }) => {
     let readBytes = 0;
     let last: Buffer | undefined;
@@ -237,7 +237,7 @@ class MemoryBase implements MapBase {
       readBytes: readBytes + 1,
     };
   };
-  readonly noteDamage = (what: string): StoreDamage => this.findings.damage(what);
+  readonly noteDamage = (what: string): StoreCorruption => this.findings.corruption(what);
 
   readonly size = (): StoreSize => {
     const sizeBytes = this.#load().reduce((sum, table) => sum + table.sizeBytes, 0);
@@ -271,7 +271,7 @@ function applyWrites(tables: Tables, records: SharedRecords): Tables {
     const text = copy.toString('latin1');
     if (value === undefined) pairs.delete(text);
     else {
-      const seal = sealOf(table, key, value);
+      const seal = checksumOf(table, key, value);
       pairs.set(text, { key: copy, value: Buffer.from(value), seal });
     }
   });
@@ -284,9 +284,9 @@ function applyWrites(tables: Tables, records: SharedRecords): Tables {
 /** The tables at one moment. */
 class MemoryView implements ByteMapSnapshot {
   readonly #tables: Tables;
-  readonly #findings: Findings;
+  readonly #findings: CorruptionTracker;
 
-  constructor(tables: Tables, findings: Findings) {
+  constructor(tables: Tables, findings: CorruptionTracker) {
     this.#tables = tables;
     this.#findings = findings;
   }

@@ -5,10 +5,10 @@
 
 import t from 'tap';
 import {
-  ANSWERS_BOUND_VERSION,
   type LongRead,
   type RangeRequest,
   type RangeResult,
+  RESPONSE_LIMITS_VERSION,
   type Store,
 } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
@@ -117,7 +117,7 @@ class Twin {
   /** Goes on with the deletions under way. */
   step(): void {
     this.store.deletions.step();
-    for (const { revision, answer } of this.store.deletions.takeEnded()) {
+    for (const { revision, answer } of this.store.deletions.takeFinished()) {
       const expected = this.#deletions.get(revision);
       const isForgotten = answer === ErrorCode.AnswerForgotten && expected?.hasRestarted === true;
       const [got, wanted] = [showAnswer(answer), showAnswer(expected?.answer)];
@@ -250,7 +250,7 @@ t.test(
         const command = draw(random, model);
         for (const store of [eager, lazy]) {
           command(new PatientMachine(store, () => store.deletions.step()));
-          if (step === boundAt) store.raiseClusterVersion(ANSWERS_BOUND_VERSION);
+          if (step === boundAt) store.raiseClusterVersion(RESPONSE_LIMITS_VERSION);
           store.setApplied({ index: model.index, term: 1, configuration: CONFIGURATION });
         }
         command(model);

@@ -11,7 +11,7 @@ import {
   SortOrder,
   SortTarget,
   type Store,
-  type StoreHome,
+  type StoreLocation,
 } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import { openStore } from '../../src/kvstore/store.ts';
@@ -295,7 +295,7 @@ t.test('a read at an old revision visits few of the revisions of a key', async (
       return map.get(table, key);
     },
   });
-  const home: StoreHome = { ...memory, open: async () => counting(await memory.open()) };
+  const home: StoreLocation = { ...memory, open: async () => counting(await memory.open()) };
   const store = await openStore(home);
   const puts = 3000;
   for (let count = 1; count <= puts; count += 1) apply(store, `put hot ${count}`);

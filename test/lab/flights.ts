@@ -2,29 +2,29 @@
 
 import { type Intervention, LAB_DELAY_MS, type LabMessage } from '../../include/laboratory.ts';
 import { type Message, NO_ENTRIES } from '../../include/node.ts';
-import { entryText } from '../../src/node/applying/entry-text.ts';
+import { summarizeEntry } from '../../src/node/applying/entry-text.ts';
 import { decodeMessage, isMessageType } from '../../src/rpc/codecs/raft.ts';
 import { FrameReader } from '../../src/rpc/frames/reader.ts';
 import { formatMessage } from '../node/raft/format.ts';
 import type { SimNetwork } from '../sim/network.ts';
-import type { Letter, Way } from '../sim/wire.ts';
+import type { Channel, Packet } from '../sim/wire.ts';
 import { viewMessage } from './views.ts';
 
-type Flight = { readonly letter: Letter; message: LabMessage };
+type InFlightMessage = { readonly packet: Packet; message: LabMessage };
 
 /** Tracks the messages in flight. */
-export class Flights {
+export class InFlightMessages {
   readonly #nowMs: () => number;
-  readonly #readers: WeakMap<Way, FrameReader> = new WeakMap();
-  #flights: Flight[] = [];
+  readonly #readers: WeakMap<Channel, FrameReader> = new WeakMap();
+  #flights: InFlightMessage[] = [];
   #count = 0;
-  #letter: Letter | undefined;
+  #packet: Packet | undefined;
 
   constructor(network: SimNetwork, nowMs: () => number) {
     this.#nowMs = nowMs;
-    network.onLetter = (way, letter) => {
-      this.#letter = letter;
-      this.#readerOf(way).read(letter.bytes);
+    network.onPacket = (channel, packet) => {
+      this.#packet = packet;
+      this.#readerOf(channel).read(packet.bytes);
     };
   }
 
@@ -41,39 +41,39 @@ export class Flights {
   }
 
   /** Drops or delays a message if it is still in flight. */
-  meddle(how: Extract<Intervention['do'], 'lose' | 'delay'>, id: number): void {
+  dropOrDelay(how: Extract<Intervention['do'], 'lose' | 'delay'>, id: number): void {
     const flight = this.#flights.find(({ message }) => message.id === id);
     if (flight === undefined) return;
-    const { letter, message } = flight;
+    const { packet, message } = flight;
     if (how === 'lose') {
-      letter.isLost = true;
+      packet.isLost = true;
       flight.message = { ...message, isLost: true };
     } else {
-      letter.laterMs += LAB_DELAY_MS;
+      packet.extraDelayMs += LAB_DELAY_MS;
       flight.message = { ...message, arrivesMs: message.arrivesMs + LAB_DELAY_MS };
     }
   }
 
   /** Each direction needs a reader: a frame may span packets, and a packet may hold many frames. */
-  #readerOf(way: Way): FrameReader {
-    let reader = this.#readers.get(way);
+  #readerOf(channel: Channel): FrameReader {
+    let reader = this.#readers.get(channel);
     if (reader === undefined) {
       reader = new FrameReader(0xffff_ffff, (type, _flags, _id, buffer, start, end) => {
         if (!isMessageType(type)) return;
         const message = decodeMessage(type, buffer, start, end);
         this.#count += 1;
-        const letter = this.#letter!;
+        const packet = this.#packet!;
         const view = {
           ...viewMessage(message),
           id: this.#count,
           sentMs: this.#nowMs(),
-          arrivesMs: letter.arrivesMs,
+          arrivesMs: packet.arrivesMs,
           isLost: false,
           text: textOf(message),
         };
-        this.#flights.push({ letter, message: view });
+        this.#flights.push({ packet, message: view });
       });
-      this.#readers.set(way, reader);
+      this.#readers.set(channel, reader);
     }
     return reader;
   }
@@ -81,7 +81,7 @@ export class Flights {
 
 /** Formats a message with a summary of its entries. */
 function textOf(message: Message): string {
-  const entries = message.entries.map(entryText).join(', ');
+  const entries = message.entries.map(summarizeEntry).join(', ');
   const head = formatMessage({ ...message, entries: NO_ENTRIES });
   return entries === '' ? head : `${head} [${entries}]`;
 }

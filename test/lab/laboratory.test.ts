@@ -3,10 +3,10 @@
  */
 
 import t from 'tap';
-import type { Experiment, Intervention, LabMoment } from '../../include/laboratory.ts';
+import type { Experiment, Intervention, LabSnapshot } from '../../include/laboratory.ts';
 import { runSeed } from '../sim/run.ts';
 import { Laboratory } from './laboratory.ts';
-import { momentsOf } from './moments-of.ts';
+import { runExperiment } from './moments-of.ts';
 import { titlesOf } from './scene.ts';
 import { scripts } from './scripts.ts';
 
@@ -15,38 +15,38 @@ const CLUSTER: Experiment = { kind: 'cluster', members: 3, seed: 4 };
 t.test('replaying the interventions of an interactive run gives the same state', async (t) => {
   const laboratory = new Laboratory();
   t.teardown(() => laboratory.close());
-  let now: LabMoment | undefined;
-  const tell = (reply: { readonly moments: readonly LabMoment[] }): void => {
+  let now: LabSnapshot | undefined;
+  const sendReply = (reply: { readonly moments: readonly LabSnapshot[] }): void => {
     now = reply.moments.at(-1);
   };
   const interventions: Intervention[] = [];
-  await laboratory.answer({ kind: 'open', experiment: CLUSTER, interventions, step: 0 }, tell);
-  const meddle = async (how: Intervention): Promise<void> => {
+  await laboratory.handle({ kind: 'open', experiment: CLUSTER, interventions, step: 0 }, sendReply);
+  const intervene = async (how: Intervention): Promise<void> => {
     interventions.push(how);
-    await laboratory.answer({ kind: 'intervene', intervention: how }, tell);
+    await laboratory.handle({ kind: 'intervene', intervention: how }, sendReply);
   };
-  await laboratory.answer({ kind: 'advance', atMs: 4_000 }, tell);
+  await laboratory.handle({ kind: 'advance', atMs: 4_000 }, sendReply);
   const leader = now!.members.find(({ role }) => role === 'leader')!.id;
-  await meddle({ do: 'tear', member: leader, step: now!.step });
-  await laboratory.answer({ kind: 'advance', atMs: 7_000 }, tell);
+  await intervene({ do: 'tear', member: leader, step: now!.step });
+  await laboratory.handle({ kind: 'advance', atMs: 7_000 }, sendReply);
   t.equal(now!.members[leader]!.role, 'unreachable', 'its power has failed');
-  await meddle({ do: 'start', member: leader, step: now!.step });
-  while (now!.messages.length === 0) await laboratory.answer({ kind: 'step' }, tell);
-  await meddle({ do: 'lose', message: now!.messages[0]!.id, step: now!.step });
+  await intervene({ do: 'start', member: leader, step: now!.step });
+  while (now!.messages.length === 0) await laboratory.handle({ kind: 'step' }, sendReply);
+  await intervene({ do: 'lose', message: now!.messages[0]!.id, step: now!.step });
   t.ok(now!.messages[0]!.isLost);
-  await meddle({ do: 'cut', between: [0, 1], step: now!.step });
+  await intervene({ do: 'cut', between: [0, 1], step: now!.step });
   t.strictSame(now!.cut, [[0, 1]]);
-  for (let count = 0; count < 20; count += 1) await laboratory.answer({ kind: 'step' }, tell);
+  for (let count = 0; count < 20; count += 1) await laboratory.handle({ kind: 'step' }, sendReply);
 
-  const again = (await momentsOf(CLUSTER, now!.step, interventions)).at(-1)!;
+  const again = (await runExperiment(CLUSTER, now!.step, interventions)).at(-1)!;
   t.strictSame({ ...again, notes: [] }, { ...now, notes: [] });
-  const without = (await momentsOf(CLUSTER, now!.step)).at(-1)!;
+  const without = (await runExperiment(CLUSTER, now!.step)).at(-1)!;
   t.not(without.hash, now!.hash, 'the hash tells runs apart');
 });
 
 t.test('the laboratory runs a seed exactly as `make sim` does', async (t) => {
   const { hash, events } = await runSeed(2);
-  const { end, ...last } = (await momentsOf({ kind: 'simulation', seed: 2 }, 2 ** 32)).at(-1)!;
+  const { end, ...last } = (await runExperiment({ kind: 'simulation', seed: 2 }, 2 ** 32)).at(-1)!;
   t.equal(last.hash, hash);
   t.equal(last.step, events);
   t.match(end, /^All is well/);
@@ -56,7 +56,7 @@ t.test('every interaction script plays as a scene and has a title', async (t) =>
   const names = Object.keys(scripts);
   for (const { name, title } of titlesOf(scripts)) {
     t.not(title, name);
-    const moments = await momentsOf({ kind: 'scene', name }, 0);
+    const moments = await runExperiment({ kind: 'scene', name }, 0);
     t.ok(moments.length > 3, name);
     const isAlone = ['single-voter', 'elect-slow-disk'].includes(name);
     t.ok(isAlone || moments.some(({ messages }) => messages.length > 0), name);
@@ -65,8 +65,8 @@ t.test('every interaction script plays as a scene and has a title', async (t) =>
 });
 
 t.test('the figure 8 scene overwrites an entry stored on a majority', async (t) => {
-  const moments = await momentsOf({ kind: 'scene', name: 'figure-8' }, 0);
-  const holders = ({ members }: LabMoment): number =>
+  const moments = await runExperiment({ kind: 'scene', name: 'figure-8' }, 0);
+  const holders = ({ members }: LabSnapshot): number =>
     members.filter(({ log }) => log[1]?.term === 2).length;
   t.ok(moments.some((moment) => holders(moment) >= 3));
   t.equal(holders(moments.at(-1)!), 0);

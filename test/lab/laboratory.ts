@@ -3,19 +3,19 @@
 import type {
   Experiment,
   Intervention,
-  LabMoment,
   LabReply,
   LabRequest,
+  LabSnapshot,
 } from '../../include/laboratory.ts';
 import { playScene } from './scene.ts';
 import { scripts } from './scripts.ts';
 import { SimulatedRun } from './simulated-run.ts';
 
 /** Simulated milliseconds between two reported moments while fast-forwarding. */
-const FILM_MS = 50;
+const MOMENT_INTERVAL_MS = 50;
 
 /** Maximum moments per reply. */
-const MOMENTS_A_REPLY = 100;
+const MOMENTS_PER_REPLY = 100;
 
 /** The simulator's side of the laboratory. It holds one run at a time. */
 export class Laboratory {
@@ -33,51 +33,51 @@ export class Laboratory {
   }
 
   /** Handles a request with one or more replies. The last reply has `isDone` set. */
-  async answer(request: LabRequest, tell: (reply: LabReply) => void): Promise<void> {
+  async handle(request: LabRequest, sendReply: (reply: LabReply) => void): Promise<void> {
     if (request.kind === 'open') {
-      tell({ moments: await this.#open(request, tell), isDone: true });
+      sendReply({ moments: await this.#open(request, sendReply), isDone: true });
       return;
     }
     const run = this.#run;
     if (run === undefined) throw new Error('nothing runs');
     switch (request.kind) {
       case 'advance':
-        await run.goOn(() => run.atMs >= request.atMs);
+        await run.advanceUntil(() => run.atMs >= request.atMs);
         break;
       case 'step':
-        await run.stepOn();
+        await run.advanceOneStep();
         break;
       case 'intervene':
         run.intervene(request.intervention);
     }
-    tell({ moments: [run.look()], isDone: true });
+    sendReply({ moments: [run.currentMoment()], isDone: true });
   }
 
   async #open(
     { experiment, interventions, step }: Extract<LabRequest, { kind: 'open' }>,
-    tell: (reply: LabReply) => void,
-  ): Promise<readonly LabMoment[]> {
+    sendReply: (reply: LabReply) => void,
+  ): Promise<readonly LabSnapshot[]> {
     this.close();
     if (experiment.kind === 'scene') return sceneOf(experiment);
     const run = new SimulatedRun(experiment);
     this.#run = run;
-    let moments: LabMoment[] = [run.look()];
-    const film = async (until: number): Promise<void> => {
+    let moments: LabSnapshot[] = [run.currentMoment()];
+    const recordUntil = async (until: number): Promise<void> => {
       while (run.step < until && !run.hasEnded) {
-        const nextMs = run.atMs + FILM_MS;
-        await run.goOn(() => run.step >= until || run.atMs >= nextMs);
-        moments.push(run.look());
-        if (moments.length < MOMENTS_A_REPLY) continue;
-        tell({ moments, isDone: false });
+        const nextMs = run.atMs + MOMENT_INTERVAL_MS;
+        await run.advanceUntil(() => run.step >= until || run.atMs >= nextMs);
+        moments.push(run.currentMoment());
+        if (moments.length < MOMENTS_PER_REPLY) continue;
+        sendReply({ moments, isDone: false });
         moments = [];
       }
     };
     for (const intervention of dueBefore(interventions, step)) {
-      await film(intervention.step);
+      await recordUntil(intervention.step);
       run.intervene(intervention);
     }
-    await film(step);
-    moments.push(run.look());
+    await recordUntil(step);
+    moments.push(run.currentMoment());
     return moments;
   }
 }
@@ -86,7 +86,7 @@ function dueBefore(interventions: readonly Intervention[], step: number): readon
   return interventions.filter((intervention) => intervention.step <= step);
 }
 
-function sceneOf({ name }: Extract<Experiment, { kind: 'scene' }>): readonly LabMoment[] {
+function sceneOf({ name }: Extract<Experiment, { kind: 'scene' }>): readonly LabSnapshot[] {
   const script = scripts[name];
   if (script === undefined) throw new Error(`there is no scene ${name}`);
   return playScene(script);

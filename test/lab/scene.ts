@@ -5,8 +5,8 @@
  */
 
 import { crc32 } from 'node:zlib';
-import type { LabMessage, LabMoment, SceneTitle } from '../../include/laboratory.ts';
-import { AWAY } from '../../src/gateway/ui/raft-views.ts';
+import type { LabMessage, LabSnapshot, SceneTitle } from '../../include/laboratory.ts';
+import { UNREACHABLE_VIEW } from '../../src/gateway/ui/raft-views.ts';
 import { effectOf, type Parcel } from '../node/raft/cluster.ts';
 import type { Session } from '../node/raft/commands.ts';
 import { formatMessage } from '../node/raft/format.ts';
@@ -26,7 +26,7 @@ export function titlesOf(scripts: Readonly<Record<string, string>>): readonly Sc
 }
 
 /** Plays a scene to its end and returns its moments. */
-export function playScene(script: string): readonly LabMoment[] {
+export function playScene(script: string): readonly LabSnapshot[] {
   const scene = new Scene();
   runScript(script, (session, ran) => scene.add(session, ran));
   return scene.finish();
@@ -35,7 +35,7 @@ export function playScene(script: string): readonly LabMoment[] {
 type Seen = { readonly sentMs: number; goneMs: number; readonly view: LabMessage };
 
 class Scene {
-  readonly #moments: LabMoment[] = [];
+  readonly #moments: LabSnapshot[] = [];
   /** Every message that was still in flight after some command. */
   readonly #seen: Map<Parcel, Seen> = new Map();
   #hash = 0;
@@ -45,7 +45,7 @@ class Scene {
     const step = this.#moments.length + 1;
     const atMs = step * STEP_MS;
     this.#hash = crc32([command, ...shown].join('\n'), this.#hash);
-    for (const parcel of cluster.wire) this.#look(parcel, atMs, session);
+    for (const parcel of cluster.wire) this.#trackMessage(parcel, atMs, session);
     const members = [...cluster.members.values()].sort((one, other) => one.id - other.id);
     const links = [...cut].map((link) => link.split('->').map(Number) as [number, number]);
     this.#moments.push({
@@ -53,7 +53,7 @@ class Scene {
       atMs,
       hash: this.#hash.toString(16).padStart(8, '0'),
       members: members.map(({ id, raft, applied, isUp }) =>
-        isUp ? viewMember(raft, applied.length, effectOf) : { id, ...AWAY },
+        isUp ? viewMember(raft, applied.length, effectOf) : { id, ...UNREACHABLE_VIEW },
       ),
       messages: [],
       frozen: [],
@@ -64,7 +64,7 @@ class Scene {
   }
 
   /** Returns the moments with their messages, whose flight times are only known at the end. */
-  finish(): readonly LabMoment[] {
+  finish(): readonly LabSnapshot[] {
     const seen = [...this.#seen.values()];
     return this.#moments.map((moment) => ({
       ...moment,
@@ -74,7 +74,7 @@ class Scene {
     }));
   }
 
-  #look(parcel: Parcel, atMs: number, { cut }: Session): void {
+  #trackMessage(parcel: Parcel, atMs: number, { cut }: Session): void {
     const seen = this.#seen.get(parcel);
     if (seen !== undefined) {
       seen.goneMs = atMs;

@@ -4,22 +4,22 @@
  * Node and in a browser.
  */
 
-import type { Experiment, Intervention, LabMoment } from '../../include/laboratory.ts';
+import type { Experiment, Intervention, LabSnapshot } from '../../include/laboratory.ts';
 import type { RaftMemberView } from '../../include/raft-view.ts';
-import { AWAY } from '../../src/gateway/ui/raft-views.ts';
-import { entryText } from '../../src/node/applying/entry-text.ts';
+import { UNREACHABLE_VIEW } from '../../src/gateway/ui/raft-views.ts';
+import { summarizeEntry } from '../../src/node/applying/entry-text.ts';
 import { EventKind, type Host } from '../sim/host.ts';
 import type { Scenario } from '../sim/plan.ts';
 import { Run } from '../sim/run.ts';
 import type { SimNode } from '../sim/sim-node.ts';
-import { Flights } from './flights.ts';
+import { InFlightMessages } from './flights.ts';
 import { viewMember } from './views.ts';
 
 /** Maximum trace lines kept between two moments. */
 const NOTES_MAX = 50;
 
 /** Milliseconds between checks of whether the disk has stopped in the write that will be torn. */
-const TEAR_LOOK_MS = 20;
+const TEAR_POLL_MS = 20;
 
 /** A cluster that is easy to follow on screen: one client, slow messages and no faults. */
 function quietCluster(nodeCount: number): Scenario {
@@ -28,8 +28,14 @@ function quietCluster(nodeCount: number): Scenario {
     faults: [],
     plan: {
       ...{ nodeCount, spareCount: 0, changePauseMs: undefined, clientCount: 1 },
-      climate: {
-        ...{ latencyMs: 30, jitterMs: 30, isFrameWise: true, lostPermille: 0, doubledPermille: 0 },
+      networkProfile: {
+        ...{
+          latencyMs: 30,
+          jitterMs: 30,
+          isFrameWise: true,
+          lostPermille: 0,
+          duplicatedPermille: 0,
+        },
         sendBufferBytes: 1_000_000,
       },
       ...{ heartbeatMs: 100, electionMs: 1_000, logEntriesKept: 10_000, diskMs: 5 },
@@ -37,7 +43,7 @@ function quietCluster(nodeCount: number): Scenario {
     },
     load: {
       ...{ keyCount: 5, workers: 1, pauseMs: 1_000, watchers: 0, leaseHolders: 0 },
-      ...{ requestTimeoutMs: 5_000, meddleOneIn: 2 ** 32, paddingBytes: 0 },
+      ...{ requestTimeoutMs: 5_000, adminRequestOneIn: 2 ** 32, paddingBytes: 0 },
     },
   };
 }
@@ -45,7 +51,7 @@ function quietCluster(nodeCount: number): Scenario {
 /** A run of a fault-free cluster, or of a seed exactly as `make sim` runs it. */
 export class SimulatedRun {
   readonly #run: Run;
-  readonly #flights: Flights;
+  readonly #flights: InFlightMessages;
   #notes: string[] = [];
   #end: string | undefined;
 
@@ -56,7 +62,7 @@ export class SimulatedRun {
       kind === 'cluster' ? { scenario: quietCluster(experiment.members) } : {},
     );
     const { world, network } = this.#run;
-    this.#flights = new Flights(network, () => world.nowMs);
+    this.#flights = new InFlightMessages(network, () => world.nowMs);
     world.trace.onNote = (name, text) => {
       if (this.#notes.length === NOTES_MAX) this.#notes.shift();
       this.#notes.push(`${name} ${text}`);
@@ -78,13 +84,13 @@ export class SimulatedRun {
   }
 
   /** Advances until the condition holds or the run ends. */
-  async goOn(isEnough: () => boolean): Promise<void> {
+  async advanceUntil(shouldStop: () => boolean): Promise<void> {
     if (this.hasEnded) return;
     const { world } = this.#run;
     try {
-      await world.run(() => this.hasEnded || isEnough());
+      await world.run(() => this.hasEnded || shouldStop());
       if (!world.hasEnded) return;
-      const { answered, terms } = this.#run.judge();
+      const { answered, terms } = this.#run.checkOutcome();
       this.#end = `All is well: ${answered} requests answered, ${terms} leaders.`;
     } catch (cause) {
       this.#end = cause instanceof Error ? cause.message : String(cause);
@@ -92,13 +98,13 @@ export class SimulatedRun {
   }
 
   /** Advances until a message is sent or arrives, a line is traced, or one second has passed. */
-  async stepOn(): Promise<void> {
+  async advanceOneStep(): Promise<void> {
     const { step, atMs } = this;
     const { count } = this.#flights;
     const arrivals = this.#flights.view().map(({ arrivesMs }) => arrivesMs);
     const untilMs = Math.min(...arrivals, atMs + 1_000);
     const notes = this.#notes.length;
-    await this.goOn(
+    await this.advanceUntil(
       () =>
         this.step > step &&
         (this.atMs >= untilMs || this.#flights.count > count || this.#notes.length > notes),
@@ -111,7 +117,7 @@ export class SimulatedRun {
     switch (intervention.do) {
       case 'lose':
       case 'delay':
-        return this.#flights.meddle(intervention.do, intervention.message);
+        return this.#flights.dropOrDelay(intervention.do, intervention.message);
       case 'cut':
       case 'mend': {
         const [one, other] = intervention.between.map((id) => this.#nodeOf(id).options.host);
@@ -120,7 +126,7 @@ export class SimulatedRun {
         return;
       }
       default:
-        this.#meddle(intervention.do, this.#nodeOf(intervention.member));
+        this.#applyToNode(intervention.do, this.#nodeOf(intervention.member));
     }
   }
 
@@ -130,7 +136,7 @@ export class SimulatedRun {
   }
 
   /** Returns the current state. Each trace line is returned only once. */
-  look(): LabMoment {
+  currentMoment(): LabSnapshot {
     const { world, cluster } = this.#run;
     const { nodes } = cluster;
     const notes = this.#notes;
@@ -158,7 +164,7 @@ export class SimulatedRun {
     this.#run.cleanUp();
   }
 
-  #meddle(how: 'kill' | 'power' | 'tear' | 'start' | 'freeze' | 'thaw', node: SimNode): void {
+  #applyToNode(how: 'kill' | 'power' | 'tear' | 'start' | 'freeze' | 'thaw', node: SimNode): void {
     const { world } = this.#run;
     const { process } = node;
     switch (how) {
@@ -166,7 +172,7 @@ export class SimulatedRun {
         return node.start();
       case 'kill':
       case 'power':
-        return node.die(how);
+        return node.crash(how);
       case 'tear':
         node.disk.stopAfter(0);
         return this.#tear(node);
@@ -177,8 +183,8 @@ export class SimulatedRun {
 
   /** Cuts the power during the next disk write, so that any part of it may be persisted. */
   #tear(node: SimNode): void {
-    this.#run.world.after(node.process, TEAR_LOOK_MS, EventKind.Fault, () => {
-      if (node.disk.hasStopped()) node.die('power');
+    this.#run.world.after(node.process, TEAR_POLL_MS, EventKind.Fault, () => {
+      if (node.disk.hasStopped()) node.crash('power');
       else this.#tear(node);
     });
   }
@@ -196,7 +202,7 @@ export class SimulatedRun {
 }
 
 function viewNode({ id, node }: SimNode): RaftMemberView {
-  if (node === undefined) return { id, ...AWAY };
+  if (node === undefined) return { id, ...UNREACHABLE_VIEW };
   const { raft, store } = node.member;
-  return viewMember(raft, store.applied().index, entryText);
+  return viewMember(raft, store.applied().index, summarizeEntry);
 }

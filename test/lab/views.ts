@@ -3,7 +3,12 @@
 import { type Entry, type Message, NO_NODE, TICK_MS } from '../../include/node.ts';
 import { OBSERVED_ENTRIES_MAX } from '../../include/observation.ts';
 import type { RaftMemberView, RaftMessageView } from '../../include/raft-view.ts';
-import { AWAY, isNo, MEANINGS, ROLE_NAMES } from '../../src/gateway/ui/raft-views.ts';
+import {
+  isRejectionReply,
+  MESSAGE_CATEGORIES,
+  ROLE_NAMES,
+  UNREACHABLE_VIEW,
+} from '../../src/gateway/ui/raft-views.ts';
 import { campaignTimer, newestEntries, type Raft, raftStatus } from '../../src/node/raft/raft.ts';
 
 /**
@@ -22,7 +27,7 @@ export function viewMember(
   const timer = { electionLeftMs: leftTicks * TICK_MS, electionTimeoutMs: ticks * TICK_MS };
   const entries = newestEntries(raft, OBSERVED_ENTRIES_MAX);
   return {
-    ...AWAY,
+    ...UNREACHABLE_VIEW,
     ...{ id, term, commitIndex, appliedIndex, voters, outgoing },
     role: isLearner ? 'learner' : ROLE_NAMES[role],
     ...(vote === NO_NODE ? {} : { vote }),
@@ -33,6 +38,6 @@ export function viewMember(
 
 /** Returns the view of a message: its sender, receiver and kind. */
 export function viewMessage({ type, from, to, reject }: Message): RaftMessageView {
-  const [kind, isReply] = MEANINGS[type];
-  return { from, to, kind, isReply, isRefusal: isNo(type, reject), count: 1 };
+  const [kind, isReply] = MESSAGE_CATEGORIES[type];
+  return { from, to, kind, isReply, isRefusal: isRejectionReply(type, reject), count: 1 };
 }

@@ -12,7 +12,7 @@ import { alarmsOf, GrowingCluster } from './growing-cluster.ts';
 t.setTimeout(280_000);
 
 /** Nobody compares: what is found, the member itself has found. */
-const ALONE = { upkeep: { corruptCheckMs: 0 }, heartbeatMs: 100, electionMs: 1_000 };
+const ALONE = { maintenance: { corruptCheckMs: 0 }, heartbeatMs: 100, electionMs: 1_000 };
 
 /** Three members, the one of which that does not lead has a damaged value. */
 async function startThree(t: Test): Promise<readonly [GrowingCluster, odd: number]> {

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { Table } from '../../include/kvstore.ts';
-import { SEAL_BYTES, sealOf } from '../../src/kvstore/lmdb/seal.ts';
+import { CHECKSUM_BYTES, checksumOf } from '../../src/kvstore/lmdb/seal.ts';
 import { openLmdbTrees } from '../../src/kvstore/lmdb/trees.ts';
 
 /** A value that stands out in the file of a store. */
@@ -23,8 +23,8 @@ export async function garble(directory: string, bits = 1): Promise<void> {
   root.transactionSync(() => {
     for (const { key, value } of pairs) {
       value[value.indexOf(PRECIOUS)]! ^= bits;
-      const seal = Buffer.alloc(SEAL_BYTES);
-      seal.writeUInt32BE(sealOf(Table.Revisions, key, value));
+      const seal = Buffer.alloc(CHECKSUM_BYTES);
+      seal.writeUInt32BE(checksumOf(Table.Revisions, key, value));
       tree.putSync(key, Buffer.concat([seal, value]), { append: false });
     }
   });

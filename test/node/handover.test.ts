@@ -1,16 +1,16 @@
 /** A stopping leader waits for its successor for as long as that is online. */
 
 import t from 'tap';
-import { HANDOVER_TIMEOUT_MS } from '../../include/node.ts';
-import { untilTaken } from '../../src/node/handover.ts';
-import type { Asker } from '../../src/node/requests/asker.ts';
+import { LEADER_TRANSFER_TIMEOUT_MS } from '../../include/node.ts';
+import { waitForTransfer } from '../../src/node/handover.ts';
+import type { Responder } from '../../src/node/requests/asker.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
 
 /** A transfer under way, and whether a stop still waits for it. */
 function beginTransfer() {
   const clock = new ManualClock();
-  const state = { isThere: true, isWaiting: true, asker: undefined as Asker | undefined };
-  const over = untilTaken(
+  const state = { isThere: true, isWaiting: true, asker: undefined as Responder | undefined };
+  const over = waitForTransfer(
     clock,
     () => state.isThere,
     (asker) => {
@@ -31,17 +31,17 @@ t.test('the wait ends when another member is the leader', async (t) => {
 
 t.test('the wait ends when the successor goes offline during its election', async (t) => {
   const { clock, state, over } = beginTransfer();
-  clock.advance(HANDOVER_TIMEOUT_MS / 4);
+  clock.advance(LEADER_TRANSFER_TIMEOUT_MS / 4);
   await Promise.resolve();
   t.ok(state.isWaiting);
   state.isThere = false;
-  clock.advance(HANDOVER_TIMEOUT_MS / 4);
+  clock.advance(LEADER_TRANSFER_TIMEOUT_MS / 4);
   await over;
   t.equal(clock.alarmCount, 0);
 });
 
 t.test('the wait ends at the timeout if no member takes over', async () => {
   const { clock, over } = beginTransfer();
-  clock.advance(HANDOVER_TIMEOUT_MS);
+  clock.advance(LEADER_TRANSFER_TIMEOUT_MS);
   await over;
 });

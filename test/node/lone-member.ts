@@ -18,13 +18,13 @@ import {
   type Reply,
 } from '../../include/rpc.ts';
 import { createSystemClock } from '../../src/clock.ts';
-import { requestLeaseList, requestRead, requestWrite } from '../../src/node/clients/requests.ts';
+import { handleLeaseList, handleRead, handleWrite } from '../../src/node/clients/requests.ts';
 import { ClientWatches, type WatchOperation } from '../../src/node/clients/watches.ts';
 import type { Member } from '../../src/node/member/member.ts';
 import { type Node, type NodeOptions, startNode } from '../../src/node/node.ts';
 import type { NodeMachine } from '../../src/node/options.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
-import { type Asker, PATIENT } from '../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../src/node/requests/asker.ts';
 import type { ReadRequest } from '../../src/node/requests/reads.ts';
 import { encodeCommand } from '../../src/rpc/codecs/command.ts';
 import { nextTick } from '../cluster/processes.ts';
@@ -66,8 +66,8 @@ export class LoneMember {
 
   /** Asks for a write. Rejects with what it is refused with. */
   write<C extends Command>(command: C): Promise<BodyOf<C['type']>> {
-    return this.#ask<C['type']>(command.type, (asker) =>
-      requestWrite(this.member, asker, 1, encodeCommand(command), command),
+    return this.#ask<C['type']>(command.type, (responder) =>
+      handleWrite(this.member, responder, 1, encodeCommand(command), command),
     );
   }
 
@@ -80,19 +80,21 @@ export class LoneMember {
   ): Promise<BodyOf<C['type']>> {
     const mark = { session, sequence, acknowledged };
     const once: OnceCommand = { type: FrameType.Once, mark, command };
-    return this.#ask<C['type']>(command.type, (asker) =>
-      requestWrite(this.member, asker, 1, encodeCommand(once), once),
+    return this.#ask<C['type']>(command.type, (responder) =>
+      handleWrite(this.member, responder, 1, encodeCommand(once), once),
     );
   }
 
   read<R extends ReadRequest>(request: R): Promise<BodyOf<R['type']>> {
-    return this.#ask<R['type']>(request.type, (asker) =>
-      requestRead(this.member, asker, 1, request),
+    return this.#ask<R['type']>(request.type, (responder) =>
+      handleRead(this.member, responder, 1, request),
     );
   }
 
   leases(): Promise<BodyOf<typeof FrameType.LeaseList>> {
-    return this.#ask(FrameType.LeaseList, (asker) => requestLeaseList(this.member, asker, 1));
+    return this.#ask(FrameType.LeaseList, (responder) =>
+      handleLeaseList(this.member, responder, 1),
+    );
   }
 
   watcher(): LoneWatcher {
@@ -105,9 +107,9 @@ export class LoneMember {
     while (this.member.store.clusterVersion() < PROTOCOL_VERSION) await nextTick();
   }
 
-  #ask<T extends Reply['type']>(type: T, ask: (asker: Asker) => void): Promise<BodyOf<T>> {
+  #ask<T extends Reply['type']>(type: T, ask: (responder: Responder) => void): Promise<BodyOf<T>> {
     const { promise, resolve, reject } = Promise.withResolvers<BodyOf<T>>();
-    ask(askerOf(type, resolve, reject));
+    ask(responderOf(type, resolve, reject));
     return promise;
   }
 
@@ -158,13 +160,13 @@ export class LoneWatcher {
   }
 
   request(id: number, operation: WatchOperation): void {
-    const asker: Asker = {
-      ...PATIENT,
-      answer: () => this.#tell(`answer ${id}`),
-      refuse: (_id, code) => this.#tell(`refused ${code}`),
+    const responder: Responder = {
+      ...NO_FLOW_CONTROL,
+      respond: () => this.#tell(`answer ${id}`),
+      reject: (_id, code) => this.#tell(`refused ${code}`),
       redirect: () => this.#tell('redirected'),
     };
-    this.watches.request(asker, id, operation);
+    this.watches.request(responder, id, operation);
   }
 
   /** Settles when so much was told. */
@@ -190,18 +192,18 @@ export class LoneWatcher {
   }
 }
 
-function askerOf<B extends Reply['body']>(
+function responderOf<B extends Reply['body']>(
   type: Reply['type'],
   resolve: (body: B | PromiseLike<B>) => void,
   reject: (error: KvorumError) => void,
-): Asker {
+): Responder {
   return {
-    ...PATIENT,
-    answer: (_id, reply) => {
+    ...NO_FLOW_CONTROL,
+    respond: (_id, reply) => {
       if (reply.type === type) resolve(reply.body as B);
       else throw new Error(`a reply of type ${reply.type}, asked was ${type}`);
     },
-    refuse: (_id: number, code: ErrorCode) => reject(new KvorumError(code)),
+    reject: (_id: number, code: ErrorCode) => reject(new KvorumError(code)),
     redirect: (_id: number, to: Redirect) => {
       throw new Error(`redirected to ${to.leaderId}`);
     },

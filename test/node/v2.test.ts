@@ -66,7 +66,7 @@ t.test('a path beyond its limits is rejected with the limit', async (t) => {
 });
 
 t.test('a v2 keyspace over its quota rejects puts and accepts deletes', async (t) => {
-  const lone = await LoneMember.start(t, { upkeep: { quotaBytes: 1_000_000 } });
+  const lone = await LoneMember.start(t, { maintenance: { quotaBytes: 1_000_000 } });
   const { store } = lone.member;
   const write = (body: ReturnType<typeof treePut>) => lone.write({ type: FrameType.V2Write, body });
   const value = 'v'.repeat(100_000);

@@ -14,24 +14,24 @@ t.test('a hash matches only its own password', async (t) => {
   const hash = await passwords.hash('geheim', COST);
   t.match(hash, /^\$2a\$04\$.{53}$/, 'in the format of etcd');
   t.not(await passwords.hash('geheim', COST), hash, 'each has a salt of its own');
-  t.ok(await passwords.isRight('geheim', hash));
-  t.notOk(await passwords.isRight('Geheim', hash));
-  t.notOk(await passwords.isRight('geheim', 'no hash'));
-  t.notOk(await passwords.isRight('geheim', ''));
+  t.ok(await passwords.verify('geheim', hash));
+  t.notOk(await passwords.verify('Geheim', hash));
+  t.notOk(await passwords.verify('geheim', 'no hash'));
+  t.notOk(await passwords.verify('geheim', ''));
 });
 
 t.test('a hash made by etcd is verified', async (t) => {
   const passwords = new Passwords();
   t.teardown(() => passwords.close());
-  t.ok(await passwords.isRight('geheim', OF_ETCD));
-  t.notOk(await passwords.isRight('geheim ', OF_ETCD));
+  t.ok(await passwords.verify('geheim', OF_ETCD));
+  t.notOk(await passwords.verify('geheim ', OF_ETCD));
 });
 
 t.test('a password that bcrypt would truncate is rejected', async (t) => {
   const passwords = new Passwords();
   t.teardown(() => passwords.close());
   const longest = 'é'.repeat(36);
-  t.ok(await passwords.isRight(longest, await passwords.hash(longest, COST)));
+  t.ok(await passwords.verify(longest, await passwords.hash(longest, COST)));
   await t.rejects(passwords.hash(`${longest}x`, COST), { code: ErrorCode.PasswordTooLong });
 });
 

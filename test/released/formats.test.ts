@@ -6,7 +6,7 @@ import { AuthAction, Table } from '../../include/kvstore.ts';
 import { MINOR_RELEASES, RELEASE } from '../../include/release.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { SNAPSHOT_FILE_VERSION } from '../../src/client/operations/snapshot-file.ts';
-import { sealOf } from '../../src/kvstore/lmdb/seal.ts';
+import { checksumOf } from '../../src/kvstore/lmdb/seal.ts';
 import { TREE_NAMES } from '../../src/kvstore/lmdb/trees.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { createMemoryHome } from '../kvstore/memory-base.ts';
@@ -40,7 +40,7 @@ t.test('stored records have the bytes that their format version stands for', asy
     t.not(typeof write(), 'number', `write ${slot} is not rejected`);
     store.setApplied({ index: slot + 1, term: 1, configuration });
   }
-  const checksum = sealOf(Table.Keys, Buffer.from('key'), Buffer.from('value'));
+  const checksum = checksumOf(Table.Keys, Buffer.from('key'), Buffer.from('value'));
   const hash = createHash('sha256').update(`${[...TREE_NAMES]} ${checksum}`);
   const snapshot = await store.exportSnapshot();
   for (let chunk = snapshot.next(); chunk; chunk = snapshot.next()) hash.update(chunk);

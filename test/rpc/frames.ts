@@ -21,7 +21,7 @@ export function takeBytes(writer: FrameWriter): Buffer {
   const parts: Buffer[] = [];
   for (let segment = writer.take(); segment !== undefined; segment = writer.take()) {
     parts.push(Buffer.from(segment.bytes.subarray(0, segment.usedBytes)));
-    pool.give(segment);
+    pool.release(segment);
   }
   return Buffer.concat(parts);
 }

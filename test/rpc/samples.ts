@@ -15,7 +15,7 @@ import {
   PROTOCOL_VERSION,
   type Request,
 } from '../../include/rpc.ts';
-import { drawIncarnation } from '../../src/node/incarnation/own-incarnation.ts';
+import { generateIncarnation } from '../../src/node/incarnation/own-incarnation.ts';
 import type { Random } from '../../src/random.ts';
 import { decodeCommand, encodeCommand } from '../../src/rpc/codecs/command.ts';
 import {
@@ -134,9 +134,9 @@ const connectionFrames: Sample<unknown>[] = [
     name: 'INTRODUCE',
     type: FrameType.Introduce,
     draw: (random) => ({
-      incarnation: drawIncarnation(random),
-      cluster: drawIncarnation(random),
-      recorded: drawIncarnation(random),
+      incarnation: generateIncarnation(random),
+      cluster: generateIncarnation(random),
+      recorded: generateIncarnation(random),
       isRejoining: random.below(2) === 0,
       isUpgraded: random.below(2) === 0,
     }),

@@ -3,11 +3,11 @@
  * is lost, each write took effect at most once, and every read saw a consistent state.
  */
 
-import type { Action, Answer, History, Operation } from './history.ts';
-import { tellAction, tellValue } from './history.ts';
+import type { Action, ActionResponse, History, Operation } from './history.ts';
+import { formatAction, formatValue } from './history.ts';
 import { checkLinearizability, Verdict } from './linearizability.ts';
 import { historiesOf, REGISTER } from './register.ts';
-import { isSamePair, type Truth } from './truth.ts';
+import { type GroundTruth, isSamePair } from './truth.ts';
 import { must } from './violation.ts';
 
 /**
@@ -15,7 +15,7 @@ import { must } from './violation.ts';
  *
  * @returns the number of keys whose linearizability check ran out of steps
  */
-export function checkHistory(history: History, truth: Truth): number {
+export function checkHistory(history: History, truth: GroundTruth): number {
   const effects = effectsOf(truth);
   const written = new Set<number>();
   for (const operation of history.operations) {
@@ -28,7 +28,7 @@ export function checkHistory(history: History, truth: Truth): number {
       written.add(answer.revision);
       checkWrite(operation, answer, truth);
     }
-    checkSeen(operation, answer, truth);
+    checkObserved(operation, answer, truth);
   }
   return checkKeys(history);
 }
@@ -45,7 +45,7 @@ function checkKeys(history: History): number {
 }
 
 /** Maps each value to the revisions that put it. No two requests write the same value. */
-function effectsOf(truth: Truth): ReadonlyMap<string, readonly number[]> {
+function effectsOf(truth: GroundTruth): ReadonlyMap<string, readonly number[]> {
   const effects = new Map<string, number[]>();
   for (const { number, changes } of truth.revisions) {
     for (const value of new Set(changes.map(({ pair }) => pair?.value))) {
@@ -62,12 +62,12 @@ function checkEffects(operation: Operation, effects: ReadonlyMap<string, readonl
   const { action, isVoid } = operation;
   if (!('value' in action)) return;
   const revisions = effects.get(action.value) ?? [];
-  const tell = (): string => `${tellAction(action)}: revisions ${revisions.join(', ')}`;
-  must(revisions.length < 2, 'a write takes effect once', tell);
-  must(!isVoid || revisions.length === 0, 'what failed has no effect', tell);
+  const describe = (): string => `${formatAction(action)}: revisions ${revisions.join(', ')}`;
+  must(revisions.length < 2, 'a write takes effect once', describe);
+  must(!isVoid || revisions.length === 0, 'what failed has no effect', describe);
 }
 
-function checkWrite({ action }: Operation, { revision }: Answer, truth: Truth): void {
+function checkWrite({ action }: Operation, { revision }: ActionResponse, truth: GroundTruth): void {
   const changes = truth.at(revision)?.changes ?? [];
   const keys = 'keys' in action ? action.keys : [action.key];
   const value = 'value' in action ? action.value : undefined;
@@ -75,22 +75,22 @@ function checkWrite({ action }: Operation, { revision }: Answer, truth: Truth): 
     changes.some((change) => change.key === key && change.pair?.value === value),
   );
   const isAll = isThere && changes.length === keys.length;
-  must(isAll, 'what is acknowledged is there', () => `${tellAction(action)} @${revision}`);
+  must(isAll, 'what is acknowledged is there', () => `${formatAction(action)} @${revision}`);
 }
 
-function checkSeen({ action }: Operation, answer: Answer, truth: Truth): void {
+function checkObserved({ action }: Operation, answer: ActionResponse, truth: GroundTruth): void {
   const { revision } = answer;
-  const at = revisionSeen(action, answer);
+  const at = observedRevision(action, answer);
   for (const [key, pair] of answer.seen) {
     const isSame = isSamePair(pair, truth.pairAt(key, at));
     must(isSame, 'a read sees one state', () => {
-      return `${tellAction(action)} @${revision} saw ${key}=${tellValue(pair?.value)}`;
+      return `${formatAction(action)} @${revision} saw ${key}=${formatValue(pair?.value)}`;
     });
   }
 }
 
 /** Returns the revision that a response shows. A delete shows the state before its own write. */
-function revisionSeen(action: Action, { revision, hasWritten }: Answer): number {
+function observedRevision(action: Action, { revision, hasWritten }: ActionResponse): number {
   if (action.kind === 'look back') return action.revision;
   return hasWritten ? revision - 1 : revision;
 }

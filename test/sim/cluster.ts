@@ -4,17 +4,17 @@
  */
 
 import { MemberGoal, type MemberRecord, type NodeId, Role } from '../../include/node.ts';
-import type { MemberPlace } from '../../src/node/node.ts';
+import type { MemberAddress } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../src/node/peers/roster.ts';
 import { incarnationRecord, type Raft } from '../../src/node/raft/raft.ts';
 import { hasReadLease } from '../../src/node/raft/read-lease.ts';
 import type { Random } from '../../src/random.ts';
 import type { Host } from './host.ts';
-import type { HostTime } from './host-clock.ts';
+import type { HostClock } from './host-clock.ts';
 import type { SimNetwork } from './network.ts';
-import { Safety } from './safety.ts';
-import { type NodeSabotage, SimNode, type SimNodeOptions } from './sim-node.ts';
+import { SafetyChecker } from './safety.ts';
+import { type MutationHooks, SimNode, type SimNodeOptions } from './sim-node.ts';
 import { must } from './violation.ts';
 import type { World } from './world.ts';
 
@@ -34,48 +34,52 @@ export type ClusterOptions = {
   /** Minimum latency of a disk write, in milliseconds. */
   readonly diskMs: number;
   /** A deliberate bug in all members. The checks must catch it without Raft's internal asserts. */
-  readonly sabotage: NodeSabotage | undefined;
-  readonly createTime: () => HostTime;
+  readonly mutationHooks: MutationHooks | undefined;
+  readonly createTime: () => HostClock;
   readonly fork: () => Random;
 };
 
 /** A slot where a member can run. */
-type Place = { readonly host: Host; readonly time: HostTime; readonly port: number };
+type Slot = { readonly host: Host; readonly time: HostClock; readonly port: number };
 
 /** The port of the first slot. Each slot has its own port. */
 const PORT_MIN = 7_001;
 
 /** A simulated cluster. */
 export class SimCluster {
-  readonly safety: Safety;
+  readonly safety: SafetyChecker;
   readonly #options: ClusterOptions;
-  readonly #places: readonly Place[];
-  readonly #bornWith: ReturnType<typeof parseNodesConf>;
+  readonly #slots: readonly Slot[];
+  readonly #initialCluster: ReturnType<typeof parseNodesConf>;
   readonly #all: Map<NodeId, SimNode> = new Map();
   #memberOptions: MemberOptions | undefined;
 
   constructor(options: ClusterOptions) {
-    const { world, nodeCount, spareCount, sabotage, createTime } = options;
+    const { world, nodeCount, spareCount, mutationHooks, createTime } = options;
     this.#options = options;
-    this.#places = Array.from({ length: nodeCount + spareCount }, (_, slot) => ({
+    this.#slots = Array.from({ length: nodeCount + spareCount }, (_, slot) => ({
       host: world.createHost(`n${slot}`),
       time: createTime(),
       port: PORT_MIN + slot,
     }));
-    const lines = this.#places.slice(0, nodeCount).map(({ host, port }, id) => {
+    const lines = this.#slots.slice(0, nodeCount).map(({ host, port }, id) => {
       return `${id} ${host.name} ${port}`;
     });
-    this.#bornWith = parseNodesConf('nodes.conf', lines.join('\n'));
-    for (const place of this.#places) this.#listenAt(place);
-    const born = firstConfiguration(this.#bornWith.nodes);
-    this.safety = new Safety(born, world.tally, sabotage === undefined);
-    this.safety.onElected = (elected) => this.#lookForLeases(elected);
+    this.#initialCluster = parseNodesConf('nodes.conf', lines.join('\n'));
+    for (const place of this.#slots) this.#listenAt(place);
+    const initialConfiguration = firstConfiguration(this.#initialCluster.nodes);
+    this.safety = new SafetyChecker(
+      initialConfiguration,
+      world.counters,
+      mutationHooks === undefined,
+    );
+    this.safety.onElected = (elected) => this.#checkReadLeases(elected);
   }
 
   /** Starts the initial members. */
   start(options: MemberOptions): void {
     this.#memberOptions = options;
-    for (const { id, port } of this.#bornWith.nodes) this.#create(id, port, true).start();
+    for (const { id, port } of this.#initialCluster.nodes) this.#create(id, port, true).start();
   }
 
   /** True if the membership never changes in this run. */
@@ -89,13 +93,13 @@ export class SimCluster {
   }
 
   /** The clocks of all slots. */
-  get times(): readonly HostTime[] {
-    return this.#places.map(({ time }) => time);
+  get times(): readonly HostClock[] {
+    return this.#slots.map(({ time }) => time);
   }
 
   /** The client endpoints of all slots. */
   get endpoints(): readonly string[] {
-    return this.#places.map(({ host, port }) => `${host.name}:${port}`);
+    return this.#slots.map(({ host, port }) => `${host.name}:${port}`);
   }
 
   /** Returns a member, or undefined if it was never started. */
@@ -108,26 +112,26 @@ export class SimCluster {
    *
    * @param members their slots count as taken, whatever runs there
    */
-  findPlace(members: readonly MemberPlace[]): MemberPlace | undefined {
+  findFreeSlot(members: readonly MemberAddress[]): MemberAddress | undefined {
     const taken = new Set(members.map(({ port }) => port));
     for (const { options } of this.nodes) taken.add(options.port);
-    const free = this.#places.find(({ port }) => !taken.has(port));
+    const free = this.#slots.find(({ port }) => !taken.has(port));
     return free === undefined ? undefined : { address: free.host.name, port: free.port };
   }
 
   /** Starts each added member that has never run, with an empty data directory. */
-  admit(members: readonly Pick<MemberRecord, 'id' | 'port'>[]): void {
+  startAddedMembers(members: readonly Pick<MemberRecord, 'id' | 'port'>[]): void {
     for (const { id, port } of members) {
       if (!this.#all.has(id)) this.#create(id, port, false).start();
     }
   }
 
   /** Creates a second instance of a member on a separate host, which no peer dials. */
-  createTwin({ options }: SimNode): SimNode {
+  createDuplicate({ options }: SimNode): SimNode {
     const { world, createTime, fork } = this.#options;
     const host = world.createHost(`twin${world.hosts.length}`);
-    const mood = { ...options.mood, isFull: false };
-    return new SimNode({ ...options, host, time: createTime(), random: fork(), mood });
+    const diskCondition = { ...options.diskCondition, isFull: false };
+    return new SimNode({ ...options, host, time: createTime(), random: fork(), diskCondition });
   }
 
   /** Returns whether the cluster has committed the admission of a member's current directory. */
@@ -142,30 +146,31 @@ export class SimCluster {
    * Returns why the cluster has not converged after the faults ended, or undefined if it has. Also
    * starts added members that have never run.
    */
-  findLacking(): string | undefined {
+  findUnconverged(): string | undefined {
     const { roster, learners, outgoing } = this.safety.configuration;
     const members = roster?.members ?? [];
-    this.admit(members);
+    this.startAddedMembers(members);
     if (outgoing.length > 0) return 'a change of the members is under way';
     const applied = new Set<number>();
     for (const { id, goal } of members) {
       const member = this.#all.get(id);
-      const isOnItsWay = goal === MemberGoal.Voter && learners.includes(id);
-      if (isOnItsWay || goal === MemberGoal.Gone) return `member ${id} is not yet what it is to be`;
+      const isCatchingUp = goal === MemberGoal.Voter && learners.includes(id);
+      if (isCatchingUp || goal === MemberGoal.Gone)
+        return `member ${id} is not yet what it is to be`;
       if (member?.isGone) continue; // Permanently lost and will not be replaced.
       if (member?.node === undefined) return `member ${id} does not run`;
       if (!this.isAdmitted(member)) return `member ${id} is not admitted`;
-      if (member.isOdd) return `member ${id} is odd`;
+      if (member.isDiverged) return `member ${id} is odd`;
       const { store } = member.node.member;
       // A permanently lost member keeps its alarm until it is removed.
-      const isAlarming = store
+      const hasAlarm = store
         .alarms()
         .some(
           ({ nodeId }) =>
             this.#all.get(nodeId)?.isGone !== true ||
             !members.some((record) => record.id === nodeId),
         );
-      if (isAlarming) return `member ${id} knows of an alarm`;
+      if (hasAlarm) return `member ${id} knows of an alarm`;
       applied.add(store.applied().index);
     }
     if (applied.size > 1) return `members have applied up to ${[...applied].join(', ')}`;
@@ -178,7 +183,7 @@ export class SimCluster {
   }
 
   /** Checks that no leader of an earlier term still holds a read lease after an election. */
-  #lookForLeases({ id, term }: Raft): void {
+  #checkReadLeases({ id, term }: Raft): void {
     for (const { node, options } of this.nodes) {
       const raft = node?.member.raft;
       if (raft?.role !== Role.Leader || raft.term >= term) continue;
@@ -189,7 +194,7 @@ export class SimCluster {
   }
 
   /** Routes connections to a slot to the member that most recently occupied it. */
-  #listenAt({ host, port }: Place): void {
+  #listenAt({ host, port }: Slot): void {
     const occupant = (): SimNode | undefined =>
       [...this.#all.values()].findLast(({ options }) => options.port === port);
     this.#options.network.listen(port, {
@@ -199,9 +204,9 @@ export class SimCluster {
     });
   }
 
-  #create(id: NodeId, port: number, isBornWith: boolean): SimNode {
-    const { world, network, diskMs, sabotage = {}, fork } = this.#options;
-    const place = this.#places.find((one) => one.port === port);
+  #create(id: NodeId, port: number, isInitialMember: boolean): SimNode {
+    const { world, network, diskMs, mutationHooks = {}, fork } = this.#options;
+    const place = this.#slots.find((one) => one.port === port);
     if (place === undefined || this.#memberOptions === undefined) {
       throw new Error(`no place for member ${id} at port ${port}`);
     }
@@ -211,11 +216,11 @@ export class SimCluster {
       world,
       network,
       safety: this.safety,
-      sabotage,
+      mutationHooks,
       id,
-      cluster: isBornWith ? this.#bornWith : { ...this.#bornWith, nodes: [] },
+      cluster: isInitialMember ? this.#initialCluster : { ...this.#initialCluster, nodes: [] },
       random: fork(),
-      mood: { latencyMs: diskMs, jitterMs: diskMs, isFull: false },
+      diskCondition: { latencyMs: diskMs, jitterMs: diskMs, isFull: false },
     });
     this.#all.set(id, node);
     return node;

@@ -19,83 +19,83 @@ import type { SimCluster } from './cluster.ts';
 import { type Fault, isolate, later, leaderOf } from './fault-kinds.ts';
 import { type DirectoryImage, EMPTY_IMAGE } from './sim-directory.ts';
 import type { SimNode } from './sim-node.ts';
-import { forge } from './stranger.ts';
-import type { Victims } from './victims.ts';
+import { forgeMessages } from './stranger.ts';
+import type { FaultTargets } from './victims.ts';
 
 /** Longest step of an accident, in milliseconds. Three steps fit before the recovery checks. */
 const STEP_MS_MAX = 900;
 
 /** Clusters in which every member has once stored a record of every other. */
-const acquainted = new WeakSet<SimCluster>();
+const withStoredIncarnations = new WeakSet<SimCluster>();
 
 /** Clusters with an accident that has steps left. */
 const busy = new WeakSet<SimCluster>();
 
 /** All data directory faults. */
 export const DIRECTORY_FAULTS: readonly Fault[] = [
-  accident('wiped directory', async (victims, node, random) => {
-    await letOthersLag(victims, node, random);
+  directoryFault('wiped directory', async (targets, node, random) => {
+    await letOthersLag(targets, node, random);
     replace(node, EMPTY_IMAGE);
-    if (random.below(2) === 0) killLeader(victims, random);
-    victims.network.heal();
+    if (random.below(2) === 0) killLeader(targets, random);
+    targets.network.heal();
   }),
-  accident('wiped directory returns', async (victims, node, random) => {
-    await letOthersLag(victims, node, random);
+  directoryFault('wiped directory returns', async (targets, node, random) => {
+    await letOthersLag(targets, node, random);
     const old = replace(node, EMPTY_IMAGE);
-    await pause(victims, random);
+    await pause(targets, random);
     replace(node, old);
-    if (random.below(2) === 0) killLeader(victims, random);
-    victims.network.heal();
+    if (random.below(2) === 0) killLeader(targets, random);
+    targets.network.heal();
   }),
-  accident('duplicated directory', async (victims, node, random) => {
-    const twin = victims.cluster.createTwin(node);
-    twin.directory.load(replace(node, EMPTY_IMAGE));
-    twin.start();
-    await pause(victims, random, 3);
-    twin.retire('kill');
+  directoryFault('duplicated directory', async (targets, node, random) => {
+    const duplicate = targets.cluster.createDuplicate(node);
+    duplicate.directory.load(replace(node, EMPTY_IMAGE));
+    duplicate.start();
+    await pause(targets, random, 3);
+    duplicate.retire('kill');
   }),
-  accident('damaged log', async (_victims, node) => {
+  directoryFault('damaged log', async (_victims, node) => {
     // Without incarnations in its store, the member would refuse to start and need an operator.
     if (!hasFlushedIncarnations(node)) return;
-    node.die('kill');
-    node.rot();
+    node.crash('kill');
+    node.corruptWal();
     node.start();
   }),
-  accident('rolled-back directory', async (victims, node, random) => {
+  directoryFault('rolled-back directory', async (targets, node, random) => {
     const old = node.directory.save();
-    await pause(victims, random);
-    if (isCoveredByOthers(victims, node)) replace(node, old);
+    await pause(targets, random);
+    if (isCoveredByOthers(targets, node)) replace(node, old);
   }),
-  { name: 'member of an earlier cluster', weight: 2, strike: intrudeAsEarlier },
+  { name: 'member of an earlier cluster', weight: 2, inject: connectAsEarlierCluster },
 ];
 
-function accident(
+function directoryFault(
   name: string,
-  befall: (victims: Victims, node: SimNode, random: Random) => Promise<void>,
+  applyFault: (targets: FaultTargets, node: SimNode, random: Random) => Promise<void>,
 ): Fault {
-  const strike: Fault['strike'] = (victims, random) => {
-    const { cluster, world } = victims;
-    if (!isBearable(cluster)) return undefined;
+  const inject: Fault['inject'] = (targets, random) => {
+    const { cluster, world } = targets;
+    if (!isTolerable(cluster)) return undefined;
     const node = cluster.nodes[random.below(cluster.nodes.length)]!;
     busy.add(cluster);
-    befall(victims, node, random).then(
+    applyFault(targets, node, random).then(
       () => busy.delete(cluster),
       (cause) => world.fail(cause),
     );
     return node.options.host.name;
   };
-  return { name, weight: 3, strike };
+  return { name, weight: 3, inject };
 }
 
-function isBearable(cluster: SimCluster): boolean {
+function isTolerable(cluster: SimCluster): boolean {
   const { nodes } = cluster;
   if (!cluster.isFixed || nodes.length < 3 || busy.has(cluster)) return false;
   if (!nodes.every((node) => cluster.isAdmitted(node) && !node.isCorrupt)) return false;
   // An uncommitted entry may still exclude a member whose old directory has returned.
   const records = nodes.flatMap(({ configuration }) => configuration?.incarnations?.members ?? []);
   if (records.some(({ isAdmitted }) => !isAdmitted)) return false;
-  if (nodes.every((node) => hasStoredAll(node, nodes.length))) acquainted.add(cluster);
-  return acquainted.has(cluster);
+  if (nodes.every((node) => hasStoredAll(node, nodes.length))) withStoredIncarnations.add(cluster);
+  return withStoredIncarnations.has(cluster);
 }
 
 function hasFlushedIncarnations({ node }: SimNode): boolean {
@@ -116,7 +116,7 @@ function hasStoredAll({ node }: SimNode, count: number): boolean {
  * Returns whether all others follow one leader and have stored what a member has. A rollback then
  * loses nothing, even if the leader dies before it can reveal the rollback.
  */
-function isCoveredByOthers({ cluster }: Victims, victim: SimNode): boolean {
+function isCoveredByOthers({ cluster }: FaultTargets, victim: SimNode): boolean {
   const own = victim.node?.member.raft;
   const leader = cluster.find(own?.leader ?? -1)?.node?.member.raft;
   if (own?.role !== Role.Follower || leader?.role !== Role.Leader) return false;
@@ -133,7 +133,7 @@ function isCoveredByOthers({ cluster }: Victims, victim: SimNode): boolean {
 
 /** Restarts a member on another directory. @returns the directory that it had */
 function replace(node: SimNode, image: DirectoryImage): DirectoryImage {
-  node.die('kill');
+  node.crash('kill');
   const old = node.directory.save();
   node.directory.load(image);
   node.start();
@@ -141,29 +141,29 @@ function replace(node: SimNode, image: DirectoryImage): DirectoryImage {
 }
 
 /** Partitions a minority away, so that committing new entries depends on the victim's copy. */
-async function letOthersLag(victims: Victims, victim: SimNode, random: Random): Promise<void> {
-  const { nodes } = victims.cluster;
-  const leader = leaderOf(victims);
+async function letOthersLag(targets: FaultTargets, victim: SimNode, random: Random): Promise<void> {
+  const { nodes } = targets.cluster;
+  const leader = leaderOf(targets);
   const others = nodes.filter((node) => node !== victim && node !== leader);
   for (const { options } of others.slice(0, (nodes.length - 1) / 2)) {
-    isolate(victims, options.host, 'both ways');
+    isolate(targets, options.host, 'both ways');
   }
-  await pause(victims, random);
+  await pause(targets, random);
 }
 
-function killLeader(victims: Victims, random: Random): void {
-  const leader = leaderOf(victims);
-  leader?.die('kill');
-  later(victims, random.below(3 * STEP_MS_MAX), () => leader?.start());
+function killLeader(targets: FaultTargets, random: Random): void {
+  const leader = leaderOf(targets);
+  leader?.crash('kill');
+  later(targets, random.below(3 * STEP_MS_MAX), () => leader?.start());
 }
 
-function pause(victims: Victims, random: Random, steps = 1): Promise<void> {
-  return new Promise((resolve) => later(victims, random.below(steps * STEP_MS_MAX), resolve));
+function pause(targets: FaultTargets, random: Random, steps = 1): Promise<void> {
+  return new Promise((resolve) => later(targets, random.below(steps * STEP_MS_MAX), resolve));
 }
 
 /** While a member is down, a member of an earlier cluster connects with its id and a later term. */
-function intrudeAsEarlier(victims: Victims, random: Random): string | undefined {
-  const { cluster, network, clients } = victims;
+function connectAsEarlierCluster(targets: FaultTargets, random: Random): string | undefined {
+  const { cluster, network, clients } = targets;
   const absent = cluster.nodes.find(({ process }) => process === undefined);
   const target = cluster.nodes[random.below(cluster.nodes.length)];
   const raft = target?.node?.member.raft;
@@ -172,17 +172,17 @@ function intrudeAsEarlier(victims: Victims, random: Random): string | undefined 
   const identity = committedConfiguration(raft).incarnations?.cluster;
   if (identity === undefined) return undefined;
 
-  const wire = network.wayOf(process)('', target.options.port);
+  const wire = network.dialerFor(process)('', target.options.port);
   wire.on('error', () => {});
   wire.resume();
   const { clusterId } = target.options.cluster;
   const hello = { version: PROTOCOL_VERSION, role: ConnectionRole.Peer, clusterId };
   const claim = { incarnation: 1, isRejoining: false, isUpgraded: false, recorded: 2 };
   const isAppend = ({ type }: Message): boolean => type === MessageType.Append;
-  const append = forge(raft, raft.term + 10).find(isAppend)!;
+  const append = forgeMessages(raft, raft.term + 10).find(isAppend)!;
   wire.write(bytesOf((w) => writeHello(w, { ...hello, nodeId: absent.id, targetId: raft.id })));
   wire.write(bytesOf((w) => writeIntroduction(w, { ...claim, cluster: identity - 1 })));
   wire.write(bytesOf((w) => writeMessage(w, { ...append, from: absent.id })));
-  later(victims, STEP_MS_MAX, () => wire.destroy());
+  later(targets, STEP_MS_MAX, () => wire.destroy());
   return `as ${absent.id} at ${target.options.host.name}`;
 }

@@ -3,12 +3,12 @@
 import { Role } from '../../include/node.ts';
 import { changeIncarnations } from '../../src/node/raft/raft.ts';
 import type { Scenario } from './plan.ts';
-import type { NodeSabotage } from './sim-node.ts';
+import type { MutationHooks } from './sim-node.ts';
 
-type Mutation = { readonly sabotage: NodeSabotage; readonly scenario: Scenario };
+type Mutation = { readonly mutationHooks: MutationHooks; readonly scenario: Scenario };
 
 /** Returns a scenario with three members under load and only the given faults. */
-export function accidents(...faults: readonly string[]): Scenario {
+export function scenarioWithFaults(...faults: readonly string[]): Scenario {
   const members = { nodeCount: 3, spareCount: 0, changePauseMs: undefined };
   const plan = { ...members, heartbeatMs: 50, electionMs: 400, faultPauseMs: 500 };
   return { plan, load: { workers: 2, pauseMs: 100 }, faults };
@@ -19,8 +19,8 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
   [
     'a candidate counts the vote of a new data directory',
     {
-      scenario: accidents('wiped directory'),
-      sabotage: {
+      scenario: scenarioWithFaults('wiped directory'),
+      mutationHooks: {
         settled: ({ member: { raft } }) => {
           if (raft.role !== Role.Leader) for (const peer of raft.others) peer.isLearner = false;
         },
@@ -30,8 +30,8 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
   [
     'a leader counts the acknowledgements of a new data directory',
     {
-      scenario: accidents('wiped directory returns'),
-      sabotage: {
+      scenario: scenarioWithFaults('wiped directory returns'),
+      mutationHooks: {
         settled: ({ member: { raft } }) => {
           raft.voters = raft.voters.map(({ id }) => raft.progress.get(id)!);
         },
@@ -41,8 +41,8 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
   [
     'a new data directory takes part in its own admission',
     {
-      scenario: accidents('wiped directory returns'),
-      sabotage: {
+      scenario: scenarioWithFaults('wiped directory returns'),
+      mutationHooks: {
         settled: ({ member }) => {
           const { raft } = member;
           const { roster, incarnations } = raft.configuration;
@@ -59,11 +59,12 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
   [
     'a member ignores that its directory was rolled back',
     {
-      scenario: accidents('rolled-back directory'),
-      sabotage: {
-        started: ({ member: { standing } }) => {
-          const notice = standing.notice.bind(standing);
-          standing.notice = (event) => (event.kind === 'rolled-back' ? undefined : notice(event));
+      scenario: scenarioWithFaults('rolled-back directory'),
+      mutationHooks: {
+        started: ({ member: { incarnationGuard } }) => {
+          const notice = incarnationGuard.handleRaftEvent.bind(incarnationGuard);
+          incarnationGuard.handleRaftEvent = (event) =>
+            event.kind === 'rolled-back' ? undefined : notice(event);
         },
       },
     },
@@ -71,12 +72,12 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
   [
     'a member of an earlier cluster is accepted as a current member',
     {
-      scenario: accidents('kill', 'member of an earlier cluster'),
-      sabotage: {
-        started: ({ member: { standing } }) => {
-          const hear = standing.hear.bind(standing);
-          standing.hear = (peer, introduction, isDialled) => {
-            const { cluster } = standing.introduce(peer);
+      scenario: scenarioWithFaults('kill', 'member of an earlier cluster'),
+      mutationHooks: {
+        started: ({ member: { incarnationGuard } }) => {
+          const hear = incarnationGuard.handleIntroduction.bind(incarnationGuard);
+          incarnationGuard.handleIntroduction = (peer, introduction, isDialled) => {
+            const { cluster } = incarnationGuard.introduce(peer);
             hear(peer, introduction && { ...introduction, cluster }, isDialled);
           };
         },

@@ -3,57 +3,69 @@
 import type { Random } from '../../src/random.ts';
 import { EventKind } from './host.ts';
 import type { SimNode } from './sim-node.ts';
-import type { Victims } from './victims.ts';
+import type { FaultTargets } from './victims.ts';
 
 /** The disk condition flags that these faults set. */
-export type DiskTrouble = 'isHung' | 'isFull' | 'isLow';
+export type DiskFaultFlag = 'isHung' | 'isFull' | 'isLow';
 
-type Strike = [victims: Victims, random: Random];
+type InjectArgs = [victims: FaultTargets, random: Random];
 
 /** The longest duration of a fault, in milliseconds. */
 const LONGEST_MS = 14_000;
 
 /** The disk faults that any seed may select. */
 export const DISK_FAULTS = [
-  { name: 'hung disk', weight: 1, strike: (...to: Strike) => strikeAny('isHung', ...to) },
-  { name: 'low disk space', weight: 1, strike: (...to: Strike) => strikeAny('isLow', ...to) },
+  { name: 'hung disk', weight: 1, inject: (...to: InjectArgs) => injectIntoAny('isHung', ...to) },
+  {
+    name: 'low disk space',
+    weight: 1,
+    inject: (...to: InjectArgs) => injectIntoAny('isLow', ...to),
+  },
   {
     name: "leader's disk hung",
     weight: 1,
-    strike: (...to: Strike) => strikeLeader('isHung', ...to),
+    inject: (...to: InjectArgs) => injectIntoLeader('isHung', ...to),
   },
   {
     name: "leader's disk full",
     weight: 1,
-    strike: (...to: Strike) => strikeLeader('isFull', ...to),
+    inject: (...to: InjectArgs) => injectIntoLeader('isFull', ...to),
   },
 ];
 
 /** Gives a member's disk a fault for some time. Returns the name of its host. */
-export function trouble(
-  { world }: Victims,
-  { options: { mood, host } }: SimNode,
-  what: DiskTrouble,
+export function injectDiskFault(
+  { world }: FaultTargets,
+  { options: { diskCondition, host } }: SimNode,
+  flag: DiskFaultFlag,
   durationMs: number,
 ): string {
-  mood[what] = true;
+  diskCondition[flag] = true;
   world.after(undefined, durationMs, EventKind.Fault, () => {
-    mood[what] = false;
+    diskCondition[flag] = false;
   });
   return host.name;
 }
 
-function strikeAny(what: DiskTrouble, victims: Victims, random: Random): string | undefined {
-  const { nodes } = victims.cluster;
+function injectIntoAny(
+  flag: DiskFaultFlag,
+  targets: FaultTargets,
+  random: Random,
+): string | undefined {
+  const { nodes } = targets.cluster;
   const node = nodes[random.below(nodes.length)];
-  return node && trouble(victims, node, what, drawDuration(random));
+  return node && injectDiskFault(targets, node, flag, randomDuration(random));
 }
 
-function strikeLeader(what: DiskTrouble, victims: Victims, random: Random): string | undefined {
-  const leader = victims.cluster.nodes.find(({ id, node }) => node?.member.raft.leader === id);
-  return leader && trouble(victims, leader, what, drawDuration(random));
+function injectIntoLeader(
+  flag: DiskFaultFlag,
+  targets: FaultTargets,
+  random: Random,
+): string | undefined {
+  const leader = targets.cluster.nodes.find(({ id, node }) => node?.member.raft.leader === id);
+  return leader && injectDiskFault(targets, leader, flag, randomDuration(random));
 }
 
-function drawDuration(random: Random): number {
+function randomDuration(random: Random): number {
   return random.below(random.below(3) === 0 ? LONGEST_MS : LONGEST_MS / 4);
 }

@@ -9,12 +9,12 @@ export class EventQueue {
 
   add(atMs: number, process: Process | undefined, kind: EventKind, run: () => void): HostEvent {
     const event = { atMs, order: 0, process, kind, run, isCancelled: false };
-    this.addAgain(event, atMs);
+    this.reschedule(event, atMs);
     return event;
   }
 
   /** Inserts an event, which may have been taken before, after all others due at `atMs`. */
-  addAgain(event: HostEvent, atMs: number): void {
+  reschedule(event: HostEvent, atMs: number): void {
     this.#order += 1;
     event.atMs = atMs;
     event.order = this.#order;
@@ -22,10 +22,10 @@ export class EventQueue {
     let slot = heap.length;
     heap.push(event);
     while (slot > 0) {
-      const above = (slot - 1) >>> 1;
-      if (!isBefore(event, heap[above]!)) break;
-      heap[slot] = heap[above]!;
-      slot = above;
+      const parent = (slot - 1) >>> 1;
+      if (!isBefore(event, heap[parent]!)) break;
+      heap[slot] = heap[parent]!;
+      slot = parent;
     }
     heap[slot] = event;
   }
@@ -38,12 +38,12 @@ export class EventQueue {
     if (last === undefined || first === last) return first;
     let slot = 0;
     for (;;) {
-      let below = 2 * slot + 1;
-      if (below >= heap.length) break;
-      if (below + 1 < heap.length && isBefore(heap[below + 1]!, heap[below]!)) below += 1;
-      if (!isBefore(heap[below]!, last)) break;
-      heap[slot] = heap[below]!;
-      slot = below;
+      let child = 2 * slot + 1;
+      if (child >= heap.length) break;
+      if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!)) child += 1;
+      if (!isBefore(heap[child]!, last)) break;
+      heap[slot] = heap[child]!;
+      slot = child;
     }
     heap[slot] = last;
     return first;

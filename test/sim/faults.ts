@@ -5,18 +5,18 @@
 
 import type { Random } from '../../src/random.ts';
 import { DIRECTORY_FAULTS } from './directory-faults.ts';
-import { FAULTS, type Fault, mend } from './fault-kinds.ts';
+import { clearDiskFaults, FAULTS, type Fault } from './fault-kinds.ts';
 import { TRIAL_FAULTS } from './fitness-trials.ts';
 import { EventKind } from './host.ts';
-import { LEADER_LEFT } from './read-leases.ts';
-import type { Victims } from './victims.ts';
+import { LEADER_PARTITIONED } from './read-leases.ts';
+import type { FaultTargets } from './victims.ts';
 
 /** The faults from which a run selects its subset. */
 export const ALL_FAULTS: readonly Fault[] = [...FAULTS, ...DIRECTORY_FAULTS];
 
 /** The fault injector of one run. */
-export class Faults {
-  readonly #victims: Victims;
+export class FaultInjector {
+  readonly #victims: FaultTargets;
   readonly #random: Random;
   readonly #kinds: readonly Fault[];
   readonly #pauseMs: number;
@@ -26,29 +26,31 @@ export class Faults {
    * @param pauseMs mean milliseconds between two faults
    * @param only the names of the faults to enable; by default a random subset
    */
-  constructor(victims: Victims, random: Random, pauseMs: number, only?: readonly string[]) {
-    this.#victims = victims;
+  constructor(targets: FaultTargets, random: Random, pauseMs: number, only?: readonly string[]) {
+    this.#victims = targets;
     this.#random = random;
     this.#kinds =
       only === undefined
         ? ALL_FAULTS.filter(() => random.below(3) > 0)
-        : [...ALL_FAULTS, LEADER_LEFT, ...TRIAL_FAULTS].filter(({ name }) => only.includes(name));
+        : [...ALL_FAULTS, LEADER_PARTITIONED, ...TRIAL_FAULTS].filter(({ name }) =>
+            only.includes(name),
+          );
     this.#pauseMs = pauseMs;
   }
 
   start(): void {
     const { world } = this.#victims;
-    const strike = (): void => {
+    const inject = (): void => {
       if (this.#isOver) return;
-      const fault = this.#draw();
+      const fault = this.#generate();
       if (fault !== undefined) {
-        const whom = fault.strike(this.#victims, this.#random);
-        if (whom !== undefined) world.tally.count(fault.name);
-        world.trace.note('world', `${fault.name}: ${whom ?? 'nobody'}`);
+        const target = fault.inject(this.#victims, this.#random);
+        if (target !== undefined) world.counters.count(fault.name);
+        world.trace.note('world', `${fault.name}: ${target ?? 'nobody'}`);
       }
-      world.after(undefined, this.#random.below(2 * this.#pauseMs), EventKind.Fault, strike);
+      world.after(undefined, this.#random.below(2 * this.#pauseMs), EventKind.Fault, inject);
     };
-    world.after(undefined, this.#random.below(this.#pauseMs), EventKind.Fault, strike);
+    world.after(undefined, this.#random.below(this.#pauseMs), EventKind.Fault, inject);
   }
 
   /** Ends all faults: restarts and thaws processes, and restores the network, disks and clocks. */
@@ -59,9 +61,9 @@ export class Faults {
     network.heal();
     for (const node of cluster.nodes) {
       // A member with a corrupt store that has not been replaced by now is abandoned.
-      if (node.isStoreRotten) node.retire('kill');
+      if (node.isStoreCorrupted) node.retire('kill');
       node.onEvent = () => {};
-      mend(node);
+      clearDiskFaults(node);
       if (node.process?.isFrozen) world.thaw(node.process);
       node.start();
     }
@@ -69,7 +71,7 @@ export class Faults {
     for (const time of cluster.times) time.setRate(1);
   }
 
-  #draw(): Fault | undefined {
+  #generate(): Fault | undefined {
     const total = this.#kinds.reduce((sum, { weight }) => sum + weight, 0);
     if (total === 0) return undefined;
     let place = this.#random.below(total);

@@ -2,17 +2,17 @@
 
 import { DIRECTORY_MUTATIONS } from './directory-mutations.ts';
 import { FITNESS_MUTATIONS } from './fitness-trials.ts';
-import { MEMBERS_CHANGE, MEMBERSHIP_MUTATIONS } from './membership-mutations.ts';
+import { MEMBERSHIP_MUTATIONS, MEMBERSHIP_SCENARIO } from './membership-mutations.ts';
 import { MUTATIONS } from './mutations.ts';
 import { LEASE_MUTATIONS } from './read-leases.ts';
 import { runSeed, SimFailure } from './run.ts';
-import { TREE_MUTATIONS } from './tree-mutations.ts';
+import { V2_MUTATIONS } from './tree-mutations.ts';
 
 /** Each mutation must be caught within this many seeds. */
 export const CATCH_SEEDS_MAX = 200;
 
 /** A seed that caught a mutation, and the resulting failure. */
-export type Catch = { readonly seed: number; readonly failure: SimFailure };
+export type CaughtMutation = { readonly seed: number; readonly failure: SimFailure };
 
 /**
  * Runs seeds with a mutation until one of them fails.
@@ -20,20 +20,23 @@ export type Catch = { readonly seed: number; readonly failure: SimFailure };
  * @param seeds tried in this order
  * @returns undefined if no seed catches the mutation
  */
-export async function findCatch(name: string, seeds: Iterable<number>): Promise<Catch | undefined> {
+export async function findCatchingSeed(
+  name: string,
+  seeds: Iterable<number>,
+): Promise<CaughtMutation | undefined> {
   const staged =
     LEASE_MUTATIONS.get(name) ?? DIRECTORY_MUTATIONS.get(name) ?? FITNESS_MUTATIONS.get(name);
-  const sabotage =
+  const mutationHooks =
     MUTATIONS.get(name) ??
-    TREE_MUTATIONS.get(name) ??
+    V2_MUTATIONS.get(name) ??
     MEMBERSHIP_MUTATIONS.get(name) ??
-    staged?.sabotage;
-  if (sabotage === undefined) throw new Error(`no deliberate fault is called ${name}`);
-  const scenario = MEMBERSHIP_MUTATIONS.has(name) ? MEMBERS_CHANGE : staged?.scenario;
+    staged?.mutationHooks;
+  if (mutationHooks === undefined) throw new Error(`no deliberate fault is called ${name}`);
+  const scenario = MEMBERSHIP_MUTATIONS.has(name) ? MEMBERSHIP_SCENARIO : staged?.scenario;
   const how = scenario === undefined ? {} : { scenario };
   for (const seed of seeds) {
     try {
-      await runSeed(seed, { ...how, sabotage });
+      await runSeed(seed, { ...how, mutationHooks });
     } catch (error) {
       if (error instanceof SimFailure) return { seed, failure: error };
       throw error;
@@ -45,7 +48,7 @@ export async function findCatch(name: string, seeds: Iterable<number>): Promise<
 /** The names of all mutations. */
 export const MUTATION_NAMES: readonly string[] = [
   ...MUTATIONS.keys(),
-  ...TREE_MUTATIONS.keys(),
+  ...V2_MUTATIONS.keys(),
   ...MEMBERSHIP_MUTATIONS.keys(),
   ...LEASE_MUTATIONS.keys(),
   ...DIRECTORY_MUTATIONS.keys(),

@@ -8,12 +8,12 @@ import { Role } from '../../include/node.ts';
 import { ErrorCode, FrameType } from '../../include/rpc.ts';
 import type { Member } from '../../src/node/member/member.ts';
 import { abstain, transferLeader } from '../../src/node/raft/raft.ts';
-import { type DiskTrouble, trouble } from './disk-faults.ts';
+import { type DiskFaultFlag, injectDiskFault } from './disk-faults.ts';
 import { type Fault, later, leaderOf } from './fault-kinds.ts';
 import { EventKind } from './host.ts';
 import type { Scenario } from './plan.ts';
-import type { NodeSabotage, SimNode } from './sim-node.ts';
-import type { Victims } from './victims.ts';
+import type { MutationHooks, SimNode } from './sim-node.ts';
+import type { FaultTargets } from './victims.ts';
 import { must } from './violation.ts';
 
 /** A rule, the fault that tests it, and a mutation that breaks it. */
@@ -21,14 +21,14 @@ type Trial = {
   readonly rule: string;
   readonly nodeCount?: number;
   /** @param followers ascending by id, which is the order in which they campaign */
-  readonly strike: (victims: Victims, leader: SimNode, followers: readonly SimNode[]) => void;
+  readonly inject: (targets: FaultTargets, leader: SimNode, followers: readonly SimNode[]) => void;
   readonly mutation: string;
-  readonly sabotage: NodeSabotage;
+  readonly mutationHooks: MutationHooks;
 };
 
 /** A trial begins once the cluster has settled, and its fault lasts this long. */
 const SETTLED_MS = 2_000;
-const LASTS_MS = 12_000;
+const FAULT_DURATION_MS = 12_000;
 
 const REPLACED = 'an unfit leader is replaced within 3 seconds';
 const STEADY = 'slow disks do not move leadership';
@@ -36,7 +36,7 @@ const BURST = 'a disk that is low on space only during a burst does not move lea
 const NOT_ELECTED = 'a corrupt member is not elected while a healthy one can be';
 const ELECTED = 'a leader is elected even if only an unfit member has the latest log';
 
-const NEVER_ASSESSED: NodeSabotage = {
+const NEVER_ASSESSED: MutationHooks = {
   started: ({ member }) => {
     member.serving.fitness.tick = () => {};
   },
@@ -46,21 +46,21 @@ const NEVER_ASSESSED: NodeSabotage = {
 export const TRIALS: readonly Trial[] = [
   {
     rule: 'a leader whose disk hangs is replaced, and reports STALLED until the disk recovers',
-    strike: (victims, leader) => expectReplaced(victims, leader, 'isHung', STALLED),
+    inject: (targets, leader) => expectReplaced(targets, leader, 'isHung', STALLED),
     mutation: 'a leader whose disk hangs keeps leading',
-    sabotage: NEVER_ASSESSED,
+    mutationHooks: NEVER_ASSESSED,
   },
   {
     rule: 'a leader whose disk is full is replaced, and reports NOSPACE until there is space',
-    strike: (victims, leader) => expectReplaced(victims, leader, 'isFull', AlarmKind.NoSpace),
+    inject: (targets, leader) => expectReplaced(targets, leader, 'isFull', AlarmKind.NoSpace),
     mutation: 'a leader whose disk is full keeps leading',
-    sabotage: NEVER_ASSESSED,
+    mutationHooks: NEVER_ASSESSED,
   },
   {
     rule: 'a leader that is low on space is replaced, and the others keep accepting puts',
-    strike: (victims, leader) => expectReplaced(victims, leader, 'isLow', AlarmKind.NoSpace),
+    inject: (targets, leader) => expectReplaced(targets, leader, 'isLow', AlarmKind.NoSpace),
     mutation: 'one member that is low on space stops all puts',
-    sabotage: {
+    mutationHooks: {
       started: ({ member: { serving } }) => {
         const { fitness } = serving;
         const admit = fitness.admit.bind(fitness);
@@ -71,57 +71,58 @@ export const TRIALS: readonly Trial[] = [
   },
   {
     rule: 'a hung leader without a healthy majority hands over to a follower that has one',
-    strike: (victims, leader, [first]) => {
-      cutBetween(victims, leader, first!);
-      later(victims, 3_000, () => trouble(victims, leader, 'isHung', LASTS_MS));
+    inject: (targets, leader, [first]) => {
+      cutBetween(targets, leader, first!);
+      later(targets, 3_000, () => injectDiskFault(targets, leader, 'isHung', FAULT_DURATION_MS));
     },
     mutation: 'a hung leader waits until it reaches a healthy majority itself',
-    sabotage: {
+    mutationHooks: {
       started: ({ member: { serving } }) => {
-        const hear = serving.fitness.hear.bind(serving.fitness);
-        serving.fitness.hear = (from, report) => hear(from, { ...report, hasQuorum: false });
+        const hear = serving.fitness.handleReport.bind(serving.fitness);
+        serving.fitness.handleReport = (from, report) =>
+          hear(from, { ...report, hasQuorum: false });
       },
     },
   },
   {
     rule: STEADY,
-    strike: (victims, leader, followers) => {
+    inject: (targets, leader, followers) => {
       const { term } = memberOf(leader).raft;
-      const { latencyMs } = leader.options.mood;
+      const { latencyMs } = leader.options.diskCondition;
       const setLatency = (leaderMs: number, followerMs: number): void => {
-        leader.options.mood.latencyMs = leaderMs;
-        for (const { options } of followers) options.mood.latencyMs = followerMs;
+        leader.options.diskCondition.latencyMs = leaderMs;
+        for (const { options } of followers) options.diskCondition.latencyMs = followerMs;
       };
       // The leader passes the stall limit and the followers do not, but they are not much faster.
       setLatency(2_000, 1_400);
-      later(victims, LASTS_MS, () => {
+      later(targets, FAULT_DURATION_MS, () => {
         setLatency(latencyMs, latencyMs);
-        const hasTried = victims.world.tally.counts['leader transfer aborted'] !== undefined;
+        const hasTried = targets.world.counters.counts['leader transfer aborted'] !== undefined;
         const isSteady = memberOf(leader).raft.term === term && !hasTried;
         must(isSteady, STEADY, () => `member ${leader.id} began a transfer`);
       });
     },
     mutation: 'a slow leader hands over to a follower that is almost as slow',
-    sabotage: {
+    mutationHooks: {
       started: ({ member: { serving } }) => {
-        const hear = serving.fitness.hear.bind(serving.fitness);
-        serving.fitness.hear = (from, report) => hear(from, { ...report, latencyMs: 0 });
+        const hear = serving.fitness.handleReport.bind(serving.fitness);
+        serving.fitness.handleReport = (from, report) => hear(from, { ...report, latencyMs: 0 });
       },
     },
   },
   {
     rule: BURST,
-    strike: (victims, leader) => {
+    inject: (targets, leader) => {
       const { term } = memberOf(leader).raft;
-      for (let atMs = 0; atMs < LASTS_MS; atMs += 1_700) {
-        later(victims, atMs, () => trouble(victims, leader, 'isLow', 600));
+      for (let atMs = 0; atMs < FAULT_DURATION_MS; atMs += 1_700) {
+        later(targets, atMs, () => injectDiskFault(targets, leader, 'isLow', 600));
       }
-      later(victims, LASTS_MS, () => {
+      later(targets, FAULT_DURATION_MS, () => {
         must(memberOf(leader).raft.term === term, BURST, () => `term ${term} has ended`);
       });
     },
     mutation: 'a leader hands over as soon as its disk is low on space',
-    sabotage: {
+    mutationHooks: {
       settled: ({ member: { raft, options } }) => {
         const successor = raft.others[0];
         if (options.space.isLow && successor !== undefined) transferLeader(raft, successor.id);
@@ -131,30 +132,30 @@ export const TRIALS: readonly Trial[] = [
   {
     rule: NOT_ELECTED,
     nodeCount: 5,
-    strike: (victims, leader, [first]) => {
-      raiseCorrupt(victims, leader, first!);
+    inject: (targets, leader, [first]) => {
+      raiseCorrupt(targets, leader, first!);
       first!.onEvent = (node, event) => {
         // Kill the leader before it can repair the corrupt member.
-        if (event.startsWith('alarm raised')) later(victims, 1, () => leader.die('kill'));
+        if (event.startsWith('alarm raised')) later(targets, 1, () => leader.crash('kill'));
         const isWrong = event.startsWith('became leader') && memberOf(node).serving.isCorrupt;
-        if (isWrong) later(victims, 0, () => must(false, NOT_ELECTED, () => `member ${node.id}`));
+        if (isWrong) later(targets, 0, () => must(false, NOT_ELECTED, () => `member ${node.id}`));
       };
     },
     mutation: 'a corrupt member campaigns',
-    sabotage: { settled: ({ member }) => abstain(member.raft, false) },
+    mutationHooks: { settled: ({ member }) => abstain(member.raft, false) },
   },
   {
     rule: ELECTED,
-    strike: (victims, leader, [corrupt, lagging]) => {
-      cutBetween(victims, leader, lagging!);
-      raiseCorrupt(victims, leader, corrupt!);
-      later(victims, 500, () => leader.die('kill'));
-      later(victims, LASTS_MS, () => {
-        must(leaderOf(victims) === lagging, ELECTED, () => `member ${lagging!.id} does not lead`);
+    inject: (targets, leader, [corrupt, lagging]) => {
+      cutBetween(targets, leader, lagging!);
+      raiseCorrupt(targets, leader, corrupt!);
+      later(targets, 500, () => leader.crash('kill'));
+      later(targets, FAULT_DURATION_MS, () => {
+        must(leaderOf(targets) === lagging, ELECTED, () => `member ${lagging!.id} does not lead`);
       });
     },
     mutation: 'a corrupt member abstains even if no other member can win',
-    sabotage: {
+    mutationHooks: {
       started: ({ member: { raft, serving } }) => {
         const tick = serving.fitness.tick.bind(serving.fitness);
         serving.fitness.tick = () => {
@@ -167,16 +168,16 @@ export const TRIALS: readonly Trial[] = [
 ];
 
 /** The faults of the trials, named after their rules. Only their own scenarios enable them. */
-export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, strike }) => ({
+export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, inject }) => ({
   name: rule,
   weight: 1,
-  strike: (victims) => {
-    const { world, cluster } = victims;
-    const leader = leaderOf(victims);
-    const isDue = world.nowMs >= SETTLED_MS && world.tally.counts[rule] === undefined;
+  inject: (targets) => {
+    const { world, cluster } = targets;
+    const leader = leaderOf(targets);
+    const isDue = world.nowMs >= SETTLED_MS && world.counters.counts[rule] === undefined;
     if (!isDue || leader === undefined) return undefined;
     const followers = cluster.nodes.filter((node) => node !== leader);
-    strike(victims, leader, followers);
+    inject(targets, leader, followers);
     return leader.options.host.name;
   },
 }));
@@ -188,12 +189,12 @@ export function scenarioOf({ rule, nodeCount = 3 }: Trial): Scenario {
       ...{ nodeCount, spareCount: 0, changePauseMs: undefined, clientCount: 1 },
       ...{ heartbeatMs: 100, electionMs: 1_000, diskMs: 1, faultPauseMs: 300 },
       logEntriesKept: 10_000,
-      climate: {
+      networkProfile: {
         ...{ latencyMs: 0.5, jitterMs: 0.1, sendBufferBytes: 64_000 },
-        ...{ isFrameWise: false, lostPermille: 0, doubledPermille: 0 },
+        ...{ isFrameWise: false, lostPermille: 0, duplicatedPermille: 0 },
       },
     },
-    load: { workers: 1, pauseMs: 200, watchers: 1, leaseHolders: 0, meddleOneIn: 2 ** 30 },
+    load: { workers: 1, pauseMs: 200, watchers: 1, leaseHolders: 0, adminRequestOneIn: 2 ** 30 },
     faults: [rule],
   };
 }
@@ -201,48 +202,48 @@ export function scenarioOf({ rule, nodeCount = 3 }: Trial): Scenario {
 /** The mutations by name, each with the scenario that reveals it. */
 export const FITNESS_MUTATIONS: ReadonlyMap<
   string,
-  { readonly sabotage: NodeSabotage; readonly scenario: Scenario }
+  { readonly mutationHooks: MutationHooks; readonly scenario: Scenario }
 > = new Map(
   TRIALS.map((trial) => [
     trial.mutation,
-    { sabotage: trial.sabotage, scenario: scenarioOf(trial) },
+    { mutationHooks: trial.mutationHooks, scenario: scenarioOf(trial) },
   ]),
 );
 
 function expectReplaced(
-  victims: Victims,
+  targets: FaultTargets,
   old: SimNode,
-  what: DiskTrouble,
+  flag: DiskFaultFlag,
   kind: ReportedAlarm['kind'],
 ): void {
   const hasAlarm = (node: SimNode): boolean =>
     memberOf(node).serving.alarms.some((alarm) => alarm.nodeId === old.id && alarm.kind === kind);
-  trouble(victims, old, what, LASTS_MS);
-  for (const delayMs of [3_000, LASTS_MS - 100]) {
-    later(victims, delayMs, () => {
-      const leader = leaderOf(victims);
+  injectDiskFault(targets, old, flag, FAULT_DURATION_MS);
+  for (const delayMs of [3_000, FAULT_DURATION_MS - 100]) {
+    later(targets, delayMs, () => {
+      const leader = leaderOf(targets);
       const isReplaced = leader !== undefined && memberOf(old).raft.role !== Role.Leader;
       must(isReplaced, REPLACED, () => `member ${old.id}, after ${delayMs} ms`);
       const isListed = memberOf(leader!).serving.fitness.clusterAlarms.some(
         (alarm) => alarm.nodeId === old.id && alarm.kind === kind,
       );
-      const isTold = hasAlarm(old) && isListed && !hasAlarm(leader!);
-      must(isTold, 'a disk alarm is listed, and fails only its own member', () => `${old.id}`);
+      const isReported = hasAlarm(old) && isListed && !hasAlarm(leader!);
+      must(isReported, 'a disk alarm is listed, and fails only its own member', () => `${old.id}`);
     });
   }
-  later(victims, LASTS_MS + 1_500, () => {
+  later(targets, FAULT_DURATION_MS + 1_500, () => {
     must(!hasAlarm(old), 'a disk alarm ends with its cause', () => `member ${old.id}`);
   });
 }
 
-function raiseCorrupt({ world }: Victims, leader: SimNode, { id: nodeId }: SimNode): void {
+function raiseCorrupt({ world }: FaultTargets, leader: SimNode, { id: nodeId }: SimNode): void {
   const body = { nodeId, kind: AlarmKind.Corrupt, action: AlarmAction.Raise };
   world.after(leader.process, 0, EventKind.Work, () => {
     memberOf(leader).proposer.propose({ type: FrameType.AlarmSet, body });
   });
 }
 
-function cutBetween({ network }: Victims, one: SimNode, other: SimNode): void {
+function cutBetween({ network }: FaultTargets, one: SimNode, other: SimNode): void {
   network.cut(one.options.host, other.options.host);
   network.cut(other.options.host, one.options.host);
 }

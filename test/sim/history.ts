@@ -31,7 +31,7 @@ export type Action =
   | { readonly kind: 'look back'; readonly key: string; readonly revision: number };
 
 /** The response to a request. */
-export type Answer = {
+export type ActionResponse = {
   /** The revision of the write, or the store's revision at the time of the read. */
   readonly revision: number;
   readonly hasWritten: boolean;
@@ -47,7 +47,7 @@ export type Operation = {
   readonly invoked: number;
   /** The position of the response in that order, or Infinity if the outcome is unknown. */
   returned: number;
-  answer: Answer | undefined;
+  answer: ActionResponse | undefined;
   /** True if the request failed and definitely had no effect. */
   isVoid: boolean;
   /** The highest revision that any client had seen when the request began. */
@@ -55,7 +55,7 @@ export type Operation = {
 };
 
 /** Errors that guarantee that a request had no effect, besides those that are safe to retry. */
-const VOID_CODES: readonly ErrorCode[] = [
+const NO_EFFECT_CODES: readonly ErrorCode[] = [
   ErrorCode.Compacted,
   ErrorCode.FutureRevision,
   ErrorCode.LeaseNotFound,
@@ -91,7 +91,7 @@ export class History {
   }
 
   /** Records a response and checks that it is not stale. */
-  end(operation: Operation, answer: Answer): void {
+  end(operation: Operation, answer: ActionResponse): void {
     this.#order += 1;
     operation.returned = this.#order;
     operation.answer = answer;
@@ -101,7 +101,7 @@ export class History {
     const least = hasWritten ? floor + 1 : floor;
     const isNew = isStaleAllowed || revision >= least;
     must(isNew, 'nobody sees the past', () => {
-      const what = `${tellAction(action)} of ${operation.client}`;
+      const what = `${formatAction(action)} of ${operation.client}`;
       return `${what} is of ${revision}, not ${least} or later`;
     });
     this.#floor = Math.max(this.#floor, revision);
@@ -112,33 +112,37 @@ export class History {
     if (!(error instanceof KvorumError)) throw error;
     this.#order += 1;
     const isSafe = ERRORS.get(error.code)?.retry === Retry.Safe;
-    operation.isVoid = isSafe || VOID_CODES.includes(error.code);
+    operation.isVoid = isSafe || NO_EFFECT_CODES.includes(error.code);
     if (operation.isVoid) operation.returned = this.#order;
     if (error.code !== ErrorCode.Compacted || operation.action.kind !== 'look back') return;
     const { revision } = operation.action;
-    const isGone = revision < this.compactedMax;
-    must(isGone, 'only what is compacted is gone', () => `${revision} of ${this.compactedMax}`);
+    const isCompacted = revision < this.compactedMax;
+    must(
+      isCompacted,
+      'only what is compacted is gone',
+      () => `${revision} of ${this.compactedMax}`,
+    );
   }
 }
 
 /** Formats an action, abbreviating the padding of its keys. */
-export function tellAction(action: Action): string {
+export function formatAction(action: Action): string {
   return actionText(action).replaceAll(/\.{9,}/g, '…');
 }
 
 function actionText(action: Action): string {
   switch (action.kind) {
     case 'put':
-      return `put ${action.key}=${tellValue(action.value)}`;
+      return `put ${action.key}=${formatValue(action.value)}`;
     case 'delete':
       return `delete ${action.key}`;
     case 'swap': {
       const { key, expected, value } = action;
-      return `swap ${key} from ${tellValue(expected)} to ${tellValue(value)}`;
+      return `swap ${key} from ${formatValue(expected)} to ${formatValue(value)}`;
     }
     case 'txn': {
       const { keys, expected, value } = action;
-      return `txn ${keys.join(',')} from ${tellValue(expected)} to ${tellValue(value)}`;
+      return `txn ${keys.join(',')} from ${formatValue(expected)} to ${formatValue(value)}`;
     }
     case 'look back':
       return `read ${action.key} as of ${action.revision}`;
@@ -148,6 +152,6 @@ function actionText(action: Action): string {
 }
 
 /** Formats a value without its padding. */
-export function tellValue(value: string | undefined): string {
+export function formatValue(value: string | undefined): string {
   return value?.replace(/\.+$/, '') ?? 'absent';
 }

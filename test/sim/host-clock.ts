@@ -8,13 +8,13 @@ import { EventKind, type Process } from './host.ts';
 import type { World } from './world.ts';
 
 /** Simulated milliseconds per event-loop iteration. */
-const TURN_MS = 0.02;
+const ITERATION_MS = 0.02;
 
 /** The base of all simulated wall clocks. It only serves to make timestamps readable. */
 const WALL_START_MS = Date.UTC(2024, 0, 1);
 
 /** The clock of one host. */
-export class HostTime {
+export class HostClock {
   readonly #world: World;
   /** Host milliseconds per simulated millisecond. */
   #rate: number;
@@ -43,7 +43,7 @@ export class HostTime {
   }
 
   /** Makes the clock jump forward, unless it is steady. */
-  leap(byMs: number): void {
+  jump(byMs: number): void {
     if (!this.#isSteady) this.#baseMs += byMs;
   }
 
@@ -55,14 +55,14 @@ export class HostTime {
     return {
       nowMs: () => this.nowMs,
       wallMs: () => WALL_START_MS + this.nowMs,
-      soon: (run) => world.after(process, TURN_MS, EventKind.Turn, run),
+      soon: (run) => world.after(process, ITERATION_MS, EventKind.Iteration, run),
       after,
       every: (periodMs, run) => {
-        let timer = after(periodMs, ring);
+        let timer = after(periodMs, fire);
         return { cancel: () => timer.cancel() };
 
-        function ring(): void {
-          timer = after(periodMs, ring);
+        function fire(): void {
+          timer = after(periodMs, fire);
           run();
         }
       },

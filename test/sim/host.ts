@@ -33,7 +33,7 @@ export type HostEvent = {
 /** Kinds of events. */
 export const EventKind = {
   Fault: 1,
-  Turn: 2,
+  Iteration: 2,
   Timer: 3,
   Disk: 4,
   Arrival: 5,

@@ -5,14 +5,14 @@
 
 import { KvorumError } from '../../include/rpc.ts';
 import type { Random } from '../../src/random.ts';
-import type { Truth } from './truth.ts';
+import type { GroundTruth } from './truth.ts';
 import { must } from './violation.ts';
 import type { WatchOwner } from './watches.ts';
 
 /** A client that holds leases. */
 export type LeaseOwner = WatchOwner & { readonly pause: (delayMs: number) => Promise<void> };
 
-type Held = {
+type HeldLease = {
   readonly owner: LeaseOwner;
   readonly key: string;
   readonly ttlMs: number;
@@ -25,16 +25,16 @@ type Held = {
 };
 
 /** All leases of all clients. */
-export class Leases {
-  readonly #truth: Truth;
+export class LeaseWorkload {
+  readonly #truth: GroundTruth;
   readonly #random: Random;
   readonly #clocksMs: () => readonly number[];
   readonly #nowMs: () => number;
-  readonly #held: Held[] = [];
+  readonly #held: HeldLease[] = [];
   #keyCount = 0;
 
   constructor(
-    truth: Truth,
+    truth: GroundTruth,
     random: Random,
     clocksMs: () => readonly number[],
     nowMs: () => number,
@@ -82,8 +82,8 @@ export class Leases {
     for (const held of this.#held) {
       const stoppedMs = Math.min(held.stoppedMs, held.owner.diedMs());
       const isOver = this.#nowMs() >= stoppedMs + held.ttlMs + lateMs;
-      const isThere = this.#truth.pairAt(held.key, this.#truth.last) !== undefined;
-      if (isOver && isThere) return `${held.key} of ${held.ttlMs} ms is still there`;
+      const exists = this.#truth.pairAt(held.key, this.#truth.last) !== undefined;
+      if (isOver && exists) return `${held.key} of ${held.ttlMs} ms is still there`;
     }
     return undefined;
   }
@@ -91,13 +91,13 @@ export class Leases {
   async #holdOne(owner: LeaseOwner, key: string): Promise<void> {
     const { below } = this.#random;
     const { client } = owner;
-    let askedMs = this.#clocksMs();
+    let requestedMs = this.#clocksMs();
     const { id, ttlSeconds } = await client.grantLease(1 + below(3));
-    const held: Held = {
+    const held: HeldLease = {
       owner,
       key,
       ttlMs: ttlSeconds * 1_000,
-      renewedMs: askedMs,
+      renewedMs: requestedMs,
       stoppedMs: Number.POSITIVE_INFINITY,
       isRevoked: false,
     };
@@ -106,12 +106,12 @@ export class Leases {
       this.#held.push(held);
       for (let renewals = below(6); renewals > 0 && !owner.isDone(); renewals -= 1) {
         await owner.pause(below(held.ttlMs));
-        askedMs = this.#clocksMs();
+        requestedMs = this.#clocksMs();
         const renewal = await client.keepAliveLease(id);
         if (renewal.ttlSeconds === 0) return;
-        const isWhole = renewal.ttlSeconds === ttlSeconds;
-        must(isWhole, 'a renewal gives the whole time', () => `${key}: ${renewal.ttlSeconds}`);
-        held.renewedMs = askedMs;
+        const isFullTtl = renewal.ttlSeconds === ttlSeconds;
+        must(isFullTtl, 'a renewal gives the whole time', () => `${key}: ${renewal.ttlSeconds}`);
+        held.renewedMs = requestedMs;
       }
       if (below(4) > 0) return;
       held.isRevoked = true;

@@ -184,7 +184,7 @@ t.test('a search that exceeds its step limit is undecided', async (t) => {
 
 t.test('generated histories are linearizable until an impossible read is appended', async (t) => {
   for (let seed = 1; seed <= 200; seed += 1) {
-    const history = drawHistory(seed);
+    const history = generateHistory(seed);
     t.equal(checkLinearizability(REGISTER, history), Verdict.Linearizable, `seed ${seed}`);
     const last = Math.max(...history.map(({ invoked }) => invoked)) + 1_000;
     const written: Interval<RegisterOperation>[] = [
@@ -197,7 +197,7 @@ t.test('generated histories are linearizable until an impossible read is appende
 });
 
 /** Generates a valid register history: each operation takes effect at one point in its interval. */
-function drawHistory(seed: number): Interval<RegisterOperation>[] {
+function generateHistory(seed: number): Interval<RegisterOperation>[] {
   const random = createRandom(seed);
   const planned = Array.from({ length: 50 }, (_, at) => {
     const invoked = random.below(100_000) + at / 100;

@@ -48,7 +48,7 @@ type Node = {
   readonly slot: number;
   /** For an invocation, its response if it has one. */
   readonly end: Node | undefined;
-  readonly isBeginning: boolean;
+  readonly isInvocation: boolean;
   previous: Node | undefined;
   next: Node | undefined;
 };
@@ -115,7 +115,7 @@ function nextCandidate(first: Node, node: Node): Node | undefined {
 }
 
 function scan(from: Node | undefined, hasEnd: boolean): Node | undefined {
-  for (let node = from; node?.isBeginning; node = node.next) {
+  for (let node = from; node?.isInvocation; node = node.next) {
     if ((node.end !== undefined) === hasEnd) return node;
   }
   return undefined;
@@ -148,28 +148,28 @@ function listOf<Operation>(history: readonly Interval<Operation>[]): Node {
   return first;
 }
 
-function createNode(slot: number, isBeginning: boolean, end: Node | undefined): Node {
-  return { slot, isBeginning, end, previous: undefined, next: undefined };
+function createNode(slot: number, isInvocation: boolean, end: Node | undefined): Node {
+  return { slot, isInvocation, end, previous: undefined, next: undefined };
 }
 
 /** Removes an operation from the list. */
 function lift(node: Node): void {
-  takeOut(node);
-  if (node.end !== undefined) takeOut(node.end);
+  unlink(node);
+  if (node.end !== undefined) unlink(node.end);
 }
 
 /** Reinserts an operation. Operations must be reinserted in reverse order of removal. */
 function unlift(node: Node): void {
-  if (node.end !== undefined) putBack(node.end);
-  putBack(node);
+  if (node.end !== undefined) relink(node.end);
+  relink(node);
 }
 
-function takeOut({ previous, next }: Node): void {
+function unlink({ previous, next }: Node): void {
   if (previous !== undefined) previous.next = next;
   if (next !== undefined) next.previous = previous;
 }
 
-function putBack(node: Node): void {
+function relink(node: Node): void {
   if (node.previous !== undefined) node.previous.next = node;
   if (node.next !== undefined) node.next.previous = node;
 }

@@ -11,12 +11,12 @@
 
 import { isMainThread, parentPort } from 'node:worker_threads';
 import { createSystemClock } from '../../src/clock.ts';
-import { allSeeds, CATCH_SEEDS_MAX, findCatch, MUTATION_NAMES } from './find-catch.ts';
+import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './find-catch.ts';
 import { READS_BY_LEASE } from './plan.ts';
 import { type Outcome, runSeed, SimFailure } from './run.ts';
 import { sumOf } from './tally.ts';
 import { LINES_MAX } from './trace.ts';
-import { doAll } from './workers.ts';
+import { runJobs } from './workers.ts';
 
 /** A worker thread's result for a seed. */
 type Report = {
@@ -41,11 +41,11 @@ const { SEED, SEEDS, FIRST, MUTATIONS, LINES, READS } = process.env;
 const FIXED = READS === 'lease' ? { scenario: { plan: READS_BY_LEASE } } : {};
 
 /** Returns the command that replays a seed. */
-const replayOf = (seed: number): string =>
+const replayCommand = (seed: number): string =>
   `replay: make sim SEED=${seed}${READS === undefined ? '' : ` READS=${READS}`}`;
 
 /** Returns the laboratory URL that shows the run at the event where it failed. */
-const linkOf = ({ seed, eventCount }: SimFailure): string =>
+const labUrl = ({ seed, eventCount }: SimFailure): string =>
   `see it: http://127.0.0.1:2379/ui/lab/#simulation=${seed}&at=${eventCount}, with \`make run\``;
 
 if (!isMainThread) serve();
@@ -59,12 +59,12 @@ async function reportOn(seed: number): Promise<Report> {
     return { seed, outcome: await runSeed(seed, { ...FIXED, linesMax }), failure: undefined };
   } catch (error) {
     if (!(error instanceof SimFailure)) throw error;
-    return { seed, outcome: undefined, failure: `${error.told}\n${linkOf(error)}` };
+    return { seed, outcome: undefined, failure: `${error.report}\n${labUrl(error)}` };
   }
 }
 
 async function reportOnMutation(name: string): Promise<CatchReport> {
-  const caught = await findCatch(name, allSeeds());
+  const caught = await findCatchingSeed(name, allSeeds());
   if (caught === undefined) return { name, caught };
   return { name, caught: { seed: caught.seed, property: caught.failure.property } };
 }
@@ -79,7 +79,7 @@ function serve(): void {
 
 async function showOne(seed: number): Promise<void> {
   const { outcome, failure } = await reportOn(seed);
-  console.log(outcome ?? `${failure}\n${replayOf(seed)}`);
+  console.log(outcome ?? `${failure}\n${replayCommand(seed)}`);
   end(failure === undefined ? 1 : 0, failure === undefined ? 0 : 1);
 }
 
@@ -89,11 +89,11 @@ async function runAll(first: number, count: number): Promise<void> {
   const failed: number[] = [];
   const outcomes: Outcome[] = [];
   const seeds = Array.from({ length: count }, (_, at) => first + at);
-  await doAll<Report>(new URL(import.meta.url), seeds, ({ seed, outcome, failure }) => {
+  await runJobs<Report>(new URL(import.meta.url), seeds, ({ seed, outcome, failure }) => {
     if (outcome !== undefined) outcomes.push(outcome);
     if (failure === undefined) return;
     failed.push(seed);
-    console.log(`${failure}\n${replayOf(seed)}\n`);
+    console.log(`${failure}\n${replayCommand(seed)}\n`);
   });
   const tookMs = clock.nowMs() - startedMs;
   const total = (of: (outcome: Outcome) => number): number =>
@@ -109,13 +109,13 @@ async function runAll(first: number, count: number): Promise<void> {
       `${total(({ revisions }) => revisions)} revisions, ${total(({ terms }) => terms)} leaders, ` +
       `${total(({ undecided }) => undecided)} keys undecided`,
   );
-  for (const seed of failed) console.log(replayOf(seed));
+  for (const seed of failed) console.log(replayCommand(seed));
   end(outcomes.length, failed.length);
 }
 
 async function showMutations(): Promise<void> {
   const found: Map<string, CatchReport['caught']> = new Map();
-  await doAll<CatchReport>(new URL(import.meta.url), MUTATION_NAMES, ({ name, caught }) => {
+  await runJobs<CatchReport>(new URL(import.meta.url), MUTATION_NAMES, ({ name, caught }) => {
     found.set(name, caught);
     console.log(`${name}: ${caught === undefined ? 'not caught' : `seed ${caught.seed}`}`);
   });

@@ -8,13 +8,13 @@
 import { CLUSTER, OpKind } from '../../include/kvstore.ts';
 import { type Configuration, Role } from '../../include/node.ts';
 import { type Command, FrameType } from '../../include/rpc.ts';
-import { requestWrite } from '../../src/node/clients/requests.ts';
+import { handleWrite } from '../../src/node/clients/requests.ts';
 import { incarnationRecord } from '../../src/node/raft/raft.ts';
-import { PATIENT } from '../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL } from '../../src/node/requests/asker.ts';
 import { encodeCommand } from '../../src/rpc/codecs/command.ts';
 import { EventKind, type Process } from './host.ts';
 import type { SimNode } from './sim-node.ts';
-import type { Victims } from './victims.ts';
+import type { FaultTargets } from './victims.ts';
 import { must } from './violation.ts';
 
 const CHECK_EVERY_MS = 100;
@@ -43,16 +43,16 @@ const PROBE: Command = {
 };
 
 /** Runs the check for `durationMs` from now. */
-export function checkMajorityProgress(victims: Victims, durationMs: number): void {
-  const { world, cluster } = victims;
+export function checkMajorityProgress(targets: FaultTargets, durationMs: number): void {
+  const { world, cluster } = targets;
   const endMs = world.nowMs + durationMs;
   let steady: ReadonlySet<Process | undefined> = new Set();
   let sinceMs = world.nowMs;
   let probedMs = world.nowMs;
   const check = (): void => {
-    const healthy = findHealthy(victims);
+    const healthy = findHealthy(targets);
     let kept: readonly SimNode[] = healthy.filter(({ process }) => steady.has(process));
-    if (!isMajority(victims, kept)) {
+    if (!isMajority(targets, kept)) {
       kept = healthy;
       sinceMs = world.nowMs;
     }
@@ -64,7 +64,7 @@ export function checkMajorityProgress(victims: Victims, durationMs: number): voi
     if (world.nowMs - Math.max(sinceMs, probedMs) >= PROBE_EVERY_MS) {
       probedMs = world.nowMs;
       for (const node of cluster.nodes) {
-        probe(victims, node, () => {
+        probe(targets, node, () => {
           sinceMs = world.nowMs;
         });
       }
@@ -74,18 +74,18 @@ export function checkMajorityProgress(victims: Victims, durationMs: number): voi
   check();
 }
 
-function probe({ world }: Victims, { node, process }: SimNode, onWritten: () => void): void {
+function probe({ world }: FaultTargets, { node, process }: SimNode, onWritten: () => void): void {
   if (node?.member.raft.role !== Role.Leader || process?.isFrozen !== false) return;
   const ignore = (): void => {};
   world.after(process, 0, EventKind.Work, () => {
-    const answers = { answer: onWritten, refuse: ignore, redirect: ignore };
-    const asker = { ...PATIENT, ...answers, who: CLUSTER } as const;
-    requestWrite(node.member, asker, 0, encodeCommand(PROBE), PROBE);
+    const callbacks = { respond: onWritten, reject: ignore, redirect: ignore };
+    const responder = { ...NO_FLOW_CONTROL, ...callbacks, principal: CLUSTER } as const;
+    handleWrite(node.member, responder, 0, encodeCommand(PROBE), PROBE);
   });
 }
 
 /** Returns fault-free voting members that can all reach each other. */
-function findHealthy({ cluster, network }: Victims): readonly SimNode[] {
+function findHealthy({ cluster, network }: FaultTargets): readonly SimNode[] {
   let nodes = cluster.nodes.filter((node) => isHealthy(node) && isVoting(cluster, node));
   const badPathsOf = ({ options: { host } }: SimNode): number =>
     nodes.filter(
@@ -101,20 +101,28 @@ function findHealthy({ cluster, network }: Victims): readonly SimNode[] {
 }
 
 /** A directory that the cluster has not recorded yet votes too, unless it replaces another. */
-function isVoting(cluster: Victims['cluster'], node: SimNode): boolean {
+function isVoting(cluster: FaultTargets['cluster'], node: SimNode): boolean {
   if (incarnationRecord(cluster.safety.configuration, node.id)) return cluster.isAdmitted(node);
   return node.directory.incarnation?.isRejoining !== true;
 }
 
-function isHealthy({ node, process, disk, options, isOdd, isStoreRotten }: SimNode): boolean {
+function isHealthy({
+  node,
+  process,
+  disk,
+  options,
+  isDiverged,
+  isStoreCorrupted,
+}: SimNode): boolean {
   if (node === undefined || process?.isFrozen !== false) return false;
-  if (isOdd || isStoreRotten || node.member.serving.isCorrupt || disk.hasStopped()) return false;
-  const { isFull, isHung, isLow, jitterMs, latencyMs } = options.mood;
+  if (isDiverged || isStoreCorrupted || node.member.serving.isCorrupt || disk.hasStopped())
+    return false;
+  const { isFull, isHung, isLow, jitterMs, latencyMs } = options.diskCondition;
   return !isFull && !isHung && !isLow && jitterMs <= latencyMs;
 }
 
 /** Checks for a majority in the committed configuration and in any newer one that is in use. */
-function isMajority({ cluster }: Victims, nodes: readonly SimNode[]): boolean {
+function isMajority({ cluster }: FaultTargets, nodes: readonly SimNode[]): boolean {
   const ids = new Set(nodes.map(({ id }) => id));
   const holds = ({ voters, outgoing }: Configuration): boolean =>
     [voters, outgoing].every(

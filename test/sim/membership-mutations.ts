@@ -2,22 +2,22 @@
 
 import { Role } from '../../include/node.ts';
 import type { Scenario } from './plan.ts';
-import { takeRotForTorn } from './rotten-log.ts';
-import type { NodeSabotage } from './sim-node.ts';
+import { treatCorruptionAsTorn } from './rotten-log.ts';
+import type { MutationHooks } from './sim-node.ts';
 
 /** Constant, slow membership changes, interrupted by partitions that often last a whole term. */
-export const MEMBERS_CHANGE: Scenario = {
+export const MEMBERSHIP_SCENARIO: Scenario = {
   plan: {
     nodeCount: 3,
     spareCount: 3,
     changePauseMs: 1_000,
     faultPauseMs: 1_000,
-    climate: {
+    networkProfile: {
       latencyMs: 10,
       jitterMs: 5,
       isFrameWise: false,
       lostPermille: 0,
-      doubledPermille: 0,
+      duplicatedPermille: 0,
       sendBufferBytes: 64_000,
     },
     heartbeatMs: 50,
@@ -28,9 +28,9 @@ export const MEMBERS_CHANGE: Scenario = {
 };
 
 /** The mutations, keyed by a description of the bug. */
-export const MEMBERSHIP_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<
+export const MEMBERSHIP_MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<
   string,
-  NodeSabotage
+  MutationHooks
 >([
   [
     'a joint configuration commits by the majority of its new voters only',
@@ -62,9 +62,9 @@ export const MEMBERSHIP_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<
       },
     },
   ],
-  ['a store does not verify the checksums of its records', { checksSeals: false }],
+  ['a store does not verify the checksums of its records', { verifiesChecksums: false }],
   [
     'recovery mistakes corruption at the WAL tail for a torn write',
-    { disk: (disk) => takeRotForTorn(disk) },
+    { disk: (disk) => treatCorruptionAsTorn(disk) },
   ],
 ]);

@@ -4,7 +4,7 @@
  */
 
 import t from 'tap';
-import { allSeeds, CATCH_SEEDS_MAX, findCatch, MUTATION_NAMES } from './find-catch.ts';
+import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './find-catch.ts';
 
 /** Seeds to try first, for mutations that seed 1 does not catch. A stale entry only costs time. */
 const CAUGHT_BY: Readonly<Record<string, number>> = {
@@ -44,7 +44,7 @@ t.test('every recorded seed belongs to an existing mutation', async (t) => {
 
 for (const name of MUTATION_NAMES) {
   t.test(`caught: ${name}`, async (t) => {
-    const caught = await findCatch(name, [CAUGHT_BY[name] ?? 1, ...allSeeds()]);
+    const caught = await findCatchingSeed(name, [CAUGHT_BY[name] ?? 1, ...allSeeds()]);
     t.ok(caught !== undefined, `within ${CATCH_SEEDS_MAX} seeds`);
     if (caught !== undefined) t.comment(caught.failure.message);
   });

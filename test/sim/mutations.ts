@@ -6,7 +6,7 @@
 import {
   type Lease,
   type Store,
-  type StoreHome,
+  type StoreLocation,
   Table,
   type WatchHub,
 } from '../../include/kvstore.ts';
@@ -14,16 +14,16 @@ import { type Message, MessageType, NO_NODE, Role, TERM_MAX } from '../../includ
 import type { Disk } from '../../src/node/disk/disk.ts';
 import type { Member } from '../../src/node/member/member.ts';
 import { entryAt, lastTermOf, sizeOf } from '../../src/node/raft/log.ts';
-import { agreedValue } from '../../src/node/raft/quorum.ts';
+import { quorumValue } from '../../src/node/raft/quorum.ts';
 import type { Raft } from '../../src/node/raft/raft.ts';
-import { confirmRound } from '../../src/node/raft/read-index.ts';
-import type { NodeSabotage } from './sim-node.ts';
+import { confirmReadRound } from '../../src/node/raft/read-index.ts';
+import type { MutationHooks } from './sim-node.ts';
 
 /** The smallest possible key. */
 const SMALLEST = Buffer.of(0);
 
 /** The mutations, keyed by a description of the bug. */
-export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, NodeSabotage>([
+export const MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<string, MutationHooks>([
   [
     'a leader commits without a quorum',
     {
@@ -39,7 +39,7 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
         if (raft.role !== Role.Leader) return;
         commitTo(
           raft,
-          agreedValue(raft.voters, raft.outgoing, ({ match }) => match),
+          quorumValue(raft.voters, raft.outgoing, ({ match }) => match),
         );
       },
     },
@@ -69,7 +69,10 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
   ],
   [
     'a non-member is treated as a member',
-    { started: ({ member }) => onReceive(member, (message) => vouch(member.raft, message)) },
+    {
+      started: ({ member }) =>
+        onReceive(member, (message) => attributeToMember(member.raft, message)),
+    },
   ],
   [
     'a member adopts any term that a non-member sends',
@@ -78,7 +81,7 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
         onReceive(member, (message) => {
           const { raft } = member;
           if (raft.progress.has(message.from) || message.term <= raft.term) return message;
-          return { ...vouch(raft, message), type: MessageType.VoteReply, reject: true };
+          return { ...attributeToMember(raft, message), type: MessageType.VoteReply, reject: true };
         }),
       settled: ({ member: { raft } }) => {
         raft.windowTerm = TERM_MAX;
@@ -87,12 +90,12 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
   ],
   [
     'a write is applied after its permission was revoked',
-    { store: (store) => ({ ...store, auth: { ...store.auth, judge: () => 0 } }) },
+    { store: (store) => ({ ...store, auth: { ...store.auth, runCheck: () => 0 } }) },
   ],
   [
     'a write is acknowledged before it is synced',
     {
-      disk: (disk) => ({ ...disk, write: (...write) => writeLazily(disk, ...write) }),
+      disk: (disk) => ({ ...disk, write: (...write) => acknowledgeEarly(disk, ...write) }),
     },
   ],
   [
@@ -112,7 +115,7 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     {
       settled: ({ member: { raft } }) => {
         for (const progress of raft.progress.values()) progress.readEcho = raft.reads.sequence;
-        if (raft.role === Role.Leader) confirmRound(raft);
+        if (raft.role === Role.Leader) confirmReadRound(raft);
       },
     },
   ],
@@ -145,7 +148,7 @@ export const MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, Node
     { store: (store) => ({ ...store, once: (_mark, apply) => apply() }) },
   ],
   ['a watch skips a revision when it resumes', { store: skipOnWatch }],
-  ['a watch receives a progress notification ahead of its events', { store: hurryProgress }],
+  ['a watch receives a progress notification ahead of its events', { store: advanceProgress }],
   ['a watch occasionally receives a batch twice', { store: repeatBatches }],
   [
     'a lease expires after half its TTL',
@@ -204,7 +207,7 @@ function forgetTerm(raft: Raft): void {
 }
 
 /** Attributes a non-member's message to a member: the leader if known, otherwise any peer. */
-function vouch(raft: Raft, message: Message): Message {
+function attributeToMember(raft: Raft, message: Message): Message {
   if (raft.progress.has(message.from)) return message;
   const leader = raft.leader === raft.id ? NO_NODE : raft.leader;
   const from = leader === NO_NODE ? raft.others[0]?.id : leader;
@@ -217,7 +220,10 @@ function onReceive(member: Member, change: (message: Message) => Message): void 
 }
 
 /** Reports a write as complete before it is. */
-function writeLazily(disk: Disk, ...[file, chunks, offset, done]: Parameters<Disk['write']>): void {
+function acknowledgeEarly(
+  disk: Disk,
+  ...[file, chunks, offset, done]: Parameters<Disk['write']>
+): void {
   const copies = chunks.map((chunk) => Buffer.from(chunk));
   disk.write(file, copies, offset, () => {});
   queueMicrotask(() => done(null));
@@ -243,7 +249,7 @@ function applyOutOfOrder(store: Store): Store {
   };
 }
 
-function forgetSessions(home: StoreHome): StoreHome {
+function forgetSessions(home: StoreLocation): StoreLocation {
   return {
     ...home,
     open: async () => {
@@ -258,7 +264,7 @@ function forgetSessions(home: StoreHome): StoreHome {
 }
 
 /** On open, gives every cached response that records a log index the same index. */
-function forgetOrder(home: StoreHome): StoreHome {
+function forgetOrder(home: StoreLocation): StoreLocation {
   return {
     ...home,
     open: async () => {
@@ -289,7 +295,7 @@ function withoutOrder(block: Buffer): Buffer {
 }
 
 /** Returns a destination for an incoming snapshot that silently drops one table. */
-export async function withoutTable(home: StoreHome, left: Table) {
+export async function withoutTable(home: StoreLocation, left: Table) {
   const fill = await home.createIncoming();
   return {
     ...fill,
@@ -316,7 +322,7 @@ function skipOnWatch(store: Store): Store {
   });
 }
 
-function hurryProgress(store: Store): Store {
+function advanceProgress(store: Store): Store {
   return withWatches(store, (sink) =>
     store.watches.open({
       ...sink,

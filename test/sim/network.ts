@@ -4,13 +4,13 @@ import type { Duplex } from 'node:stream';
 import type { Random } from '../../src/random.ts';
 import type { OpenStream } from '../../src/rpc/connections/dial.ts';
 import { EventKind, type Host, type Process } from './host.ts';
-import { type Letter, Way, type Weather, WireEnd } from './wire.ts';
+import { Channel, type NetworkEnvironment, type Packet, SimSocket } from './wire.ts';
 import type { World } from './world.ts';
 
 /** The network's behaviour in the absence of injected faults. */
-export type Climate = Pick<
-  Weather,
-  'isFrameWise' | 'lostPermille' | 'doubledPermille' | 'sendBufferBytes'
+export type NetworkProfile = Pick<
+  NetworkEnvironment,
+  'isFrameWise' | 'lostPermille' | 'duplicatedPermille' | 'sendBufferBytes'
 > & {
   /** The minimum one-way delay and the maximum random addition to it, in milliseconds. */
   readonly latencyMs: number;
@@ -25,17 +25,17 @@ export type Listener = {
   readonly accept: (stream: Duplex, remote: string) => void;
 };
 
-type Wire = {
-  readonly there: Way;
-  readonly back: Way;
-  readonly near: WireEnd;
-  readonly far: WireEnd;
-  readonly dialler: Process;
+type Connection = {
+  readonly there: Channel;
+  readonly back: Channel;
+  readonly dialerSocket: SimSocket;
+  readonly acceptorSocket: SimSocket;
+  readonly dialer: Process;
   acceptor: Process | undefined;
 };
 
 /** Milliseconds after which the kernel retries an unanswered connection attempt. */
-const CONNECT_AGAIN_MS = 1_000;
+const CONNECT_RETRY_MS = 1_000;
 
 /** The factor by which a slow link multiplies the delay. */
 const SLOW_FACTOR = 30;
@@ -43,30 +43,30 @@ const SLOW_FACTOR = 30;
 /** The simulated network. */
 export class SimNetwork {
   /** Called for every packet sent. */
-  onLetter: (way: Way, letter: Letter) => void = () => {};
+  onPacket: (channel: Channel, packet: Packet) => void = () => {};
   readonly #world: World;
-  readonly #climate: Climate;
-  readonly #weather: Weather;
+  readonly #profile: NetworkProfile;
+  readonly #environment: NetworkEnvironment;
   readonly #random: Random;
   readonly #listeners: Map<number, Listener> = new Map();
   readonly #cuts: Set<string> = new Set();
   readonly #slow: Set<string> = new Set();
-  #wires: Wire[] = [];
+  #connections: Connection[] = [];
 
-  constructor(world: World, climate: Climate, random: Random) {
+  constructor(world: World, networkProfile: NetworkProfile, random: Random) {
     this.#world = world;
-    this.#climate = climate;
+    this.#profile = networkProfile;
     this.#random = random;
-    this.#weather = {
+    this.#environment = {
       world,
       delayMs: (from, to) => this.#delayMs(from, to),
       isCut: (from, to) => this.isCut(from, to),
       below: random.below,
-      isFrameWise: climate.isFrameWise,
-      lostPermille: climate.lostPermille,
-      doubledPermille: climate.doubledPermille,
-      sendBufferBytes: climate.sendBufferBytes,
-      onLetter: (way, letter) => this.onLetter(way, letter),
+      isFrameWise: networkProfile.isFrameWise,
+      lostPermille: networkProfile.lostPermille,
+      duplicatedPermille: networkProfile.duplicatedPermille,
+      sendBufferBytes: networkProfile.sendBufferBytes,
+      onPacket: (channel, packet) => this.onPacket(channel, packet),
     };
   }
 
@@ -76,7 +76,7 @@ export class SimNetwork {
   }
 
   /** Returns the dial function for a process. */
-  wayOf(process: Process): OpenStream {
+  dialerFor(process: Process): OpenStream {
     return (_address, port) => this.#connect(process, port);
   }
 
@@ -104,8 +104,9 @@ export class SimNetwork {
   mend(from: Host, to: Host): void {
     this.#cuts.delete(pathOf(from, to));
     this.#slow.delete(pathOf(from, to));
-    for (const { there, back } of this.#wires) {
-      for (const way of [there, back]) if (way.from === from && way.to === to) way.heal();
+    for (const { there, back } of this.#connections) {
+      for (const channel of [there, back])
+        if (channel.from === from && channel.to === to) channel.heal();
     }
   }
 
@@ -113,7 +114,7 @@ export class SimNetwork {
   heal(): void {
     this.#cuts.clear();
     this.#slow.clear();
-    for (const { there, back } of this.#wires) {
+    for (const { there, back } of this.#connections) {
       there.heal();
       back.heal();
     }
@@ -124,10 +125,10 @@ export class SimNetwork {
    *
    * @param others only reset the connections to these processes; by default all
    */
-  breakWires(process: Process, others?: readonly (Process | undefined)[]): void {
-    for (const { there, back, dialler, acceptor } of this.#wires) {
-      if (dialler !== process && acceptor !== process) continue;
-      const other = dialler === process ? acceptor : dialler;
+  resetConnections(process: Process, others?: readonly (Process | undefined)[]): void {
+    for (const { there, back, dialer, acceptor } of this.#connections) {
+      if (dialer !== process && acceptor !== process) continue;
+      const other = dialer === process ? acceptor : dialer;
       if (others !== undefined && !others.includes(other)) continue;
       there.reset();
       back.reset();
@@ -135,9 +136,9 @@ export class SimNetwork {
   }
 
   /** Handles a host's power-on: resets connections that still have data in flight to it. */
-  greet(host: Host): void {
-    for (const { there, back } of this.#wires) {
-      for (const way of [there, back]) if (way.to === host) way.retry();
+  onPowerOn(host: Host): void {
+    for (const { there, back } of this.#connections) {
+      for (const channel of [there, back]) if (channel.to === host) channel.retry();
     }
   }
 
@@ -146,70 +147,81 @@ export class SimNetwork {
    *
    * @param isTold true if its kernel survives and resets its connections
    */
-  forget(process: Process, isTold: boolean): void {
-    const kept: Wire[] = [];
-    for (const wire of this.#wires) {
-      const isIts = wire.dialler === process || wire.acceptor === process;
-      if (isIts && isTold) (wire.dialler === process ? wire.there : wire.back).reset();
-      const isOpen = !wire.near.destroyed || !wire.far.destroyed;
-      if (isOpen && !(wire.dialler.isDead && wire.acceptor?.isDead === true)) kept.push(wire);
+  onProcessDeath(process: Process, sendsReset: boolean): void {
+    const kept: Connection[] = [];
+    for (const connection of this.#connections) {
+      const isIts = connection.dialer === process || connection.acceptor === process;
+      if (isIts && sendsReset)
+        (connection.dialer === process ? connection.there : connection.back).reset();
+      const isOpen = !connection.dialerSocket.destroyed || !connection.acceptorSocket.destroyed;
+      if (isOpen && !(connection.dialer.isDead && connection.acceptor?.isDead === true))
+        kept.push(connection);
     }
-    this.#wires = kept;
+    this.#connections = kept;
   }
 
-  #connect(dialler: Process, port: number): Duplex {
-    const near = new WireEnd();
+  #connect(dialer: Process, port: number): Duplex {
+    const dialerSocket = new SimSocket();
     const listener = this.#listeners.get(port);
     if (listener === undefined) throw new Error(`no host has port ${port}`);
-    const far = new WireEnd();
-    const there = new Way(this.#weather, dialler.host, listener.host, far);
-    const back = new Way(this.#weather, listener.host, dialler.host, near);
+    const acceptorSocket = new SimSocket();
+    const there = new Channel(this.#environment, dialer.host, listener.host, acceptorSocket);
+    const back = new Channel(this.#environment, listener.host, dialer.host, dialerSocket);
     there.back = back;
     back.back = there;
-    near.way = there;
-    far.way = back;
-    const wire: Wire = { there, back, near, far, dialler, acceptor: undefined };
-    this.#wires.push(wire);
-    this.#knock(wire, listener);
-    return near;
+    dialerSocket.channel = there;
+    acceptorSocket.channel = back;
+    const connection: Connection = {
+      there,
+      back,
+      dialerSocket,
+      acceptorSocket,
+      dialer,
+      acceptor: undefined,
+    };
+    this.#connections.push(connection);
+    this.#attemptConnect(connection, listener);
+    return dialerSocket;
   }
 
   /** Attempts to connect, and retries for as long as the host is unreachable. */
-  #knock(wire: Wire, listener: Listener): void {
-    const { near, dialler } = wire;
-    const there = this.#delayMs(dialler.host, listener.host);
+  #attemptConnect(connection: Connection, listener: Listener): void {
+    const { dialerSocket, dialer } = connection;
+    const there = this.#delayMs(dialer.host, listener.host);
     this.#world.after(undefined, there, EventKind.Arrival, () => {
-      if (dialler.isDead || near.destroyed) return;
+      if (dialer.isDead || dialerSocket.destroyed) return;
       const isLost =
         !listener.host.isOn ||
-        this.isCut(dialler.host, listener.host) ||
-        this.isCut(listener.host, dialler.host);
+        this.isCut(dialer.host, listener.host) ||
+        this.isCut(listener.host, dialer.host);
       const acceptor = listener.process();
       if (isLost) {
-        this.#world.after(dialler, CONNECT_AGAIN_MS, EventKind.Arrival, () => {
-          if (!near.destroyed) this.#knock(wire, listener);
+        this.#world.after(dialer, CONNECT_RETRY_MS, EventKind.Arrival, () => {
+          if (!dialerSocket.destroyed) this.#attemptConnect(connection, listener);
         });
       } else if (acceptor === undefined || acceptor.isDead) {
-        const back = this.#delayMs(listener.host, dialler.host);
-        this.#world.after(dialler, back, EventKind.Arrival, () => near.breakOff('ECONNREFUSED'));
+        const back = this.#delayMs(listener.host, dialer.host);
+        this.#world.after(dialer, back, EventKind.Arrival, () =>
+          dialerSocket.failWith('ECONNREFUSED'),
+        );
       } else {
-        this.#accept(wire, acceptor, listener);
+        this.#accept(connection, acceptor, listener);
       }
     });
   }
 
-  #accept(wire: Wire, acceptor: Process, listener: Listener): void {
-    const { there, back, far, dialler } = wire;
-    wire.acceptor = acceptor;
+  #accept(connection: Connection, acceptor: Process, listener: Listener): void {
+    const { there, back, acceptorSocket, dialer } = connection;
+    connection.acceptor = acceptor;
     this.#world.after(acceptor, 0, EventKind.Arrival, () => {
-      listener.accept(far, `${dialler.host.name}:${this.#wires.length}`);
+      listener.accept(acceptorSocket, `${dialer.host.name}:${this.#connections.length}`);
     });
-    there.open(dialler, acceptor);
-    back.open(acceptor, dialler);
+    there.open(dialer, acceptor);
+    back.open(acceptor, dialer);
   }
 
   #delayMs(from: Host, to: Host): number {
-    const { latencyMs, jitterMs } = this.#climate;
+    const { latencyMs, jitterMs } = this.#profile;
     const delayMs = latencyMs + (this.#random.below(1_000) / 1_000) * jitterMs;
     return this.#slow.has(pathOf(from, to)) ? delayMs * SLOW_FACTOR : delayMs;
   }

@@ -11,13 +11,13 @@ import type { Client, Member, MemberChange } from '../../include/client.ts';
 import { MemberGoal, type NodeId, Role } from '../../include/node.ts';
 import { KvorumError } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
-import type { MemberPlace } from '../../src/node/node.ts';
+import type { MemberAddress } from '../../src/node/node.ts';
 import { createRandom, type Random } from '../../src/random.ts';
 import type { SimCluster } from './cluster.ts';
 import { EventKind, type Host, type Process } from './host.ts';
-import type { HostTime } from './host-clock.ts';
+import type { HostClock } from './host-clock.ts';
 import type { SimNetwork } from './network.ts';
-import { STAFF } from './warden.ts';
+import { ROOT_CREDENTIALS } from './warden.ts';
 import type { World } from './world.ts';
 
 /** Options of an operator. */
@@ -26,14 +26,14 @@ export type OperatorOptions = {
   readonly network: SimNetwork;
   readonly cluster: SimCluster;
   readonly host: Host;
-  readonly time: HostTime;
+  readonly time: HostClock;
   readonly random: Random;
   /** Longest pause between two changes, in milliseconds. */
   readonly pauseMs: number;
 };
 
 /** A membership change to request. */
-type Wish = {
+type PlannedChange = {
   /** Its name in the event counters. */
   readonly name: string;
   readonly changes: readonly MemberChange[];
@@ -68,11 +68,11 @@ export class Operator {
     this.#options = options;
     this.#process = world.spawn(host);
     this.#client = connect(
-      { endpoints: cluster.endpoints, requestTimeoutMs: REQUEST_TIMEOUT_MS, ...STAFF },
+      { endpoints: cluster.endpoints, requestTimeoutMs: REQUEST_TIMEOUT_MS, ...ROOT_CREDENTIALS },
       {
         clock: time.clockOf(this.#process),
         random: createRandom(random.below(2 ** 32)),
-        openStream: network.wayOf(this.#process),
+        openStream: network.dialerFor(this.#process),
       },
     );
   }
@@ -91,7 +91,7 @@ export class Operator {
     while (!this.isStopping) {
       await world.pause(this.#process, random.below(pauseMs), EventKind.Work);
       try {
-        await this.#visit();
+        await this.#changeOnce();
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         world.trace.note(host.name, `! ${error}`);
@@ -99,30 +99,30 @@ export class Operator {
     }
   }
 
-  async #visit(): Promise<void> {
+  async #changeOnce(): Promise<void> {
     const { cluster } = this.#options;
     const { members } = await this.#client.members();
     if (this.isStopping) return;
-    cluster.admit(members);
+    cluster.startAddedMembers(members);
     if (!members.some(({ id }) => id === this.#lost)) this.#lost = undefined;
-    const wish = this.#replaceLost(members) ?? this.#name(members) ?? this.#draw(members);
-    if (wish !== undefined) await this.#ask(wish);
+    const planned = this.#replaceLost(members) ?? this.#name(members) ?? this.#generate(members);
+    if (planned !== undefined) await this.#request(planned);
   }
 
-  async #ask({ name, changes, force = false }: Wish): Promise<void> {
+  async #request({ name, changes, force = false }: PlannedChange): Promise<void> {
     const { world, cluster, host } = this.#options;
     world.trace.note(host.name, `? ${name} ${JSON.stringify(changes)}`);
     this.#isSettled = false;
     const { members } = await this.#client.changeMembers(changes, { force });
     this.#isSettled = true;
     world.trace.note(host.name, `= ${name}`);
-    world.tally.count(name);
-    if (!this.isStopping) cluster.admit(members);
+    world.counters.count(name);
+    if (!this.isStopping) cluster.startAddedMembers(members);
   }
 
   /** Returns the change that replaces the lost member, if there is one. */
-  #replaceLost(members: readonly Member[]): Wish | undefined {
-    const place = this.#options.cluster.findPlace(members);
+  #replaceLost(members: readonly Member[]): PlannedChange | undefined {
+    const place = this.#options.cluster.findFreeSlot(members);
     if (this.#lost === undefined) return undefined;
     const changes: MemberChange[] = [{ remove: this.#lost }];
     if (place !== undefined) changes.push({ add: place });
@@ -130,7 +130,7 @@ export class Operator {
   }
 
   /** Returns a change that names a running, unnamed member, as `serve --join` does. */
-  #name(members: readonly Member[]): Wish | undefined {
+  #name(members: readonly Member[]): PlannedChange | undefined {
     const unnamed = members.find(({ id, name }) => {
       return name === '' && this.#options.cluster.find(id)?.node !== undefined;
     });
@@ -139,10 +139,10 @@ export class Operator {
     return { name: 'member named', changes };
   }
 
-  #draw(members: readonly Member[]): Wish | undefined {
+  #generate(members: readonly Member[]): PlannedChange | undefined {
     const { random, cluster } = this.#options;
     const voters = members.filter(({ isLearner }) => !isLearner);
-    const place = members.length < MEMBERS_MAX ? cluster.findPlace(members) : undefined;
+    const place = members.length < MEMBERS_MAX ? cluster.findFreeSlot(members) : undefined;
     const one = voters[random.below(voters.length)]!;
     switch (random.below(5)) {
       case 0:
@@ -158,21 +158,21 @@ export class Operator {
     }
   }
 
-  #addLearner(place: MemberPlace | undefined): Wish | undefined {
+  #addLearner(place: MemberAddress | undefined): PlannedChange | undefined {
     return place && { name: 'learner added', changes: [{ add: { ...place, isLearner: true } }] };
   }
 
-  #promote(members: readonly Member[]): Wish | undefined {
+  #promote(members: readonly Member[]): PlannedChange | undefined {
     const learner = members.find(({ isLearner, goal }) => isLearner && goal === MemberGoal.Learner);
     if (learner === undefined) return undefined;
     return { name: 'learner promoted', changes: [{ promote: learner.id }] };
   }
 
-  #remove(members: readonly Member[]): Wish {
+  #remove(members: readonly Member[]): PlannedChange {
     const { random, cluster } = this.#options;
     const leader = cluster.nodes.find(({ node }) => node?.member.raft.role === Role.Leader)?.id;
-    const drawn = members[random.below(members.length)]!.id;
-    const id = random.below(2) === 0 ? drawn : (leader ?? drawn);
+    const picked = members[random.below(members.length)]!.id;
+    const id = random.below(2) === 0 ? picked : (leader ?? picked);
     const name = id === leader ? 'leader removed' : 'member removed';
     return { name, changes: [{ remove: id }], force: random.below(FORCED_ONE_IN) === 0 };
   }
@@ -182,23 +182,23 @@ export class Operator {
    * permanently; or the tail of its WAL is corrupted, which the next start detects; or its store is
    * corrupted, and it keeps running until something reads the corrupt record.
    */
-  #lose(members: readonly Member[], { id }: Member): Wish | undefined {
+  #lose(members: readonly Member[], { id }: Member): PlannedChange | undefined {
     const { world, cluster, random } = this.#options;
     const node = cluster.find(id);
     const voters = members.filter(({ isLearner }) => !isLearner);
-    const isBearable = voters.length >= VOTERS_TO_LOSE_ONE && this.#isSettled;
-    if (node === undefined || !isBearable) return undefined;
+    const isTolerable = voters.length >= VOTERS_TO_LOSE_ONE && this.#isSettled;
+    if (node === undefined || !isTolerable) return undefined;
     this.#lost = id;
-    if (random.below(3) === 0 && node.rotStore()) {
-      world.tally.count('bit of a store flipped');
+    if (random.below(3) === 0 && node.corruptStore()) {
+      world.counters.count('bit of a store flipped');
       return undefined;
     }
-    node.die(random.below(2) === 0 ? 'kill' : 'power');
-    if (random.below(2) === 0 && node.rot()) {
-      world.tally.count('log damaged');
+    node.crash(random.below(2) === 0 ? 'kill' : 'power');
+    if (random.below(2) === 0 && node.corruptWal()) {
+      world.counters.count('log damaged');
       node.start();
     } else {
-      world.tally.count('machine lost');
+      world.counters.count('machine lost');
       node.retire('power');
     }
     return this.#replaceLost(members);

@@ -2,7 +2,7 @@
 
 import type { ReadMode } from '../../include/node.ts';
 import type { Random } from '../../src/random.ts';
-import type { Climate } from './network.ts';
+import type { NetworkProfile } from './network.ts';
 import type { Load } from './sim-client.ts';
 
 /** The parameters of one run. */
@@ -13,7 +13,7 @@ export type Plan = {
   /** Longest pause between membership changes, in milliseconds; undefined disables them. */
   readonly changePauseMs: number | undefined;
   readonly clientCount: number;
-  readonly climate: Climate;
+  readonly networkProfile: NetworkProfile;
   readonly load: Load;
   readonly heartbeatMs: number;
   readonly electionMs: number;
@@ -30,7 +30,7 @@ export type Plan = {
 
 /** The settings for lease-based reads, and for ReadIndex reads confirmed by a quorum. */
 export const READS_BY_LEASE = { reads: 'lease', hasSteadyClocks: true } as const;
-const READS_CONFIRMED = { reads: 'quorum', hasSteadyClocks: false } as const;
+const READS_BY_QUORUM = { reads: 'quorum', hasSteadyClocks: false } as const;
 
 /** Overrides that focus a run on a particular situation. */
 export type Scenario = {
@@ -40,13 +40,13 @@ export type Scenario = {
   /** The names of the faults to enable; by default a random subset. */
   readonly faults?: readonly string[];
   /** Enables authentication during the run, whatever the seed. */
-  readonly isGuarded?: boolean;
+  readonly enablesAuth?: boolean;
   /** Omits the auth and v2 workloads and the recovery phase. The run lasts until abandoned. */
   readonly isEndless?: boolean;
 };
 
 /** Generates the parameters of a run. */
-export function drawPlan(random: Random): Plan {
+export function generatePlan(random: Random): Plan {
   const { below } = random;
   const isFast = below(2) === 0;
   const isFrameWise = below(2) === 0;
@@ -56,12 +56,12 @@ export function drawPlan(random: Random): Plan {
     spareCount: hasChanges ? 1 + below(4) : 0,
     changePauseMs: hasChanges ? [1_000, 3_000, 8_000][below(3)]! : undefined,
     clientCount: 1 + below(3),
-    climate: {
+    networkProfile: {
       latencyMs: [0.1, 0.5, 2, 10][below(4)]!,
       jitterMs: [0.1, 1, 5, 20][below(4)]!,
       isFrameWise,
       lostPermille: isFrameWise ? [0, 5, 50][below(3)]! : 0,
-      doubledPermille: isFrameWise ? [0, 5, 50][below(3)]! : 0,
+      duplicatedPermille: isFrameWise ? [0, 5, 50][below(3)]! : 0,
       sendBufferBytes: [2_000, 64_000, 1_000_000][below(3)]!,
     },
     load: {
@@ -71,12 +71,12 @@ export function drawPlan(random: Random): Plan {
       watchers: 1 + below(3),
       leaseHolders: below(3),
       requestTimeoutMs: [1_000, 5_000, 10_000][below(3)]!,
-      meddleOneIn: 40,
+      adminRequestOneIn: 40,
       paddingBytes: [0, 0, 600, 3_000][below(4)]!,
     },
     heartbeatMs: isFast ? 50 : 100,
     electionMs: isFast ? 400 : 1_000,
-    ...READS_CONFIRMED,
+    ...READS_BY_QUORUM,
     logEntriesKept: [10, 100, 10_000][below(3)]!,
     segmentBytes: [256, 2_048, 16_384][below(3)]! * 1_024,
     watchProgressMs: 500 + below(3_000),

@@ -2,12 +2,12 @@
 
 import type { Client, Condition } from '../../include/client.ts';
 import { type KeyValue, OpKind } from '../../include/kvstore.ts';
-import type { Action, Answer } from './history.ts';
+import type { Action, ActionResponse } from './history.ts';
 import type { Pair } from './truth.ts';
 import { must } from './violation.ts';
 
 /** Executes an action and returns its response. */
-export async function carryOut(client: Client, action: Action): Promise<Answer> {
+export async function executeAction(client: Client, action: Action): Promise<ActionResponse> {
   switch (action.kind) {
     case 'put': {
       const { revision } = await client.put(action.key, action.value);
@@ -43,7 +43,7 @@ async function transact(
   keys: readonly string[],
   expected: string | undefined,
   value: string,
-): Promise<Answer> {
+): Promise<ActionResponse> {
   const key = keys[0]!;
   const condition: Condition =
     expected === undefined ? { key, version: 0 } : { key, value: expected };
@@ -62,7 +62,7 @@ async function read(
   client: Client,
   keys: readonly string[],
   serializable: boolean,
-): Promise<Answer> {
+): Promise<ActionResponse> {
   if (keys.length === 1) {
     const { revision, kvs } = await client.range(keys[0]!, { serializable });
     return { revision, hasWritten: false, seen: seenOf(keys, kvs) };

@@ -37,7 +37,7 @@ export function flipLastGroup(disk: FaultDisk, random: Random): number | undefin
 }
 
 /** Wraps a disk so that any corruption after the last valid group looks like a torn write. */
-export function takeRotForTorn(disk: Disk): Disk {
+export function treatCorruptionAsTorn(disk: Disk): Disk {
   return {
     ...disk,
     readNow: (file, target, offset) => {

@@ -7,25 +7,25 @@
 import { createRandom, type Random } from '../../src/random.ts';
 import { checkHistory } from './check-history.ts';
 import { SimCluster } from './cluster.ts';
-import { Faults } from './faults.ts';
+import { FaultInjector } from './faults.ts';
 import { History } from './history.ts';
 import { EventKind } from './host.ts';
-import { HostTime } from './host-clock.ts';
-import { Leases } from './leases.ts';
+import { HostClock } from './host-clock.ts';
+import { LeaseWorkload } from './leases.ts';
 import { checkMajorityProgress } from './majority-progress.ts';
 import { SimNetwork } from './network.ts';
 import { Operator } from './operator.ts';
-import { drawPlan, type Plan, READS_BY_LEASE, type Scenario } from './plan.ts';
+import { generatePlan, type Plan, READS_BY_LEASE, type Scenario } from './plan.ts';
 import { SimClient } from './sim-client.ts';
-import type { NodeSabotage } from './sim-node.ts';
+import type { MutationHooks } from './sim-node.ts';
 import type { Counts } from './tally.ts';
 import { LINES_MAX } from './trace.ts';
-import { TreeUsers } from './tree-users.ts';
-import { Truth } from './truth.ts';
-import type { Victims } from './victims.ts';
+import { V2Workload } from './tree-users.ts';
+import { GroundTruth } from './truth.ts';
+import type { FaultTargets } from './victims.ts';
 import { must, Violation } from './violation.ts';
-import { Warden } from './warden.ts';
-import { Watches } from './watches.ts';
+import { AuthWorkload } from './warden.ts';
+import { WatchWorkload } from './watches.ts';
 import { World } from './world.ts';
 
 /** The statistics of a successful run. */
@@ -62,34 +62,34 @@ export class SimFailure extends Error {
     this.seed = seed;
     this.eventCount = eventCount;
     this.property = cause instanceof Violation ? cause.property : 'nothing breaks';
-    this.#trace = trace.tell();
+    this.#trace = trace.format();
   }
 
   /** The full report: trace, stack and message. */
-  get told(): string {
+  get report(): string {
     const where = this.cause instanceof Error ? this.cause.stack : '';
     return `${this.#trace}\n${where}\n${this.message}`;
   }
 }
 
 /** The duration of the fault phase, in simulated milliseconds. */
-const HARD_MS = 20_000;
+const FAULT_PHASE_MS = 20_000;
 
 /** The cluster must converge within this many milliseconds after the fault phase. */
-const CALM_MS_MAX = 30_000;
+const RECOVERY_MS_MAX = 30_000;
 
 /** Milliseconds between two convergence checks. */
-const CALM_STEP_MS = 250;
+const RECOVERY_POLL_MS = 250;
 
 /** How late a lease may expire after recovery. A new leader resets every lease to its full TTL. */
 const LEASE_LATE_MS = 8_000;
 
 /** One in seven seeds enables authentication: those with the remainder below. */
 const ONE_IN = 7;
-const GUARDED_SEED = 5;
+const AUTH_SEED = 5;
 
 /** Seeds with this remainder run the v2 workload. */
-const TREE_SEED = 3;
+const V2_SEED = 3;
 
 /** Seeds with this remainder use lease-based reads. */
 const LEASE_SEED = 6;
@@ -98,7 +98,7 @@ const LEASE_SEED = 6;
 export type RunOptions = {
   readonly scenario?: Scenario;
   /** A deliberate bug to put into all members. */
-  readonly sabotage?: NodeSabotage;
+  readonly mutationHooks?: MutationHooks;
   /** Trace lines per host to show on failure. */
   readonly linesMax?: number;
 };
@@ -128,31 +128,31 @@ export class Run {
   readonly #random: Random;
   readonly #plan: Plan;
   readonly #history = new History();
-  readonly #truth: Truth;
-  readonly #watches: Watches;
-  readonly #leases: Leases;
+  readonly #truth: GroundTruth;
+  readonly #watches: WatchWorkload;
+  readonly #leases: LeaseWorkload;
   readonly #clients: SimClient[] = [];
-  readonly #warden: Warden | undefined;
-  readonly #treeUsers: TreeUsers | undefined;
+  readonly #authWorkload: AuthWorkload | undefined;
+  readonly #v2Workload: V2Workload | undefined;
   readonly #operator: Operator | undefined;
-  readonly #faults: Faults;
-  readonly #victims: Victims;
+  readonly #faults: FaultInjector;
+  readonly #targets: FaultTargets;
   readonly #isEndless: boolean;
 
-  constructor(seed: number, { sabotage, scenario, linesMax = LINES_MAX }: RunOptions) {
+  constructor(seed: number, { mutationHooks, scenario, linesMax = LINES_MAX }: RunOptions) {
     this.world = new World(linesMax);
     this.#seed = seed;
     this.#random = createRandom(seed);
     this.#isEndless = scenario?.isEndless === true;
-    const drawn = drawPlan(this.#random);
-    const load = { ...drawn.load, ...scenario?.load };
+    const generated = generatePlan(this.#random);
+    const load = { ...generated.load, ...scenario?.load };
     const reads = seed % ONE_IN === LEASE_SEED ? READS_BY_LEASE : {};
-    this.#plan = { ...drawn, ...reads, ...scenario?.plan, load };
+    this.#plan = { ...generated, ...reads, ...scenario?.plan, load };
     const { world } = this;
     const { nodeCount, spareCount, diskMs } = this.#plan;
-    this.network = new SimNetwork(world, this.#plan.climate, this.#fork());
+    this.network = new SimNetwork(world, this.#plan.networkProfile, this.#fork());
     const { hasSteadyClocks } = this.#plan;
-    const createTime = (): HostTime => this.#createTime(hasSteadyClocks);
+    const createTime = (): HostClock => this.#createTime(hasSteadyClocks);
     const fork = (): Random => this.#fork();
     this.cluster = new SimCluster({
       world,
@@ -160,19 +160,19 @@ export class Run {
       nodeCount,
       spareCount,
       diskMs,
-      sabotage,
+      mutationHooks,
       createTime,
       fork,
     });
     const clocksMs = (): readonly number[] => this.cluster.times.map((time) => time.nowMs);
-    this.#truth = new Truth(clocksMs);
-    this.#watches = new Watches(this.#truth, this.#history, this.#fork());
-    this.#leases = new Leases(this.#truth, this.#fork(), clocksMs, () => world.nowMs);
+    this.#truth = new GroundTruth(clocksMs);
+    this.#watches = new WatchWorkload(this.#truth, this.#history, this.#fork());
+    this.#leases = new LeaseWorkload(this.#truth, this.#fork(), clocksMs, () => world.nowMs);
     for (let count = 0; count < this.#plan.clientCount; count += 1) this.#addClient();
     this.#operator = this.#createOperator();
-    this.#warden = this.#createWarden(scenario);
-    this.#treeUsers = this.#createTreeUsers(scenario);
-    const victims: Victims = {
+    this.#authWorkload = this.#createAuthWorkload(scenario);
+    this.#v2Workload = this.#createV2Workload(scenario);
+    const targets: FaultTargets = {
       world,
       network: this.network,
       cluster: this.cluster,
@@ -180,15 +180,15 @@ export class Run {
       replace: () => this.#addClient().start(),
     };
     const { faultPauseMs } = this.#plan;
-    this.#faults = new Faults(victims, this.#fork(), faultPauseMs, scenario?.faults);
-    this.#victims = victims;
+    this.#faults = new FaultInjector(targets, this.#fork(), faultPauseMs, scenario?.faults);
+    this.#targets = targets;
   }
 
   /** Runs to completion. */
   async run(): Promise<Outcome> {
     this.start();
     await this.world.run();
-    return this.judge();
+    return this.checkOutcome();
   }
 
   /** Starts the members, the workloads and the fault injector. */
@@ -206,12 +206,12 @@ export class Run {
     });
     for (const client of this.#clients) client.start();
     this.#operator?.start();
-    this.#warden?.start();
-    this.#treeUsers?.start();
+    this.#authWorkload?.start();
+    this.#v2Workload?.start();
     this.#faults.start();
     if (!this.#isEndless) {
-      checkMajorityProgress(this.#victims, HARD_MS);
-      this.world.after(undefined, HARD_MS, EventKind.Fault, () => this.#calmDown());
+      checkMajorityProgress(this.#targets, FAULT_PHASE_MS);
+      this.world.after(undefined, FAULT_PHASE_MS, EventKind.Fault, () => this.#startRecovery());
     }
   }
 
@@ -219,17 +219,17 @@ export class Run {
   cleanUp(): void {
     for (const { client } of this.#clients) void client.close();
     this.#operator?.close();
-    this.#warden?.close();
-    this.#treeUsers?.close();
+    this.#authWorkload?.close();
+    this.#v2Workload?.close();
   }
 
   #fork(): Random {
     return createRandom(this.#random.below(2 ** 32));
   }
 
-  #createTime(isSteady = false): HostTime {
+  #createTime(isSteady = false): HostClock {
     const startMs = this.#random.below(1_000_000);
-    return new HostTime(this.world, startMs, 0.98 + this.#random.below(40) / 1_000, isSteady);
+    return new HostClock(this.world, startMs, 0.98 + this.#random.below(40) / 1_000, isSteady);
   }
 
   #addClient(): SimClient {
@@ -266,72 +266,75 @@ export class Run {
   /**
    * Only some seeds have it. It uses its own generator, so it does not shift other random picks.
    */
-  #createWarden({ isGuarded, isEndless }: Partial<Scenario> = {}): Warden | undefined {
-    if (isEndless || (!isGuarded && this.#seed % ONE_IN !== GUARDED_SEED)) return undefined;
+  #createAuthWorkload({
+    enablesAuth,
+    isEndless,
+  }: Partial<Scenario> = {}): AuthWorkload | undefined {
+    if (isEndless || (!enablesAuth && this.#seed % ONE_IN !== AUTH_SEED)) return undefined;
     const random = createRandom(this.#seed);
-    return new Warden({
+    return new AuthWorkload({
       world: this.world,
       network: this.network,
       endpoints: this.cluster.endpoints,
       host: this.world.createHost('warden'),
-      time: new HostTime(this.world, random.below(1_000_000), 1),
+      time: new HostClock(this.world, random.below(1_000_000), 1),
       random,
     });
   }
 
-  #createTreeUsers({ isEndless }: Partial<Scenario> = {}): TreeUsers | undefined {
-    if (isEndless || this.#seed % ONE_IN !== TREE_SEED) return undefined;
+  #createV2Workload({ isEndless }: Partial<Scenario> = {}): V2Workload | undefined {
+    if (isEndless || this.#seed % ONE_IN !== V2_SEED) return undefined;
     const random = createRandom(this.#seed);
-    return new TreeUsers({
+    return new V2Workload({
       world: this.world,
       network: this.network,
       endpoints: this.cluster.endpoints,
       host: this.world.createHost('v2'),
-      time: new HostTime(this.world, random.below(1_000_000), 1),
+      time: new HostClock(this.world, random.below(1_000_000), 1),
       random,
       truth: this.#truth.tree,
     });
   }
 
   /** Starts the recovery phase: ends all faults, stops the load 3 s later, awaits convergence. */
-  #calmDown(): void {
+  #startRecovery(): void {
     const { world } = this;
     this.#faults.end();
     if (this.#operator !== undefined) this.#operator.isStopping = true;
-    if (this.#warden !== undefined) this.#warden.isStopping = true;
-    if (this.#treeUsers !== undefined) this.#treeUsers.isStopping = true;
-    const untilMs = world.nowMs + CALM_MS_MAX;
-    const look = (): void => {
+    if (this.#authWorkload !== undefined) this.#authWorkload.isStopping = true;
+    if (this.#v2Workload !== undefined) this.#v2Workload.isStopping = true;
+    const untilMs = world.nowMs + RECOVERY_MS_MAX;
+    const poll = (): void => {
       for (const client of this.#clients) client.isStopping = true;
-      const lacking = this.#findLacking();
-      if (lacking === undefined) {
+      const unconverged = this.#findUnconverged();
+      if (unconverged === undefined) {
         this.#leases.check();
-        this.#treeUsers?.check();
+        this.#v2Workload?.check();
         world.end();
         return;
       }
-      must(world.nowMs < untilMs, 'a cluster in peace makes progress', () => lacking);
-      world.after(undefined, CALM_STEP_MS, EventKind.Fault, look);
+      must(world.nowMs < untilMs, 'a cluster in peace makes progress', () => unconverged);
+      world.after(undefined, RECOVERY_POLL_MS, EventKind.Fault, poll);
     };
-    world.after(undefined, 3_000, EventKind.Fault, look);
+    world.after(undefined, 3_000, EventKind.Fault, poll);
   }
 
   /** Returns why the run has not converged yet, or undefined if it has. */
-  #findLacking(): string | undefined {
+  #findUnconverged(): string | undefined {
     for (const { options, isIdle } of this.#clients) {
       if (!isIdle) return `${options.host.name} waits for answers`;
     }
-    const lacking =
-      this.cluster.findLacking() ??
-      this.#watches.findBehind() ??
+    const unconverged =
+      this.cluster.findUnconverged() ??
+      this.#watches.findLagging() ??
       this.#leases.findOverdue(LEASE_LATE_MS) ??
-      this.#treeUsers?.findLacking();
-    if (lacking === undefined) this.cluster.inspect();
-    return lacking;
+      this.#v2Workload?.findUnconverged();
+    if (unconverged === undefined) this.cluster.inspect();
+    return unconverged;
   }
 
   /** Checks the history of a finished run and returns its statistics. Throws on a violation. */
-  judge(): Outcome {
+  checkOutcome(): Outcome {
     const undecided = checkHistory(this.#history, this.#truth);
     const { operations } = this.#history;
     const { world } = this;
@@ -341,12 +344,12 @@ export class Run {
       virtualMs: Math.round(world.nowMs),
       events: world.eventCount,
       nodes: this.#plan.nodeCount,
-      counts: world.tally.counts,
+      counts: world.counters.counts,
       operations: operations.length,
       answered: operations.filter(({ answer }) => answer !== undefined).length,
       revisions: this.#truth.last,
       terms: this.cluster.safety.leaderCount,
-      watched: this.#watches.toldCount,
+      watched: this.#watches.deliveredCount,
       leases: this.#leases.count,
       undecided,
     };

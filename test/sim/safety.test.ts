@@ -3,8 +3,8 @@
 import t from 'tap';
 import { type Entry, EntryType, Role } from '../../include/node.ts';
 import { createRaft, type Raft } from '../../src/node/raft/raft.ts';
-import { Safety } from './safety.ts';
-import { Tally } from './tally.ts';
+import { SafetyChecker } from './safety.ts';
+import { Counters } from './tally.ts';
 
 const CONFIGURATION = { voters: [0, 1, 2], outgoing: [], learners: [] };
 
@@ -38,20 +38,20 @@ function leaderWith(id: number, term: number, terms: readonly number[], commit: 
 }
 
 t.test('a leader must have every entry committed in earlier terms', async (t) => {
-  const safety = new Safety(CONFIGURATION, new Tally(), false);
-  safety.look(safety.watch(leaderWith(0, 10, [1, 10], 2)));
+  const safety = new SafetyChecker(CONFIGURATION, new Counters(), false);
+  safety.check(safety.track(leaderWith(0, 10, [1, 10], 2)));
 
   await t.test('a leader of an earlier term may lack entries committed later', async (t) => {
-    t.doesNotThrow(() => safety.look(safety.watch(leaderWith(1, 9, [1], 0))));
+    t.doesNotThrow(() => safety.check(safety.track(leaderWith(1, 9, [1], 0))));
   });
 
   await t.test('a later leader that lacks a committed entry is a violation', async (t) => {
-    const look = (): void => safety.look(safety.watch(leaderWith(2, 11, [1], 0)));
+    const look = (): void => safety.check(safety.track(leaderWith(2, 11, [1], 0)));
     t.throws(look, { message: /^a leader has all that is committed/ });
   });
 
   await t.test('a second leader in the same term is a violation', async (t) => {
-    const look = (): void => safety.look(safety.watch(leaderWith(2, 10, [1, 10], 2)));
+    const look = (): void => safety.check(safety.track(leaderWith(2, 10, [1, 10], 2)));
     t.throws(look, { message: /^one leader a term/ });
   });
 });

@@ -13,17 +13,17 @@ import { wasRemoved } from '../../src/node/peers/roster.ts';
 import { checkRaft } from '../../src/node/raft/check.ts';
 import { entryAt, lastIndexOf } from '../../src/node/raft/log.ts';
 import type { Raft } from '../../src/node/raft/raft.ts';
-import type { Tally } from './tally.ts';
+import type { Counters } from './tally.ts';
 import { must } from './violation.ts';
 
 /** The fingerprint of a log entry. */
-type LogMark = { readonly term: Term; readonly dataHash: number };
+type EntryFingerprint = { readonly term: Term; readonly dataHash: number };
 
 /** A committed entry, with the term of the first member that was seen to have committed it. */
-type CommitMark = LogMark & { readonly knownTerm: Term };
+type CommitFingerprint = EntryFingerprint & { readonly knownTerm: Term };
 
 /** The fingerprint of the state after an entry is applied. */
-type StateMark = {
+type StateFingerprint = {
   readonly revision: number;
   /** The configuration as text; empty if a joining member does not know it yet. */
   members: string;
@@ -32,7 +32,7 @@ type StateMark = {
 };
 
 /** The checker's state for one process of a member. */
-export type Watched = {
+export type TrackedProcess = {
   readonly id: NodeId;
   readonly raft: Raft;
   /** Committed entries have been compared up to this index. */
@@ -41,7 +41,7 @@ export type Watched = {
   readonly compared: Entry[];
   steps: number;
   /** The term in which it was the leader at the last check, or 0 if it was not the leader. */
-  leadsTerm: Term;
+  leaderTerm: Term;
   /** Read rounds that it has granted under its lease. */
   leasedRounds: number;
 };
@@ -53,16 +53,16 @@ const LOG_CHECK_STEPS = 200;
 const STATE_CHECK_ENTRIES = 32;
 
 /** Checks the safety properties across all members of a cluster. */
-export class Safety {
+export class SafetyChecker {
   readonly #leaders: Map<Term, NodeId> = new Map();
   /** Entry `index` is at position `index - 1`. */
-  readonly #committed: CommitMark[] = [];
+  readonly #committed: CommitFingerprint[] = [];
   /** Every entry ever seen, by index and term: its hash, and the term of the previous entry. */
   readonly #entries: Map<string, { readonly dataHash: number; readonly before: Term }> = new Map();
-  readonly #states: Map<LogIndex, StateMark> = new Map();
+  readonly #states: Map<LogIndex, StateFingerprint> = new Map();
   readonly #texts: WeakMap<Configuration, string> = new WeakMap();
-  readonly #tally: Tally;
-  readonly #looksInside: boolean;
+  readonly #counters: Counters;
+  readonly #checksInternals: boolean;
   /** Called for each new leader, unless the run has a mutation. */
   onElected: (elected: Raft) => void = () => {};
   #configuration: Configuration;
@@ -71,10 +71,10 @@ export class Safety {
    * @param configuration the initial configuration
    * @param looksInside also assert the internal invariants of each Raft core
    */
-  constructor(configuration: Configuration, tally: Tally, looksInside: boolean) {
+  constructor(configuration: Configuration, counters: Counters, checksInternals: boolean) {
     this.#configuration = configuration;
-    this.#tally = tally;
-    this.#looksInside = looksInside;
+    this.#counters = counters;
+    this.#checksInternals = checksInternals;
   }
 
   /** The latest committed configuration. */
@@ -92,33 +92,33 @@ export class Safety {
   }
 
   /** Starts tracking a process that has just started. */
-  watch(raft: Raft): Watched {
+  track(raft: Raft): TrackedProcess {
     return {
       id: raft.id,
       raft,
       checkedIndex: raft.log.startIndex,
       compared: [],
       steps: 0,
-      leadsTerm: 0,
+      leaderTerm: 0,
       leasedRounds: 0,
     };
   }
 
   /** Checks a member after one of its events. */
-  look(watched: Watched): void {
-    this.#lookAtLeader(watched);
-    this.#lookAtCommits(watched);
-    watched.leadsTerm = watched.raft.role === Role.Leader ? watched.raft.term : 0;
-    const { leasedRounds } = watched.raft.lease;
-    if (leasedRounds > watched.leasedRounds) this.#tally.count('reads granted by lease');
-    watched.leasedRounds = leasedRounds;
-    watched.steps += 1;
-    if (watched.steps % LOG_CHECK_STEPS === 0) this.lookAtLog(watched);
+  check(tracked: TrackedProcess): void {
+    this.#checkLeader(tracked);
+    this.#checkCommits(tracked);
+    tracked.leaderTerm = tracked.raft.role === Role.Leader ? tracked.raft.term : 0;
+    const { leasedRounds } = tracked.raft.lease;
+    if (leasedRounds > tracked.leasedRounds) this.#counters.count('reads granted by lease');
+    tracked.leasedRounds = leasedRounds;
+    tracked.steps += 1;
+    if (tracked.steps % LOG_CHECK_STEPS === 0) this.checkLog(tracked);
   }
 
   /** Checks a member's whole log. */
-  lookAtLog({ id, raft, compared }: Watched): void {
-    if (this.#looksInside) checkRaft(raft);
+  checkLog({ id, raft, compared }: TrackedProcess): void {
+    if (this.#checksInternals) checkRaft(raft);
     const { log } = raft;
     let before = log.startTerm;
     for (let index = log.startIndex + 1; index <= lastIndexOf(log); index += 1) {
@@ -132,13 +132,13 @@ export class Safety {
   }
 
   /** Checks that a node that shut down because it was removed really was removed. */
-  endedAsRemoved(id: NodeId): void {
+  checkRemoved(id: NodeId): void {
     const isTrue = wasRemoved(this.#configuration, id);
     must(isTrue, 'only who was removed ends as removed', () => `member ${id}`);
   }
 
   #compareEntry(id: NodeId, entry: Entry, before: Term): void {
-    const { dataHash } = markOf(entry);
+    const { dataHash } = fingerprintOf(entry);
     const key = `${entry.index}/${entry.term}`;
     const known = this.#entries.get(key);
     if (known === undefined) this.#entries.set(key, { dataHash, before });
@@ -162,26 +162,26 @@ export class Safety {
   #compare(id: NodeId, store: Store, hash: number | undefined): void {
     const { index, configuration } = store.applied();
     const revision = store.revision();
-    const members = this.#told(configuration);
+    const members = this.#formatConfiguration(configuration);
     const known = this.#states.get(index);
     if (known === undefined) {
       this.#states.set(index, { revision, members, hash, node: id });
       return;
     }
     const property = 'the same entries make the same state';
-    const who = `members ${known.node} and ${id} behind entry ${index}`;
-    must(known.revision === revision, property, () => `${who}: ${known.revision}, ${revision}`);
+    const context = `members ${known.node} and ${id} behind entry ${index}`;
+    must(known.revision === revision, property, () => `${context}: ${known.revision}, ${revision}`);
     const isKnown = known.members !== '' && members !== '';
     const isAgreed = !isKnown || known.members === members;
-    must(isAgreed, property, () => `${who}: ${known.members}, ${members}`);
+    must(isAgreed, property, () => `${context}: ${known.members}, ${members}`);
     const isSame = hash === undefined || known.hash === undefined || known.hash === hash;
-    must(isSame, property, () => `${who}: hashes ${known.hash}, ${hash}`);
+    must(isSame, property, () => `${context}: hashes ${known.hash}, ${hash}`);
     known.hash ??= hash;
     known.members ||= members;
   }
 
   /** Formats a configuration and caches the result. */
-  #told(configuration: Configuration): string {
+  #formatConfiguration(configuration: Configuration): string {
     const known = this.#texts.get(configuration);
     if (known !== undefined) return known;
     const { voters, outgoing, learners, roster } = configuration;
@@ -191,21 +191,21 @@ export class Safety {
     return text;
   }
 
-  #lookAtLeader({ id, raft }: Watched): void {
+  #checkLeader({ id, raft }: TrackedProcess): void {
     if (raft.role !== Role.Leader) return;
     const known = this.#leaders.get(raft.term);
     if (known === id) return;
     must(known === undefined, 'one leader a term', () => `${known} and ${id} lead ${raft.term}`);
     this.#leaders.set(raft.term, id);
-    if (this.#looksInside) this.onElected(raft);
+    if (this.#checksInternals) this.onElected(raft);
     const { log } = raft;
     for (let index = log.startIndex + 1; index <= this.#committed.length; index += 1) {
       const known = this.#committed[index - 1];
       // A leader that learns of its election late may already be deposed and lack later entries.
       if (known === undefined || known.knownTerm >= raft.term) continue;
-      const own = index <= lastIndexOf(log) ? markOf(entryAt(log, index)) : undefined;
+      const own = index <= lastIndexOf(log) ? fingerprintOf(entryAt(log, index)) : undefined;
       must(
-        isSameMark(own, known),
+        isSameFingerprint(own, known),
         'a leader has all that is committed',
         () => `${id} lacks entry ${index}`,
       );
@@ -213,49 +213,52 @@ export class Safety {
   }
 
   /** Checks that a leader counts replicas only for its own term (thesis 3.6.2, figure 3.7). */
-  #lookAtRule({ id, raft, leadsTerm }: Watched): void {
+  #checkCommitRule({ id, raft, leaderTerm }: TrackedProcess): void {
     const { term, log } = raft;
-    if (raft.role !== Role.Leader || leadsTerm !== term) return;
+    if (raft.role !== Role.Leader || leaderTerm !== term) return;
     const isOwn = entryAt(log, log.commitIndex).term === term;
     must(isOwn, 'a leader commits through its own term', () => `${id}, entry ${log.commitIndex}`);
   }
 
-  #lookAtCommits(watched: Watched): void {
-    const { id, raft } = watched;
+  #checkCommits(tracked: TrackedProcess): void {
+    const { id, raft } = tracked;
     const { log } = raft;
-    if (log.commitIndex === watched.checkedIndex) return;
-    const from = Math.max(watched.checkedIndex, log.startIndex) + 1;
+    if (log.commitIndex === tracked.checkedIndex) return;
+    const from = Math.max(tracked.checkedIndex, log.startIndex) + 1;
     for (let index = from; index <= log.commitIndex; index += 1) {
       const entry = entryAt(log, index);
-      const mark = markOf(entry);
+      const mark = fingerprintOf(entry);
       const known = this.#committed[index - 1];
       if (known === undefined) {
         this.#committed[index - 1] = { ...mark, knownTerm: raft.term };
-        this.#follow(entry);
+        this.#onFirstCommit(entry);
       } else {
-        const isSame = isSameMark(known, mark);
+        const isSame = isSameFingerprint(known, mark);
         must(isSame, 'what is committed never changes', () => `member ${id}, entry ${index}`);
       }
     }
-    watched.checkedIndex = log.commitIndex;
-    this.#lookAtRule(watched);
+    tracked.checkedIndex = log.commitIndex;
+    this.#checkCommitRule(tracked);
   }
 
   /** Tracks the configuration when an entry is first seen to be committed. */
-  #follow({ type, data }: Entry): void {
+  #onFirstCommit({ type, data }: Entry): void {
     if (type !== EntryType.Configuration) return;
     const configuration = decodeConfiguration(data);
     must(configuration !== undefined, 'a configuration can be read', () => data.toString('hex'));
     this.#configuration = configuration;
     const isJoint = configuration.outgoing.length > 0;
-    this.#tally.count(isJoint ? 'joint configuration' : 'configuration');
+    this.#counters.count(isJoint ? 'joint configuration' : 'configuration');
   }
 }
 
-function markOf(entry: Entry): LogMark {
+function fingerprintOf(entry: Entry): EntryFingerprint {
   return { term: entry.term, dataHash: crc32(entry.data, entry.type) };
 }
 
-function isSameMark(one: LogMark | undefined, other: LogMark | undefined): boolean {
+function isSameFingerprint(
+  one: EntryFingerprint | undefined,
+  other: EntryFingerprint | undefined,
+): boolean {
   return one?.term === other?.term && one?.dataHash === other?.dataHash;
 }

@@ -14,6 +14,6 @@ for (const [name, scenario] of SCENARIOS) {
     const outcomes: Outcome[] = [];
     for (const seed of SEEDS) outcomes.push(await runSeed(seed, { scenario }));
     const counts = sumOf(outcomes.map((outcome) => outcome.counts));
-    for (const what of scenario.happens) t.ok((counts[what] ?? 0) > 0, `happens: ${what}`);
+    for (const what of scenario.expectedEvents) t.ok((counts[what] ?? 0) > 0, `happens: ${what}`);
   });
 }

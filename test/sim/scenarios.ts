@@ -4,12 +4,12 @@
  * properties that every run checks would fail (docs/CORRECTNESS.md lists them).
  */
 
-import { accidents } from './directory-mutations.ts';
+import { scenarioWithFaults } from './directory-mutations.ts';
 import type { Scenario } from './plan.ts';
-import { LEADER_LEFT, LEASES_IN_DANGER } from './read-leases.ts';
+import { LEADER_PARTITIONED, READ_LEASE_SCENARIO } from './read-leases.ts';
 
 /** A scenario, with the events that must occur in it for a pass to be meaningful. */
-export type NamedScenario = Scenario & { readonly happens: readonly string[] };
+export type NamedScenario = Scenario & { readonly expectedEvents: readonly string[] };
 
 /** Three members and no membership changes. */
 const THREE = { nodeCount: 3, spareCount: 0, changePauseMs: undefined } as const;
@@ -25,7 +25,7 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
       plan: THREE,
       load: BUSY,
       faults: ['kill', 'power failure', 'power failure of all'],
-      happens: ['kill', 'power failure'],
+      expectedEvents: ['kill', 'power failure'],
     },
   ],
   [
@@ -34,7 +34,7 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
       plan: { ...THREE, nodeCount: 1 },
       load: BUSY,
       faults: ['power failure', 'torn write'],
-      happens: ['power failure', 'torn write'],
+      expectedEvents: ['power failure', 'torn write'],
     },
   ],
   [
@@ -43,16 +43,16 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
       plan: { ...THREE, watchProgressMs: 500 },
       load: BUSY,
       faults: ['partition', 'node isolated', 'node hears nothing', 'reset connections'],
-      happens: ['partition', 'node isolated'],
+      expectedEvents: ['partition', 'node isolated'],
     },
   ],
   [
     'no revision goes backwards when nodes crash while they compact',
     {
       plan: THREE,
-      load: { ...BUSY, meddleOneIn: 4 },
+      load: { ...BUSY, adminRequestOneIn: 4 },
       faults: ['kill', 'power failure', 'power failure of all', 'store flush error'],
-      happens: ['compaction', 'kill', 'power failure'],
+      expectedEvents: ['compaction', 'kill', 'power failure'],
     },
   ],
   [
@@ -61,7 +61,7 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
       plan: { ...THREE, logEntriesKept: 1 },
       load: BUSY,
       faults: ['node isolated', 'freeze', 'snapshot stream cut', 'kill'],
-      happens: ['snapshot installed', 'node isolated'],
+      expectedEvents: ['snapshot installed', 'node isolated'],
     },
   ],
   [
@@ -70,18 +70,21 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
       plan: THREE,
       load: BUSY,
       faults: ['freeze', 'leader cut off and frozen', 'clock leap'],
-      happens: ['freeze', 'leader cut off and frozen'],
+      expectedEvents: ['freeze', 'leader cut off and frozen'],
     },
   ],
   [
     'lease-based reads are not stale across leader changes',
-    { ...LEASES_IN_DANGER, happens: [LEADER_LEFT.name, 'kill', 'reads granted by lease'] },
+    {
+      ...READ_LEASE_SCENARIO,
+      expectedEvents: [LEADER_PARTITIONED.name, 'kill', 'reads granted by lease'],
+    },
   ],
   [
     'members that lose their data directory rejoin, and no acknowledged write is lost',
     {
-      ...accidents('wiped directory', 'damaged log', 'rolled-back directory', 'kill'),
-      happens: ['wiped directory', 'readmitted to the cluster'],
+      ...scenarioWithFaults('wiped directory', 'damaged log', 'rolled-back directory', 'kill'),
+      expectedEvents: ['wiped directory', 'readmitted to the cluster'],
     },
   ],
   [
@@ -90,8 +93,8 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
       plan: THREE,
       load: BUSY,
       faults: ['kill', 'power failure', 'power failure of all'],
-      isGuarded: true,
-      happens: ['users count', 'guest refused', 'kill', 'power failure'],
+      enablesAuth: true,
+      expectedEvents: ['users count', 'guest refused', 'kill', 'power failure'],
     },
   ],
 ]);

@@ -8,15 +8,15 @@ import { KvorumError } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
 import { createRandom, type Random } from '../../src/random.ts';
 import type { Action, History, Operation } from './history.ts';
-import { tellAction } from './history.ts';
+import { formatAction } from './history.ts';
 import { EventKind, type Host, type Process } from './host.ts';
-import type { HostTime } from './host-clock.ts';
-import type { LeaseOwner, Leases } from './leases.ts';
+import type { HostClock } from './host-clock.ts';
+import type { LeaseOwner, LeaseWorkload } from './leases.ts';
 import type { SimNetwork } from './network.ts';
-import { carryOut } from './requests.ts';
-import { STAFF } from './warden.ts';
-import type { Watches } from './watches.ts';
-import { drawRevision, Worker } from './worker.ts';
+import { executeAction } from './requests.ts';
+import { ROOT_CREDENTIALS } from './warden.ts';
+import type { WatchWorkload } from './watches.ts';
+import { pickRecentRevision, RequestGenerator } from './worker.ts';
 import type { World } from './world.ts';
 
 /** Options of a simulated client. */
@@ -24,10 +24,10 @@ export type SimClientOptions = {
   readonly world: World;
   readonly network: SimNetwork;
   readonly history: History;
-  readonly watches: Watches;
-  readonly leases: Leases;
+  readonly watches: WatchWorkload;
+  readonly leases: LeaseWorkload;
   readonly host: Host;
-  readonly time: HostTime;
+  readonly time: HostClock;
   readonly endpoints: readonly string[];
   readonly random: Random;
   readonly load: Load;
@@ -43,7 +43,7 @@ export type Load = {
   readonly leaseHolders: number;
   readonly requestTimeoutMs: number;
   /** One in this many requests is preceded by a compaction or a leader transfer. */
-  readonly meddleOneIn: number;
+  readonly adminRequestOneIn: number;
   /** Values are padded to this many bytes. */
   readonly paddingBytes: number;
 };
@@ -56,7 +56,7 @@ export class SimClient {
   /** Once true, no new work starts. */
   isStopping = false;
   #diedMs = Number.POSITIVE_INFINITY;
-  #underWay = 0;
+  #inFlightCount = 0;
   #valueCount = 0;
 
   constructor(options: SimClientOptions) {
@@ -64,11 +64,11 @@ export class SimClient {
     this.options = options;
     this.process = world.spawn(host);
     this.client = connect(
-      { endpoints, requestTimeoutMs: load.requestTimeoutMs, ...STAFF },
+      { endpoints, requestTimeoutMs: load.requestTimeoutMs, ...ROOT_CREDENTIALS },
       {
         clock: time.clockOf(this.process),
         random: createRandom(random.below(2 ** 32)),
-        openStream: network.wayOf(this.process),
+        openStream: network.dialerFor(this.process),
       },
     );
   }
@@ -91,29 +91,29 @@ export class SimClient {
     world.trace.note(host.name, 'is killed');
     this.#diedMs = world.nowMs;
     world.kill(this.process);
-    network.forget(this.process, true);
+    network.onProcessDeath(this.process, true);
     // Release the real timers that the library holds.
     void this.client.close();
   }
 
   /** True if its request and lease workloads have finished, or it is dead. */
   get isIdle(): boolean {
-    return this.#underWay === 0 || this.process.isDead;
+    return this.#inFlightCount === 0 || this.process.isDead;
   }
 
   /** Sends a request and records its outcome in the history. */
-  async ask(action: Action): Promise<Operation> {
+  async request(action: Action): Promise<Operation> {
     const { world, history, host } = this.options;
     const operation = history.begin(host.name, action);
-    world.trace.note(host.name, `? ${tellAction(action)}`);
+    world.trace.note(host.name, `? ${formatAction(action)}`);
     try {
-      const answer = await carryOut(this.client, action);
+      const response = await executeAction(this.client, action);
       if (this.process.isDead) return operation;
-      world.trace.note(host.name, `= ${tellAction(action)} @${answer.revision}`);
-      history.end(operation, answer);
+      world.trace.note(host.name, `= ${formatAction(action)} @${response.revision}`);
+      history.end(operation, response);
     } catch (error) {
       if (this.process.isDead) return operation;
-      world.trace.note(host.name, `! ${tellAction(action)}: ${String(error)}`);
+      world.trace.note(host.name, `! ${formatAction(action)}: ${String(error)}`);
       history.fail(operation, error);
     }
     return operation;
@@ -125,10 +125,10 @@ export class SimClient {
   }
 
   #run(work: () => Promise<void>): void {
-    this.#underWay += 1;
+    this.#inFlightCount += 1;
     work().then(
       () => {
-        this.#underWay -= 1;
+        this.#inFlightCount -= 1;
       },
       (cause: unknown) => this.#fail(cause),
     );
@@ -150,39 +150,39 @@ export class SimClient {
 
   async #work(): Promise<void> {
     const { random, load, history } = this.options;
-    const worker = new Worker({
+    const worker = new RequestGenerator({
       random,
       history,
       keyCount: load.keyCount,
       // With long values, also make some keys too long for a page of the store.
       keyPaddingBytes: load.paddingBytes >= 3_000 ? load.paddingBytes : 0,
-      drawValue: () => this.#drawValue(),
+      generateValue: () => this.#generateValue(),
     });
     while (!this.isStopping) {
       await this.pause(random.below(load.pauseMs) + 1);
-      if (random.below(load.meddleOneIn) === 0) await this.#meddle();
-      worker.learn(await this.ask(worker.draw()));
+      if (random.below(load.adminRequestOneIn) === 0) await this.#sendAdminRequest();
+      worker.learn(await this.request(worker.next()));
     }
   }
 
-  #drawValue(): string {
+  #generateValue(): string {
     this.#valueCount += 1;
     const { host, load } = this.options;
     return `${host.name}.${this.#valueCount}`.padEnd(load.paddingBytes, '.');
   }
 
   /** Requests a leader transfer or a compaction, and ignores a rejection. */
-  async #meddle(): Promise<void> {
+  async #sendAdminRequest(): Promise<void> {
     const { world, random, endpoints, history } = this.options;
     try {
       if (random.below(2) === 0) {
         await this.client.moveLeader(random.below(endpoints.length));
-        world.tally.count('leader transfer');
+        world.counters.count('leader transfer');
       } else {
-        const revision = drawRevision(random, history);
+        const revision = pickRecentRevision(random, history);
         history.compactedMax = Math.max(history.compactedMax, revision);
         await this.client.compact(revision, { physical: random.below(2) === 0 });
-        world.tally.count('compaction');
+        world.counters.count('compaction');
       }
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

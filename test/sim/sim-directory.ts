@@ -6,18 +6,18 @@ import type { DataDirectory } from '../../src/node/start/data-directory.ts';
 import type { FaultDisk } from '../fault-disk.ts';
 import type { MemoryHome } from '../kvstore/memory-base.ts';
 
-type SmallFiles = { hasIdentity: boolean; promisedMs: number; own: OwnIncarnation | undefined };
+type MetadataFiles = { hasIdentity: boolean; promisedMs: number; own: OwnIncarnation | undefined };
 
 /** A copy of a whole directory. */
 export type DirectoryImage = {
-  readonly small: Readonly<SmallFiles>;
+  readonly metadata: Readonly<MetadataFiles>;
   readonly log: ReadonlyMap<string, Buffer>;
   readonly store: ReturnType<MemoryHome['save']> | undefined;
 };
 
 /** The image of a directory in which no member has run. */
 export const EMPTY_IMAGE: DirectoryImage = {
-  small: { hasIdentity: false, promisedMs: 0, own: undefined },
+  metadata: { hasIdentity: false, promisedMs: 0, own: undefined },
   log: new Map(),
   store: undefined,
 };
@@ -29,7 +29,7 @@ export class SimDirectory {
   readonly #path: string;
   readonly #disk: FaultDisk;
   readonly #home: MemoryHome;
-  #small: SmallFiles = { ...EMPTY_IMAGE.small };
+  #metadata: MetadataFiles = { ...EMPTY_IMAGE.metadata };
 
   constructor(id: NodeId, disk: FaultDisk, home: MemoryHome) {
     this.#path = `/data/${id}`;
@@ -38,50 +38,50 @@ export class SimDirectory {
   }
 
   get incarnation(): OwnIncarnation | undefined {
-    return this.#small.own;
+    return this.#metadata.own;
   }
 
   /** Copies the directory as a killed process would leave it. */
   save(): DirectoryImage {
     const log = new Map(this.#disk.paths().map((path) => [path, this.#disk.contentOf(path)]));
-    return { small: { ...this.#small }, log, store: this.#home.save() };
+    return { metadata: { ...this.#metadata }, log, store: this.#home.save() };
   }
 
   /** Replaces the content of the directory, which must not be open. */
-  load({ small, log, store }: DirectoryImage): void {
+  load({ metadata, log, store }: DirectoryImage): void {
     for (const path of this.#disk.paths()) this.#disk.lose(path);
     // Also drops files that were unlinked but whose removal was never synced.
     this.#disk.crashPower();
     for (const path of this.#disk.paths()) this.#disk.lose(path);
     for (const [path, content] of log) this.#disk.replace(path, content);
     this.#home.load(store);
-    this.#small = { ...small };
+    this.#metadata = { ...metadata };
   }
 
   open(): DataDirectory {
     const path = this.#path;
-    const small = this.#small;
+    const metadata = this.#metadata;
     return {
       path,
       walPath: `${path}/wal`,
       storePath: `${path}/store`,
-      isNew: !small.hasIdentity,
+      isNew: !metadata.hasIdentity,
       isOpenToOthers: false,
       holdsIncarnations: false,
-      promisedMs: small.promisedMs,
-      notePromise: (ms) => {
-        small.promisedMs = ms;
+      promisedMs: metadata.promisedMs,
+      savePromise: (ms) => {
+        metadata.promisedMs = ms;
       },
-      incarnation: () => small.own,
-      noteIncarnation: (own) => {
-        small.own = own;
+      incarnation: () => metadata.own,
+      saveIncarnation: (own) => {
+        metadata.own = own;
       },
-      noteFormat: () => {},
+      saveFormat: () => {},
       confirm: () => {
-        small.hasIdentity = true;
+        metadata.hasIdentity = true;
       },
       setAside: (own) => {
-        this.load({ ...EMPTY_IMAGE, small: { ...small, hasIdentity: false, own } });
+        this.load({ ...EMPTY_IMAGE, metadata: { ...metadata, hasIdentity: false, own } });
         this.onSetAside();
         return `${path}/set-aside`;
       },

@@ -3,7 +3,7 @@
  * restarts from whatever its disk holds afterwards.
  */
 
-import { StoreDamage, type StoreHome } from '../../include/kvstore.ts';
+import { StoreCorruption, type StoreLocation } from '../../include/kvstore.ts';
 import type { Log, LogFields } from '../../include/log.ts';
 import {
   type ClusterConfig,
@@ -15,36 +15,36 @@ import {
 } from '../../include/node.ts';
 import { openStore, type Store } from '../../src/kvstore/store.ts';
 import type { Disk } from '../../src/node/disk/disk.ts';
-import type { DiskRoom } from '../../src/node/disk/room.ts';
-import type { LogKept } from '../../src/node/member/log-trim.ts';
+import type { DiskFullRetry } from '../../src/node/disk/room.ts';
+import type { LogRetention } from '../../src/node/member/log-trim.ts';
 import { type Node, type NodeMachine, startNode } from '../../src/node/node.ts';
 import { createRandom, type Random } from '../../src/random.ts';
 import { createFaultDisk, type FaultDisk } from '../fault-disk.ts';
 import { createMemoryHome, type MemoryHome } from '../kvstore/memory-base.ts';
 import { formatMessage } from '../node/raft/format.ts';
 import { EventKind, type Host, type Process } from './host.ts';
-import type { HostTime } from './host-clock.ts';
+import type { HostClock } from './host-clock.ts';
 import { isInjected } from './injected.ts';
 import type { SimNetwork } from './network.ts';
-import { spoilHash } from './odd-store.ts';
+import { falsifyHash } from './odd-store.ts';
 import { flipLastGroup } from './rotten-log.ts';
-import type { Safety, Watched } from './safety.ts';
+import type { SafetyChecker, TrackedProcess } from './safety.ts';
 import { SimDirectory } from './sim-directory.ts';
 import { LIMITS } from './store-limits.ts';
-import { createTimedDisk, type DiskMood, HUNG_POLL_MS, noSpace } from './timed-disk.ts';
-import type { Truth } from './truth.ts';
-import { watchFromWithin } from './truth-watch.ts';
+import { createTimedDisk, type DiskCondition, HUNG_POLL_MS, noSpace } from './timed-disk.ts';
+import type { GroundTruth } from './truth.ts';
+import { recordRevisions } from './truth-watch.ts';
 import { must } from './violation.ts';
 import { PLAIN_PASSWORDS } from './warden.ts';
 import type { World } from './world.ts';
 
 /** The hooks through which a mutation replaces or modifies parts of a node. */
-export type NodeSabotage = {
+export type MutationHooks = {
   readonly disk?: (disk: Disk, random: Random) => Disk;
-  readonly home?: (home: StoreHome) => StoreHome;
+  readonly home?: (home: StoreLocation) => StoreLocation;
   readonly store?: (store: Store, random: Random) => Store;
   /** Whether the store verifies the checksums of its records. Defaults to true. */
-  readonly checksSeals?: boolean;
+  readonly verifiesChecksums?: boolean;
   /** Called once the node has started. */
   readonly started?: (node: Node) => void;
   /** Called after each event of the node. */
@@ -55,27 +55,27 @@ export type NodeSabotage = {
 export type SimNodeOptions = {
   readonly world: World;
   readonly network: SimNetwork;
-  readonly safety: Safety;
-  readonly truth: Truth;
+  readonly safety: SafetyChecker;
+  readonly truth: GroundTruth;
   readonly id: NodeId;
   readonly host: Host;
-  readonly time: HostTime;
+  readonly time: HostClock;
   readonly port: number;
   /** If it lists no nodes, the member joins an existing cluster. */
   readonly cluster: ClusterConfig;
   readonly random: Random;
-  readonly mood: DiskMood;
+  readonly diskCondition: DiskCondition;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly reads: ReadMode;
-  readonly logKept: LogKept;
+  readonly logKept: LogRetention;
   readonly segmentBytes: number;
   readonly watchProgressMs: number;
-  readonly sabotage: NodeSabotage;
+  readonly mutationHooks: MutationHooks;
 };
 
 /** How a process crashes. */
-export type Death =
+export type CrashKind =
   /** The process is killed. Its kernel survives and resets its connections. */
   | 'kill'
   /** The power fails. The disk loses unsynced writes, and peers are not notified. */
@@ -112,7 +112,7 @@ export class SimNode {
   /** Called for each event that the node logs. */
   onEvent: (node: SimNode, event: string) => void = () => {};
   /** While true, the store reports wrong hashes. Installing a snapshot clears it. */
-  isOdd = false;
+  isDiverged = false;
   /** Makes the next flush of the store fail. */
   failsFlush = false;
   /** True if it will never run again, because it was removed or its machine is lost. */
@@ -120,13 +120,13 @@ export class SimNode {
   readonly disk: FaultDisk;
   readonly #home: MemoryHome;
   readonly directory: SimDirectory;
-  #watched: Watched | undefined;
-  #room: DiskRoom | undefined;
+  #tracked: TrackedProcess | undefined;
+  #space: DiskFullRetry | undefined;
   #lastConfiguration: Configuration | undefined;
-  #isRotten = false;
-  #watchOn: () => void = () => {};
+  #isWalCorrupted = false;
+  #resumeWatch: () => void = () => {};
   /** True if a bit in its store has been flipped. */
-  isStoreRotten = false;
+  isStoreCorrupted = false;
   #restarts = 0;
   #isAlarmed = false;
 
@@ -134,12 +134,15 @@ export class SimNode {
     const { random } = options;
     this.options = options;
     this.disk = createFaultDisk(createRandom(random.below(2 ** 32)));
-    const { checksSeals = true } = options.sabotage;
-    this.#home = createMemoryHome({ flushDelay: () => this.#flushDelay(), checksSeals });
+    const { verifiesChecksums = true } = options.mutationHooks;
+    this.#home = createMemoryHome({
+      flushDelay: () => this.#flushDelay(),
+      checksSeals: verifiesChecksums,
+    });
     this.directory = new SimDirectory(options.id, this.disk, this.#home);
     this.directory.onSetAside = () => {
-      must(this.#isRotten, 'a sound log is not moved aside', () => `member ${this.id}`);
-      this.#isRotten = false;
+      must(this.#isWalCorrupted, 'a sound log is not moved aside', () => `member ${this.id}`);
+      this.#isWalCorrupted = false;
     };
   }
 
@@ -159,7 +162,7 @@ export class SimNode {
 
   /** True if its hashes diverge, or it knows of an alarm or knew of one before a restart. */
   get isCorrupt(): boolean {
-    return this.isOdd || this.#isAlarmed || (this.node?.member.store.alarms().length ?? 0) > 0;
+    return this.isDiverged || this.#isAlarmed || (this.node?.member.store.alarms().length ?? 0) > 0;
   }
 
   /** Starts a process on the host, unless one is running. */
@@ -168,7 +171,7 @@ export class SimNode {
     if (this.process !== undefined || this.isGone) return;
     const wasOff = !host.isOn;
     host.isOn = true;
-    if (wasOff) network.greet(host);
+    if (wasOff) network.onPowerOn(host);
     const process = world.spawn(host, () => this.#settled());
     this.process = process;
     this.#restarts += 1;
@@ -177,26 +180,26 @@ export class SimNode {
   }
 
   /** Crashes the process, if one is running. */
-  die(death: Death): void {
+  crash(crashKind: CrashKind): void {
     const { world, network, host } = this.options;
     const { process } = this;
-    world.trace.note(host.name, death === 'kill' ? 'is killed' : 'loses its power');
-    if (death === 'power') host.isOn = false;
+    world.trace.note(host.name, crashKind === 'kill' ? 'is killed' : 'loses its power');
+    if (crashKind === 'power') host.isOn = false;
     if (process === undefined) return;
     world.kill(process);
-    network.forget(process, death === 'kill');
-    if (death === 'kill') this.disk.crashProcess();
+    network.onProcessDeath(process, crashKind === 'kill');
+    if (crashKind === 'kill') this.disk.crashProcess();
     else this.disk.crashPower();
     this.#home.crash();
     this.#lastConfiguration = this.configuration;
     this.node = undefined;
     this.process = undefined;
-    this.#watched = undefined;
+    this.#tracked = undefined;
   }
 
   /** Crashes the process and never restarts it. */
-  retire(death: Death): void {
-    this.die(death);
+  retire(crashKind: CrashKind): void {
+    this.crash(crashKind);
     this.isGone = true;
   }
 
@@ -206,20 +209,20 @@ export class SimNode {
    *
    * @returns false if there was no WAL
    */
-  rot(): boolean {
+  corruptWal(): boolean {
     const { world, host, random } = this.options;
     const offset = flipLastGroup(this.disk, random);
     world.trace.note(host.name, `a bit of its log flips at ${offset}`);
-    this.#isRotten ||= offset !== undefined;
+    this.#isWalCorrupted ||= offset !== undefined;
     return offset !== undefined;
   }
 
   /** Flips a bit in the store, whether or not the node runs. Returns false if it was empty. */
-  rotStore(): boolean {
+  corruptStore(): boolean {
     const { world, host, random } = this.options;
     const table = this.#home.rot(random.below);
     world.trace.note(host.name, `a bit of its store flips, in table ${table}`);
-    this.isStoreRotten ||= table !== undefined;
+    this.isStoreCorrupted ||= table !== undefined;
     return table !== undefined;
   }
 
@@ -227,32 +230,32 @@ export class SimNode {
   inspect(): void {
     const { safety } = this.options;
     const { node } = this;
-    if (node === undefined || this.#watched === undefined) return;
-    safety.lookAtLog(this.#watched);
-    this.#unlessRotten(() => safety.compareState(this.id, node.member.store));
+    if (node === undefined || this.#tracked === undefined) return;
+    safety.checkLog(this.#tracked);
+    this.#tolerateInjectedCorruption(() => safety.compareState(this.id, node.member.store));
   }
 
   /** Runs a check, and tolerates its finding corruption that the simulator injected. */
-  #unlessRotten(look: () => void): void {
+  #tolerateInjectedCorruption(check: () => void): void {
     const { world } = this.options;
     try {
-      look();
+      check();
     } catch (cause) {
-      if (!(cause instanceof StoreDamage) || !this.isStoreRotten) throw cause;
-      world.tally.count('damaged store noticed');
+      if (!(cause instanceof StoreCorruption) || !this.isStoreCorrupted) throw cause;
+      world.counters.count('damaged store noticed');
     }
   }
 
   /** Runs the checks after each event of the process. */
   #settled(): void {
     const { node } = this;
-    if (node === undefined || this.#watched === undefined) return;
-    const { sabotage, safety, random } = this.options;
-    const isRight = this.isStoreRotten || node.member.store.damage() === undefined;
+    if (node === undefined || this.#tracked === undefined) return;
+    const { mutationHooks, safety, random } = this.options;
+    const isRight = this.isStoreCorrupted || node.member.store.corruption() === undefined;
     must(isRight, 'a sound store is not called damaged', () => `member ${this.id}`);
-    if (!node.member.serving.isCorrupt) this.#watchOn();
-    sabotage.settled?.(node, random);
-    safety.look(this.#watched);
+    if (!node.member.serving.isCorrupt) this.#resumeWatch();
+    mutationHooks.settled?.(node, random);
+    safety.check(this.#tracked);
   }
 
   async #boot(process: Process): Promise<void> {
@@ -274,17 +277,17 @@ export class SimNode {
           reads,
           logKept,
           watchProgressMs,
-          upkeep: { corruptCheckMs: 4_000 },
+          maintenance: { corruptCheckMs: 4_000 },
           ...{ listens: false, gate: { passwords: PLAIN_PASSWORDS } },
         },
         this.#machine(process),
       );
       if (process.isDead) return;
-      must(!this.#isRotten, 'a damaged log is refused', () => `member ${id} started`);
+      must(!this.#isWalCorrupted, 'a damaged log is refused', () => `member ${id} started`);
       this.node = node;
-      this.#watched = safety.watch(node.member.raft);
+      this.#tracked = safety.track(node.member.raft);
       this.#traceMessages(node);
-      this.options.sabotage.started?.(node);
+      this.options.mutationHooks.started?.(node);
     } catch (cause) {
       this.#onFatal(process, cause);
     }
@@ -297,22 +300,22 @@ export class SimNode {
     if (process.isDead) return;
     world.trace.note(host.name, `ends itself: ${String(cause)}`);
     if (cause instanceof NodeFault && cause.kind === FaultKind.MemberRemoved) {
-      world.tally.count('removed node ends itself');
+      world.counters.count('removed node ends itself');
       this.retire('kill');
-      safety.endedAsRemoved(id);
+      safety.checkRemoved(id);
     } else if (
-      this.#isRotten &&
+      this.#isWalCorrupted &&
       cause instanceof NodeFault &&
       cause.kind === FaultKind.LogCorrupt
     ) {
-      world.tally.count('damaged log refused');
+      world.counters.count('damaged log refused');
       this.retire('kill');
-    } else if (this.isStoreRotten && cause instanceof StoreDamage) {
-      world.tally.count('damaged store refused');
+    } else if (this.isStoreCorrupted && cause instanceof StoreCorruption) {
+      world.counters.count('damaged store refused');
       this.retire('kill');
     } else if (isInjected(cause)) {
-      world.tally.count('disk fault ends a node');
-      this.die('kill');
+      world.counters.count('disk fault ends a node');
+      this.crash('kill');
       world.after(undefined, RECOVER_MS, EventKind.Fault, () => this.start());
     } else {
       world.fail(cause);
@@ -320,27 +323,27 @@ export class SimNode {
   }
 
   #machine(process: Process): Partial<NodeMachine> {
-    const { world, network, random, mood, segmentBytes, sabotage } = this.options;
+    const { world, network, random, diskCondition, segmentBytes, mutationHooks } = this.options;
     const own = createRandom(random.below(2 ** 32));
-    const timed = createTimedDisk(this.disk, { world, process, below: own.below, mood });
+    const timed = createTimedDisk(this.disk, { world, process, below: own.below, diskCondition });
     const home = this.#slowHome(process);
     return {
       random: own,
-      disk: sabotage.disk?.(timed, own) ?? timed,
+      disk: mutationHooks.disk?.(timed, own) ?? timed,
       segmentBytes,
-      openStream: network.wayOf(process),
+      openStream: network.dialerFor(process),
       measureRuntime: () => ({ families: () => [], stop: () => {} }),
       openDirectory: async () => this.directory.open(),
-      openStore: async (_path, room) => {
-        this.#room = room;
-        const store = this.#observe(await openStore(sabotage.home?.(home) ?? home, LIMITS));
-        return sabotage.store?.(store, own) ?? store;
+      openStore: async (_path, space) => {
+        this.#space = space;
+        const store = this.#observe(await openStore(mutationHooks.home?.(home) ?? home, LIMITS));
+        return mutationHooks.store?.(store, own) ?? store;
       },
     };
   }
 
   /** Delays the store's directory operations, so that the process can crash between any two. */
-  #slowHome(process: Process): StoreHome {
+  #slowHome(process: Process): StoreLocation {
     const { world } = this.options;
     const home = this.#home;
     const slowly = async <T>(run: () => Promise<T>): Promise<T> => {
@@ -360,11 +363,13 @@ export class SimNode {
   }
 
   async #flushDelay(): Promise<void> {
-    const { world, mood, random } = this.options;
-    const delayMs = mood.latencyMs + random.below(20);
+    const { world, diskCondition, random } = this.options;
+    const delayMs = diskCondition.latencyMs + random.below(20);
     await world.pause(this.process, delayMs, EventKind.Store);
-    while (mood.isHung) await world.pause(this.process, HUNG_POLL_MS, EventKind.Store);
-    await this.#room?.until(() => (mood.isFull ? Promise.reject(noSpace()) : Promise.resolve()));
+    while (diskCondition.isHung) await world.pause(this.process, HUNG_POLL_MS, EventKind.Store);
+    await this.#space?.runAsync(() =>
+      diskCondition.isFull ? Promise.reject(noSpace()) : Promise.resolve(),
+    );
     if (!this.failsFlush) return;
     this.failsFlush = false;
     throw new Error('injected fault');
@@ -373,19 +378,19 @@ export class SimNode {
   #observe(store: Store): Store {
     const { id, safety, truth } = this.options;
     const observed: Store = {
-      ...truth.tree.within(id, store),
+      ...truth.tree.wrapStore(id, store),
       setApplied: (position) => {
         store.setApplied(position);
-        this.#unlessRotten(() => safety.applied(id, store));
+        this.#tolerateInjectedCorruption(() => safety.applied(id, store));
       },
-      beginHash: (revision) => spoilHash(store.beginHash(revision), () => this.isOdd),
+      beginHash: (revision) => falsifyHash(store.beginHash(revision), () => this.isDiverged),
       installSnapshot: async () => {
         await store.installSnapshot();
-        this.isOdd = false;
-        this.isStoreRotten = false;
+        this.isDiverged = false;
+        this.isStoreCorrupted = false;
       },
     };
-    this.#watchOn = watchFromWithin(id, observed, truth);
+    this.#resumeWatch = recordRevisions(id, observed, truth);
     return observed;
   }
 
@@ -402,10 +407,10 @@ export class SimNode {
     const { world, host } = this.options;
     const note = (event: string, fields: LogFields = {}): void => {
       if (process.isDead) return;
-      const told = Object.entries(fields).map(([name, value]) => ` ${name}=${String(value)}`);
-      const line = `${event}${told.join('')}`;
+      const formatted = Object.entries(fields).map(([name, value]) => ` ${name}=${String(value)}`);
+      const line = `${event}${formatted.join('')}`;
       world.trace.note(host.name, line);
-      if (EVENTS_COUNTED.includes(event)) world.tally.count(event);
+      if (EVENTS_COUNTED.includes(event)) world.counters.count(event);
       if (event.startsWith('alarm ')) this.#isAlarmed = event === 'alarm raised';
       this.onEvent(this, line);
     };

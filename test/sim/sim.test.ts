@@ -11,7 +11,7 @@ import t from 'tap';
 import { ALL_FAULTS } from './faults.ts';
 import { type Outcome, runSeed, SimFailure } from './run.ts';
 import { sumOf } from './tally.ts';
-import { doAll } from './workers.ts';
+import { runJobs } from './workers.ts';
 
 const execFile = promisify(execFileWithCallback);
 
@@ -22,7 +22,7 @@ const SEEDS = 40;
 const RARE_SEED = 55;
 
 /** Events, other than the faults themselves, that must occur in at least one of the seeds. */
-const HAPPENINGS = [
+const EXPECTED_EVENTS = [
   ...['message lost', 'message doubled', 'write to a full disk', 'disk fault ends a node'],
   ...['unfinished write cut off the log', 'snapshot installed', 'snapshot stream failed'],
   ...['leader transfer', 'leader transfer aborted', 'compaction'],
@@ -60,7 +60,7 @@ t.test('no seed violates a guarantee, and every cluster recovers', async (t) => 
     } catch (error) {
       if (!(error instanceof SimFailure)) throw error;
       t.fail(`make sim SEED=${seed}`, { cause: error });
-      t.comment(error.told);
+      t.comment(error.report);
     }
   }
   const total = (of: (outcome: Outcome) => number): number =>
@@ -72,7 +72,7 @@ t.test('no seed violates a guarantee, and every cluster recovers', async (t) => 
   t.ok(total(({ watched }) => watched) > 100 * length, 'watches are told');
   t.ok(total(({ leases }) => leases) > length, 'leases are held');
   const counts = sumOf(outcomes.map((outcome) => outcome.counts));
-  for (const name of [...ALL_FAULTS.map((fault) => fault.name), ...HAPPENINGS]) {
+  for (const name of [...ALL_FAULTS.map((fault) => fault.name), ...EXPECTED_EVENTS]) {
     t.ok((counts[name] ?? 0) > 0, `happens: ${name}`);
   }
   t.strictSame([...new Set(outcomes.map(({ nodes }) => nodes))].sort(), [1, 3, 5, 7]);
@@ -91,7 +91,7 @@ t.test('a seed gives the same run in any order, thread or process', async (t) =>
 
   const elsewhere: (string | undefined)[] = [];
   const file = new URL('./main.ts', import.meta.url);
-  await doAll<{ outcome?: Outcome }>(file, [3], ({ outcome }) => elsewhere.push(outcome?.hash));
+  await runJobs<{ outcome?: Outcome }>(file, [3], ({ outcome }) => elsewhere.push(outcome?.hash));
   const { stdout } = await execFile(process.execPath, [fileURLToPath(file)], {
     env: { ...process.env, SEED: '3' },
   });

@@ -24,10 +24,10 @@ import { FrameReader } from '../../src/rpc/frames/reader.ts';
 import { bytesOf } from '../rpc/frames.ts';
 import { EventKind } from './host.ts';
 import type { SimNode } from './sim-node.ts';
-import type { Victims } from './victims.ts';
+import type { FaultTargets } from './victims.ts';
 
 /** The non-member's id. No simulated cluster has this many members. */
-const STRANGER = 1_000;
+const NON_MEMBER_ID = 1_000;
 
 /** A put of the key `forged`, encoded as a log entry. */
 const FORGED = Buffer.concat([
@@ -36,25 +36,30 @@ const FORGED = Buffer.concat([
 ]);
 
 /** Delivers forged messages from a non-member to a node, then tries to impersonate a member. */
-export function intrude(victims: Victims, node: SimNode, random: Random): string | undefined {
+export function injectNonMember(
+  targets: FaultTargets,
+  node: SimNode,
+  random: Random,
+): string | undefined {
   const { process, options } = node;
   if (process === undefined || node.node === undefined) return undefined;
   const { member } = node.node;
-  const later = [0, 1, 1_000, TERM_USABLE_MAX][random.below(4)] ?? 0;
-  victims.world.after(process, 0, EventKind.Arrival, () => {
+  const termOffset = [0, 1, 1_000, TERM_USABLE_MAX][random.below(4)] ?? 0;
+  targets.world.after(process, 0, EventKind.Arrival, () => {
     const { raft } = member;
-    const isHeeded = raft.silentTicks >= raft.settings.electionTicks || raft.progress.size === 0;
-    if (isHeeded) return;
-    for (const message of forge(raft, Math.min(raft.term + later, TERM_USABLE_MAX))) {
+    const acceptsUnknownPeers =
+      raft.silentTicks >= raft.settings.electionTicks || raft.progress.size === 0;
+    if (acceptsUnknownPeers) return;
+    for (const message of forgeMessages(raft, Math.min(raft.term + termOffset, TERM_USABLE_MAX))) {
       member.receive(message);
     }
   });
-  claim(victims, node, random);
-  return `at ${options.host.name}, ${later} terms on`;
+  impersonateMember(targets, node, random);
+  return `at ${options.host.name}, ${termOffset} terms on`;
 }
 
 /** Returns messages that would do harm if a member sent them. */
-export function forge(raft: Raft, term: number): Message[] {
+export function forgeMessages(raft: Raft, term: number): Message[] {
   const index = lastIndexOf(raft.log);
   const logTerm = lastTermOf(raft.log);
   const entry = { index: index + 1, term, type: EntryType.Command, data: FORGED };
@@ -79,7 +84,7 @@ export function forge(raft: Raft, term: number): Message[] {
     { type: MessageType.ReadIndex },
   ];
   const empty = { index: 0, logTerm: 0, commit: 0, context: 0, reject: false, hint: 0 };
-  const ends = { from: STRANGER, to: raft.id, term, entries: NO_ENTRIES };
+  const ends = { from: NON_MEMBER_ID, to: raft.id, term, entries: NO_ENTRIES };
   return fields.map((some) => ({ ...empty, ...ends, ...some }));
 }
 
@@ -87,27 +92,27 @@ export function forge(raft: Raft, term: number): Message[] {
  * Opens two peer connections. The first claims a member's id and sends nothing else. The second
  * uses the non-member's id and sends an append that names the member as its sender.
  */
-function claim(victims: Victims, node: SimNode, random: Random): void {
-  const { world, network, clients } = victims;
+function impersonateMember(targets: FaultTargets, node: SimNode, random: Random): void {
+  const { world, network, clients } = targets;
   const process = clients()[random.below(clients().length)]?.process;
   const to = node.id;
   const { raft } = node.node?.member ?? {};
   const from = raft?.others[random.below(raft.others.length)]?.id;
   if (process === undefined || raft === undefined || from === undefined) return;
   const { clusterId } = node.options.cluster;
-  for (const nodeId of [from, STRANGER]) {
-    const wire = network.wayOf(process)('', node.options.port);
+  for (const nodeId of [from, NON_MEMBER_ID]) {
+    const wire = network.dialerFor(process)('', node.options.port);
     const reader = new FrameReader(0xffff_ffff, (type, _flags, _id, buffer, start, end) => {
       if (type !== FrameType.Error) return;
       const facts = ERRORS.get(decodeError(buffer, start, end).code);
-      world.tally.count(`stranger refused: ${facts?.name}`);
+      world.counters.count(`stranger refused: ${facts?.name}`);
     });
     wire.on('error', () => {});
     wire.on('data', (chunk: Buffer) => reader.read(chunk));
     const hello = { version: PROTOCOL_VERSION, role: ConnectionRole.Peer, targetId: to };
     wire.write(bytesOf((w) => writeHello(w, { ...hello, clusterId, nodeId })));
     if (nodeId === from) continue;
-    const append = forge(raft, raft.term).find(({ type }) => type === MessageType.Append);
+    const append = forgeMessages(raft, raft.term).find(({ type }) => type === MessageType.Append);
     if (append !== undefined) wire.write(bytesOf((w) => writeMessage(w, { ...append, from })));
   }
 }

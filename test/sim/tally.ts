@@ -7,15 +7,15 @@
 export type Counts = Readonly<Record<string, number>>;
 
 /** A set of named counters. */
-export class Tally {
+export class Counters {
   readonly #counts: Map<string, number> = new Map();
 
-  count(what: string): void {
-    this.add(what, 1);
+  count(name: string): void {
+    this.add(name, 1);
   }
 
-  add(what: string, count: number): void {
-    this.#counts.set(what, (this.#counts.get(what) ?? 0) + count);
+  add(name: string, count: number): void {
+    this.#counts.set(name, (this.#counts.get(name) ?? 0) + count);
   }
 
   /** All counts, sorted by name. */
@@ -26,9 +26,9 @@ export class Tally {
 
 /** Adds up the counts of several runs. */
 export function sumOf(all: readonly Counts[]): Counts {
-  const sum = new Tally();
+  const sum = new Counters();
   for (const counts of all) {
-    for (const [what, count] of Object.entries(counts)) sum.add(what, count);
+    for (const [name, count] of Object.entries(counts)) sum.add(name, count);
   }
   return sum.counts;
 }

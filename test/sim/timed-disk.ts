@@ -9,7 +9,7 @@ import { EventKind, type Process } from './host.ts';
 import type { World } from './world.ts';
 
 /** The current condition of a host's disk. */
-export type DiskMood = {
+export type DiskCondition = {
   /** The minimum write latency and the maximum random addition to it, in milliseconds. */
   latencyMs: number;
   jitterMs: number;
@@ -27,37 +27,38 @@ export const HUNG_POLL_MS = 50;
 const DISK_BYTES = 64 * 1024 ** 3;
 
 /** The parts of the simulation that a disk depends on. */
-export type DiskSurroundings = {
+export type DiskEnvironment = {
   readonly world: World;
   readonly process: Process;
   readonly below: (bound: number) => number;
-  readonly mood: DiskMood;
+  readonly diskCondition: DiskCondition;
 };
 
 /** Returns one process's view of the disk. */
-export function createTimedDisk(fault: FaultDisk, around: DiskSurroundings): Disk {
-  const { world, process, mood } = around;
+export function createTimedDisk(fault: FaultDisk, environment: DiskEnvironment): Disk {
+  const { world, process, diskCondition } = environment;
   const later = (run: () => void): void => {
-    const delayMs = mood.latencyMs + (around.below(1_000) / 1_000) * mood.jitterMs;
+    const delayMs =
+      diskCondition.latencyMs + (environment.below(1_000) / 1_000) * diskCondition.jitterMs;
     const unlessHung = (): void => {
-      if (mood.isHung) world.after(process, HUNG_POLL_MS, EventKind.Disk, unlessHung);
+      if (diskCondition.isHung) world.after(process, HUNG_POLL_MS, EventKind.Disk, unlessHung);
       else run();
     };
     world.after(process, delayMs, EventKind.Disk, unlessHung);
   };
   const finishLater = (): void => later(() => fault.finishOne());
   const { disk } = fault;
-  const roomNow = (): void => {
-    if (mood.isFull) throw refused();
+  const throwIfFull = (): void => {
+    if (diskCondition.isFull) throw diskFullError();
   };
-  const refused = (): Error => {
-    world.tally.count('write to a full disk');
+  const diskFullError = (): Error => {
+    world.counters.count('write to a full disk');
     return noSpace();
   };
   return {
     ...disk,
     measureSpace: async () => {
-      const freeBytes = mood.isLow || mood.isFull ? 0 : DISK_BYTES;
+      const freeBytes = diskCondition.isLow || diskCondition.isFull ? 0 : DISK_BYTES;
       return { totalBytes: DISK_BYTES, freeBytes, storeFileBytes: 0 };
     },
     // After a fatal disk fault a process still finishes the current event, but its files are gone.
@@ -65,20 +66,20 @@ export function createTimedDisk(fault: FaultDisk, around: DiskSurroundings): Dis
       if (!process.isDead) disk.closeNow(file);
     },
     createNow: (path) => {
-      roomNow();
+      throwIfFull();
       return disk.createNow(path);
     },
     writeNow: (file, chunks, offset) => {
-      roomNow();
+      throwIfFull();
       disk.writeNow(file, chunks, offset);
     },
     create: (path, done) => {
-      if (mood.isFull) return later(() => done(refused(), -1));
+      if (diskCondition.isFull) return later(() => done(diskFullError(), -1));
       disk.create(path, done);
       finishLater();
     },
     write: (file, chunks, offset, done) => {
-      if (mood.isFull) return later(() => done(refused()));
+      if (diskCondition.isFull) return later(() => done(diskFullError()));
       disk.write(file, chunks, offset, done);
       finishLater();
     },

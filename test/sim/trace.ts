@@ -17,7 +17,7 @@ const moment = new Float64Array(1);
 const halves = new Uint32Array(moment.buffer);
 
 /** Mixes in one word with a round of MurmurHash3's finalizer, which is far cheaper than zlib. */
-function stir(hash: number, word: number): number {
+function mixWord(hash: number, word: number): number {
   const mixed = Math.imul(hash ^ word, 0x85ebca6b);
   return Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
 }
@@ -45,10 +45,10 @@ export class Trace {
   mix(place: number, kind: number, atMs: number): void {
     moment[0] = atMs;
     let hash = this.#hash;
-    hash = stir(hash, place);
-    hash = stir(hash, kind);
-    hash = stir(hash, halves[0]!);
-    this.#hash = stir(hash, halves[1]!);
+    hash = mixWord(hash, place);
+    hash = mixWord(hash, kind);
+    hash = mixWord(hash, halves[0]!);
+    this.#hash = mixWord(hash, halves[1]!);
   }
 
   /** Adds bytes or text to the hash. */
@@ -75,14 +75,14 @@ export class Trace {
   }
 
   /** Formats the most recent lines of each host, oldest first. */
-  tell(): string {
-    const told: string[] = [];
+  format(): string {
+    const output: string[] = [];
     for (const [name, lines] of this.#lines) {
-      told.push(`--- ${name}`);
+      output.push(`--- ${name}`);
       for (const { atMs, text } of lines.slice(-this.#linesMax)) {
-        told.push(`${atMs.toFixed(3).padStart(10)}  ${text()}`);
+        output.push(`${atMs.toFixed(3).padStart(10)}  ${text()}`);
       }
     }
-    return told.join('\n');
+    return output.join('\n');
   }
 }

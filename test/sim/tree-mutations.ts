@@ -3,10 +3,10 @@
 import { Table, type V2Time, type V2Tree } from '../../include/kvstore.ts';
 import type { Store } from '../../src/kvstore/store.ts';
 import { withoutTable } from './mutations.ts';
-import type { NodeSabotage } from './sim-node.ts';
+import type { MutationHooks } from './sim-node.ts';
 
 /** The mutations, keyed by a description of the bug. */
-export const TREE_MUTATIONS: ReadonlyMap<string, NodeSabotage> = new Map<string, NodeSabotage>([
+export const V2_MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<string, MutationHooks>([
   [
     'each member expires v2 keys by its own clock',
     {

@@ -6,8 +6,8 @@
 import {
   type Store,
   V2_WAIT_EVENTS_MAX,
-  type V2Answer,
   type V2Event,
+  type V2Response,
 } from '../../include/kvstore.ts';
 import type { NodeId } from '../../include/node.ts';
 import { eventText, nodeText, TreeModel } from '../kvstore/v2/tree-model.ts';
@@ -17,25 +17,25 @@ import { must } from './violation.ts';
 type Entry = {
   readonly logIndex: number;
   /** The response, or the expiry events, as text. */
-  readonly told: string;
+  readonly resultText: string;
   /** The whole tree after the entry. */
   readonly tree: readonly string[];
   readonly index: number;
 };
 
 /** One change to the v2 tree. */
-export type TreeChange = {
+export type V2Change = {
   readonly event: V2Event;
   /** The fastest-clock time at which the first member applied it. */
   readonly fastestMs: number;
 };
 
 /** The history of the v2 tree. */
-export class TreeTruth {
+export class V2GroundTruth {
   readonly #model = new TreeModel();
   readonly #clocksMs: () => readonly number[];
   readonly #entries: Entry[] = [];
-  readonly #changes: TreeChange[] = [];
+  readonly #changes: V2Change[] = [];
   #lastClocksMs: readonly number[];
   #fastestMs = 0;
 
@@ -63,39 +63,39 @@ export class TreeTruth {
   }
 
   /** Returns the change with a v2 index, or undefined if it is not known. */
-  changeAt(index: number): TreeChange | undefined {
+  changeAt(index: number): V2Change | undefined {
     return this.#changes[index - 1];
   }
 
   /** Returns a node of the tree that still has a TTL, if any. */
-  findTimed(): string | undefined {
+  findNodeWithTtl(): string | undefined {
     return this.#entries.at(-1)?.tree.find((node) => node.includes(' until '));
   }
 
   /** Checks the response to a write against the result of its log entry. */
-  checkWrite(answer: V2Answer): void {
-    const told = answerText(answer);
-    const entry = this.#entryAt(answer.logIndex);
-    const isSame = entry?.logIndex === answer.logIndex && entry.told === told;
+  checkWrite(response: V2Response): void {
+    const resultText = responseText(response);
+    const entry = this.#entryAt(response.logIndex);
+    const isSame = entry?.logIndex === response.logIndex && entry.resultText === resultText;
     must(isSame, 'what is acknowledged is there', () => {
-      return `entry ${answer.logIndex} of v2: ${told}, not ${entry?.told}`;
+      return `entry ${response.logIndex} of v2: ${resultText}, not ${entry?.resultText}`;
     });
   }
 
   /** Checks the response to a read of the whole tree against the state at its log index. */
-  checkRead(answer: V2Answer): void {
-    const entry = this.#entryAt(answer.logIndex);
-    const [root] = answer.events;
-    const told = root === undefined ? [] : below(root.node).map(nodeText).sort();
+  checkRead(response: V2Response): void {
+    const entry = this.#entryAt(response.logIndex);
+    const [root] = response.events;
+    const resultText = root === undefined ? [] : descendantsOf(root.node).map(nodeText).sort();
     const tree = entry?.tree ?? [];
-    const isSame = answer.index === (entry?.index ?? 0) && told.join() === tree.join();
+    const isSame = response.index === (entry?.index ?? 0) && resultText.join() === tree.join();
     must(isSame, 'a read sees one state', () => {
-      return `v2 at ${answer.logIndex}: ${answer.index} ${told}, not ${entry?.index} ${tree}`;
+      return `v2 at ${response.logIndex}: ${response.index} ${resultText}, not ${entry?.index} ${tree}`;
     });
   }
 
   /** Wraps a store so that its v2 writes and expiries are checked against the model. */
-  within(node: NodeId, store: Store): Store {
+  wrapStore(node: NodeId, store: Store): Store {
     const { v2 } = store;
     return {
       ...store,
@@ -104,8 +104,8 @@ export class TreeTruth {
         write: (request) => {
           const result = v2.write(request);
           const { events, logIndex } = result.v2;
-          const told = answerText(result.v2);
-          this.#tell(node, logIndex, told, events, () => this.#model.write(request));
+          const resultText = responseText(result.v2);
+          this.#record(node, logIndex, resultText, events, () => this.#model.write(request));
           return result;
         },
         expire: (request) => {
@@ -115,33 +115,33 @@ export class TreeTruth {
           const found = v2.wait({ ...whole, fromIndex }, undefined);
           // The read hit injected corruption.
           if (typeof found === 'number') return;
-          const told = found.events.map(eventText).join('; ');
+          const resultText = found.events.map(eventText).join('; ');
           const expected = (): string => this.#model.expire(request.time).join('; ');
-          this.#tell(node, store.applied().index + 1, told, found.events, expected);
+          this.#record(node, store.applied().index + 1, resultText, found.events, expected);
         },
       },
     };
   }
 
-  #tell(
+  #record(
     node: NodeId,
     logIndex: number,
-    told: string,
+    resultText: string,
     events: readonly V2Event[],
     expected: () => string,
   ): void {
     const known = this.#entryAt(logIndex);
     const isNew = known === undefined || known.logIndex < logIndex;
-    const right = isNew ? expected() : known.told;
+    const right = isNew ? expected() : known.resultText;
     const isRight = isNew || known.logIndex === logIndex;
-    must(isRight && told === right, 'the same entries make the same state', () => {
-      return `member ${node} behind entry ${logIndex} of v2: ${told}, not ${right}`;
+    must(isRight && resultText === right, 'the same entries make the same state', () => {
+      return `member ${node} behind entry ${logIndex} of v2: ${resultText}, not ${right}`;
     });
     if (!isNew) return;
     const fastestMs = this.fastestMs();
     for (const event of events) this.#changes.push({ event, fastestMs });
     const { index } = this.#model;
-    this.#entries.push({ logIndex, told, tree: this.#model.show().sort(), index });
+    this.#entries.push({ logIndex, resultText, tree: this.#model.show().sort(), index });
   }
 
   /** Returns the last v2 entry at or before a log index. */
@@ -150,11 +150,11 @@ export class TreeTruth {
   }
 }
 
-function answerText({ refusal, index, events }: V2Answer): string {
+function responseText({ refusal, index, events }: V2Response): string {
   if (refusal !== undefined) return `${refusal.errorCode} ${refusal.cause} @${index}`;
   return events.map(eventText).join('; ');
 }
 
-function below({ nodes = [] }: V2Event['node']): V2Event['node'][] {
-  return nodes.flatMap((node) => [node, ...below(node)]);
+function descendantsOf({ nodes = [] }: V2Event['node']): V2Event['node'][] {
+  return nodes.flatMap((node) => [node, ...descendantsOf(node)]);
 }

@@ -9,32 +9,32 @@ import { ErrorCode, KvorumError, type V2Reply } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
 import { createRandom, type Random } from '../../src/random.ts';
 import { EventKind, type Host, type Process } from './host.ts';
-import type { HostTime } from './host-clock.ts';
+import type { HostClock } from './host-clock.ts';
 import type { SimNetwork } from './network.ts';
 import { LIMITS } from './store-limits.ts';
-import type { TreeTruth } from './tree-truth.ts';
+import type { V2GroundTruth } from './tree-truth.ts';
 import { must } from './violation.ts';
-import { STAFF } from './warden.ts';
+import { ROOT_CREDENTIALS } from './warden.ts';
 import type { World } from './world.ts';
 
 /** Options of the v2 workload. */
-export type TreeUsersOptions = {
+export type V2WorkloadOptions = {
   readonly world: World;
   readonly network: SimNetwork;
   readonly endpoints: readonly string[];
   readonly host: Host;
-  readonly time: HostTime;
+  readonly time: HostClock;
   readonly random: Random;
-  readonly truth: TreeTruth;
+  readonly truth: V2GroundTruth;
 };
 
 /** A file or directory that must not expire before its TTL has passed. */
-type Promised = {
+type TtlGuarantee = {
   readonly key: string;
   readonly modifiedIndex: number;
   readonly ttlMs: number;
   /** The fastest-clock time at which the write was requested. */
-  readonly askedMs: number;
+  readonly requestedMs: number;
 };
 
 const WRITERS = 3;
@@ -44,33 +44,33 @@ const DIRECTORIES = ['/', '/d', '/e/f'];
 const FILES = ['/a', '/d/a', '/d/b', '/e/f/a', '/d'];
 
 /** Milliseconds between two samples of the member clocks. */
-const LOOK_MS = 50;
+const CLOCK_SAMPLE_MS = 50;
 
 /** The v2 workload and its checks. */
-export class TreeUsers {
+export class V2Workload {
   /** Once true, no new work starts. */
   isStopping = false;
-  readonly #options: TreeUsersOptions;
+  readonly #options: V2WorkloadOptions;
   readonly #process: Process;
   readonly #client: Client;
-  readonly #promised: Promised[] = [];
+  readonly #guarantees: TtlGuarantee[] = [];
   /** The index up to which each watch has received its events, by path. */
   readonly #watched: Map<string, number> = new Map();
-  #underWay = 0;
+  #inFlightCount = 0;
   #valueCount = 0;
   /** The highest v2 index in any response so far. */
-  #floor = 0;
+  #seenIndexMax = 0;
 
-  constructor(options: TreeUsersOptions) {
+  constructor(options: V2WorkloadOptions) {
     const { time, random, network, endpoints, world, host } = options;
     this.#options = options;
     this.#process = world.spawn(host);
     this.#client = connect(
-      { endpoints, requestTimeoutMs: 3_000, ...STAFF },
+      { endpoints, requestTimeoutMs: 3_000, ...ROOT_CREDENTIALS },
       {
         clock: time.clockOf(this.#process),
         random: createRandom(random.below(2 ** 32)),
-        openStream: network.wayOf(this.#process),
+        openStream: network.dialerFor(this.#process),
       },
     );
   }
@@ -79,7 +79,7 @@ export class TreeUsers {
     const fail = (cause: unknown): void => this.#options.world.fail(cause);
     for (let count = 0; count < WRITERS; count += 1) this.#work().catch(fail);
     for (const path of ['/', '/d']) this.#watch(path).catch(fail);
-    this.#lookAtClocks();
+    this.#sampleClocks();
   }
 
   /** Releases the real resources that the client library holds. */
@@ -88,10 +88,10 @@ export class TreeUsers {
   }
 
   /** Returns why the workload has not converged after the faults ended, or undefined if it has. */
-  findLacking(): string | undefined {
+  findUnconverged(): string | undefined {
     const { truth } = this.#options;
-    if (this.#underWay > 0) return 'users of v2 wait for answers';
-    const timed = truth.findTimed();
+    if (this.#inFlightCount > 0) return 'users of v2 wait for answers';
+    const timed = truth.findNodeWithTtl();
     if (timed !== undefined) return `${timed} does not run out`;
     for (const [path, next] of this.#watched) {
       const missed = this.#nextFor(path, next);
@@ -107,11 +107,12 @@ export class TreeUsers {
     for (let index = 1; index <= truth.index; index += 1) {
       const { event, fastestMs } = truth.changeAt(index)!;
       if (event.action !== 'expire') continue;
-      world.tally.count('runs out of v2');
+      world.counters.count('runs out of v2');
       ended.set(`${event.node.key} ${event.prevNode?.modifiedIndex}`, fastestMs);
     }
-    for (const { key, modifiedIndex, ttlMs, askedMs } of this.#promised) {
-      const livedMs = (ended.get(`${key} ${modifiedIndex}`) ?? Number.POSITIVE_INFINITY) - askedMs;
+    for (const { key, modifiedIndex, ttlMs, requestedMs } of this.#guarantees) {
+      const livedMs =
+        (ended.get(`${key} ${modifiedIndex}`) ?? Number.POSITIVE_INFINITY) - requestedMs;
       must(livedMs >= ttlMs, 'nothing of v2 runs out early', () => {
         return `${key} of ${modifiedIndex}, for ${ttlMs} ms, ended after ${livedMs} ms`;
       });
@@ -120,7 +121,7 @@ export class TreeUsers {
 
   async #work(): Promise<void> {
     const { random, world, host } = this.#options;
-    this.#underWay += 1;
+    this.#inFlightCount += 1;
     while (!this.isStopping) {
       await world.pause(this.#process, 1 + random.below(PAUSE_MS), EventKind.Work);
       try {
@@ -131,31 +132,36 @@ export class TreeUsers {
         world.trace.note(host.name, `! v2: ${error}`);
       }
     }
-    this.#underWay -= 1;
+    this.#inFlightCount -= 1;
   }
 
   async #read(): Promise<void> {
     const { random, truth } = this.#options;
     const serializable = random.below(3) === 0;
-    const floor = this.#floor;
+    const seenIndexMax = this.#seenIndexMax;
     const reply = await this.#client.v2.get('/', { recursive: true, serializable });
     truth.checkRead(reply);
-    this.#seen(reply, serializable ? 0 : floor);
+    this.#checkNotStale(reply, serializable ? 0 : seenIndexMax);
   }
 
   async #write(): Promise<void> {
     const { random, truth, world, host } = this.#options;
-    const floor = this.#floor;
-    const askedMs = truth.fastestMs();
-    const how = this.#draw();
-    const { reply, path } = await this.#ask(how);
+    const seenIndexMax = this.#seenIndexMax;
+    const requestedMs = truth.fastestMs();
+    const putOptions = this.#generate();
+    const { reply, path } = await this.#sendWrite(putOptions);
     world.trace.note(host.name, `= v2 ${path} ${reply.index} @${reply.logIndex}`);
     truth.checkWrite(reply);
-    this.#seen(reply, floor);
+    this.#checkNotStale(reply, seenIndexMax);
     const node = reply.events[0]?.node;
-    if (how.ttlSeconds === undefined || node?.expirationMs === undefined) return;
+    if (putOptions.ttlSeconds === undefined || node?.expirationMs === undefined) return;
     const { key, modifiedIndex } = node;
-    this.#promised.push({ key, modifiedIndex, ttlMs: how.ttlSeconds * 1_000, askedMs });
+    this.#guarantees.push({
+      key,
+      modifiedIndex,
+      ttlMs: putOptions.ttlSeconds * 1_000,
+      requestedMs,
+    });
     // Only refresh files: a refreshed directory keeps its modified index, which the check keys on.
     if (node.isDirectory || random.below(3) > 0) return;
     // Refresh the TTL before it expires, unless a fault delays the request.
@@ -165,11 +171,13 @@ export class TreeUsers {
     const { events } = await this.#client.v2.put(key, '', renewal);
     const renewed = events[0]?.node;
     if (renewed === undefined) return;
-    const promised = { key, modifiedIndex: renewed.modifiedIndex, askedMs: renewedMs };
-    this.#promised.push({ ...promised, ttlMs: renewal.ttlSeconds * 1_000 });
+    const guarantee = { key, modifiedIndex: renewed.modifiedIndex, requestedMs: renewedMs };
+    this.#guarantees.push({ ...guarantee, ttlMs: renewal.ttlSeconds * 1_000 });
   }
 
-  async #ask(how: V2PutOptions): Promise<{ readonly reply: V2Reply; readonly path: string }> {
+  async #sendWrite(
+    putOptions: V2PutOptions,
+  ): Promise<{ readonly reply: V2Reply; readonly path: string }> {
     const { random } = this.#options;
     const { v2 } = this.#client;
     const pick = (paths: readonly string[]): string => paths[random.below(paths.length)]!;
@@ -183,25 +191,25 @@ export class TreeUsers {
     const path = choice < 3 ? pick(DIRECTORIES) : pick(FILES);
     const isDirectory = choice === 1;
     if (isDirectory) {
-      const reply = await v2.put(path, '', { ...how, directory: true, prevExist: false });
+      const reply = await v2.put(path, '', { ...putOptions, directory: true, prevExist: false });
       return { path, reply };
     }
-    return { path, reply: await (choice === 2 ? v2.post : v2.put)(path, value, how) };
+    return { path, reply: await (choice === 2 ? v2.post : v2.put)(path, value, putOptions) };
   }
 
-  #draw(): V2PutOptions {
+  #generate(): V2PutOptions {
     const { random } = this.#options;
     const isSometimes = (): boolean => random.below(4) === 0;
     return {
       ...(isSometimes() ? { prevExist: isSometimes() } : {}),
-      ...(isSometimes() ? { prevIndex: Math.max(0, this.#floor - random.below(4)) } : {}),
+      ...(isSometimes() ? { prevIndex: Math.max(0, this.#seenIndexMax - random.below(4)) } : {}),
       ...(isSometimes() ? { ttlSeconds: 1 + random.below(3) } : {}),
     };
   }
 
-  #seen({ index }: V2Reply, least: number): void {
+  #checkNotStale({ index }: V2Reply, least: number): void {
     must(index >= least, 'nobody sees the past', () => `v2 of ${index}, not ${least} or later`);
-    this.#floor = Math.max(this.#floor, index);
+    this.#seenIndexMax = Math.max(this.#seenIndexMax, index);
   }
 
   /** Watches a path forever, and skips ahead when its next events have left the history. */
@@ -211,34 +219,34 @@ export class TreeUsers {
       try {
         const next = (this.#watched.get(path) ?? 0) + 1;
         for await (const event of this.#client.v2.watch(path, { recursive: true, fromIndex: next }))
-          this.#told(path, event);
+          this.#checkEvent(path, event);
       } catch (error) {
         if (!(error instanceof KvorumError) || error.code !== ErrorCode.Compacted) throw error;
         const { index } = this.#options.truth;
         const next = (this.#watched.get(path) ?? 0) + 1;
         const isGone = next + LIMITS.v2HistoryEventsMax <= index + 1;
         must(isGone, 'only what is too old is gone', () => `${next} of ${index}`);
-        world.tally.count('events of v2 are gone');
+        world.counters.count('events of v2 are gone');
         this.#watched.set(path, index);
       }
     }
   }
 
-  #told(path: string, event: V2Event): void {
+  #checkEvent(path: string, event: V2Event): void {
     const { world } = this.#options;
     const { modifiedIndex } = event.node;
     const expected = this.#nextFor(path, this.#watched.get(path) ?? 0);
     must(expected === modifiedIndex, 'a watch is told all, once, in order', () => {
       return `the watch of ${path} in v2: ${modifiedIndex}, not ${expected}`;
     });
-    world.tally.count('told of v2');
+    world.counters.count('told of v2');
     this.#watched.set(path, modifiedIndex);
   }
 
   /** Returns the index of the next change that a recursive watch of `path` must receive. */
-  #nextFor(path: string, behind: number): number | undefined {
+  #nextFor(path: string, afterIndex: number): number | undefined {
     const { truth } = this.#options;
-    for (let index = behind + 1; index <= truth.index; index += 1) {
+    for (let index = afterIndex + 1; index <= truth.index; index += 1) {
       const { event } = truth.changeAt(index)!;
       const { key } = event.node;
       const isBelow = path === '/' || key === path || key.startsWith(`${path}/`);
@@ -247,9 +255,9 @@ export class TreeUsers {
     return undefined;
   }
 
-  #lookAtClocks(): void {
+  #sampleClocks(): void {
     const { world, truth } = this.#options;
     truth.fastestMs();
-    world.after(undefined, LOOK_MS, EventKind.Fault, () => this.#lookAtClocks());
+    world.after(undefined, CLOCK_SAMPLE_MS, EventKind.Fault, () => this.#sampleClocks());
   }
 }

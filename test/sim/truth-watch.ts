@@ -4,7 +4,7 @@ import type { WatchBatch, WatchEvent, WatchRequest } from '../../include/kvstore
 import type { NodeId } from '../../include/node.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import type { Store } from '../../src/kvstore/store.ts';
-import type { Truth } from './truth.ts';
+import type { GroundTruth } from './truth.ts';
 
 const WATCH_ID = 1;
 
@@ -17,7 +17,7 @@ const EVERYTHING = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
  * @returns a function to call whenever the member is not corrupt. Corruption cancels watches, and
  *   this function restarts the watch after the repair.
  */
-export function watchFromWithin(node: NodeId, store: Store, truth: Truth): () => void {
+export function recordRevisions(node: NodeId, store: Store, truth: GroundTruth): () => void {
   let isEnded = true;
   const begin = (startRevision: number): void => {
     isEnded = false;
@@ -33,7 +33,7 @@ export function watchFromWithin(node: NodeId, store: Store, truth: Truth): () =>
   };
   const stream = store.watches.open({
     isFull: () => false,
-    events: (_watchId, batch) => tellBatch(node, batch, truth),
+    events: (_watchId, batch) => recordBatch(node, batch, truth),
     progress: () => {},
     // The missed revisions arrived compacted in a snapshot. Other members have reported them.
     cancelled: (_watchId, code, compactRevision) => {
@@ -42,23 +42,23 @@ export function watchFromWithin(node: NodeId, store: Store, truth: Truth): () =>
       queueMicrotask(() => begin(Math.max(compactRevision, 1)));
     },
   });
-  const goOn = (): void => {
+  const resume = (): void => {
     if (isEnded) begin(Math.max(1, Math.min(truth.last, store.revision()) + 1));
   };
-  goOn();
-  return goOn;
+  resume();
+  return resume;
 }
 
-function tellBatch(node: NodeId, { events }: WatchBatch, truth: Truth): void {
+function recordBatch(node: NodeId, { events }: WatchBatch, truth: GroundTruth): void {
   let revision = 0;
   let gathered: WatchEvent[] = [];
   for (const event of events) {
     if (event.kv.modRevision !== revision && gathered.length > 0) {
-      truth.tell(node, revision, gathered);
+      truth.record(node, revision, gathered);
       gathered = [];
     }
     revision = event.kv.modRevision;
     gathered.push(event);
   }
-  if (gathered.length > 0) truth.tell(node, revision, gathered);
+  if (gathered.length > 0) truth.record(node, revision, gathered);
 }

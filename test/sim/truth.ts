@@ -6,7 +6,7 @@
 
 import { EventKind, type WatchEvent } from '../../include/kvstore.ts';
 import type { NodeId } from '../../include/node.ts';
-import { TreeTruth } from './tree-truth.ts';
+import { V2GroundTruth } from './tree-truth.ts';
 import { must } from './violation.ts';
 
 /** A key's value and metadata. */
@@ -37,17 +37,17 @@ export type Revision = {
 const FIRST = 2;
 
 /** The history of the data. */
-export class Truth {
+export class GroundTruth {
   readonly #revisions: Revision[] = [];
   /** The revisions that changed each key, in ascending order. */
   readonly #keys: Map<string, Revision[]> = new Map();
   readonly #clocksMs: () => readonly number[];
   /** The ground truth for the v2 store. */
-  readonly tree: TreeTruth;
+  readonly tree: V2GroundTruth;
 
   constructor(clocksMs: () => readonly number[]) {
     this.#clocksMs = clocksMs;
-    this.tree = new TreeTruth(clocksMs);
+    this.tree = new V2GroundTruth(clocksMs);
   }
 
   /** The latest known revision. */
@@ -66,7 +66,7 @@ export class Truth {
   }
 
   /** Records a complete revision from a member, or checks it against the one already recorded. */
-  tell(node: NodeId, revision: number, events: readonly WatchEvent[]): void {
+  record(node: NodeId, revision: number, events: readonly WatchEvent[]): void {
     const changes = events.map(changeOf);
     const known = this.at(revision);
     if (known !== undefined) {

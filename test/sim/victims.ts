@@ -6,7 +6,7 @@ import type { SimClient } from './sim-client.ts';
 import type { World } from './world.ts';
 
 /** The targets passed to every fault. */
-export type Victims = {
+export type FaultTargets = {
   readonly world: World;
   readonly network: SimNetwork;
   readonly cluster: SimCluster;

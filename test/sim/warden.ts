@@ -19,65 +19,69 @@ import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
 import { createRandom, type Random } from '../../src/random.ts';
 import { EventKind, type Host, type Process } from './host.ts';
-import type { HostTime } from './host-clock.ts';
+import type { HostClock } from './host-clock.ts';
 import type { SimNetwork } from './network.ts';
 import { must } from './violation.ts';
 import type { World } from './world.ts';
 
 /** The root credentials that all other clients use. They are ignored until auth is enabled. */
-export const STAFF = { user: ROOT, password: 'of root' };
+export const ROOT_CREDENTIALS = { user: ROOT, password: 'of root' };
 
-const GUEST = { user: 'guest', password: 'of the guest' };
+const GUEST_CREDENTIALS = { user: 'guest', password: 'of the guest' };
 
 /** The key that the guest user writes. No other client writes it. */
 const KEY = Buffer.from('guest/key');
 
 /** A password verifier for the simulator, in which a password is its own hash. */
 export const PLAIN_PASSWORDS = {
-  isRight: async (password: string, hash: string) => password === hash,
+  verify: async (password: string, hash: string) => password === hash,
   close: async () => {},
 };
 
 /** Options of the auth workload. */
-export type WardenOptions = {
+export type AuthWorkloadOptions = {
   readonly world: World;
   readonly network: SimNetwork;
   readonly endpoints: readonly string[];
   readonly host: Host;
-  readonly time: HostTime;
+  readonly time: HostClock;
   readonly random: Random;
 };
 
 const PERMISSION = { type: PermissionType.ReadWrite, isDenial: false };
 
 /** The requests that enable authentication, in order. Each is safe to send twice. */
-const FIRST: readonly AuthRequest[] = [
+const SETUP_REQUESTS: readonly AuthRequest[] = [
   { action: AuthAction.RoleAdd, role: ROOT },
   { action: AuthAction.RoleAdd, role: 'guest' },
-  { action: AuthAction.UserAdd, user: ROOT, passwordHash: STAFF.password },
-  { action: AuthAction.UserAdd, user: GUEST.user, passwordHash: GUEST.password },
+  { action: AuthAction.UserAdd, user: ROOT, passwordHash: ROOT_CREDENTIALS.password },
+  {
+    action: AuthAction.UserAdd,
+    user: GUEST_CREDENTIALS.user,
+    passwordHash: GUEST_CREDENTIALS.password,
+  },
   { action: AuthAction.UserGrantRole, user: ROOT, role: ROOT },
-  { action: AuthAction.UserGrantRole, user: GUEST.user, role: 'guest' },
+  { action: AuthAction.UserGrantRole, user: GUEST_CREDENTIALS.user, role: 'guest' },
   { action: AuthAction.Enable, secret: Buffer.alloc(CLUSTER_SECRET_BYTES, 1) },
 ];
 
 /** The auth workload: a root client and a guest client. */
-export class Warden {
+export class AuthWorkload {
   /** Once true, no new work starts. */
   isStopping = false;
-  readonly #options: WardenOptions;
+  readonly #options: AuthWorkloadOptions;
   readonly #process: Process;
   readonly #root: Client;
   readonly #guest: Client;
   /** The number of grants requested so far, and whether the last one has been revoked. */
-  #permits = 0;
+  #grantCount = 0;
   #isForbidden = true;
 
-  constructor(options: WardenOptions) {
+  constructor(options: AuthWorkloadOptions) {
     this.#options = options;
     this.#process = options.world.spawn(options.host);
-    this.#root = this.#connect(STAFF);
-    this.#guest = this.#connect(GUEST);
+    this.#root = this.#connect(ROOT_CREDENTIALS);
+    this.#guest = this.#connect(GUEST_CREDENTIALS);
   }
 
   start(): void {
@@ -91,16 +95,16 @@ export class Warden {
   }
 
   async #work(): Promise<void> {
-    for (const request of FIRST) await this.#change(request);
-    this.#options.world.tally.count('users count');
+    for (const request of SETUP_REQUESTS) await this.#change(request);
+    this.#options.world.counters.count('users count');
     void this.#write().catch((cause: unknown) => this.#options.world.fail(cause));
     while (!this.isStopping) {
-      await this.#rest();
-      this.#permits += 1;
+      await this.#pause();
+      this.#grantCount += 1;
       this.#isForbidden = false;
       const permission = { ...PERMISSION, key: KEY, rangeEnd: NO_RANGE_END };
       await this.#change({ action: AuthAction.RoleGrantPermission, role: 'guest', permission });
-      await this.#rest();
+      await this.#pause();
       const range = { key: KEY, rangeEnd: NO_RANGE_END };
       const revocation = { action: AuthAction.RoleRevokePermission, role: 'guest', ...range };
       this.#isForbidden = await this.#change(revocation);
@@ -111,19 +115,19 @@ export class Warden {
   async #write(): Promise<void> {
     const { world, host } = this.#options;
     while (!this.isStopping) {
-      await this.#rest();
-      const [permits, isForbidden] = [this.#permits, this.#isForbidden];
+      await this.#pause();
+      const [grantCount, isForbidden] = [this.#grantCount, this.#isForbidden];
       try {
         const { revision } = await this.#guest.put(KEY, 'x');
-        world.tally.count('guest writes');
+        world.counters.count('guest writes');
         must(
-          !isForbidden || permits !== this.#permits,
+          !isForbidden || grantCount !== this.#grantCount,
           'nobody writes what is forbidden',
           () => `${host.name} at ${revision}`,
         );
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        if (error.code === ErrorCode.PermissionDenied) world.tally.count('guest refused');
+        if (error.code === ErrorCode.PermissionDenied) world.counters.count('guest refused');
       }
     }
   }
@@ -141,33 +145,33 @@ export class Warden {
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         world.trace.note(host.name, `! ${what}: ${error}`);
-        if (DONE.includes(error.code)) return true;
-        await this.#rest();
+        if (ALREADY_DONE_CODES.includes(error.code)) return true;
+        await this.#pause();
       }
     }
     return false;
   }
 
-  #rest(): Promise<void> {
+  #pause(): Promise<void> {
     const { world, random } = this.#options;
     return world.pause(this.#process, 1 + random.below(400), EventKind.Work);
   }
 
-  #connect(who: { readonly user: string; readonly password: string }): Client {
+  #connect(credentials: { readonly user: string; readonly password: string }): Client {
     const { time, random, network, endpoints } = this.#options;
     return connect(
-      { endpoints, requestTimeoutMs: 3_000, ...who },
+      { endpoints, requestTimeoutMs: 3_000, ...credentials },
       {
         clock: time.clockOf(this.#process),
         random: createRandom(random.below(2 ** 32)),
-        openStream: network.wayOf(this.#process),
+        openStream: network.dialerFor(this.#process),
       },
     );
   }
 }
 
 /** Errors that mean that the change has already been made. */
-const DONE: readonly ErrorCode[] = [
+const ALREADY_DONE_CODES: readonly ErrorCode[] = [
   ErrorCode.RoleExists,
   ErrorCode.UserExists,
   ErrorCode.PermissionNotGranted,

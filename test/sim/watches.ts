@@ -12,16 +12,16 @@ import {
 } from '../../include/client.ts';
 import type { Random } from '../../src/random.ts';
 import type { History } from './history.ts';
-import { changeOf, isSamePair, type Pair, sameChanges, type Truth } from './truth.ts';
+import { changeOf, type GroundTruth, isSamePair, type Pair, sameChanges } from './truth.ts';
 import { must } from './violation.ts';
 
 /** The key and options of a watch. */
-type Span = WatchOptions & { readonly key: string };
+type WatchSpec = WatchOptions & { readonly key: string };
 
 /** An active watch. */
-type Followed = {
+type ActiveWatch = {
   readonly client: string;
-  readonly span: Span;
+  readonly spec: WatchSpec;
   /** The watch has received all matching events below this revision. */
   next: number;
 };
@@ -36,18 +36,18 @@ export type WatchOwner = {
 };
 
 /** One in this many watches requests a progress notification. */
-const PROGRESS_ASKERS = 3;
+const PROGRESS_ONE_IN = 3;
 
 /** All watches of all clients. */
-export class Watches {
+export class WatchWorkload {
   /** The total number of events delivered to all watches. */
-  toldCount = 0;
-  readonly #truth: Truth;
+  deliveredCount = 0;
+  readonly #truth: GroundTruth;
   readonly #history: History;
   readonly #random: Random;
-  readonly #followed: Map<Followed, WatchOwner> = new Map();
+  readonly #active: Map<ActiveWatch, WatchOwner> = new Map();
 
-  constructor(truth: Truth, history: History, random: Random) {
+  constructor(truth: GroundTruth, history: History, random: Random) {
     this.#truth = truth;
     this.#history = history;
     this.#random = random;
@@ -56,81 +56,81 @@ export class Watches {
   /** Runs a random watch for as long as the client lives. */
   async follow(owner: WatchOwner): Promise<void> {
     while (!owner.isDone()) {
-      const span = this.#draw();
-      const { key, ...options } = span;
+      const spec = this.#generate();
+      const { key, ...options } = spec;
       const watcher = owner.client.watch(key, options);
-      const followed: Followed = { client: owner.name, span, next: span.startRevision ?? 0 };
+      const active: ActiveWatch = { client: owner.name, spec, next: spec.startRevision ?? 0 };
       try {
-        followed.next = await watcher.created;
-        this.#followed.set(followed, owner);
-        if (this.#random.below(PROGRESS_ASKERS) === 0) void watcher.progress().catch(() => {});
-        for await (const batch of watcher) this.#told(followed, batch);
+        active.next = await watcher.created;
+        this.#active.set(active, owner);
+        if (this.#random.below(PROGRESS_ONE_IN) === 0) void watcher.progress().catch(() => {});
+        for await (const batch of watcher) this.#checkBatch(active, batch);
         return;
       } catch (error) {
         if (owner.isDone() || isDead(owner)) return;
         // The watch's next revision was compacted, so start another watch.
         if (!(error instanceof WatchError)) throw error;
         const { compactRevision } = error;
-        const isGone = compactRevision > followed.next;
-        const isAsked = compactRevision <= this.#history.compactedMax;
-        must(isGone && isAsked, 'a watch ends only at what is compacted', () => {
-          return `${show(followed)} at ${followed.next}, compacted below ${compactRevision}`;
+        const isGone = compactRevision > active.next;
+        const wasRequested = compactRevision <= this.#history.compactedMax;
+        must(isGone && wasRequested, 'a watch ends only at what is compacted', () => {
+          return `${show(active)} at ${active.next}, compacted below ${compactRevision}`;
         });
       } finally {
-        this.#followed.delete(followed);
+        this.#active.delete(active);
       }
     }
   }
 
   /** Describes a watch that has not yet received all its events, or returns undefined. */
-  findBehind(): string | undefined {
-    for (const [followed, owner] of this.#followed) {
+  findLagging(): string | undefined {
+    for (const [active, owner] of this.#active) {
       if (isDead(owner)) continue;
-      const missed = this.#expected(followed, this.#truth.last);
-      if (missed.length > 0) return `${show(followed)} was not told of ${followed.next} on`;
+      const missed = this.#expected(active, this.#truth.last);
+      if (missed.length > 0) return `${show(active)} was not told of ${active.next} on`;
     }
     return undefined;
   }
 
-  #told(followed: Followed, { revision, events }: WatchEvents): void {
-    this.toldCount += events.length;
-    const expected = this.#expected(followed, revision);
+  #checkBatch(active: ActiveWatch, { revision, events }: WatchEvents): void {
+    this.deliveredCount += events.length;
+    const expected = this.#expected(active, revision);
     const isWhole = sameChanges(
       events.map(changeOf),
       expected.map(({ change }) => change),
     );
     const isPlaced = events.every(({ kv }, at) => kv.modRevision === expected[at]?.revision);
     must(isWhole && isPlaced, 'a watch is told all, once, in order', () => {
-      const told = events.map(({ kv }) => `${kv.key}@${kv.modRevision}`).join(' ');
+      const received = events.map(({ kv }) => `${kv.key}@${kv.modRevision}`).join(' ');
       const wanted = expected.map((one) => `${one.change.key}@${one.revision}`).join(' ');
-      return `${show(followed)} from ${followed.next} to ${revision}: told ${told}, not ${wanted}`;
+      return `${show(active)} from ${active.next} to ${revision}: told ${received}, not ${wanted}`;
     });
     for (const { kv, prevKv } of events) {
       if (prevKv === undefined) continue;
       const before = this.#truth.pairAt(kv.key.toString('latin1'), kv.modRevision - 1);
       const pair: Pair = { ...prevKv, value: prevKv.value.toString('latin1') };
-      must(isSamePair(pair, before), 'a watch tells what was before', () => show(followed));
+      must(isSamePair(pair, before), 'a watch tells what was before', () => show(active));
     }
-    followed.next = Math.max(followed.next, revision + 1);
+    active.next = Math.max(active.next, revision + 1);
   }
 
   /** Returns the events that a watch must receive from its current position up to revision `to`. */
-  #expected({ span, next }: Followed, to: number) {
+  #expected({ spec, next }: ActiveWatch, to: number) {
     const expected = [];
     for (let number = Math.max(next, 2); number <= to; number += 1) {
       const revision = this.#truth.at(number);
       must(revision !== undefined, 'nobody is told what did not happen', () => `${number}`);
       for (const change of revision.changes) {
         const isPut = change.pair !== undefined;
-        if ((isPut && span.noPut) || (!isPut && span.noDelete)) continue;
-        const isMeant = span.prefix ? change.key.startsWith(span.key) : change.key === span.key;
-        if (isMeant) expected.push({ revision: number, change });
+        if ((isPut && spec.noPut) || (!isPut && spec.noDelete)) continue;
+        const matches = spec.prefix ? change.key.startsWith(spec.key) : change.key === spec.key;
+        if (matches) expected.push({ revision: number, change });
       }
     }
     return expected;
   }
 
-  #draw(): Span {
+  #generate(): WatchSpec {
     const { below } = this.#random;
     const { floor } = this.#history;
     const isSometimes = (): boolean => below(3) === 0;
@@ -151,6 +151,6 @@ function isDead(owner: WatchOwner): boolean {
   return owner.diedMs() < Number.POSITIVE_INFINITY;
 }
 
-function show({ client, span, next }: Followed): string {
-  return `the watch of ${client} on ${span.key}${span.prefix ? '*' : ''} (${next})`;
+function show({ client, spec, next }: ActiveWatch): string {
+  return `the watch of ${client} on ${spec.key}${spec.prefix ? '*' : ''} (${next})`;
 }

@@ -17,7 +17,7 @@ import type { World } from './world.ts';
 type Callback = (error?: Error | null) => void;
 
 /** The services and settings that a connection needs from its network. */
-export type Weather = {
+export type NetworkEnvironment = {
   readonly world: World;
   /** Returns the milliseconds until data sent now arrives. */
   readonly delayMs: (from: Host, to: Host) => number;
@@ -27,20 +27,20 @@ export type Weather = {
   readonly isFrameWise: boolean;
   /** Messages lost, and messages duplicated, per thousand in frame-wise mode. */
   readonly lostPermille: number;
-  readonly doubledPermille: number;
+  readonly duplicatedPermille: number;
   /** Maximum bytes in flight before the writer has to wait. */
   readonly sendBufferBytes: number;
   /** Called for every packet, in the order sent. */
-  readonly onLetter: (way: Way, letter: Letter) => void;
+  readonly onPacket: (channel: Channel, packet: Packet) => void;
 };
 
 /** A packet in flight. */
-export type Letter = {
+export type Packet = {
   readonly bytes: Buffer;
   readonly arrivesMs: number;
   /** In frame-wise mode, an observer may set these to drop the message or to delay it. */
   isLost: boolean;
-  laterMs: number;
+  extraDelayMs: number;
 };
 
 /** The range of frame types that are Raft messages. */
@@ -51,59 +51,59 @@ const RAFT_TYPE_MAX = 0x2b;
 const RESEND_MS = 200;
 
 /** Data to deliver, or undefined for the end of the stream. */
-type Parcel = Buffer | undefined;
+type Payload = Buffer | undefined;
 
 /** One end of a connection: the socket that its process sees. */
-export class WireEnd extends Duplex {
+export class SimSocket extends Duplex {
   /** The outgoing direction. */
-  way: Way | undefined = undefined;
+  channel: Channel | undefined = undefined;
 
   constructor() {
     super({ allowHalfOpen: false, emitClose: true });
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, callback: Callback): void {
-    if (this.way === undefined) callback(new Error('not connected'));
-    else this.way.write(chunk, callback);
+    if (this.channel === undefined) callback(new Error('not connected'));
+    else this.channel.write(chunk, callback);
   }
 
   override _read(): void {
-    this.way?.back?.unblock();
+    this.channel?.back?.unblock();
   }
 
   override _final(callback: Callback): void {
-    this.way?.sendEnd();
+    this.channel?.sendEnd();
     callback();
   }
 
   override _destroy(error: Error | null, callback: Callback): void {
-    this.way?.sendEnd();
+    this.channel?.sendEnd();
     callback(error);
   }
 
   /** Fails the socket with a system error such as ECONNRESET. */
-  breakOff(code: string): void {
+  failWith(code: string): void {
     if (!this.destroyed) this.destroy(Object.assign(new Error(code), { code }));
   }
 }
 
 /** One direction of a connection. */
-export class Way {
+export class Channel {
   /** The opposite direction. */
-  back: Way | undefined = undefined;
+  back: Channel | undefined = undefined;
   readonly from: Host;
   readonly to: Host;
-  readonly #weather: Weather;
-  readonly #sink: WireEnd;
+  readonly #environment: NetworkEnvironment;
+  readonly #sink: SimSocket;
   #sender: Process | undefined;
   /** Undefined until the connection is accepted. */
   #receiver: Process | undefined;
   /** Data held back, in order, by a partition, a full reader, or a connection not yet accepted. */
-  #held: Parcel[] = [];
+  #held: Payload[] = [];
   #lastArrivalMs = 0;
   /** The arrival time of the last introduction frame. No message overtakes it. */
   #introducedMs = 0;
-  #onWayBytes = 0;
+  #inFlightBytes = 0;
   #isFull = false;
   #isEnded = false;
   #waitingWriter: Callback | undefined;
@@ -111,8 +111,8 @@ export class Way {
   #frames: FrameReader | undefined;
   #hasSeenHello = false;
 
-  constructor(weather: Weather, from: Host, to: Host, sink: WireEnd) {
-    this.#weather = weather;
+  constructor(environment: NetworkEnvironment, from: Host, to: Host, sink: SimSocket) {
+    this.#environment = environment;
     this.from = from;
     this.to = to;
     this.#sink = sink;
@@ -124,18 +124,18 @@ export class Way {
     this.#receiver = receiver;
     const held = this.#held;
     this.#held = [];
-    for (const parcel of held) this.#send(parcel);
+    for (const payload of held) this.#send(payload);
   }
 
   write(chunk: Buffer, callback: Callback): void {
-    const { world, sendBufferBytes } = this.#weather;
+    const { world, sendBufferBytes } = this.#environment;
     const copy = Buffer.from(chunk);
     world.trace.mixBytes(copy);
-    this.#onWayBytes += copy.length;
+    this.#inFlightBytes += copy.length;
     if (this.#isSentFrameWise(copy)) this.#frames?.read(copy);
     else this.#send(copy);
     // No backpressure in frame-wise mode: the rest of a frame may still have to be written.
-    if (this.#frames !== undefined || this.#onWayBytes <= sendBufferBytes) callback();
+    if (this.#frames !== undefined || this.#inFlightBytes <= sendBufferBytes) callback();
     else this.#waitingWriter = callback;
   }
 
@@ -150,7 +150,7 @@ export class Way {
   unblock(): void {
     if (!this.#isFull) return;
     this.#isFull = false;
-    this.#weather.world.after(this.#receiver, 0, EventKind.Arrival, () => this.#release());
+    this.#environment.world.after(this.#receiver, 0, EventKind.Arrival, () => this.#release());
   }
 
   /** Retransmits the data that was held back, after the path is restored. */
@@ -158,27 +158,27 @@ export class Way {
     this.retry();
     this.back?.retry();
     if (this.#held.length === 0 || this.#receiver === undefined) return;
-    const { world, below } = this.#weather;
+    const { world, below } = this.#environment;
     world.after(this.#receiver, below(RESEND_MS), EventKind.Arrival, () => this.#release());
   }
 
   /** Retransmits to a dead receiver. Its host responds with a reset if it is up and reachable. */
   retry(): void {
-    if (this.#receiver?.isDead !== true || this.#onWayBytes === 0) return;
-    if (this.to.isOn && !this.#weather.isCut(this.from, this.to)) this.back?.reset();
+    if (this.#receiver?.isDead !== true || this.#inFlightBytes === 0) return;
+    if (this.to.isOn && !this.#environment.isCut(this.from, this.to)) this.back?.reset();
   }
 
   /** Sends a TCP reset to the receiver, unless the path is blocked. */
   reset(): void {
-    const { world, delayMs, isCut } = this.#weather;
+    const { world, delayMs, isCut } = this.#environment;
     if (this.#receiver === undefined || isCut(this.from, this.to)) return;
     world.after(this.#receiver, delayMs(this.from, this.to), EventKind.Arrival, () =>
-      this.#sink.breakOff('ECONNRESET'),
+      this.#sink.failWith('ECONNRESET'),
     );
   }
 
   #isSentFrameWise(chunk: Buffer): boolean {
-    if (!this.#weather.isFrameWise) return false;
+    if (!this.#environment.isFrameWise) return false;
     if (!this.#hasSeenHello) {
       this.#hasSeenHello = true;
       if (chunk[4] !== FrameType.Hello) return false;
@@ -197,98 +197,100 @@ export class Way {
       if (type === FrameType.Introduce) this.#introducedMs = this.#lastArrivalMs;
       return;
     }
-    const { world, below, lostPermille, doubledPermille, delayMs } = this.#weather;
+    const { world, below, lostPermille, duplicatedPermille, delayMs } = this.#environment;
     if (below(1_000) < lostPermille) {
-      world.tally.count('message lost');
-      return this.#taken(frame.length);
+      world.counters.count('message lost');
+      return this.#acknowledge(frame.length);
     }
-    const travel = (drawnMs: number): void => {
-      const delay = Math.max(drawnMs, this.#introducedMs - world.nowMs);
-      const letter = this.#letter(frame, world.nowMs + delay);
-      world.after(this.#receiver, delay, EventKind.Arrival, () => this.#arriveAlone(letter));
+    const travel = (baseDelayMs: number): void => {
+      const delay = Math.max(baseDelayMs, this.#introducedMs - world.nowMs);
+      const packet = this.#createPacket(frame, world.nowMs + delay);
+      world.after(this.#receiver, delay, EventKind.Arrival, () => this.#deliverDatagram(packet));
     };
     travel(delayMs(this.from, this.to));
-    if (below(1_000) >= doubledPermille) return;
-    world.tally.count('message doubled');
-    this.#onWayBytes += frame.length;
+    if (below(1_000) >= duplicatedPermille) return;
+    world.counters.count('message doubled');
+    this.#inFlightBytes += frame.length;
     travel(3 * delayMs(this.from, this.to));
   }
 
   /** Sends in order: the data never arrives before anything sent earlier. */
-  #send(parcel: Parcel): void {
+  #send(payload: Payload): void {
     if (this.#receiver === undefined) {
-      this.#held.push(parcel);
+      this.#held.push(payload);
       return;
     }
     if (this.#receiver.isDead) {
       // The receiver is dead. If its host is up, the kernel responds with a reset.
-      if (this.to.isOn && !this.#weather.isCut(this.from, this.to)) this.back?.reset();
+      if (this.to.isOn && !this.#environment.isCut(this.from, this.to)) this.back?.reset();
       return;
     }
-    const { world, delayMs } = this.#weather;
+    const { world, delayMs } = this.#environment;
     const atMs = Math.max(this.#lastArrivalMs, world.nowMs + delayMs(this.from, this.to));
     this.#lastArrivalMs = atMs;
     const delay = atMs - world.nowMs;
-    if (parcel !== undefined) this.#letter(parcel, atMs);
-    world.after(this.#receiver, delay, EventKind.Arrival, () => this.#arrive(parcel));
+    if (payload !== undefined) this.#createPacket(payload, atMs);
+    world.after(this.#receiver, delay, EventKind.Arrival, () => this.#arrive(payload));
   }
 
   /**
    * Delivers a frame-wise message. It is dropped at a partition, and never passes the handshake.
    */
-  #arriveAlone(letter: Letter): void {
-    const { bytes, laterMs } = letter;
-    const { world, isCut } = this.#weather;
-    if (laterMs > 0) {
-      letter.laterMs = 0;
-      world.after(this.#receiver, laterMs, EventKind.Arrival, () => this.#arriveAlone(letter));
+  #deliverDatagram(packet: Packet): void {
+    const { bytes, extraDelayMs } = packet;
+    const { world, isCut } = this.#environment;
+    if (extraDelayMs > 0) {
+      packet.extraDelayMs = 0;
+      world.after(this.#receiver, extraDelayMs, EventKind.Arrival, () =>
+        this.#deliverDatagram(packet),
+      );
       return;
     }
-    this.#taken(bytes.length);
-    if (letter.isLost || isCut(this.from, this.to) || this.#sink.destroyed) return;
+    this.#acknowledge(bytes.length);
+    if (packet.isLost || isCut(this.from, this.to) || this.#sink.destroyed) return;
     if (this.#held.length === 0 && !this.#isFull) this.#sink.push(bytes);
   }
 
-  #letter(bytes: Buffer, arrivesMs: number): Letter {
-    const letter = { bytes, arrivesMs, isLost: false, laterMs: 0 };
-    this.#weather.onLetter(this, letter);
-    return letter;
+  #createPacket(bytes: Buffer, arrivesMs: number): Packet {
+    const packet = { bytes, arrivesMs, isLost: false, extraDelayMs: 0 };
+    this.#environment.onPacket(this, packet);
+    return packet;
   }
 
-  #arrive(parcel: Parcel): void {
+  #arrive(payload: Payload): void {
     const isHeld = this.#held.length > 0 || this.#isFull;
-    if (isHeld || this.#weather.isCut(this.from, this.to)) this.#held.push(parcel);
-    else this.#handOver(parcel);
+    if (isHeld || this.#environment.isCut(this.from, this.to)) this.#held.push(payload);
+    else this.#deliver(payload);
   }
 
-  #handOver(parcel: Parcel): void {
+  #deliver(payload: Payload): void {
     const sink = this.#sink;
-    if (parcel !== undefined) this.#taken(parcel.length);
+    if (payload !== undefined) this.#acknowledge(payload.length);
     if (sink.destroyed) return;
-    if (parcel === undefined) {
+    if (payload === undefined) {
       sink.push(null);
       return;
     }
-    const { below } = this.#weather;
-    const cut = below(4) === 0 ? below(parcel.length) : 0;
-    if (cut > 0) sink.push(parcel.subarray(0, cut));
-    if (!sink.destroyed && !sink.push(parcel.subarray(cut))) this.#isFull = true;
+    const { below } = this.#environment;
+    const cut = below(4) === 0 ? below(payload.length) : 0;
+    if (cut > 0) sink.push(payload.subarray(0, cut));
+    if (!sink.destroyed && !sink.push(payload.subarray(cut))) this.#isFull = true;
   }
 
   /** Delivers as much of the held-back data as possible. */
   #release(): void {
     while (this.#held.length > 0) {
-      if (this.#isFull || this.#weather.isCut(this.from, this.to)) return;
-      this.#handOver(this.#held.shift());
+      if (this.#isFull || this.#environment.isCut(this.from, this.to)) return;
+      this.#deliver(this.#held.shift());
     }
   }
 
   /** Subtracts bytes from those in flight, and resumes a waiting writer if there is space. */
-  #taken(sizeBytes: number): void {
-    this.#onWayBytes -= sizeBytes;
+  #acknowledge(sizeBytes: number): void {
+    this.#inFlightBytes -= sizeBytes;
     const callback = this.#waitingWriter;
-    if (callback === undefined || this.#onWayBytes > this.#weather.sendBufferBytes) return;
+    if (callback === undefined || this.#inFlightBytes > this.#environment.sendBufferBytes) return;
     this.#waitingWriter = undefined;
-    this.#weather.world.after(this.#sender, 0, EventKind.Arrival, () => callback());
+    this.#environment.world.after(this.#sender, 0, EventKind.Arrival, () => callback());
   }
 }

@@ -7,7 +7,7 @@ import type { Random } from '../../src/random.ts';
 import type { Action, History, Operation } from './history.ts';
 
 /** Options of a request generator. */
-export type WorkerOptions = {
+export type RequestGeneratorOptions = {
   readonly random: Random;
   readonly history: History;
   /** The keys are k0, k1, and so on. */
@@ -15,43 +15,44 @@ export type WorkerOptions = {
   /** Padding bytes in every odd-numbered key. The padded keys share them as a prefix. */
   readonly keyPaddingBytes: number;
   /** Returns a value that has never been written. */
-  readonly drawValue: () => string;
+  readonly generateValue: () => string;
 };
 
 /** Picks one of the most recent revisions that any client has seen. */
-export function drawRevision(random: Random, history: History): number {
+export function pickRecentRevision(random: Random, history: History): number {
   return Math.max(1, history.floor - random.below(30));
 }
 
 /** The request generator of one worker. */
-export class Worker {
-  readonly #options: WorkerOptions;
+export class RequestGenerator {
+  readonly #options: RequestGeneratorOptions;
   /** The last value that the worker saw for each key. */
   readonly #known: Map<string, string | undefined> = new Map();
 
-  constructor(options: WorkerOptions) {
+  constructor(options: RequestGeneratorOptions) {
     this.#options = options;
   }
 
   /** Generates the next request. */
-  draw(): Action {
-    const { random, history, drawValue } = this.#options;
-    const key = this.#drawKey();
-    const other = this.#drawKey();
+  next(): Action {
+    const { random, history, generateValue } = this.#options;
+    const key = this.#pickKey();
+    const other = this.#pickKey();
     const keys = key === other ? [key] : [key, other];
-    const value = drawValue();
+    const value = generateValue();
     const expected = this.#known.get(key);
     const choice = random.below(100);
     if (choice < 25) return { kind: 'put', key, value };
     if (choice < 32) return { kind: 'delete', key };
     if (choice < 50) return { kind: 'swap', key, expected, value };
     if (choice < 62) return { kind: 'txn', keys, expected, value };
-    if (choice < 66) return { kind: 'look back', key, revision: drawRevision(random, history) };
+    if (choice < 66)
+      return { kind: 'look back', key, revision: pickRecentRevision(random, history) };
     if (choice < 74) return { kind: 'read', keys, isSerializable: true };
     return { kind: 'read', keys, isSerializable: false };
   }
 
-  #drawKey(): string {
+  #pickKey(): string {
     const { random, keyCount, keyPaddingBytes } = this.#options;
     const number = random.below(keyCount);
     return `k${'.'.repeat(number % 2 === 0 ? 0 : keyPaddingBytes)}${number}`;

@@ -12,26 +12,26 @@ const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 96 };
  * @param file the worker's entry point, which must reply to each job with one report
  * @param told called with each report, in order of arrival
  */
-export async function doAll<Report>(
+export async function runJobs<Report>(
   file: URL,
   jobs: readonly (number | string)[],
-  told: (report: Report) => void,
+  onReport: (report: Report) => void,
 ): Promise<void> {
   const left = jobs.values();
   const run = (): Promise<void> =>
     new Promise((resolve, reject) => {
       const worker = new Worker(file, { resourceLimits: RESOURCE_LIMITS });
-      const give = (): void => {
+      const sendNextJob = (): void => {
         const { value, done } = left.next();
         if (done) void worker.terminate().then(() => resolve());
         else worker.postMessage(value);
       };
       worker.on('error', reject);
       worker.on('message', (report: Report) => {
-        told(report);
-        give();
+        onReport(report);
+        sendNextJob();
       });
-      give();
+      sendNextJob();
     });
   await Promise.all(Array.from({ length: Math.min(jobs.length, availableParallelism()) }, run));
 }

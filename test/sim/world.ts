@@ -13,7 +13,7 @@
 import type { Timer } from '../../src/clock.ts';
 import { EventQueue } from './event-queue.ts';
 import type { EventKind, Host, HostEvent, Process } from './host.ts';
-import { Tally } from './tally.ts';
+import { Counters } from './tally.ts';
 import { Trace } from './trace.ts';
 import { Violation } from './violation.ts';
 
@@ -21,15 +21,15 @@ import { Violation } from './violation.ts';
 const EVENTS_MAX = 5_000_000;
 
 /** Events per iteration of the real event loop. An iteration costs about as much as one event. */
-const EVENTS_A_TURN = 100;
+const EVENTS_PER_ITERATION = 100;
 
 /** The same for a run that can be paused, where a pause wastes the rest of the iteration. */
-const EVENTS_A_TURN_HALTED = 8;
+const EVENTS_PER_ITERATION_PAUSABLE = 8;
 
 /** The simulated clock, hosts and event scheduler. */
 export class World {
   readonly trace: Trace;
-  readonly tally: Tally = new Tally();
+  readonly counters: Counters = new Counters();
   readonly hosts: Host[] = [];
   readonly #queue = new EventQueue();
   #nowMs = 0;
@@ -90,7 +90,7 @@ export class World {
     process.isFrozen = false;
     const { parked } = process;
     process.parked = [];
-    for (const event of parked) this.#queue.addAgain(event, this.#nowMs);
+    for (const event of parked) this.#queue.reschedule(event, this.#nowMs);
   }
 
   /**
@@ -132,18 +132,19 @@ export class World {
    */
   async run(isPaused?: () => boolean): Promise<void> {
     this.#isPaused = isPaused ?? (() => false);
-    const eventsATurn = isPaused === undefined ? EVENTS_A_TURN : EVENTS_A_TURN_HALTED;
+    const eventsPerIteration =
+      isPaused === undefined ? EVENTS_PER_ITERATION : EVENTS_PER_ITERATION_PAUSABLE;
     // Errors thrown in a detached promise or tick reach no catch block.
-    const onStray = (cause: unknown): void => this.fail(cause);
-    process.on('uncaughtException', onStray);
-    process.on('unhandledRejection', onStray);
+    const onUncaught = (cause: unknown): void => this.fail(cause);
+    process.on('uncaughtException', onUncaught);
+    process.on('unhandledRejection', onUncaught);
     try {
-      while (!this.#isOver && !this.#isPaused()) await this.#runSome(eventsATurn);
+      while (!this.#isOver && !this.#isPaused()) await this.#runSome(eventsPerIteration);
       // Settle the last event's process before the caller can intervene.
       if (!this.#isOver) this.#runOne();
     } finally {
-      process.off('uncaughtException', onStray);
-      process.off('unhandledRejection', onStray);
+      process.off('uncaughtException', onUncaught);
+      process.off('unhandledRejection', onUncaught);
     }
     if (this.#failure !== undefined) throw this.#failure.cause;
   }
@@ -167,7 +168,7 @@ export class World {
       if (this.#isOver || this.#isPaused()) return;
       const event = this.#takeDue();
       if (event === undefined) this.end();
-      else this.#carryOut(event);
+      else this.#execute(event);
     } catch (cause) {
       this.fail(cause);
     }
@@ -191,7 +192,7 @@ export class World {
     }
   }
 
-  #carryOut({ process, kind, atMs, run }: HostEvent): void {
+  #execute({ process, kind, atMs, run }: HostEvent): void {
     this.#nowMs = atMs;
     this.#count += 1;
     if (this.#count > EVENTS_MAX) throw new Violation('a run ends', `${this.#count} events`);

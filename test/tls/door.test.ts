@@ -195,6 +195,6 @@ t.test('a flood of half-open handshakes does not lock out clients', async (t) =>
     t.equal(await ask(trust, port), 'hello');
   }
   t.ok(door.handshakes.count <= TLS_HANDSHAKES_MAX);
-  t.ok(door.handshakes.cutCount >= TLS_HANDSHAKES_MAX);
+  t.ok(door.handshakes.droppedCount >= TLS_HANDSHAKES_MAX);
   for (const socket of sockets) socket.destroy();
 });

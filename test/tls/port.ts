@@ -6,10 +6,10 @@ import type { Duplex } from 'node:stream';
 import type { Log, LogFields } from '../../include/log.ts';
 import type { TlsClientSettings, TlsPeerSettings, TlsServerSettings } from '../../include/tls.ts';
 import { type Clock, createSystemClock } from '../../src/clock.ts';
-import { Door, type Guest } from '../../src/tls/door.ts';
+import { type AcceptedConnection, TlsAcceptor } from '../../src/tls/door.ts';
 import { tlsCode } from '../../src/tls/fault-words.ts';
 import { CLIENT_FLAGS, openServerSide, PEER_FLAGS } from '../../src/tls/server-side.ts';
-import { LIBRARY_SETTINGS, WayOut, type WayOutOptions } from '../../src/tls/way-out.ts';
+import { LIBRARY_SETTINGS, TlsDialer, type TlsDialerOptions } from '../../src/tls/way-out.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
 
 /** Keeps what is logged. */
@@ -34,19 +34,19 @@ export type PortOptions = {
 
 /** A port that says back what it hears, or why its guest is refused. */
 export class EchoPort {
-  readonly guests: Guest[] = [];
+  readonly guests: AcceptedConnection[] = [];
   readonly failures: string[] = [];
   readonly log: KeptLog = new KeptLog();
-  readonly door: Door;
+  readonly door: TlsAcceptor;
   readonly #server: Server;
 
   constructor({ client, peer, clock = createSystemClock() }: PortOptions) {
     const { log } = this;
-    this.door = new Door({
+    this.door = new TlsAcceptor({
       client: client && openServerSide(client, CLIENT_FLAGS, clock, log),
       peer: peer && openServerSide(peer, PEER_FLAGS, clock, log),
       ...{ clock, log },
-      onGuest: (guest) => this.#onGuest(guest),
+      onAccepted: (guest) => this.#onGuest(guest),
       onFailed: (reason) => this.failures.push(reason),
     });
     this.#server = createServer((socket) => this.door.accept(socket));
@@ -68,12 +68,12 @@ export class EchoPort {
     await once(this.#server, 'close');
   }
 
-  #onGuest(guest: Guest): void {
-    const { stream, refusal } = guest;
+  #onGuest(guest: AcceptedConnection): void {
+    const { stream, rejection } = guest;
     this.guests.push(guest);
     stream.on('error', () => undefined);
-    if (refusal === undefined) stream.pipe(stream);
-    else stream.end(refusal.message);
+    if (rejection === undefined) stream.pipe(stream);
+    else stream.end(rejection.message);
   }
 }
 
@@ -105,17 +105,23 @@ export class Today extends ManualClock {
 /** A way out whose files are looked at as long as the test's clock goes. */
 export function openWay(
   settings: TlsClientSettings,
-  options: WayOutOptions,
+  options: TlsDialerOptions,
   clock: Clock = new Today(),
-): WayOut {
-  return new WayOut(settings, LIBRARY_SETTINGS, openPlain, { clock, log: new KeptLog() }, options);
+): TlsDialer {
+  return new TlsDialer(
+    settings,
+    LIBRARY_SETTINGS,
+    openPlain,
+    { clock, log: new KeptLog() },
+    options,
+  );
 }
 
 /** Says `hello` at a place, and resolves with what comes back, or why nothing did. */
 export async function ask(
   settings: TlsClientSettings,
   port: number,
-  options: WayOutOptions = {},
+  options: TlsDialerOptions = {},
 ): Promise<string> {
   const way = openWay(settings, options);
   const stream = way.open('127.0.0.1', port);

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import type { ClusterView, MemberView } from '../../include/dashboard.ts';
-import { judge } from '../../src/ui/health.ts';
+import { assessHealth } from '../../src/ui/health.ts';
 
 /** Three members, node 0 leading, each as `changes` has it. */
 function cluster(...changes: readonly Partial<MemberView>[]): ClusterView {
@@ -45,6 +45,6 @@ const cases: readonly (readonly [ClusterView, string, string])[] = [
 
 for (const [view, level, text] of cases) {
   t.test(text, async (t) => {
-    t.strictSame(judge(view), { level, text });
+    t.strictSame(assessHealth(view), { level, text });
   });
 }

@@ -1,16 +1,16 @@
 /** The laboratory's recording of a run. */
 
 import t from 'tap';
-import type { LabMoment } from '../../include/laboratory.ts';
-import { Film, MOMENTS_MAX } from '../../src/ui/lab/film.ts';
+import type { LabSnapshot } from '../../include/laboratory.ts';
+import { MOMENTS_MAX, Recording } from '../../src/ui/lab/film.ts';
 
-function momentAt(atMs: number): LabMoment {
+function momentAt(atMs: number): LabSnapshot {
   const nothing = { members: [], messages: [], frozen: [], cut: [], notes: [] };
   return { step: atMs, atMs, hash: '', ...nothing };
 }
 
 t.test('a recording is bounded and keeps its first and last moments', async (t) => {
-  const film = new Film();
+  const film = new Recording();
   const length = 5 * MOMENTS_MAX;
   for (let atMs = 0; atMs < length; atMs += 1) film.add([momentAt(atMs)]);
   t.ok(film.moments.length <= MOMENTS_MAX);
@@ -25,7 +25,7 @@ t.test('a recording is bounded and keeps its first and last moments', async (t) 
 });
 
 t.test('slotAt finds the last moment at or before a time', async (t) => {
-  const film = new Film();
+  const film = new Recording();
   film.add([momentAt(10), momentAt(20), momentAt(20), momentAt(30)]);
   for (const [atMs, slot] of [
     [0, 0],

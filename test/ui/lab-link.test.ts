@@ -1,10 +1,10 @@
 /** The laboratory's URL fragments. */
 
 import t from 'tap';
-import { type Place, readLink, writeLink } from '../../src/ui/lab/link.ts';
+import { type RunPosition, readLink, writeLink } from '../../src/ui/lab/link.ts';
 
 t.test('a link round-trips its experiment, faults and step', async (t) => {
-  const places: readonly Place[] = [
+  const places: readonly RunPosition[] = [
     { experiment: { kind: 'cluster', members: 5, seed: 12 }, interventions: [], step: 7 },
     { experiment: { kind: 'simulation', seed: 123 }, interventions: [], step: 4_000 },
     { experiment: { kind: 'scene', name: 'figure-8' }, interventions: [], step: 12 },

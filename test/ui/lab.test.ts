@@ -4,13 +4,13 @@ import type { Page } from 'playwright-core';
 import t, { type Test } from 'tap';
 import { needsBrowser, openBrowser, openPage } from '../browser.ts';
 import { startGateways } from '../conformance/servers.ts';
-import { momentsOf } from '../lab/moments-of.ts';
+import { runExperiment } from '../lab/moments-of.ts';
 
 t.setTimeout(120_000);
 
 /** Waits until the page shows a moment as Node has it. */
-async function shows(page: Page, ...to: Parameters<typeof momentsOf>): Promise<void> {
-  const { step, hash } = (await momentsOf(...to)).at(-1)!;
+async function shows(page: Page, ...to: Parameters<typeof runExperiment>): Promise<void> {
+  const { step, hash } = (await runExperiment(...to)).at(-1)!;
   await page.getByText(`step ${step}, run ${hash}`).waitFor();
 }
 

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import type { Page } from 'playwright-core';
 import t from 'tap';
-import type { Experiment, LabMoment, LabRequest } from '../../include/laboratory.ts';
+import type { Experiment, LabRequest, LabSnapshot } from '../../include/laboratory.ts';
 import { writeLink } from '../../src/ui/lab/link.ts';
 import { openBrowser } from '../browser.ts';
 import { startGateways } from '../conformance/servers.ts';
@@ -112,9 +112,9 @@ t.test('the voting application', async (t) => {
 /** A moment of the laboratory at which a leader has gone, and another member asks for votes. */
 async function findElection(): Promise<{ readonly link: string; readonly step: number }> {
   const laboratory = new Laboratory();
-  let now: LabMoment | undefined;
-  const ask = async (request: LabRequest): Promise<LabMoment> => {
-    await laboratory.answer(request, ({ moments }) => {
+  let now: LabSnapshot | undefined;
+  const ask = async (request: LabRequest): Promise<LabSnapshot> => {
+    await laboratory.handle(request, ({ moments }) => {
       now = moments.at(-1) ?? now;
     });
     return now!;
@@ -131,7 +131,7 @@ async function findElection(): Promise<{ readonly link: string; readonly step: n
 }
 
 /** Whether a candidate's messages can be seen on their way. */
-function isAsking({ atMs, members, messages }: LabMoment): boolean {
+function isAsking({ atMs, members, messages }: LabSnapshot): boolean {
   const candidate = members.find(({ role }) => role === 'candidate');
   const seen = messages.filter(
     ({ from, kind, isReply, sentMs, arrivesMs }) =>

@@ -3,7 +3,7 @@
 import t from 'tap';
 import type { MemberLog } from '../../include/dashboard.ts';
 import type { LogFields, LogLevel } from '../../include/log.ts';
-import { lastBackup, tellClocks, tellTimes } from '../../src/ui/time-line.ts';
+import { buildTimeline, describeClockSkew, lastBackup } from '../../src/ui/time-line.ts';
 
 type Logged = readonly [atMs: number, event: string, fields?: LogFields, level?: LogLevel];
 
@@ -22,11 +22,11 @@ t.test('an event logged by several members is listed once despite clock skew', a
     log(0, 0, [1_000, 'node started'], [2_000, 'leader elected', elected]),
     log(1, 3_600_000, [2_010, 'leader elected', elected], [2_020, 'slow request', {}, 'warn']),
   ];
-  t.strictSame(tellTimes(logs), [
+  t.strictSame(buildTimeline(logs), [
     { atMs: 2_000, level: 'well', text: 'Node 1 leads, in term 4.' },
     { atMs: 1_000, level: 'well', text: 'Node 0 has started.' },
   ]);
-  t.equal(tellClocks(logs), 'The clock of node 1 is 3600 s ahead.');
+  t.equal(describeClockSkew(logs), 'The clock of node 1 is 3600 s ahead.');
 });
 
 t.test('a member that joins later adds no duplicates of earlier events', async (t) => {
@@ -41,7 +41,7 @@ t.test('a member that joins later adds no duplicates of earlier events', async (
   const late: Logged[] = known.map(([atMs, ...rest]) => [atMs + 60_000, ...rest]);
   const logs = [log(0, 0, ...known, [95_000, 'configuration', joined]), log(1, 0, ...late)];
   t.strictSame(
-    tellTimes(logs).map(({ text }) => text),
+    buildTimeline(logs).map(({ text }) => text),
     ['Members: 0 and 1 voting.', 'Members: 0 voting; 1 learning.', 'Node 1 leads, in term 4.'],
   );
 });
@@ -70,7 +70,7 @@ const cases: readonly (readonly [string, LogFields, LogLevel, string | undefined
 ];
 for (const [event, fields, level, text] of cases) {
   t.test(`${event}: ${text}`, async (t) => {
-    t.equal(tellTimes([log(0, 0, [1, event, fields, level])])[0]?.text, text);
+    t.equal(buildTimeline([log(0, 0, [1, event, fields, level])])[0]?.text, text);
   });
 }
 

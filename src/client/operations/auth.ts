@@ -10,13 +10,13 @@ import type {
 import {
   AuthAction,
   type AuthQuery,
-  AuthQuestion,
+  AuthQueryKind,
   type AuthRequest,
   CLUSTER_SECRET_BYTES,
   PermissionType,
 } from '../../../include/kvstore.ts';
 import {
-  type AuthAskReply,
+  type AuthQueryReply,
   type AuthReply,
   FrameType,
   LoginMethod,
@@ -27,20 +27,20 @@ import { assert } from '../../assert.ts';
 import { checkPassword } from '../../passwords/check-password.ts';
 import type { Passwords } from '../../passwords/passwords.ts';
 import { spanOf } from '../requests/key-requests.ts';
-import type { Ask } from '../routing/ask.ts';
+import type { SendRequest } from '../routing/ask.ts';
 
 /** Creates the client's user and role methods. */
-export function authRequests(ask: Ask): AuthRequests {
-  const changeAuth = (body: AuthRequest, how: CallOptions = {}): Promise<AuthReply> =>
-    ask(how, () => ({ type: FrameType.Auth, body }), pickAuth);
-  const askAuth = (body: AuthQuery, how: CallOptions = {}): Promise<AuthAskReply> =>
-    ask(how, () => ({ type: FrameType.AuthAsk, body }), pickAnswer);
+export function authRequests(send: SendRequest): AuthRequests {
+  const changeAuth = (body: AuthRequest, options: CallOptions = {}): Promise<AuthReply> =>
+    send(options, () => ({ type: FrameType.Auth, body }), pickAuth);
+  const askAuth = (body: AuthQuery, options: CallOptions = {}): Promise<AuthQueryReply> =>
+    send(options, () => ({ type: FrameType.AuthAsk, body }), pickAuthQuery);
   const names = async (
-    question: AuthQuestion,
+    question: AuthQueryKind,
     name: string,
-    how?: CallOptions,
+    options?: CallOptions,
   ): Promise<NamesReply> => {
-    const reply = await askAuth({ question, name }, how);
+    const reply = await askAuth({ question, name }, options);
     return { ...headerOf(reply), names: reply.names };
   };
   const hashPassword = hasher();
@@ -48,30 +48,30 @@ export function authRequests(ask: Ask): AuthRequests {
     changeAuth,
     askAuth,
     hashPassword,
-    logIn: (user, password, how = {}) => {
+    logIn: (user, password, options = {}) => {
       const method = LoginMethod.Password;
-      const shape = () => {
+      const build = () => {
         checkPassword(password);
         return { method, user, password, origin: '', wantsToken: true } as const;
       };
-      return ask(how, () => ({ type: FrameType.Login, body: shape() }), pickLogin);
+      return send(options, () => ({ type: FrameType.Login, body: build() }), pickLogin);
     },
-    enableAuth: async (how) => {
+    enableAuth: async (options) => {
       const { randomBytes } = await import('node:crypto');
       const secret = randomBytes(CLUSTER_SECRET_BYTES);
-      return changeAuth({ action: AuthAction.Enable, secret }, how);
+      return changeAuth({ action: AuthAction.Enable, secret }, options);
     },
-    disableAuth: (how) => changeAuth({ action: AuthAction.Disable }, how),
-    authStatus: async (how) => {
-      const reply = await askAuth({ question: AuthQuestion.Status, name: '' }, how);
+    disableAuth: (options) => changeAuth({ action: AuthAction.Disable }, options),
+    authStatus: async (options) => {
+      const reply = await askAuth({ question: AuthQueryKind.Status, name: '' }, options);
       const { isEnabled, revision: authRevision } = reply.status;
       return { ...headerOf(reply), isEnabled, authRevision };
     },
-    users: (how) => names(AuthQuestion.UserList, '', how),
-    rolesOf: (user, how) => names(AuthQuestion.UserGet, user, how),
-    roles: (how) => names(AuthQuestion.RoleList, '', how),
-    role: async (name, how) => {
-      const reply = await askAuth({ question: AuthQuestion.RoleGet, name }, how);
+    users: (options) => names(AuthQueryKind.UserList, '', options),
+    rolesOf: (user, options) => names(AuthQueryKind.UserGet, user, options),
+    roles: (options) => names(AuthQueryKind.RoleList, '', options),
+    role: async (name, options) => {
+      const reply = await askAuth({ question: AuthQueryKind.RoleGet, name }, options);
       const { permissions, filtersRanges } = reply;
       return { ...headerOf(reply), permissions, filtersRanges };
     },
@@ -90,17 +90,19 @@ function userChanges(
   hash: AuthRequests['hashPassword'],
 ): UserChanges {
   return {
-    addUser: async (user, how = {}) => {
-      const passwordHash = how.password === undefined ? '' : await hash(how.password);
-      return change({ action: AuthAction.UserAdd, user, passwordHash }, how);
+    addUser: async (user, options = {}) => {
+      const passwordHash = options.password === undefined ? '' : await hash(options.password);
+      return change({ action: AuthAction.UserAdd, user, passwordHash }, options);
     },
-    deleteUser: (user, how) => change({ action: AuthAction.UserDelete, user }, how),
-    setPassword: async (user, password, how) => {
+    deleteUser: (user, options) => change({ action: AuthAction.UserDelete, user }, options),
+    setPassword: async (user, password, options) => {
       const passwordHash = await hash(password);
-      return change({ action: AuthAction.UserPassword, user, passwordHash }, how);
+      return change({ action: AuthAction.UserPassword, user, passwordHash }, options);
     },
-    grantRole: (user, role, how) => change({ action: AuthAction.UserGrantRole, user, role }, how),
-    revokeRole: (user, role, how) => change({ action: AuthAction.UserRevokeRole, user, role }, how),
+    grantRole: (user, role, options) =>
+      change({ action: AuthAction.UserGrantRole, user, role }, options),
+    revokeRole: (user, role, options) =>
+      change({ action: AuthAction.UserRevokeRole, user, role }, options),
   };
 }
 
@@ -111,17 +113,17 @@ type RoleChanges = Pick<
 
 function roleChanges(change: AuthRequests['changeAuth']): RoleChanges {
   return {
-    addRole: (role, how) => change({ action: AuthAction.RoleAdd, role }, how),
-    deleteRole: (role, how) => change({ action: AuthAction.RoleDelete, role }, how),
-    grantPermission: async (role, key, how = {}) => {
-      const { type = PermissionType.ReadWrite, denies: isDenial = false } = how;
-      const permission = { type, isDenial, ...keysOf(key, how) };
-      return change({ action: AuthAction.RoleGrantPermission, role, permission }, how);
+    addRole: (role, options) => change({ action: AuthAction.RoleAdd, role }, options),
+    deleteRole: (role, options) => change({ action: AuthAction.RoleDelete, role }, options),
+    grantPermission: async (role, key, options = {}) => {
+      const { type = PermissionType.ReadWrite, denies: isDenial = false } = options;
+      const permission = { type, isDenial, ...keysOf(key, options) };
+      return change({ action: AuthAction.RoleGrantPermission, role, permission }, options);
     },
-    revokePermission: async (role, key, how = {}) =>
-      change({ action: AuthAction.RoleRevokePermission, role, ...keysOf(key, how) }, how),
-    filterRanges: (role, filtersRanges, how) =>
-      change({ action: AuthAction.RoleFilterRanges, role, filtersRanges }, how),
+    revokePermission: async (role, key, options = {}) =>
+      change({ action: AuthAction.RoleRevokePermission, role, ...keysOf(key, options) }, options),
+    filterRanges: (role, filtersRanges, options) =>
+      change({ action: AuthAction.RoleFilterRanges, role, filtersRanges }, options),
   };
 }
 
@@ -144,7 +146,7 @@ function hasher(): AuthRequests['hashPassword'] {
   };
 }
 
-function headerOf({ clusterId, nodeId, revision, term }: AuthAskReply) {
+function headerOf({ clusterId, nodeId, revision, term }: AuthQueryReply) {
   return { clusterId, nodeId, revision, term };
 }
 
@@ -158,7 +160,7 @@ function pickLogin(reply: Reply): LoginReply {
   return reply.body;
 }
 
-function pickAnswer(reply: Reply): AuthAskReply {
+function pickAuthQuery(reply: Reply): AuthQueryReply {
   assert(reply.type === FrameType.AuthAsk, 'a question is answered by its own reply', reply.type);
   return reply.body;
 }

@@ -19,40 +19,40 @@ import { EventKind, type KeyValue } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
-import { type Ask, pickRange } from '../routing/ask.ts';
+import { pickRange, type SendRequest } from '../routing/ask.ts';
 
 /** The client components needed to read a history. */
 export type HistorySource = {
-  readonly ask: Ask;
+  readonly send: SendRequest;
   readonly watch: (key: Bytes, options: WatchOptions) => Watcher;
   readonly clock: Clock;
 };
 
 /** Delay before requesting progress again from a lagging node. */
-const BEHIND_PAUSE_MS = 20;
+const PROGRESS_RETRY_MS = 20;
 
 /** Maximum number of restarts caused by compaction before the error is thrown. */
-const OVERTAKEN_MAX = 8;
+const RESTARTS_MAX = 8;
 
 /** Yields every uncompacted revision of a key, oldest first, up to the current revision. */
 export async function* readHistory(
   source: HistorySource,
   key: Bytes,
-  how: CallOptions,
+  options: CallOptions,
 ): AsyncGenerator<HistoryEntry> {
-  const end = (await readAt(source, key, how, 0)).revision;
+  const end = (await readAt(source, key, options, 0)).revision;
   let oldest = 0;
-  for (let overtakenCount = 0; ; overtakenCount += 1) {
-    let hasTold = false;
+  for (let restartCount = 0; ; restartCount += 1) {
+    let hasYielded = false;
     try {
-      for await (const entry of historyFrom(source, key, how, oldest, end)) {
-        hasTold = true;
+      for await (const entry of historyFrom(source, key, options, oldest, end)) {
+        hasYielded = true;
         yield entry;
       }
       return;
     } catch (error) {
-      const isOvertaken = error instanceof KvorumError && error.code === ErrorCode.Compacted;
-      if (!isOvertaken || hasTold || overtakenCount >= OVERTAKEN_MAX) throw error;
+      const isCompacted = error instanceof KvorumError && error.code === ErrorCode.Compacted;
+      if (!isCompacted || hasYielded || restartCount >= RESTARTS_MAX) throw error;
       oldest = error instanceof WatchError ? error.compactRevision : 0;
     }
   }
@@ -66,16 +66,16 @@ export async function* readHistory(
 async function* historyFrom(
   source: HistorySource,
   key: Bytes,
-  how: CallOptions,
+  options: CallOptions,
   oldest: number,
   end: number,
 ): AsyncGenerator<HistoryEntry> {
-  const base = oldest === 0 ? undefined : (await readAt(source, key, how, oldest)).pair;
-  let isBaseTold = base === undefined;
+  const base = oldest === 0 ? undefined : (await readAt(source, key, options, oldest)).pair;
+  let isBaseYielded = base === undefined;
   for await (const entry of changesUpTo(source, key, oldest + 1, end)) {
     // Yield the base only once the watch has started, so that changes follow without a gap.
-    if (!isBaseTold && base !== undefined) yield entryOf(base);
-    isBaseTold = true;
+    if (!isBaseYielded && base !== undefined) yield entryOf(base);
+    isBaseYielded = true;
     if (entry !== undefined) yield entry;
   }
 }
@@ -88,15 +88,15 @@ async function* changesUpTo(
   end: number,
 ): AsyncGenerator<HistoryEntry | undefined> {
   const watcher = watch(key, { startRevision: start, progressNotify: true });
-  const askProgress = (): void => {
+  const requestProgress = (): void => {
     // The response arrives as an empty batch, and a failure ends the iteration.
     watcher.progress().catch(() => {});
   };
-  askProgress();
+  requestProgress();
   for await (const { revision, events } of watcher) {
     if (events.length === 0) {
       yield undefined;
-      if (revision < end) clock.after(BEHIND_PAUSE_MS, askProgress);
+      if (revision < end) clock.after(PROGRESS_RETRY_MS, requestProgress);
     }
     for (const { kind, kv } of events) {
       if (kv.modRevision > end) return;
@@ -110,11 +110,11 @@ async function* changesUpTo(
 async function readAt(
   source: HistorySource,
   key: Bytes,
-  how: CallOptions,
+  options: CallOptions,
   revision: number,
 ): Promise<{ readonly revision: number; readonly pair: KeyValue | undefined }> {
   const body = rangeRequest(key, { revision });
-  const reply = await source.ask(how, () => ({ type: FrameType.Range, body }), pickRange);
+  const reply = await source.send(options, () => ({ type: FrameType.Range, body }), pickRange);
   return { revision: reply.revision, pair: reply.kvs[0] };
 }
 

@@ -25,7 +25,7 @@ import type { Router } from '../routing/router.ts';
 const RENEW_GRAIN_MS = 100;
 
 /** Renewals per TTL (etcd also uses 3). */
-export const RENEWALS_IN_TTL = 3;
+export const RENEWALS_PER_TTL = 3;
 
 /** A lease that the keeper renews. */
 class KeptLease implements HeldLease {
@@ -62,15 +62,15 @@ class KeptLease implements HeldLease {
     return this.#abort.signal;
   }
 
-  onRenewed(told: (reply: LeaseKeepAliveReply) => void): void {
-    this.#listeners.push(told);
+  onRenewed(listener: (reply: LeaseKeepAliveReply) => void): void {
+    this.#listeners.push(listener);
   }
 
-  tellRenewed(reply: LeaseKeepAliveReply): void {
-    for (const told of this.#listeners) told(reply);
+  notifyRenewed(reply: LeaseKeepAliveReply): void {
+    for (const listener of this.#listeners) listener(reply);
   }
 
-  tellLost(cause: KvorumError): void {
+  notifyLost(cause: KvorumError): void {
     this.#cause = cause;
     this.#abort?.abort(cause);
   }
@@ -98,7 +98,7 @@ export class LeaseKeeper {
     this.#router = router;
     this.#clock = clock;
     this.#revoke = revoke;
-    this.#timer = new DeadlineTimer(clock, (nowMs) => this.#ring(nowMs));
+    this.#timer = new DeadlineTimer(clock, (nowMs) => this.#onTimer(nowMs));
   }
 
   /**
@@ -132,24 +132,25 @@ export class LeaseKeeper {
 
   /** Stops all renewals and reports every lease as lost. */
   close(): void {
-    const why = 'the client was closed: nobody renews the lease';
-    for (const lease of [...this.#kept]) this.#lose(lease, new KvorumError(ErrorCode.Stopped, why));
+    const reason = 'the client was closed: nobody renews the lease';
+    for (const lease of [...this.#kept])
+      this.#lose(lease, new KvorumError(ErrorCode.Stopped, reason));
   }
 
   /** Schedules the next renewal a third of the TTL after `fromMs`. */
   #schedule(lease: KeptLease, fromMs: number): void {
-    const dueMs = fromMs + lease.ttlMs / RENEWALS_IN_TTL;
+    const dueMs = fromMs + lease.ttlMs / RENEWALS_PER_TTL;
     lease.dueMs = Math.floor(dueMs / RENEW_GRAIN_MS) * RENEW_GRAIN_MS;
-    this.#timer.ringAt(lease.dueMs);
+    this.#timer.scheduleAt(lease.dueMs);
   }
 
-  #ring(nowMs: number): void {
+  #onTimer(nowMs: number): void {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const lease of this.#kept) {
       if (lease.call === undefined && lease.dueMs <= nowMs) this.#renew(lease, nowMs);
       if (lease.call === undefined) nextMs = Math.min(nextMs, lease.dueMs);
     }
-    if (nextMs < Number.POSITIVE_INFINITY) this.#timer.ringAt(nextMs);
+    if (nextMs < Number.POSITIVE_INFINITY) this.#timer.scheduleAt(nextMs);
   }
 
   #renew(lease: KeptLease, nowMs: number): void {
@@ -163,7 +164,7 @@ export class LeaseKeeper {
     );
   }
 
-  #onRenewed(lease: KeptLease, reply: Reply, askedMs: number): void {
+  #onRenewed(lease: KeptLease, reply: Reply, sentMs: number): void {
     lease.call = undefined;
     const renewal = pickKeepAlive(reply);
     if (renewal.ttlSeconds <= 0) {
@@ -171,9 +172,9 @@ export class LeaseKeeper {
       return;
     }
     lease.ttlMs = renewal.ttlSeconds * 1_000;
-    lease.renewedMs = askedMs;
-    this.#schedule(lease, askedMs);
-    lease.tellRenewed(renewal);
+    lease.renewedMs = sentMs;
+    this.#schedule(lease, sentMs);
+    lease.notifyRenewed(renewal);
   }
 
   #onFailed(lease: KeptLease, error: KvorumError): void {
@@ -186,11 +187,11 @@ export class LeaseKeeper {
     }
     // The renewal failed early. Retry soon, until the lease expires.
     lease.dueMs = nowMs + RENEW_GRAIN_MS;
-    this.#timer.ringAt(lease.dueMs);
+    this.#timer.scheduleAt(lease.dueMs);
   }
 
   #lose(lease: KeptLease, cause: KvorumError): void {
     this.drop(lease);
-    lease.tellLost(cause);
+    lease.notifyLost(cause);
   }
 }

@@ -1,33 +1,33 @@
 /** Polls a cluster for each node's status and its activity since the previous poll. */
 
 import type { Client } from '../../../include/client.ts';
-import type { MemberWork, RequestWork } from '../../../include/dashboard.ts';
+import type { MemberActivity, RequestStats } from '../../../include/dashboard.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import {
   countOf,
   labelsOf,
-  leastOf,
+  minimumOf,
   type NodeSample,
   numberOf,
   quantileOf,
   rateOf,
 } from './node-rates.ts';
-import { type SurveyedNode, surveyCluster } from './survey.ts';
+import { type DiscoveredNode, discoverNodes } from './survey.ts';
 
 const REQUESTS = 'kvorum_request_duration_seconds';
 
 /** A node and its recent activity. `work` is undefined if the node did not respond. */
-export type WorkingNode = SurveyedNode & {
-  readonly work: MemberWork | undefined;
-  readonly requests: Readonly<Record<string, RequestWork>>;
+export type MonitoredNode = DiscoveredNode & {
+  readonly work: MemberActivity | undefined;
+  readonly requests: Readonly<Record<string, RequestStats>>;
 };
 
 /** Polls a cluster and keeps the previous metrics samples to compute rates. */
-export class Lookout {
+export class ClusterMonitor {
   readonly #client: Pick<Client, 'endpoints' | 'status' | 'metrics'>;
   readonly #clock: Pick<Clock, 'nowMs'>;
-  #before: ReadonlyMap<string, NodeSample> = new Map();
+  #previousSamples: ReadonlyMap<string, NodeSample> = new Map();
 
   constructor(
     client: Pick<Client, 'endpoints' | 'status' | 'metrics'>,
@@ -38,27 +38,29 @@ export class Lookout {
   }
 
   /** Polls all nodes. The first poll has no rates or latencies, which need two samples. */
-  async look(): Promise<WorkingNode[]> {
-    const nodes = await surveyCluster(this.#client);
+  async poll(): Promise<MonitoredNode[]> {
+    const nodes = await discoverNodes(this.#client);
     const samples = await Promise.all(
-      nodes.map(({ endpoint, status }) => (status === undefined ? undefined : this.#ask(endpoint))),
+      nodes.map(({ endpoint, status }) =>
+        status === undefined ? undefined : this.#fetchMetrics(endpoint),
+      ),
     );
-    const before = this.#before;
+    const before = this.#previousSamples;
     const now = new Map<string, NodeSample>();
     for (const [slot, { endpoint }] of nodes.entries()) {
       const sample = samples[slot];
       if (sample !== undefined) now.set(endpoint, sample);
     }
-    this.#before = now;
+    this.#previousSamples = now;
     return nodes.map((node) => {
       const sample = now.get(node.endpoint);
       if (sample === undefined) return { ...node, work: undefined, requests: {} };
       const last = before.get(node.endpoint);
-      return { ...node, work: workOf(last, sample), requests: requestsOf(last, sample) };
+      return { ...node, work: activityOf(last, sample), requests: requestsOf(last, sample) };
     });
   }
 
-  async #ask(endpoint: string): Promise<NodeSample | undefined> {
+  async #fetchMetrics(endpoint: string): Promise<NodeSample | undefined> {
     try {
       const { families } = await this.#client.metrics({ endpoint });
       return { families, atMs: this.#clock.nowMs() };
@@ -70,19 +72,19 @@ export class Lookout {
 }
 
 /** Returns a node's activity between two samples, or only its gauges if `before` is undefined. */
-export function workOf(before: NodeSample | undefined, now: NodeSample): MemberWork {
+export function activityOf(before: NodeSample | undefined, now: NodeSample): MemberActivity {
   const waiting =
     (numberOf(now, 'etcd_server_proposals_pending') ?? 0) +
     (numberOf(now, 'kvorum_reads_waiting') ?? 0);
   const present = {
     waiting,
     keyCount: numberOf(now, 'etcd_debugging_mvcc_keys_total'),
-    certificateEndSeconds: leastOf(now, 'kvorum_certificate_end_seconds'),
+    certificateEndSeconds: minimumOf(now, 'kvorum_certificate_end_seconds'),
   };
-  if (before === undefined) return known(present);
+  if (before === undefined) return withoutUndefined(present);
   const quantile = (name: string, part: number, type?: string): number | undefined =>
     quantileOf(before, now, name, part, type === undefined ? undefined : ['type', type]);
-  return known({
+  return withoutUndefined({
     ...present,
     appliedRate: rateOf(before, now, 'etcd_server_proposals_applied_total'),
     revisionRate: rateOf(before, now, 'etcd_debugging_mvcc_current_revision'),
@@ -100,8 +102,8 @@ export function workOf(before: NodeSample | undefined, now: NodeSample): MemberW
 export function requestsOf(
   before: NodeSample | undefined,
   now: NodeSample,
-): Readonly<Record<string, RequestWork>> {
-  const requests: Record<string, RequestWork> = {};
+): Readonly<Record<string, RequestStats>> {
+  const requests: Record<string, RequestStats> = {};
   if (before === undefined) return requests;
   const seconds = Math.max(0.001, (now.atMs - before.atMs) / 1_000);
   for (const type of labelsOf(now, REQUESTS, 'type')) {
@@ -115,6 +117,8 @@ export function requestsOf(
 }
 
 /** Drops undefined fields. */
-function known(work: Readonly<Record<keyof MemberWork, number | undefined>> | object): MemberWork {
+function withoutUndefined(
+  work: Readonly<Record<keyof MemberActivity, number | undefined>> | object,
+): MemberActivity {
   return Object.fromEntries(Object.entries(work).filter(([, value]) => value !== undefined));
 }

@@ -20,31 +20,38 @@ import {
   type Reply,
 } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
-import type { Ask } from '../routing/ask.ts';
+import type { SendRequest } from '../routing/ask.ts';
 
 const PORT_MAX = 0xffff;
 
 /** Default field values of a membership change step. */
-const NOTHING = { id: NO_NODE, name: '', address: '', port: 0, clientPort: 0, isLearner: false };
+const STEP_DEFAULTS = {
+  id: NO_NODE,
+  name: '',
+  address: '',
+  port: 0,
+  clientPort: 0,
+  isLearner: false,
+};
 
 /** Creates the client's membership methods. */
-export function memberRequests(ask: Ask): MemberRequests {
-  const change = (changes: readonly MemberChange[], how: ChangeMembersOptions = {}) =>
-    ask(
-      how,
-      () => ({ type: FrameType.MemberChange, body: changeRequest(changes, how) }),
+export function memberRequests(send: SendRequest): MemberRequests {
+  const change = (changes: readonly MemberChange[], options: ChangeMembersOptions = {}) =>
+    send(
+      options,
+      () => ({ type: FrameType.MemberChange, body: changeRequest(changes, options) }),
       pickChange,
     );
   return {
-    members: (how = {}) => {
-      const body = { serializable: how.serializable ?? false };
-      return ask(how, () => ({ type: FrameType.MemberList, body }), pickMembers);
+    members: (options = {}) => {
+      const body = { serializable: options.serializable ?? false };
+      return send(options, () => ({ type: FrameType.MemberList, body }), pickMembers);
     },
     changeMembers: change,
-    addMember: (member, how) => change([{ add: member }], how),
-    promoteMember: (id, how) => change([{ promote: id }], how),
-    removeMember: (id, how) => change([{ remove: id }], how),
-    updateMember: (id, update, how) => change([{ ...update, update: id }], how),
+    addMember: (member, options) => change([{ add: member }], options),
+    promoteMember: (id, options) => change([{ promote: id }], options),
+    removeMember: (id, options) => change([{ remove: id }], options),
+    updateMember: (id, update, options) => change([{ ...update, update: id }], options),
   };
 }
 
@@ -57,27 +64,35 @@ export function changeRequest(
   { force = false }: ChangeMembersOptions,
 ): MemberChangeRequest {
   if (changes.length < 1 || changes.length > MEMBER_STEPS_MAX) {
-    const why = `${changes.length} changes at once: give 1 to ${MEMBER_STEPS_MAX}`;
-    throw new KvorumError(ErrorCode.FrameMalformed, why);
+    const reason = `${changes.length} changes at once: give 1 to ${MEMBER_STEPS_MAX}`;
+    throw new KvorumError(ErrorCode.FrameMalformed, reason);
   }
   return { steps: changes.map(stepOf), force };
 }
 
 function stepOf(change: MemberChange): MemberStep {
   if ('promote' in change) {
-    return { ...NOTHING, kind: MemberStepKind.Promote, id: checkedId(change.promote) };
+    return { ...STEP_DEFAULTS, kind: MemberStepKind.Promote, id: checkedId(change.promote) };
   }
   if ('remove' in change) {
-    return { ...NOTHING, kind: MemberStepKind.Remove, id: checkedId(change.remove) };
+    return { ...STEP_DEFAULTS, kind: MemberStepKind.Remove, id: checkedId(change.remove) };
   }
   if ('update' in change) {
     const { update, address = '', port = 0, name = '', clientPort = 0 } = change;
     const kind = MemberStepKind.Update;
-    return checked({ ...NOTHING, kind, id: checkedId(update), address, port, name, clientPort });
+    return checked({
+      ...STEP_DEFAULTS,
+      kind,
+      id: checkedId(update),
+      address,
+      port,
+      name,
+      clientPort,
+    });
   }
   const { address, port, name = '', clientPort = 0, isLearner = false } = change.add;
   const kind = MemberStepKind.Add;
-  return checked({ ...NOTHING, kind, address, port, name, clientPort, isLearner });
+  return checked({ ...STEP_DEFAULTS, kind, address, port, name, clientPort, isLearner });
 }
 
 function checkedId(id: number): number {

@@ -15,7 +15,7 @@ export type NodeSample = {
 };
 
 /** A label that a sample must have. */
-type Wanted = readonly [name: string, value: string];
+type LabelFilter = readonly [name: string, value: string];
 
 /** Returns the value of a counter or gauge, or undefined if the node has no such metric. */
 export function numberOf(sample: NodeSample, name: string): number | undefined {
@@ -25,7 +25,7 @@ export function numberOf(sample: NodeSample, name: string): number | undefined {
 }
 
 /** Returns the smallest value among a gauge's series, or undefined if there is none. */
-export function leastOf(sample: NodeSample, name: string): number | undefined {
+export function minimumOf(sample: NodeSample, name: string): number | undefined {
   const family = familyOf(sample, name);
   if (family === undefined || family.kind === MetricKind.Histogram) return undefined;
   const values = family.samples.map(({ value }) => value);
@@ -42,8 +42,13 @@ export function labelsOf(sample: NodeSample, name: string, label: string): reado
 }
 
 /** Returns the number of observations that a histogram recorded between two samples. */
-export function countOf(before: NodeSample, now: NodeSample, name: string, wanted: Wanted): number {
-  const counts = countsSince(histogramOf(before, name, wanted), histogramOf(now, name, wanted));
+export function countOf(
+  before: NodeSample,
+  now: NodeSample,
+  name: string,
+  filter: LabelFilter,
+): number {
+  const counts = countsSince(histogramOf(before, name, filter), histogramOf(now, name, filter));
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
@@ -64,15 +69,15 @@ export function quantileOf(
   before: NodeSample,
   now: NodeSample,
   name: string,
-  part: number,
-  wanted?: Wanted,
+  quantile: number,
+  filter?: LabelFilter,
 ): number | undefined {
   const family = familyOf(now, name);
   if (family?.kind !== MetricKind.Histogram) return undefined;
-  const counts = countsSince(histogramOf(before, name, wanted), histogramOf(now, name, wanted));
+  const counts = countsSince(histogramOf(before, name, filter), histogramOf(now, name, filter));
   const total = counts.reduce((sum, count) => sum + count, 0);
   if (total === 0) return undefined;
-  let left = total * part;
+  let left = total * quantile;
   for (const [slot, count] of counts.entries()) {
     if (left > count) {
       left -= count;
@@ -92,13 +97,13 @@ function familyOf({ families }: NodeSample, name: string): MetricFamily | undefi
 function histogramOf(
   sample: NodeSample,
   name: string,
-  wanted: Wanted | undefined,
+  filter: LabelFilter | undefined,
 ): HistogramSample | undefined {
   const family = familyOf(sample, name);
   if (family?.kind !== MetricKind.Histogram) return undefined;
-  if (wanted === undefined) return family.samples[0];
+  if (filter === undefined) return family.samples[0];
   return family.samples.find(({ labels }) =>
-    labels.some(([label, value]) => label === wanted[0] && value === wanted[1]),
+    labels.some(([label, value]) => label === filter[0] && value === filter[1]),
   );
 }
 

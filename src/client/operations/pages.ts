@@ -7,16 +7,20 @@ import { type Bytes, PAGE_BYTES, type Page, type PageOptions } from '../../../in
 import type { RangeRequest } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
-import { type Ask, pickRange } from '../routing/ask.ts';
+import { pickRange, type SendRequest } from '../routing/ask.ts';
 
 const ONE_ZERO: Buffer = Buffer.from([0]);
 
 /** Reads a range page by page. */
-export async function* readPages(ask: Ask, key: Bytes, how: PageOptions): AsyncGenerator<Page> {
+export async function* readPages(
+  send: SendRequest,
+  key: Bytes,
+  options: PageOptions,
+): AsyncGenerator<Page> {
   const paging = { pageBytes: PAGE_BYTES, uncounted: true };
-  const first = rangeRequest(key, { ...how, ...paging });
+  const first = rangeRequest(key, { ...options, ...paging });
   const readPage = (request: RangeRequest) =>
-    ask(how, () => ({ type: FrameType.Range, body: request }), pickRange);
+    send(options, () => ({ type: FrameType.Range, body: request }), pickRange);
 
   let reply = await readPage(first);
   const revision = first.revision > 0 ? first.revision : reply.revision;

@@ -14,11 +14,11 @@ import {
   type AsRequest,
   ConnectionRole,
   ErrorCode,
+  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   PROTOCOL_VERSION,
   type SnapshotSaveReply,
-  type SpokenFor,
   type StatusReply,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
@@ -28,14 +28,14 @@ import { writeRequest } from '../../rpc/codecs/request.ts';
 import { decodeSnapshotSizes } from '../../rpc/codecs/snapshot.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { dial, type OpenStream } from '../../rpc/connections/dial.ts';
-import { CONNECTION_TICK_MS, makingRequests } from '../../rpc/connections/limits.ts';
+import { CONNECTION_TICK_MS, clientSideLimits } from '../../rpc/connections/limits.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
-import { knows } from '../routing/older-nodes.ts';
+import { supportsFrame } from '../routing/older-nodes.ts';
 import { SnapshotFileWriter } from './snapshot-file.ts';
 
-const LIMITS = makingRequests();
+const LIMITS = clientSideLimits();
 
 /** The ids of the two requests on the connection. */
 const STATUS_ID = 1;
@@ -50,11 +50,11 @@ export type DownloadOptions = {
   /** Login credentials. The download is anonymous if omitted. */
   readonly credentials?: Credentials | undefined;
   /** The principal on whose behalf a gateway downloads, if any. */
-  readonly asker?: SpokenFor | undefined;
+  readonly principal?: ForwardedPrincipal | undefined;
 };
 
 /** Consumes one piece of the snapshot file. */
-type Take = (piece: Buffer) => Promise<void> | void;
+type ChunkConsumer = (piece: Buffer) => Promise<void> | void;
 
 /**
  * Downloads a snapshot and passes the file to `take`, piece by piece.
@@ -64,15 +64,16 @@ type Take = (piece: Buffer) => Promise<void> | void;
  */
 export async function downloadSnapshot(
   options: DownloadOptions,
-  take: Take,
+  consume: ChunkConsumer,
   { signal, timeoutMs, format }: SnapshotOptions,
 ): Promise<SavedSnapshot> {
   signal?.throwIfAborted();
   const { clock } = options;
-  const download = new Download(options, take, format);
+  const download = new Download(options, consume, format);
   const abort = (): void => download.fail(signal?.reason);
   signal?.addEventListener('abort', abort, { once: true });
-  const timer = timeoutMs === undefined ? undefined : clock.after(timeoutMs, () => download.late());
+  const timer =
+    timeoutMs === undefined ? undefined : clock.after(timeoutMs, () => download.timeOut());
   const ticker = clock.every(CONNECTION_TICK_MS, () => download.tick());
   try {
     return await download.saved;
@@ -89,7 +90,7 @@ class Download {
   readonly connection: Connection;
   readonly saved: Promise<SavedSnapshot>;
   readonly #options: DownloadOptions;
-  readonly #take: Take;
+  readonly #consume: ChunkConsumer;
   /** The caller's format, or kvorum's own once the cluster's version is known. */
   #file: SnapshotFormat | undefined;
   #clusterId = 0n;
@@ -100,18 +101,18 @@ class Download {
   #isReady = false;
   /** Number of writes that `take` has not finished, and the promise of the last one. */
   #pendingCount = 0;
-  #taken: Promise<void> = Promise.resolve();
+  #consumed: Promise<void> = Promise.resolve();
   #streamBytes = 0;
   #checksum = 0;
 
-  constructor(options: DownloadOptions, take: Take, file: SnapshotFormat | undefined) {
+  constructor(options: DownloadOptions, consume: ChunkConsumer, file: SnapshotFormat | undefined) {
     const { endpoint, dialTimeoutMs, clock, openStream } = options;
     this.#options = options;
     this.saved = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.fail = reject;
     });
-    this.#take = take;
+    this.#consume = consume;
     this.#file = file;
     const hello = {
       version: PROTOCOL_VERSION,
@@ -142,9 +143,9 @@ class Download {
   }
 
   /** Fails the download with DeadlineExceeded. */
-  late(): void {
-    const why = `${this.connection.remote} did not send its snapshot in time`;
-    this.fail(new KvorumError(ErrorCode.DeadlineExceeded, why));
+  timeOut(): void {
+    const reason = `${this.connection.remote} did not send its snapshot in time`;
+    this.fail(new KvorumError(ErrorCode.DeadlineExceeded, reason));
   }
 
   #begin(connection: Connection): void {
@@ -153,36 +154,40 @@ class Download {
     connection.onFrame = (_connection, type, id, buffer, start, end) => {
       if (type === FrameType.Pong) return;
       if (id === LOGIN_ID) {
-        const denial = endLogin(credentials, endpoint, type, buffer, start, end);
-        if (denial === undefined) this.#request(STATUS_ID, { type: FrameType.Status });
-        else this.fail(denial);
+        const loginError = endLogin(credentials, endpoint, type, buffer, start, end);
+        if (loginError === undefined) this.#request(STATUS_ID, { type: FrameType.Status });
+        else this.fail(loginError);
       } else if (type === FrameType.SnapshotSizes) {
         this.#start(decodeSnapshotSizes(buffer, start, end));
       } else if (type === FrameType.SnapshotChunk) this.#chunk(buffer.subarray(start, end));
       else if (type === FrameType.Error) this.fail(decodeError(buffer, start, end));
       else if (type === FrameType.Reply && id === STATUS_ID) {
-        this.#ask(decodeReply(FrameType.Status, buffer, start, end).body);
+        this.#requestSnapshot(decodeReply(FrameType.Status, buffer, start, end).body);
       } else if (type === FrameType.Reply && id === SAVE_ID) {
         this.#end(decodeReply(FrameType.SnapshotSave, buffer, start, end).body);
       }
     };
     connection.onClose = (_connection, _reason, error) => {
-      const why = `${connection.remote} closed the connection in the midst of the snapshot`;
-      this.fail(error ?? new KvorumError(ErrorCode.ConnectionLost, why));
+      const reason = `${connection.remote} closed the connection in the midst of the snapshot`;
+      this.fail(error ?? new KvorumError(ErrorCode.ConnectionLost, reason));
     };
     const isAwaited = beginLogin(connection, credentials, endpoint);
     if (!isAwaited) this.#request(STATUS_ID, { type: FrameType.Status });
   }
 
   #request(id: number, request: AsRequest['request']): void {
-    const { asker } = this.#options;
+    const { principal } = this.#options;
     const { writer } = this.connection;
-    const isSaid = asker !== undefined && knows(this.connection, FrameType.As);
-    writeRequest(writer, id, isSaid ? { type: FrameType.As, asker, request } : request);
+    const hasPrincipal = principal !== undefined && supportsFrame(this.connection, FrameType.As);
+    writeRequest(
+      writer,
+      id,
+      hasPrincipal ? { type: FrameType.As, asker: principal, request } : request,
+    );
   }
 
   /** Records the cluster ID for the file header, then requests the snapshot. */
-  #ask({ clusterId, clusterVersion }: StatusReply): void {
+  #requestSnapshot({ clusterId, clusterVersion }: StatusReply): void {
     this.#file ??= new SnapshotFileWriter(clusterVersion);
     this.#clusterId = clusterId;
     this.#request(SAVE_ID, { type: FrameType.SnapshotSave });
@@ -192,37 +197,37 @@ class Download {
   #start(sizes: readonly TableSize[]): void {
     if (this.#isBegun) return;
     this.#isBegun = true;
-    this.#give(() => this.#file!.begin(this.#clusterId, sizes));
+    this.#deliver(() => this.#file!.begin(this.#clusterId, sizes));
   }
 
   #chunk(bytes: Buffer): void {
     this.#streamBytes += bytes.length;
     this.#checksum = crc32(bytes, this.#checksum);
     this.#start([]);
-    this.#give(() => this.#file!.chunk(bytes));
+    this.#deliver(() => this.#file!.chunk(bytes));
   }
 
   #end(reply: SnapshotSaveReply): void {
     if (reply.bytes !== this.#streamBytes || reply.crc32 !== this.#checksum) {
-      const why = `${this.connection.remote}: the snapshot did not arrive as it was sent`;
-      return this.fail(new KvorumError(ErrorCode.SnapshotFailed, why));
+      const reason = `${this.connection.remote}: the snapshot did not arrive as it was sent`;
+      return this.fail(new KvorumError(ErrorCode.SnapshotFailed, reason));
     }
     const { clusterId, nodeId, revision } = reply;
-    this.#give(() => this.#file!.end()).then(() => {
+    this.#deliver(() => this.#file!.end()).then(() => {
       this.#resolve({ clusterId, nodeId, revision, sizeBytes: this.#file!.sizeBytes });
     }, this.fail);
   }
 
   /** Passes the pieces from `make` to `take`, and pauses the connection until they are consumed. */
-  #give(make: () => Iterable<Buffer>): Promise<void> {
+  #deliver(make: () => Iterable<Buffer>): Promise<void> {
     this.#pendingCount += 1;
     this.connection.pause();
-    this.#taken = this.#taken.then(async () => {
-      for (const piece of make()) await this.#take(piece);
+    this.#consumed = this.#consumed.then(async () => {
+      for (const piece of make()) await this.#consume(piece);
       this.#pendingCount -= 1;
       if (this.#pendingCount === 0) this.connection.resume();
     });
-    this.#taken.catch(this.fail);
-    return this.#taken;
+    this.#consumed.catch(this.fail);
+    return this.#consumed;
   }
 }

@@ -31,10 +31,10 @@ export const SNAPSHOT_FILE_VERSION = 2;
 const FORMAT_2_CLUSTER_VERSION = 6;
 
 /** Size of the file header. */
-export const SNAPSHOT_HEAD_BYTES = 24;
+export const SNAPSHOT_HEADER_BYTES = 24;
 
 /** Size of the file trailer. */
-export const SNAPSHOT_TAIL_BYTES = 40;
+export const SNAPSHOT_TRAILER_BYTES = 40;
 
 const MAGIC = Buffer.from('kvorumSN', 'latin1');
 const SECTOR_BYTES = 512;
@@ -43,7 +43,7 @@ const SECTOR_BYTES = 512;
 export const SNAPSHOT_HASH_BYTES = 32;
 
 /** The decoded trailer of a snapshot file. */
-export type SnapshotTail = {
+export type SnapshotTrailer = {
   readonly streamBytes: number;
   /** SHA-256 of all preceding bytes. */
   readonly sha256: Buffer;
@@ -66,7 +66,7 @@ export class SnapshotFileWriter implements SnapshotFormat {
 
   /** Returns the file header. */
   begin(clusterId: bigint): Buffer[] {
-    const head = Buffer.alloc(SNAPSHOT_HEAD_BYTES);
+    const head = Buffer.alloc(SNAPSHOT_HEADER_BYTES);
     MAGIC.copy(head);
     head.writeUInt32BE(this.#version, 8);
     head.writeBigUInt64BE(clusterId, 12);
@@ -81,10 +81,10 @@ export class SnapshotFileWriter implements SnapshotFormat {
 
   /** Returns the padding and the trailer. */
   end(): Buffer[] {
-    const streamBytes = this.sizeBytes - SNAPSHOT_HEAD_BYTES;
-    const lengthEnd = this.sizeBytes + SNAPSHOT_TAIL_BYTES - SNAPSHOT_HASH_BYTES;
+    const streamBytes = this.sizeBytes - SNAPSHOT_HEADER_BYTES;
+    const lengthEnd = this.sizeBytes + SNAPSHOT_TRAILER_BYTES - SNAPSHOT_HASH_BYTES;
     const zeroBytes = (SECTOR_BYTES - (lengthEnd % SECTOR_BYTES)) % SECTOR_BYTES;
-    const length = Buffer.alloc(zeroBytes + SNAPSHOT_TAIL_BYTES - SNAPSHOT_HASH_BYTES);
+    const length = Buffer.alloc(zeroBytes + SNAPSHOT_TRAILER_BYTES - SNAPSHOT_HASH_BYTES);
     length.writeBigUInt64BE(BigInt(streamBytes), zeroBytes);
     this.#add(length);
     this.sizeBytes += SNAPSHOT_HASH_BYTES;
@@ -101,14 +101,16 @@ export class SnapshotFileWriter implements SnapshotFormat {
 /**
  * Decodes a snapshot file header.
  *
- * @param bytes the start of the file, at most SNAPSHOT_HEAD_BYTES
+ * @param bytes the start of the file, at most SNAPSHOT_HEADER_BYTES
  * @returns the ID of the source cluster
  * @throws KvorumError FrameMalformed, with the reason why the file is invalid
  */
-export function decodeSnapshotHead(bytes: Buffer): bigint {
-  if (bytes.length < SNAPSHOT_HEAD_BYTES) throw wrong(`it has only ${bytes.length} bytes`);
-  if (!bytes.subarray(0, MAGIC.length).equals(MAGIC)) throw wrong('it is something else');
-  if (crc32(bytes.subarray(0, 20)) !== bytes.readUInt32BE(20)) throw wrong('its head is damaged');
+export function decodeSnapshotHeader(bytes: Buffer): bigint {
+  if (bytes.length < SNAPSHOT_HEADER_BYTES)
+    throw invalidSnapshot(`it has only ${bytes.length} bytes`);
+  if (!bytes.subarray(0, MAGIC.length).equals(MAGIC)) throw invalidSnapshot('it is something else');
+  if (crc32(bytes.subarray(0, 20)) !== bytes.readUInt32BE(20))
+    throw invalidSnapshot('its head is damaged');
   const version = bytes.readUInt32BE(8);
   if (version < 1 || version > SNAPSHOT_FILE_VERSION) {
     const what = `it has format ${version}, this kvorum reads 1 to ${SNAPSHOT_FILE_VERSION}`;
@@ -120,24 +122,24 @@ export function decodeSnapshotHead(bytes: Buffer): bigint {
 /**
  * Decodes a snapshot file trailer.
  *
- * @param bytes the last SNAPSHOT_TAIL_BYTES of the file
+ * @param bytes the last SNAPSHOT_TRAILER_BYTES of the file
  * @param sizeBytes size of the file
  * @throws KvorumError FrameMalformed
  */
-export function decodeSnapshotTail(bytes: Buffer, sizeBytes: number): SnapshotTail {
+export function decodeSnapshotTrailer(bytes: Buffer, sizeBytes: number): SnapshotTrailer {
   const streamBytes = Number(bytes.readBigUInt64BE(0));
-  const restBytes = sizeBytes - SNAPSHOT_HEAD_BYTES - streamBytes - SNAPSHOT_TAIL_BYTES;
+  const restBytes = sizeBytes - SNAPSHOT_HEADER_BYTES - streamBytes - SNAPSHOT_TRAILER_BYTES;
   if (
     sizeBytes % SECTOR_BYTES !== SNAPSHOT_HASH_BYTES ||
     restBytes < 0 ||
     restBytes >= SECTOR_BYTES
   ) {
-    throw wrong('it was cut short, or its end is damaged');
+    throw invalidSnapshot('it was cut short, or its end is damaged');
   }
-  return { streamBytes, sha256: bytes.subarray(SNAPSHOT_TAIL_BYTES - SNAPSHOT_HASH_BYTES) };
+  return { streamBytes, sha256: bytes.subarray(SNAPSHOT_TRAILER_BYTES - SNAPSHOT_HASH_BYTES) };
 }
 
 /** Returns the error for an invalid snapshot file. */
-export function wrong(how: string): KvorumError {
-  return new KvorumError(ErrorCode.FrameMalformed, `not a whole kvorum snapshot: ${how}`);
+export function invalidSnapshot(reason: string): KvorumError {
+  return new KvorumError(ErrorCode.FrameMalformed, `not a whole kvorum snapshot: ${reason}`);
 }

@@ -9,7 +9,7 @@ import { KvorumError, type StatusReply } from '../../../include/rpc.ts';
 import { formatEndpoint } from '../routing/endpoint.ts';
 
 /** What the survey found out about one node. */
-export type SurveyedNode = {
+export type DiscoveredNode = {
   /** The endpoint that was queried. */
   readonly endpoint: string;
   /** Undefined if neither the node nor a peer reported it. */
@@ -24,43 +24,46 @@ export type SurveyedNode = {
  * Maximum number of nodes queried. It exceeds any real cluster, and stops a node that reports false
  * peers from prolonging the survey.
  */
-const SURVEYED_MAX = 512;
+const DISCOVERED_MAX = 512;
 
 /**
  * Queries the status of every discoverable node, at most once each.
  *
  * @returns the nodes in ascending ID order, with unknown IDs last
  */
-export async function surveyCluster(
+export async function discoverNodes(
   client: Pick<Client, 'endpoints' | 'status'>,
-): Promise<readonly SurveyedNode[]> {
-  const found: SurveyedNode[] = [];
-  const asked = new Set<string>();
+): Promise<readonly DiscoveredNode[]> {
+  const found: DiscoveredNode[] = [];
+  const queried = new Set<string>();
   const idOf = new Map<string, NodeId>();
   let wave = [...client.endpoints];
   while (wave.length > 0) {
-    for (const endpoint of wave) asked.add(endpoint);
-    const answers = await Promise.all(wave.map((endpoint) => ask(client, endpoint)));
+    for (const endpoint of wave) queried.add(endpoint);
+    const results = await Promise.all(wave.map((endpoint) => queryStatus(client, endpoint)));
     const next = new Set<string>();
-    for (const answer of answers) {
-      found.push(answer);
-      for (const peer of answer.status?.peers ?? []) {
+    for (const result of results) {
+      found.push(result);
+      for (const peer of result.status?.peers ?? []) {
         const endpoint = formatEndpoint(peer.address, peer.port);
         idOf.set(endpoint, peer.id);
-        if (!asked.has(endpoint) && !isKnown(found, peer.id)) next.add(endpoint);
+        if (!queried.has(endpoint) && !isKnown(found, peer.id)) next.add(endpoint);
       }
     }
-    const room = SURVEYED_MAX - asked.size;
-    wave = [...next].filter((each) => !isKnown(found, idOf.get(each))).slice(0, room);
+    const capacity = DISCOVERED_MAX - queried.size;
+    wave = [...next].filter((each) => !isKnown(found, idOf.get(each))).slice(0, capacity);
   }
 
   const named = found.map((node) => ({ ...node, nodeId: node.nodeId ?? idOf.get(node.endpoint) }));
-  return withoutDoubles(named).sort(
+  return withoutDuplicates(named).sort(
     (a, b) => (a.nodeId ?? Number.MAX_VALUE) - (b.nodeId ?? Number.MAX_VALUE),
   );
 }
 
-async function ask(client: Pick<Client, 'status'>, endpoint: string): Promise<SurveyedNode> {
+async function queryStatus(
+  client: Pick<Client, 'status'>,
+  endpoint: string,
+): Promise<DiscoveredNode> {
   try {
     const status = await client.status({ endpoint });
     return { endpoint, nodeId: status.nodeId, status, error: '' };
@@ -71,19 +74,19 @@ async function ask(client: Pick<Client, 'status'>, endpoint: string): Promise<Su
 }
 
 /** Returns true if a node with this ID has responded. */
-function isKnown(nodes: readonly SurveyedNode[], nodeId: NodeId | undefined): boolean {
+function isKnown(nodes: readonly DiscoveredNode[], nodeId: NodeId | undefined): boolean {
   return nodeId !== undefined && nodes.some((node) => node.nodeId === nodeId);
 }
 
 /** Keeps one entry per node, because two endpoints may refer to the same node. */
-function withoutDoubles(nodes: readonly SurveyedNode[]): SurveyedNode[] {
-  const answered = new Set<NodeId>();
-  for (const node of nodes) if (node.status !== undefined) answered.add(node.status.nodeId);
+function withoutDuplicates(nodes: readonly DiscoveredNode[]): DiscoveredNode[] {
+  const responded = new Set<NodeId>();
+  for (const node of nodes) if (node.status !== undefined) responded.add(node.status.nodeId);
 
   const taken = new Set<NodeId>();
   return nodes.filter((node) => {
     if (node.nodeId === undefined) return true;
-    if (node.status === undefined && answered.has(node.nodeId)) return false;
+    if (node.status === undefined && responded.has(node.nodeId)) return false;
     if (taken.has(node.nodeId)) return false;
     taken.add(node.nodeId);
     return true;

@@ -10,19 +10,19 @@
  * index, so no event is missed during failover.
  */
 
-import type { V2Answer, V2WaitRequest } from '../../../include/kvstore.ts';
+import type { V2Response, V2WaitRequest } from '../../../include/kvstore.ts';
 import {
   ErrorCode,
+  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   REQUEST_TIMEOUT_MS,
   Retry,
-  type SpokenFor,
   type V2Reply,
   type WatchCancellation,
 } from '../../../include/rpc.ts';
-import { asksForLogin, CallState } from '../routing/call.ts';
-import { madeFor, ownRequest } from '../routing/credentials.ts';
+import { CallState, requiresLogin } from '../routing/call.ts';
+import { internalRequest, withPrincipal } from '../routing/credentials.ts';
 import type { Link, LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
 import type { WatchListener } from '../routing/watch-listeners.ts';
@@ -35,7 +35,7 @@ export type V2WaitSink = {
   /** Called once if there is no event yet. @param reply the node's state when the wait began */
   readonly onWaiting: (reply: V2Reply) => void;
   /** Called with an event or a v2 error. @param reply has the header from when the wait began */
-  readonly onAnswer: (reply: V2Reply) => void;
+  readonly onResponse: (reply: V2Reply) => void;
   readonly onFailed: (error: KvorumError) => void;
 };
 
@@ -44,9 +44,9 @@ export type V2WaitOptions = {
   readonly router: Router;
   readonly request: V2WaitRequest;
   /** The principal on whose behalf a gateway waits. Defaults to the client's own user, if any. */
-  readonly asker?: SpokenFor | undefined;
+  readonly principal?: ForwardedPrincipal | undefined;
   /** Returns an ID that is unique among this client's watches and waits. */
-  readonly drawWatchId: () => number;
+  readonly nextWatchId: () => number;
   readonly sink: V2WaitSink;
 };
 
@@ -60,7 +60,7 @@ export class V2Wait implements WatchListener<Link> {
   /** The link on which the wait is registered. */
   #link: Link | undefined = undefined;
   /** The first response. */
-  #begun: V2Reply | undefined = undefined;
+  #firstReply: V2Reply | undefined = undefined;
   #failedCount = 0;
   #isOver = false;
 
@@ -71,12 +71,12 @@ export class V2Wait implements WatchListener<Link> {
 
   /** Starts the wait. Call it once; it may invoke the sink synchronously. */
   start(): void {
-    const { router, request, asker, drawWatchId } = this.#options;
-    this.#watchId = drawWatchId();
+    const { router, request, principal, nextWatchId } = this.#options;
+    this.#watchId = nextWatchId();
     const body = { ...request, fromIndex: this.#fromIndex, watchId: this.#watchId };
     const wait = { type: FrameType.V2Wait, body } as const;
     this.#call = router.start(
-      madeFor(asker, wait),
+      withPrincipal(principal, wait),
       undefined,
       Number.POSITIVE_INFINITY,
       (reply, link) => {
@@ -94,22 +94,22 @@ export class V2Wait implements WatchListener<Link> {
     // Keep a request that was already sent: its response triggers the cancellation at the node.
     const call = this.#call;
     if (call !== undefined && call.state !== CallState.Sent) this.#options.router.cancel(call);
-    this.#leave();
+    this.#cancelAtNode();
   }
 
-  onTold(answer: V2Answer): void {
+  onV2Result(result: V2Response): void {
     this.#link = undefined;
-    const begun = this.#begun;
-    if (begun !== undefined) this.#settle({ ...begun, ...answer });
+    const firstReply = this.#firstReply;
+    if (firstReply !== undefined) this.#settle({ ...firstReply, ...result });
   }
 
   onCancelled(link: Link, { code }: WatchCancellation): void {
     this.#link = undefined;
     const error = new KvorumError(code);
     const { router } = this.#options;
-    if (asksForLogin(code) && router.credentials?.isGateway === false) link.logIn();
+    if (requiresLogin(code) && router.credentials?.isGateway === false) link.logIn();
     else if (error.retry === Retry.Never) return this.#fail(error);
-    else router.leave(link, error.message);
+    else router.failOverFrom(link, error.message);
     this.#failedCount += 1;
     this.start();
   }
@@ -120,30 +120,30 @@ export class V2Wait implements WatchListener<Link> {
   }
 
   onStale(): void {
-    this.#leave();
+    this.#cancelAtNode();
     this.start();
   }
 
   /** v2 waits receive no watch events or progress notifications. */
   onEvents(): void {}
-  onNote(): void {}
+  onProgressNotify(): void {}
 
   #onReply(reply: V2Reply, link: Link): void {
     this.#call = undefined;
     if (reply.refusal !== undefined || reply.events.length > 0) return this.#settle(reply);
     this.#link = link;
-    if (this.#isOver) return this.#leave();
+    if (this.#isOver) return this.#cancelAtNode();
     this.#fromIndex ||= reply.index + 1;
     link.listen(this.#watchId, this);
-    if (this.#begun !== undefined) return;
-    this.#begun = reply;
+    if (this.#firstReply !== undefined) return;
+    this.#firstReply = reply;
     this.#options.sink.onWaiting(reply);
   }
 
   #settle(reply: V2Reply): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#options.sink.onAnswer(reply);
+    this.#options.sink.onResponse(reply);
   }
 
   #fail(error: KvorumError): void {
@@ -153,7 +153,7 @@ export class V2Wait implements WatchListener<Link> {
   }
 
   /** Cancels the wait at the node. */
-  #leave(): void {
+  #cancelAtNode(): void {
     const link = this.#link;
     this.#link = undefined;
     link?.unlisten(this.#watchId);
@@ -161,7 +161,7 @@ export class V2Wait implements WatchListener<Link> {
     const { router } = this.#options;
     const cancel = { type: FrameType.WatchCancel, body: { watchId: this.#watchId } } as const;
     const ignore = (): void => {};
-    const request = ownRequest(router.credentials, cancel);
+    const request = internalRequest(router.credentials, cancel);
     router.start(request, link.endpoint, REQUEST_TIMEOUT_MS, ignore, ignore);
   }
 }
@@ -178,16 +178,16 @@ export function waitForV2(
 ): Promise<V2Reply> {
   const { router } = options;
   return new Promise((resolve, reject) => {
-    const settle = (tell: () => void): void => {
+    const settle = (complete: () => void): void => {
       timer?.cancel();
       signal?.removeEventListener('abort', onAbort);
-      tell();
+      complete();
     };
     const wait = new V2Wait({
       ...options,
       sink: {
         onWaiting: () => {},
-        onAnswer: (reply) => settle(() => resolve(reply)),
+        onResponse: (reply) => settle(() => resolve(reply)),
         onFailed: (error) => settle(() => reject(error)),
       },
     });

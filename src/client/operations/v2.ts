@@ -17,40 +17,52 @@ import {
 import { assert } from '../../assert.ts';
 import { integer } from '../requests/key-requests.ts';
 import { cleanPath, v2DeleteRequest, v2PutRequest } from '../requests/v2-requests.ts';
-import type { Ask } from '../routing/ask.ts';
+import type { SendRequest } from '../routing/ask.ts';
 import type { Router } from '../routing/router.ts';
 import { waitForV2 } from './v2-wait.ts';
 
 /** Creates the client's v2 methods. */
-export function v2Requests(ask: Ask, router: Router, drawWatchId: () => number): V2Requests {
+export function v2Requests(
+  send: SendRequest,
+  router: Router,
+  nextWatchId: () => number,
+): V2Requests {
   const write = (body: V2WriteRequest) => ({ type: FrameType.V2Write, body }) as const;
-  const wait = async (path: string, how: V2WaitOptions, eventsMax: number): Promise<V2Reply> => {
+  const wait = async (
+    path: string,
+    options: V2WaitOptions,
+    eventsMax: number,
+  ): Promise<V2Reply> => {
     const request = {
       path: cleanPath(path),
-      isRecursive: how.recursive ?? false,
-      fromIndex: integer('fromIndex', how.fromIndex),
+      isRecursive: options.recursive ?? false,
+      fromIndex: integer('fromIndex', options.fromIndex),
       eventsMax,
     };
-    const timeoutMs = how.timeoutMs ?? Number.POSITIVE_INFINITY;
-    return waitForV2({ router, request, drawWatchId }, timeoutMs, how.signal);
+    const timeoutMs = options.timeoutMs ?? Number.POSITIVE_INFINITY;
+    return waitForV2({ router, request, nextWatchId }, timeoutMs, options.signal);
   };
   return {
-    get: (path, how = {}) => {
-      const shape = () => ({
+    get: (path, options = {}) => {
+      const build = () => ({
         path: cleanPath(path),
-        isRecursive: how.recursive ?? false,
-        isLinearizable: !(how.serializable ?? false),
+        isRecursive: options.recursive ?? false,
+        isLinearizable: !(options.serializable ?? false),
       });
-      return ask(how, () => ({ type: FrameType.V2Read, body: shape() }), pickV2);
+      return send(options, () => ({ type: FrameType.V2Read, body: build() }), pickV2);
     },
-    put: (path, value, how = {}) =>
-      ask(how, () => write(v2PutRequest(V2Method.Put, path, value, how)), pickV2),
-    post: (path, value, how = {}) =>
-      ask(how, () => write(v2PutRequest(V2Method.Post, path, value, how)), pickV2),
-    delete: (path, how = {}) => ask(how, () => write(v2DeleteRequest(path, how)), pickV2),
-    wait: (path, how = {}) => wait(path, how, 1),
-    watch: (path, how = {}) =>
-      watchV2((fromIndex) => wait(path, { ...how, fromIndex }, V2_WAIT_EVENTS_MAX), how.fromIndex),
+    put: (path, value, options = {}) =>
+      send(options, () => write(v2PutRequest(V2Method.Put, path, value, options)), pickV2),
+    post: (path, value, options = {}) =>
+      send(options, () => write(v2PutRequest(V2Method.Post, path, value, options)), pickV2),
+    delete: (path, options = {}) =>
+      send(options, () => write(v2DeleteRequest(path, options)), pickV2),
+    wait: (path, options = {}) => wait(path, options, 1),
+    watch: (path, options = {}) =>
+      watchV2(
+        (fromIndex) => wait(path, { ...options, fromIndex }, V2_WAIT_EVENTS_MAX),
+        options.fromIndex,
+      ),
   };
 }
 

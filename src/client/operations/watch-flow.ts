@@ -16,23 +16,23 @@ import { WatchError, type WatchEvents } from '../../../include/client.ts';
 import type { WatchBatch, WatchEvent, WatchRequest } from '../../../include/kvstore.ts';
 import {
   ErrorCode,
+  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   REQUEST_TIMEOUT_MS,
   type ReplyHeader,
   Retry,
-  type SpokenFor,
   type WatchCancellation,
 } from '../../../include/rpc.ts';
-import { asksForLogin, CallState } from '../routing/call.ts';
-import { madeFor, ownRequest } from '../routing/credentials.ts';
+import { CallState, requiresLogin } from '../routing/call.ts';
+import { internalRequest, withPrincipal } from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
 import type { Link, LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
 import type { WatchListener } from '../routing/watch-listeners.ts';
 
 /** No-op callback for a cancellation whose acknowledgement is not needed. */
-const NOBODY = (): void => {};
+const NO_OP = (): void => {};
 
 /** Callbacks that receive a watch's events. They must not throw. */
 export type WatchSink = {
@@ -42,7 +42,7 @@ export type WatchSink = {
    * @param next the first revision that will be delivered
    * @param head the node's response header, with its current revision and term
    */
-  readonly onAccepted: (next: number, head: ReplyHeader) => void;
+  readonly onAccepted: (next: number, header: ReplyHeader) => void;
   /** Returns true if the sink cannot take more events. The watch is then held (suspended). */
   readonly isFull: () => boolean;
   /**
@@ -56,7 +56,7 @@ export type WatchSink = {
 };
 
 /** A pending progress request. */
-type ProgressAsker = {
+type ProgressRequest = {
   readonly resolve: (revision: number) => void;
   readonly reject: (error: KvorumError) => void;
   /** The request in flight to the node that serves the watch. */
@@ -64,27 +64,27 @@ type ProgressAsker = {
 };
 
 /** Options of a watch. */
-export type WatchFlowOptions = {
+export type ResumableWatchOptions = {
   readonly router: Router;
   /** The watch request. Its start revision applies to the first create request. */
   readonly request: WatchRequest;
   /** The principal on whose behalf a gateway watches. Defaults to the client's own user, if any. */
-  readonly asker?: SpokenFor | undefined;
+  readonly principal?: ForwardedPrincipal | undefined;
   /** The only node to use; undefined for any node. */
   readonly only: Endpoint | undefined;
   /** Returns a watch ID that is unique within this client. */
-  readonly drawWatchId: () => number;
+  readonly nextWatchId: () => number;
   readonly sink: WatchSink;
 };
 
 /** A client's watch, which re-creates itself after a disconnect. */
-export class WatchFlow implements WatchListener<Link> {
-  readonly #options: WatchFlowOptions;
+export class ResumableWatch implements WatchListener<Link> {
+  readonly #options: ResumableWatchOptions;
 
   /** The first revision not received in full; 0 until a node reports its current revision. */
   #next: number;
   /** Events of an incomplete revision. */
-  #parts: WatchEvent[] = [];
+  #fragments: WatchEvent[] = [];
 
   #watchId = 0;
   /** The create request in flight. */
@@ -98,17 +98,17 @@ export class WatchFlow implements WatchListener<Link> {
   /** The watch resumes as soon as the node acknowledges the pause. */
   #isResumed = false;
   /** An array because it is almost always empty, and an empty Set takes 120 bytes. */
-  #askers: readonly ProgressAsker[] = [];
+  #progressRequests: readonly ProgressRequest[] = [];
   #hasEnded = false;
 
-  constructor(options: WatchFlowOptions) {
+  constructor(options: ResumableWatchOptions) {
     this.#options = options;
     this.#next = options.request.startRevision;
   }
 
   /** Starts the watch. Call it once; it may call the sink's `onFailed` synchronously. */
   start(): void {
-    this.#ask();
+    this.#create();
   }
 
   /** True while a node is streaming events to this watch. */
@@ -131,7 +131,7 @@ export class WatchFlow implements WatchListener<Link> {
     const link = this.#link;
     if (link === undefined || this.#isPausing) return;
     this.#isPausing = true;
-    this.#tellStop(link, this.#watchId, () => {
+    this.#sendCancel(link, this.#watchId, () => {
       if (this.#link !== link || !this.#isPausing) return;
       const isResumed = this.#isResumed;
       this.#detach();
@@ -143,7 +143,7 @@ export class WatchFlow implements WatchListener<Link> {
   resume(): void {
     this.#isResumed = this.#isPausing;
     const isHeld = this.#link === undefined && this.#call === undefined && !this.#hasEnded;
-    if (isHeld) this.#ask();
+    if (isHeld) this.#create();
   }
 
   /**
@@ -151,9 +151,9 @@ export class WatchFlow implements WatchListener<Link> {
    * is held, the request waits.
    */
   progress(resolve: (revision: number) => void, reject: (error: KvorumError) => void): void {
-    const asker: ProgressAsker = { resolve, reject, call: undefined };
-    this.#askers = [...this.#askers, asker];
-    this.#askProgress(asker);
+    const pending: ProgressRequest = { resolve, reject, call: undefined };
+    this.#progressRequests = [...this.#progressRequests, pending];
+    this.#requestProgress(pending);
   }
 
   /**
@@ -163,19 +163,19 @@ export class WatchFlow implements WatchListener<Link> {
    * @param told called with the node's revision once the node has cancelled the watch, or with 0 if
    *   the node cannot be reached; may be called synchronously
    */
-  end(error: KvorumError, told: (revision: number) => void = NOBODY): void {
+  end(error: KvorumError, onDone: (revision: number) => void = NO_OP): void {
     if (this.#hasEnded) {
-      told(0);
+      onDone(0);
       return;
     }
     this.#hasEnded = true;
-    const askers = this.#askers;
+    const progressRequests = this.#progressRequests;
     // Keep a create request that was already sent: its response triggers the cancellation.
     const call = this.#call;
     if (call !== undefined && call.state !== CallState.Sent) this.#options.router.cancel(call);
-    this.#askers = [];
-    for (const asker of askers) asker.reject(error);
-    this.#cancel(told);
+    this.#progressRequests = [];
+    for (const pending of progressRequests) pending.reject(error);
+    this.#cancel(onDone);
   }
 
   onEvents(batch: WatchBatch): void {
@@ -184,19 +184,19 @@ export class WatchFlow implements WatchListener<Link> {
       return;
     }
     // Most batches are complete. Their event array is shared by watches with the same events.
-    const isWhole = this.#parts.length === 0 && !batch.isFragment;
-    if (!isWhole) for (const event of batch.events) this.#parts.push(event);
+    const isWhole = this.#fragments.length === 0 && !batch.isFragment;
+    if (!isWhole) for (const event of batch.events) this.#fragments.push(event);
     if (batch.isFragment) return;
-    const events = isWhole ? batch.events : this.#parts;
-    if (!isWhole) this.#parts = [];
+    const events = isWhole ? batch.events : this.#fragments;
+    if (!isWhole) this.#fragments = [];
     this.#failedCount = 0;
     const revision = events.at(-1)?.kv.modRevision ?? batch.revision;
-    this.#give({ revision, events }, batch.revision);
+    this.#deliver({ revision, events }, batch.revision);
   }
 
-  onNote(revision: number): void {
+  onProgressNotify(revision: number): void {
     this.#failedCount = 0;
-    this.#give({ revision, events: [] }, revision);
+    this.#deliver({ revision, events: [] }, revision);
   }
 
   onCancelled(link: Link, { code, compactRevision }: WatchCancellation): void {
@@ -208,33 +208,33 @@ export class WatchFlow implements WatchListener<Link> {
     }
     const error = new KvorumError(code);
     const { router } = this.#options;
-    if (asksForLogin(code) && router.credentials?.isGateway === false) link.logIn();
+    if (requiresLogin(code) && router.credentials?.isGateway === false) link.logIn();
     else if (error.retry === Retry.Never) return this.#fail(error);
-    else router.leave(link, error.message);
+    else router.failOverFrom(link, error.message);
     this.#failedCount += 1;
-    if (!isHeld) this.#ask();
+    if (!isHeld) this.#create();
   }
 
   onLost(): void {
     const isHeld = this.#isPausing && !this.#isResumed;
     this.#detach();
-    if (!isHeld) this.#ask();
+    if (!isHeld) this.#create();
   }
 
   onStale(): void {
     if (this.#options.only !== undefined) return;
     this.#cancel();
-    this.#ask();
+    this.#create();
   }
 
   /** Creates the watch at a node, starting at the first revision not yet received. */
-  #ask(): void {
-    const { router, request, asker, only, drawWatchId } = this.#options;
-    this.#watchId = drawWatchId();
+  #create(): void {
+    const { router, request, principal, only, nextWatchId } = this.#options;
+    this.#watchId = nextWatchId();
     const body = { ...request, watchId: this.#watchId, startRevision: this.#next };
     const create = { type: FrameType.WatchCreate, body } as const;
     this.#call = router.start(
-      madeFor(asker, create),
+      withPrincipal(principal, create),
       only,
       Number.POSITIVE_INFINITY,
       (reply, link) => {
@@ -245,44 +245,44 @@ export class WatchFlow implements WatchListener<Link> {
     );
   }
 
-  #onAccepted(link: Link, head: ReplyHeader): void {
+  #onAccepted(link: Link, header: ReplyHeader): void {
     this.#call = undefined;
     this.#link = link;
     if (this.#hasEnded) {
       this.#cancel();
       return;
     }
-    if (this.#next === 0) this.#next = head.revision + 1;
+    if (this.#next === 0) this.#next = header.revision + 1;
     link.listen(this.#watchId, this);
-    for (const asker of this.#askers) this.#askProgress(asker);
-    this.#options.sink.onAccepted(this.#next, head);
+    for (const pending of this.#progressRequests) this.#requestProgress(pending);
+    this.#options.sink.onAccepted(this.#next, header);
   }
 
-  #askProgress(asker: ProgressAsker): void {
+  #requestProgress(pending: ProgressRequest): void {
     if (this.#link === undefined || this.#hasEnded) return; // sent after the watch resumes
-    asker.call = this.#options.router.start(
-      ownRequest(this.#options.router.credentials, { type: FrameType.WatchProgress }),
+    pending.call = this.#options.router.start(
+      internalRequest(this.#options.router.credentials, { type: FrameType.WatchProgress }),
       this.#link.endpoint,
       Number.POSITIVE_INFINITY,
-      (reply) => this.#onProgress(asker, reply.body.revision),
+      (reply) => this.#onProgress(pending, reply.body.revision),
       (error) => {
-        this.#forget(asker);
-        asker.reject(error);
+        this.#forget(pending);
+        pending.reject(error);
       },
     );
   }
 
-  #forget(asker: ProgressAsker): void {
-    this.#askers = this.#askers.filter((other) => other !== asker);
+  #forget(pending: ProgressRequest): void {
+    this.#progressRequests = this.#progressRequests.filter((other) => other !== pending);
   }
 
-  #onProgress(asker: ProgressAsker, revision: number): void {
-    this.#forget(asker);
+  #onProgress(pending: ProgressRequest, revision: number): void {
+    this.#forget(pending);
     this.#next = Math.max(this.#next, revision + 1);
-    asker.resolve(revision);
+    pending.resolve(revision);
   }
 
-  #give(batch: WatchEvents, revision: number): void {
+  #deliver(batch: WatchEvents, revision: number): void {
     this.#next = Math.max(this.#next, batch.revision + 1);
     this.#options.sink.onBatch(batch, revision);
   }
@@ -293,28 +293,28 @@ export class WatchFlow implements WatchListener<Link> {
     this.#options.sink.onFailed(error);
   }
 
-  /** Stops listening and cancels the watch at the node. See `#tellStop` for `told`. */
-  #cancel(told: (revision: number) => void = NOBODY): void {
+  /** Stops listening and cancels the watch at the node. See `#sendCancel` for `told`. */
+  #cancel(onDone: (revision: number) => void = NO_OP): void {
     const link = this.#link;
     const watchId = this.#watchId;
     this.#detach();
-    if (link === undefined) told(0);
-    else this.#tellStop(link, watchId, told);
+    if (link === undefined) onDone(0);
+    else this.#sendCancel(link, watchId, onDone);
   }
 
   /** Cancels the watch at the node. `told` receives the node's revision, or 0 on failure. */
-  #tellStop(link: Link, watchId: number, told: (revision: number) => void): void {
+  #sendCancel(link: Link, watchId: number, onDone: (revision: number) => void): void {
     if (!link.isConnected) {
-      told(0);
+      onDone(0);
       return;
     }
     const cancel = { type: FrameType.WatchCancel, body: { watchId } } as const;
     this.#options.router.start(
-      ownRequest(this.#options.router.credentials, cancel),
+      internalRequest(this.#options.router.credentials, cancel),
       link.endpoint,
       REQUEST_TIMEOUT_MS,
-      ({ body }) => told(body.revision),
-      () => told(0),
+      ({ body }) => onDone(body.revision),
+      () => onDone(0),
     );
   }
 
@@ -324,10 +324,10 @@ export class WatchFlow implements WatchListener<Link> {
     this.#link = undefined;
     this.#isPausing = false;
     this.#isResumed = false;
-    this.#parts = [];
-    for (const asker of this.#askers) {
-      if (asker.call !== undefined) this.#options.router.cancel(asker.call);
-      asker.call = undefined;
+    this.#fragments = [];
+    for (const pending of this.#progressRequests) {
+      if (pending.call !== undefined) this.#options.router.cancel(pending.call);
+      pending.call = undefined;
     }
   }
 }

@@ -6,7 +6,7 @@
 import { WATCH_BUFFER_BYTES, type WatchEvents, type Watcher } from '../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { Ring } from '../../ring.ts';
-import { WatchFlow, type WatchFlowOptions, type WatchSink } from './watch-flow.ts';
+import { ResumableWatch, type ResumableWatchOptions, type WatchSink } from './watch-flow.ts';
 
 /** Memory overhead of an event, in addition to its keys and values. */
 const EVENT_BYTES = 256;
@@ -14,47 +14,47 @@ const EVENT_BYTES = 256;
 /** Buffered bytes at or below which a suspended watch resumes. */
 const RESUME_BYTES = WATCH_BUFFER_BYTES / 2;
 
-type Waiting = { readonly batch: WatchEvents; readonly sizeBytes: number };
+type BufferedBatch = { readonly batch: WatchEvents; readonly sizeBytes: number };
 
-type Taker = {
+type PendingRead = {
   readonly resolve: (result: IteratorResult<WatchEvents, undefined>) => void;
   readonly reject: (error: KvorumError) => void;
 };
 
 /** Options of an iterable watch. */
-export type WatchTaskOptions = Omit<WatchFlowOptions, 'sink'>;
+export type IterableWatchOptions = Omit<ResumableWatchOptions, 'sink'>;
 
 /** A client's watch as an async iterable. */
-export class WatchTask implements Watcher, WatchSink {
+export class IterableWatch implements Watcher, WatchSink {
   readonly created: Promise<number>;
 
-  readonly #flow: WatchFlow;
-  readonly #tellsProgress: boolean;
-  #tellCreated: (revision: number) => void = () => {};
-  #tellRefused: (error: KvorumError) => void = () => {};
+  readonly #watch: ResumableWatch;
+  readonly #yieldsProgress: boolean;
+  #resolveCreated: (revision: number) => void = () => {};
+  #rejectCreated: (error: KvorumError) => void = () => {};
 
-  readonly #waiting: Ring<Waiting> = new Ring();
-  #waitingBytes = 0;
-  readonly #takers: Ring<Taker> = new Ring();
+  readonly #buffered: Ring<BufferedBatch> = new Ring();
+  #bufferedBytes = 0;
+  readonly #readers: Ring<PendingRead> = new Ring();
 
   #hasEnded = false;
   /** The error that ended the watch, until it is thrown. Undefined if the user closed it. */
   #error: KvorumError | undefined = undefined;
 
-  constructor(options: WatchTaskOptions) {
-    this.#tellsProgress = options.request.progressNotify;
+  constructor(options: IterableWatchOptions) {
+    this.#yieldsProgress = options.request.progressNotify;
     this.created = new Promise((resolve, reject) => {
-      this.#tellCreated = resolve;
-      this.#tellRefused = reject;
+      this.#resolveCreated = resolve;
+      this.#rejectCreated = reject;
     });
     this.created.catch(() => {}); // the iterator reports the error too
-    this.#flow = new WatchFlow({ ...options, sink: this });
-    this.#flow.start();
+    this.#watch = new ResumableWatch({ ...options, sink: this });
+    this.#watch.start();
   }
 
   [Symbol.asyncIterator](): AsyncIterator<WatchEvents, undefined> {
     return {
-      next: () => new Promise((resolve, reject) => this.#take({ resolve, reject })),
+      next: () => new Promise((resolve, reject) => this.#read({ resolve, reject })),
       return: async () => {
         await this.close();
         return { done: true, value: undefined };
@@ -68,22 +68,22 @@ export class WatchTask implements Watcher, WatchSink {
         reject(this.#error ?? closedError());
         return;
       }
-      const told = (revision: number): void => {
-        if (this.#tellsProgress) this.onBatch({ revision, events: [] });
+      const onProgress = (revision: number): void => {
+        if (this.#yieldsProgress) this.onBatch({ revision, events: [] });
         resolve(revision);
       };
-      this.#flow.progress(told, reject);
+      this.#watch.progress(onProgress, reject);
     });
   }
 
   async close(): Promise<void> {
-    while (this.#waiting.shift() !== undefined);
+    while (this.#buffered.shift() !== undefined);
     this.#error = undefined;
     await this.#end(undefined);
   }
 
   onAccepted(next: number): void {
-    this.#tellCreated(next);
+    this.#resolveCreated(next);
   }
 
   /** Always false: `onBatch` suspends the watch itself when the buffer is full. */
@@ -93,34 +93,34 @@ export class WatchTask implements Watcher, WatchSink {
 
   /** Passes a batch to a waiting reader or buffers it. Suspends the watch above the limit. */
   onBatch(batch: WatchEvents): void {
-    const taker = this.#takers.shift();
-    if (taker !== undefined) {
-      taker.resolve({ done: false, value: batch });
+    const reader = this.#readers.shift();
+    if (reader !== undefined) {
+      reader.resolve({ done: false, value: batch });
       return;
     }
     const sizeBytes = sizeOf(batch);
-    this.#waiting.push({ batch, sizeBytes });
-    this.#waitingBytes += sizeBytes;
-    if (this.#waitingBytes > WATCH_BUFFER_BYTES) this.#flow.hold();
+    this.#buffered.push({ batch, sizeBytes });
+    this.#bufferedBytes += sizeBytes;
+    if (this.#bufferedBytes > WATCH_BUFFER_BYTES) this.#watch.hold();
   }
 
   onFailed(error: KvorumError): void {
     void this.#end(error);
   }
 
-  #take(taker: Taker): void {
-    const waiting = this.#waiting.shift();
-    if (waiting !== undefined) {
-      this.#waitingBytes -= waiting.sizeBytes;
-      taker.resolve({ done: false, value: waiting.batch });
-      if (this.#waitingBytes <= RESUME_BYTES && !this.#hasEnded) this.#flow.resume();
+  #read(reader: PendingRead): void {
+    const buffered = this.#buffered.shift();
+    if (buffered !== undefined) {
+      this.#bufferedBytes -= buffered.sizeBytes;
+      reader.resolve({ done: false, value: buffered.batch });
+      if (this.#bufferedBytes <= RESUME_BYTES && !this.#hasEnded) this.#watch.resume();
     } else if (!this.#hasEnded) {
-      this.#takers.push(taker);
+      this.#readers.push(reader);
     } else if (this.#error !== undefined) {
-      taker.reject(this.#error);
+      reader.reject(this.#error);
       this.#error = undefined;
     } else {
-      taker.resolve({ done: true, value: undefined });
+      reader.resolve({ done: true, value: undefined });
     }
   }
 
@@ -129,12 +129,12 @@ export class WatchTask implements Watcher, WatchSink {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#error = error;
-    this.#tellRefused(error ?? closedError());
-    for (let taker = this.#takers.shift(); taker !== undefined; taker = this.#takers.shift()) {
-      this.#take(taker);
+    this.#rejectCreated(error ?? closedError());
+    for (let reader = this.#readers.shift(); reader !== undefined; reader = this.#readers.shift()) {
+      this.#read(reader);
     }
     await new Promise<void>((resolve) => {
-      this.#flow.end(error ?? closedError(), () => resolve());
+      this.#watch.end(error ?? closedError(), () => resolve());
     });
   }
 }

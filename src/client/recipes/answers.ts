@@ -5,8 +5,8 @@ import type { TxnReply } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 
 /** Returns the result of the range operation at position `slot` of the executed branch. */
-export function rangeAnswer(reply: TxnReply, slot: number): RangeResult {
-  const answer = reply.results[slot];
-  assert(answer?.kind === OpKind.Range, 'a range is answered as one', slot);
-  return answer.result;
+export function rangeResultAt(reply: TxnReply, slot: number): RangeResult {
+  const opResult = reply.results[slot];
+  assert(opResult?.kind === OpKind.Range, 'a range is answered as one', slot);
+  return opResult.result;
 }

@@ -3,7 +3,7 @@
 import type { Bytes, Client } from '../../../include/client.ts';
 import type { Barrier } from '../../../include/recipes.ts';
 import { copyBytes } from './recipe-key.ts';
-import { awaitGone } from './watch-events.ts';
+import { awaitDeletion } from './watch-events.ts';
 
 /** Creates a handle for the barrier with this name. */
 export function createBarrier(client: Client, name: Bytes): Barrier {
@@ -16,7 +16,7 @@ export function createBarrier(client: Client, name: Bytes): Barrier {
     release: async () => (await client.delete(key)).deleted > 0,
     wait: async ({ signal } = {}) => {
       const { kvs, revision } = await client.range(key, { keysOnly: true });
-      if (kvs[0] !== undefined) await awaitGone(client, kvs[0], revision, signal);
+      if (kvs[0] !== undefined) await awaitDeletion(client, kvs[0], revision, signal);
     },
   };
 }

@@ -12,10 +12,10 @@
 import type { Bytes, Client, Operation } from '../../../include/client.ts';
 import { type KeyValue, SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import type { HoldOptions } from '../../../include/recipes.ts';
-import { rangeAnswer } from './answers.ts';
-import { copyBytes, keyBelow } from './recipe-key.ts';
-import { explainLoss, notHeld, type Tenure, takeLease, waitingSignal } from './tenure.ts';
-import { awaitGone } from './watch-events.ts';
+import { rangeResultAt } from './answers.ts';
+import { childKey, copyBytes } from './recipe-key.ts';
+import { acquireLease, explainLoss, notHeld, type RecipeLease, waitingSignal } from './tenure.ts';
+import { awaitDeletion } from './watch-events.ts';
 
 /** A contender that has reached the front of the queue. */
 export type Contender = {
@@ -31,8 +31,8 @@ export type Contender = {
 };
 
 /** A contender's entry in the queue. */
-type Place = {
-  readonly tenure: Tenure;
+type QueueEntry = {
+  readonly recipeLease: RecipeLease;
   readonly prefix: Buffer;
   readonly key: Buffer;
   readonly token: number;
@@ -52,44 +52,46 @@ export async function contend(
   signal: AbortSignal | undefined,
 ): Promise<Contender> {
   signal?.throwIfAborted();
-  const tenure = await takeLease(client, options);
-  let place: Place | undefined;
+  const recipeLease = await acquireLease(client, options);
+  let entry: QueueEntry | undefined;
   try {
-    place = await enter(client, tenure, name, copyBytes(value));
-    const turn = place.isFirst ? place.revision : await awaitTurn(client, place, signal);
+    entry = await enter(client, recipeLease, name, copyBytes(value));
+    const acquiredRevision = entry.isFirst
+      ? entry.revision
+      : await awaitPredecessors(client, entry, signal);
     signal?.throwIfAborted();
-    return hold(client, place, turn);
+    return hold(client, entry, acquiredRevision);
   } catch (error) {
-    await abandon(client, tenure, place);
-    throw explainLoss(tenure, error);
+    await abandon(client, recipeLease, entry);
+    throw explainLoss(recipeLease, error);
   }
 }
 
 /** Joins the queue without waiting. Leaves again and returns undefined if it is not first. */
-export async function contendNow(
+export async function tryContend(
   client: Client,
   name: Bytes,
   options: HoldOptions,
 ): Promise<Contender | undefined> {
-  const tenure = await takeLease(client, options);
-  let place: Place | undefined;
+  const recipeLease = await acquireLease(client, options);
+  let entry: QueueEntry | undefined;
   try {
-    place = await enter(client, tenure, name, Buffer.alloc(0));
-    if (place.isFirst) return hold(client, place, place.revision);
+    entry = await enter(client, recipeLease, name, Buffer.alloc(0));
+    if (entry.isFirst) return hold(client, entry, entry.revision);
   } catch (error) {
-    await abandon(client, tenure, place);
-    throw explainLoss(tenure, error);
+    await abandon(client, recipeLease, entry);
+    throw explainLoss(recipeLease, error);
   }
-  await leave(client, place);
+  await leave(client, entry);
   return undefined;
 }
 
 /** Returns the current holder's key-value pair, if any, and the revision of the read. */
-export async function firstOf(
+export async function readHolder(
   client: Client,
   name: Bytes,
 ): Promise<{ readonly pair: KeyValue | undefined; readonly revision: number }> {
-  const { kvs, revision } = await client.range(keyBelow(name, ''), {
+  const { kvs, revision } = await client.range(childKey(name, ''), {
     prefix: true,
     sortTarget: SortTarget.Create,
     sortOrder: SortOrder.Ascend,
@@ -98,10 +100,15 @@ export async function firstOf(
   return { pair: kvs[0], revision };
 }
 
-async function enter(client: Client, tenure: Tenure, name: Bytes, value: Buffer): Promise<Place> {
-  const lease = tenure.lease.id;
-  const prefix = keyBelow(name, '');
-  const key = keyBelow(name, lease.toString(16));
+async function enter(
+  client: Client,
+  recipeLease: RecipeLease,
+  name: Bytes,
+  value: Buffer,
+): Promise<QueueEntry> {
+  const lease = recipeLease.lease.id;
+  const prefix = childKey(name, '');
+  const key = childKey(name, lease.toString(16));
   const first: Operation = {
     get: prefix,
     prefix: true,
@@ -115,29 +122,29 @@ async function enter(client: Client, tenure: Tenure, name: Bytes, value: Buffer)
     then: [{ put: key, value, lease }, first],
     otherwise: [{ get: key }, first],
   });
-  const known = reply.succeeded ? undefined : rangeAnswer(reply, 0).kvs[0];
+  const known = reply.succeeded ? undefined : rangeResultAt(reply, 0).kvs[0];
   const token = known?.createRevision ?? reply.revision;
-  const place: Place = {
-    tenure,
+  const entry: QueueEntry = {
+    recipeLease,
     prefix,
     key,
     token,
     revision: reply.revision,
-    isFirst: rangeAnswer(reply, 1).kvs[0]?.createRevision === token,
+    isFirst: rangeResultAt(reply, 1).kvs[0]?.createRevision === token,
     isShared: known !== undefined,
   };
-  if (known !== undefined && !known.value.equals(value)) await replace(client, place, value);
-  return place;
+  if (known !== undefined && !known.value.equals(value)) await replace(client, entry, value);
+  return entry;
 }
 
 /** Waits until `place` has no predecessor. Returns a revision at which that was true. */
-async function awaitTurn(
+async function awaitPredecessors(
   client: Client,
-  place: Place,
+  entry: QueueEntry,
   signal: AbortSignal | undefined,
 ): Promise<number> {
-  const { key, prefix, token, tenure } = place;
-  const waiting = waitingSignal(tenure, signal);
+  const { key, prefix, token, recipeLease } = entry;
+  const waiting = waitingSignal(recipeLease, signal);
   for (;;) {
     const reply = await client.txn({
       then: [
@@ -153,18 +160,18 @@ async function awaitTurn(
         },
       ],
     });
-    if (rangeAnswer(reply, 0).kvs[0]?.createRevision !== token)
+    if (rangeResultAt(reply, 0).kvs[0]?.createRevision !== token)
       throw notHeld('its key was deleted');
-    const before = rangeAnswer(reply, 1).kvs[0];
+    const before = rangeResultAt(reply, 1).kvs[0];
     if (before === undefined) return reply.revision;
-    await awaitGone(client, before, reply.revision, waiting);
+    await awaitDeletion(client, before, reply.revision, waiting);
   }
 }
 
 /** Returns the holder's handle, and monitors its key and lease until it leaves. */
-function hold(client: Client, place: Place, revision: number): Contender {
-  const { key, token } = place;
-  const { lease } = place.tenure;
+function hold(client: Client, entry: QueueEntry, revision: number): Contender {
+  const { key, token } = entry;
+  const { lease } = entry.recipeLease;
   const lost = new AbortController();
   const left = new AbortController();
   const lose = (cause: unknown): void => {
@@ -174,7 +181,7 @@ function hold(client: Client, place: Place, revision: number): Contender {
   const onLeaseLost = (): void => lose(notHeld('its lease is lost', lease.lost.reason));
   lease.lost.addEventListener('abort', onLeaseLost, { once: true, signal: left.signal });
   if (lease.lost.aborted) onLeaseLost();
-  awaitGone(client, { key, createRevision: token }, revision, left.signal).then(
+  awaitDeletion(client, { key, createRevision: token }, revision, left.signal).then(
     () => lose(notHeld('its key was deleted')),
     (error: unknown) => lose(notHeld('its key cannot be watched', error)),
   );
@@ -183,26 +190,26 @@ function hold(client: Client, place: Place, revision: number): Contender {
     token,
     revision,
     lost: lost.signal,
-    replace: (value) => replace(client, place, value),
+    replace: (value) => replace(client, entry, value),
     leave: async () => {
       left.abort();
-      await leave(client, place);
+      await leave(client, entry);
     },
   };
 }
 
-async function replace(client: Client, place: Place, value: Buffer): Promise<void> {
-  const { key, token, tenure } = place;
+async function replace(client: Client, entry: QueueEntry, value: Buffer): Promise<void> {
+  const { key, token, recipeLease } = entry;
   const { succeeded } = await client.txn({
     when: [{ key, createRevision: token }],
-    then: [{ put: key, value, lease: tenure.lease.id }],
+    then: [{ put: key, value, lease: recipeLease.lease.id }],
   });
   if (!succeeded) throw notHeld('its key was deleted');
 }
 
 /** Leaves the queue. Keeps the key if another contender re-created it with the same lease. */
-async function leave(client: Client, { tenure, key, token }: Place): Promise<void> {
-  if (tenure.isOwn) return tenure.lease.release();
+async function leave(client: Client, { recipeLease, key, token }: QueueEntry): Promise<void> {
+  if (recipeLease.isOwn) return recipeLease.lease.release();
   await client.txn({ when: [{ key, createRevision: token }], then: [{ delete: key }] });
 }
 
@@ -210,10 +217,14 @@ async function leave(client: Client, { tenure, key, token }: Place): Promise<voi
  * Tries to leave the queue after a failure. Ignores errors so that the caller reports the original
  * failure. Keeps a key that another contender with the same lease created.
  */
-async function abandon(client: Client, tenure: Tenure, place: Place | undefined): Promise<void> {
+async function abandon(
+  client: Client,
+  recipeLease: RecipeLease,
+  entry: QueueEntry | undefined,
+): Promise<void> {
   try {
-    if (tenure.isOwn) await tenure.lease.release();
-    else if (place !== undefined && !place.isShared) await leave(client, place);
+    if (recipeLease.isOwn) await recipeLease.lease.release();
+    else if (entry !== undefined && !entry.isShared) await leave(client, entry);
   } catch {
     // The key is deleted when the lease expires or its owner revokes it.
   }

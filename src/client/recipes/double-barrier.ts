@@ -20,9 +20,9 @@ import type {
   WaitOptions,
 } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { rangeAnswer } from './answers.ts';
-import { keyBelow } from './recipe-key.ts';
-import { explainLoss, notHeld, type Tenure, takeLease, waitingSignal } from './tenure.ts';
+import { rangeResultAt } from './answers.ts';
+import { childKey } from './recipe-key.ts';
+import { acquireLease, explainLoss, notHeld, type RecipeLease, waitingSignal } from './tenure.ts';
 import { awaitEvent, watchEvents } from './watch-events.ts';
 
 type Barrier = {
@@ -54,12 +54,12 @@ export function createDoubleBarrier(
   options: HoldOptions = {},
 ): DoubleBarrier {
   if (!Number.isSafeInteger(partyCount) || partyCount < 1) {
-    const why = `partyCount: ${partyCount} is no number from 1 on`;
-    throw new KvorumError(ErrorCode.FrameMalformed, why);
+    const reason = `partyCount: ${partyCount} is no number from 1 on`;
+    throw new KvorumError(ErrorCode.FrameMalformed, reason);
   }
-  const waiters = keyBelow(name, 'waiters/');
-  const barrier: Barrier = { client, partyCount, waiters, ready: keyBelow(name, 'ready') };
-  return { enter: (how = {}) => enter(barrier, options, how) };
+  const waiters = childKey(name, 'waiters/');
+  const barrier: Barrier = { client, partyCount, waiters, ready: childKey(name, 'ready') };
+  return { enter: (waitOptions = {}) => enter(barrier, options, waitOptions) };
 }
 
 async function enter(
@@ -68,32 +68,36 @@ async function enter(
   { signal }: WaitOptions,
 ): Promise<BarrierRound> {
   signal?.throwIfAborted();
-  const tenure = await takeLease(barrier.client, options);
-  const { lease } = tenure;
+  const recipeLease = await acquireLease(barrier.client, options);
+  const { lease } = recipeLease;
   const waiter = Buffer.concat([barrier.waiters, Buffer.from(lease.id.toString(16))]);
-  const waiting = waitingSignal(tenure, signal);
+  const waiting = waitingSignal(recipeLease, signal);
   try {
-    while (!(await tryEnter(barrier, waiter, tenure, waiting))) await clearRound(barrier, waiting);
+    while (!(await tryEnter(barrier, waiter, recipeLease, waiting)))
+      await clearRound(barrier, waiting);
     // The lease may have ended since its last renewal. Another party then has this one's place.
     const { kvs } = await barrier.client.range(waiter, { keysOnly: true });
     if (kvs.length === 0) throw notHeld('its key was deleted');
     waiting.throwIfAborted();
   } catch (error) {
-    await abandon(barrier, tenure, waiter);
-    throw explainLoss(tenure, error);
+    await abandon(barrier, recipeLease, waiter);
+    throw explainLoss(recipeLease, error);
   }
-  return { lost: lease.lost, leave: (how = {}) => leave(barrier, tenure, waiter, how) };
+  return {
+    lost: lease.lost,
+    leave: (waitOptions = {}) => leave(barrier, recipeLease, waiter, waitOptions),
+  };
 }
 
 /** Enters and waits for the other parties. Returns false if the current round must end first. */
 async function tryEnter(
   barrier: Barrier,
   waiter: Buffer,
-  tenure: Tenure,
+  recipeLease: RecipeLease,
   waiting: AbortSignal,
 ): Promise<boolean> {
   const { client, partyCount, ready } = barrier;
-  const { isIn, waiterCount, revision } = await makeWaiter(barrier, waiter, tenure);
+  const { isIn, waiterCount, revision } = await makeWaiter(barrier, waiter, recipeLease);
   if (!isIn) return false;
   if (waiterCount < partyCount) return awaitReady(barrier, revision, waiting);
 
@@ -108,7 +112,11 @@ async function tryEnter(
 }
 
 /** Creates this party's waiter key unless a round is in progress, and counts the waiters. */
-async function makeWaiter(barrier: Barrier, waiter: Buffer, { lease }: Tenure): Promise<Entry> {
+async function makeWaiter(
+  barrier: Barrier,
+  waiter: Buffer,
+  { lease }: RecipeLease,
+): Promise<Entry> {
   const { client, waiters, ready } = barrier;
   const reply = await client.txn({
     when: [{ key: ready, createRevision: 0 }],
@@ -118,7 +126,7 @@ async function makeWaiter(barrier: Barrier, waiter: Buffer, { lease }: Tenure): 
     ],
   });
   const { succeeded: isIn, revision } = reply;
-  return { isIn, waiterCount: isIn ? rangeAnswer(reply, 1).count : 0, revision };
+  return { isIn, waiterCount: isIn ? rangeResultAt(reply, 1).count : 0, revision };
 }
 
 /** Waits until the round is full. @returns true */
@@ -138,11 +146,11 @@ async function awaitReady(
 
 async function leave(
   barrier: Barrier,
-  tenure: Tenure,
+  recipeLease: RecipeLease,
   waiter: Buffer,
   { signal }: WaitOptions,
 ): Promise<void> {
-  if (tenure.isOwn) await tenure.lease.release();
+  if (recipeLease.isOwn) await recipeLease.lease.release();
   else await barrier.client.delete(waiter);
   await clearRound(barrier, signal);
 }
@@ -157,9 +165,9 @@ async function clearRound(barrier: Barrier, signal: AbortSignal | undefined): Pr
         { get: waiters, prefix: true, keysOnly: true },
       ],
     });
-    const round = rangeAnswer(reply, 0).kvs[0];
+    const round = rangeResultAt(reply, 0).kvs[0];
     if (round === undefined) return;
-    const inside = new Set(rangeAnswer(reply, 1).kvs.map(({ key }) => key.toString('latin1')));
+    const inside = new Set(rangeResultAt(reply, 1).kvs.map(({ key }) => key.toString('latin1')));
     if (!(await awaitEmpty(barrier, inside, reply.revision, signal))) continue;
     await client.txn({
       when: [
@@ -193,9 +201,13 @@ async function awaitEmpty(
 }
 
 /** Tries to leave after a failure. Ignores errors so that the original failure is reported. */
-async function abandon({ client }: Barrier, tenure: Tenure, waiter: Buffer): Promise<void> {
+async function abandon(
+  { client }: Barrier,
+  recipeLease: RecipeLease,
+  waiter: Buffer,
+): Promise<void> {
   try {
-    if (tenure.isOwn) await tenure.lease.release();
+    if (recipeLease.isOwn) await recipeLease.lease.release();
     else await client.delete(waiter);
   } catch {
     // The key is deleted when the lease expires or its owner revokes it.

@@ -3,8 +3,8 @@
 import type { Bytes, Client } from '../../../include/client.ts';
 import { EventKind, type KeyValue } from '../../../include/kvstore.ts';
 import type { Election, HoldOptions } from '../../../include/recipes.ts';
-import { contend, firstOf } from './contender.ts';
-import { copyBytes, keyBelow } from './recipe-key.ts';
+import { contend, readHolder } from './contender.ts';
+import { childKey, copyBytes } from './recipe-key.ts';
 import { watchEvents } from './watch-events.ts';
 
 /** Creates a handle for the election with this name. Sends no request until it is used. */
@@ -16,7 +16,7 @@ export function createElection(client: Client, name: Bytes, options: HoldOptions
       const proclaim = (next: Bytes): Promise<void> => leader.replace(copyBytes(next));
       return { key, token, revision, lost, proclaim, resign: leave };
     },
-    leader: async () => (await firstOf(client, name)).pair,
+    leader: async () => (await readHolder(client, name)).pair,
     observe: ({ signal } = {}) => observe(client, name, signal),
   };
 }
@@ -26,23 +26,26 @@ async function* observe(
   name: Bytes,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<KeyValue, void> {
-  let told: KeyValue | undefined;
+  let lastYielded: KeyValue | undefined;
   for (;;) {
-    const { pair, revision } = await firstOf(client, name);
+    const { pair, revision } = await readHolder(client, name);
     if (signal?.aborted === true) return;
     const startRevision = revision + 1;
     if (pair === undefined) {
-      const prefix = keyBelow(name, '');
+      const prefix = childKey(name, '');
       await awaitCandidate(client, prefix, startRevision, signal);
       continue;
     }
-    if (pair.createRevision !== told?.createRevision || pair.modRevision !== told.modRevision) {
+    if (
+      pair.createRevision !== lastYielded?.createRevision ||
+      pair.modRevision !== lastYielded.modRevision
+    ) {
       yield pair;
     }
-    told = pair;
+    lastYielded = pair;
     for await (const value of valuesOf(client, pair.key, startRevision, signal)) {
       yield value;
-      told = value;
+      lastYielded = value;
     }
   }
 }

@@ -13,8 +13,8 @@ import { type KeyValue, OpKind } from '../../../include/kvstore.ts';
 import { PRIORITY_MAX, type Queue, type QueueItem } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError, type TxnReply } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
-import { createRandom, drawSeed, type Random } from '../../random.ts';
-import { copyBytes, keyBelow } from './recipe-key.ts';
+import { createRandom, generateSeed, type Random } from '../../random.ts';
+import { childKey, copyBytes } from './recipe-key.ts';
 import { awaitEvent } from './watch-events.ts';
 
 /**
@@ -38,9 +38,9 @@ const TRIED_MAX = 8;
 export function createQueue(
   client: Client,
   name: Bytes,
-  random: Random = createRandom(drawSeed()),
+  random: Random = createRandom(generateSeed()),
 ): Queue {
-  const prefix = keyBelow(name, '');
+  const prefix = childKey(name, '');
   return {
     add: (value, priority = 0) => add(client, prefix, random, copyBytes(value), priority),
     take: async ({ signal } = {}) => {
@@ -64,14 +64,14 @@ async function add(
   priority: number,
 ): Promise<void> {
   if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
-    const why = `priority: ${priority} is no number from 0 to ${PRIORITY_MAX}`;
-    throw new KvorumError(ErrorCode.FrameMalformed, why);
+    const reason = `priority: ${priority} is no number from 0 to ${PRIORITY_MAX}`;
+    throw new KvorumError(ErrorCode.FrameMalformed, reason);
   }
   const { revision } = await client.range(prefix, { keysOnly: true });
   for (;;) {
-    const drawn = random.below(0x1_0000_0000);
+    const suffix = random.below(0x1_0000_0000);
     const place = `${hex(priority, PRIORITY_DIGITS)}/${hex(revision, REVISION_DIGITS)}`;
-    const key = Buffer.concat([prefix, Buffer.from(`${place}-${hex(drawn, RANDOM_DIGITS)}`)]);
+    const key = Buffer.concat([prefix, Buffer.from(`${place}-${hex(suffix, RANDOM_DIGITS)}`)]);
     const { succeeded } = await client.compareAndSwap(key, { absent: true }, value);
     if (succeeded) return;
   }
@@ -89,7 +89,7 @@ async function takeFirst(
       keysOnly: true,
       uncounted: true,
     });
-    const taking = takingOneOf(kvs);
+    const taking = takeFirstTxn(kvs);
     if (taking === undefined) return { item: undefined, revision };
     const taken = takenBy(await client.txn(taking));
     if (taken !== undefined) return { item: itemOf(taken, prefix), revision };
@@ -97,7 +97,7 @@ async function takeFirst(
 }
 
 /** Builds a transaction that deletes the first of the keys that still exists. */
-function takingOneOf(kvs: readonly KeyValue[]): Transaction | undefined {
+function takeFirstTxn(kvs: readonly KeyValue[]): Transaction | undefined {
   let rest: Transaction | undefined;
   for (const { key, createRevision } of kvs.toReversed()) {
     rest = {
@@ -110,11 +110,11 @@ function takingOneOf(kvs: readonly KeyValue[]): Transaction | undefined {
 }
 
 function takenBy(reply: Pick<TxnReply, 'results' | 'succeeded'>): KeyValue | undefined {
-  const answer = reply.results[0];
-  if (answer?.kind === OpKind.Txn) return takenBy(answer.result);
+  const opResult = reply.results[0];
+  if (opResult?.kind === OpKind.Txn) return takenBy(opResult.result);
   if (!reply.succeeded) return undefined;
-  assert(answer?.kind === OpKind.DeleteRange, 'a deletion is answered as one');
-  return answer.result.prevKvs[0];
+  assert(opResult?.kind === OpKind.DeleteRange, 'a deletion is answered as one');
+  return opResult.result.prevKvs[0];
 }
 
 function itemOf({ key, value }: KeyValue, prefix: Buffer): QueueItem {

@@ -8,6 +8,6 @@ export function copyBytes(bytes: Bytes): Buffer {
 }
 
 /** Returns the key `name/rest`. */
-export function keyBelow(name: Bytes, rest: string): Buffer {
+export function childKey(name: Bytes, rest: string): Buffer {
   return Buffer.concat([copyBytes(name), Buffer.from(`/${rest}`)]);
 }

@@ -12,8 +12,8 @@ import type {
   ServiceEndpoints,
   WaitOptions,
 } from '../../../include/recipes.ts';
-import { keyBelow } from './recipe-key.ts';
-import { explainLoss, notHeld, takeLease } from './tenure.ts';
+import { childKey } from './recipe-key.ts';
+import { acquireLease, explainLoss, notHeld } from './tenure.ts';
 import { watchEvents } from './watch-events.ts';
 
 /** The `Op` value that adds an endpoint in etcd's gRPC naming. */
@@ -29,19 +29,19 @@ export async function registerService(
   { address, metadata }: ServiceEndpoint,
   options: HoldOptions = {},
 ): Promise<Registration> {
-  const key = keyBelow(name, address);
-  const tenure = await takeLease(client, options);
-  const lease = tenure.lease.id;
+  const key = childKey(name, address);
+  const recipeLease = await acquireLease(client, options);
+  const lease = recipeLease.lease.id;
   try {
     await client.put(key, textOf({ address, metadata }), { lease });
   } catch (error) {
-    if (tenure.isOwn) await tenure.lease.release().catch(ignore);
-    throw explainLoss(tenure, error);
+    if (recipeLease.isOwn) await recipeLease.lease.release().catch(ignore);
+    throw explainLoss(recipeLease, error);
   }
   const isOurs = { key, lease };
   return {
     key,
-    lost: tenure.lease.lost,
+    lost: recipeLease.lease.lost,
     update: async (next) => {
       const value = textOf({ address, metadata: next });
       const { succeeded } = await client.txn({
@@ -51,7 +51,7 @@ export async function registerService(
       if (!succeeded) throw notHeld('its key is gone, or registered by another one');
     },
     deregister: async () => {
-      if (tenure.isOwn) await tenure.lease.release();
+      if (recipeLease.isOwn) await recipeLease.lease.release();
       else await client.txn({ when: [isOurs], then: [{ delete: key }] });
     },
   };
@@ -59,7 +59,7 @@ export async function registerService(
 
 /** Returns the current instances of a service. */
 export async function resolveService(client: Client, name: string): Promise<ServiceEndpoints> {
-  return (await readEndpoints(client, keyBelow(name, ''))).endpoints;
+  return (await readEndpoints(client, childKey(name, ''))).endpoints;
 }
 
 /**
@@ -71,7 +71,7 @@ export async function* watchService(
   name: string,
   { signal }: WaitOptions = {},
 ): AsyncGenerator<ServiceEndpoints, void> {
-  const prefix = keyBelow(name, '');
+  const prefix = childKey(name, '');
   for (;;) {
     let { endpoints, revision } = await readEndpoints(client, prefix);
     if (signal?.aborted === true) return;
@@ -93,10 +93,10 @@ export async function countServices(client: Client, prefix: string): Promise<Map
   for await (const { kvs } of client.pages(prefix, { prefix: true })) {
     for (const { key, value } of kvs) {
       const rest = key.toString().slice(prefix.length);
-      const told = fieldOf(value, 'Addr');
+      const parsed = fieldOf(value, 'Addr');
       // The address itself may contain slashes.
-      const isTold = typeof told === 'string' && rest.endsWith(`/${told}`);
-      const name = rest.slice(0, isTold ? -told.length - 1 : rest.lastIndexOf('/'));
+      const endsWithAddress = typeof parsed === 'string' && rest.endsWith(`/${parsed}`);
+      const name = rest.slice(0, endsWithAddress ? -parsed.length - 1 : rest.lastIndexOf('/'));
       if (name !== '') counts.set(name, (counts.get(name) ?? 0) + 1);
     }
   }
@@ -152,8 +152,8 @@ function textOf({ address, metadata }: ServiceEndpoint): string {
  */
 function fieldOf(value: Buffer, name: 'Addr' | 'Metadata'): unknown {
   try {
-    const told: unknown = JSON.parse(value.toString());
-    return typeof told === 'object' && told !== null ? Reflect.get(told, name) : undefined;
+    const parsed: unknown = JSON.parse(value.toString());
+    return typeof parsed === 'object' && parsed !== null ? Reflect.get(parsed, name) : undefined;
   } catch {
     return undefined;
   }

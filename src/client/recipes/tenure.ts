@@ -5,27 +5,30 @@ import { type HoldOptions, RECIPE_TTL_SECONDS } from '../../../include/recipes.t
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 
 /** A recipe's lease. `isOwn` is true if the recipe granted it and must revoke it. */
-export type Tenure = { readonly lease: HeldLease; readonly isOwn: boolean };
+export type RecipeLease = { readonly lease: HeldLease; readonly isOwn: boolean };
 
 /** Returns the lease in `options`, or grants a new one. */
-export async function takeLease(client: Client, options: HoldOptions): Promise<Tenure> {
+export async function acquireLease(client: Client, options: HoldOptions): Promise<RecipeLease> {
   if (options.lease !== undefined) return { lease: options.lease, isOwn: false };
   const lease = await client.holdLease(options.ttlSeconds ?? RECIPE_TTL_SECONDS);
   return { lease, isOwn: true };
 }
 
 /** Returns a signal that aborts when the lease is lost or the caller's signal aborts. */
-export function waitingSignal({ lease }: Tenure, signal: AbortSignal | undefined): AbortSignal {
+export function waitingSignal(
+  { lease }: RecipeLease,
+  signal: AbortSignal | undefined,
+): AbortSignal {
   return signal === undefined ? lease.lost : AbortSignal.any([lease.lost, signal]);
 }
 
 /** Returns a NotHeld error if the lease is lost, and otherwise `error`. */
-export function explainLoss({ lease }: Tenure, error: unknown): unknown {
+export function explainLoss({ lease }: RecipeLease, error: unknown): unknown {
   return lease.lost.aborted ? notHeld('its lease is lost', lease.lost.reason) : error;
 }
 
 /** Returns the NotHeld error for a lost lock, leadership or registration. */
-export function notHeld(why: string, cause?: unknown): KvorumError {
+export function notHeld(reason: string, cause?: unknown): KvorumError {
   const options = cause === undefined ? {} : { cause };
-  return new KvorumError(ErrorCode.NotHeld, `kvorum: it is not held any more: ${why}`, options);
+  return new KvorumError(ErrorCode.NotHeld, `kvorum: it is not held any more: ${reason}`, options);
 }

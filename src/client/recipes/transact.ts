@@ -17,7 +17,7 @@ import {
   type TransactResult,
 } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError, type RangeReply, type TxnReply } from '../../../include/rpc.ts';
-import { rangeAnswer } from './answers.ts';
+import { rangeResultAt } from './answers.ts';
 import { copyBytes } from './recipe-key.ts';
 
 /** The key-value pair that a read found; undefined if the key is absent. */
@@ -26,15 +26,15 @@ type Found = KeyValue | undefined;
 type Read = { readonly key: Buffer; readonly found: Promise<Found> };
 
 /** Values prefetched for an attempt, all from one revision. */
-type Known = { readonly revision: number; readonly found: ReadonlyMap<string, Found> };
+type Prefetched = { readonly revision: number; readonly found: ReadonlyMap<string, Found> };
 
-const NOTHING_KNOWN: Known = { revision: 0, found: new Map() };
+const NOTHING_PREFETCHED: Prefetched = { revision: 0, found: new Map() };
 
 /** One run of the function. The maps are indexed by key as a latin1 string. */
 type Attempt = {
   readonly client: Client;
   readonly isolation: Isolation;
-  readonly known: Known;
+  readonly prefetched: Prefetched;
   readonly reads: Map<string, Read>;
   readonly writes: Map<string, Operation & { readonly key: Buffer; readonly value?: Buffer }>;
   /** The first read from the cluster, which fixes the snapshot's revision. */
@@ -57,31 +57,31 @@ export async function transact<T>(
   options: TransactOptions = {},
 ): Promise<TransactResult<T>> {
   const { isolation = Isolation.SerializableSnapshot, signal } = options;
-  let known = NOTHING_KNOWN;
+  let prefetched = NOTHING_PREFETCHED;
   for (let attemptCount = 1; ; attemptCount += 1) {
     signal?.throwIfAborted();
-    const attempt = createAttempt(client, isolation, known);
-    known = NOTHING_KNOWN;
+    const attempt = createAttempt(client, isolation, prefetched);
+    prefetched = NOTHING_PREFETCHED;
     try {
       const result = await run(memoryOf(attempt));
       const outcome = await commit(attempt);
       if (outcome.isCommitted) return { result, revision: outcome.revision, attemptCount };
-      known = outcome.known;
+      prefetched = outcome.prefetched;
     } catch (error) {
       if (!attempt.isStale) throw error;
     }
   }
 }
 
-function createAttempt(client: Client, isolation: Isolation, known: Known): Attempt {
+function createAttempt(client: Client, isolation: Isolation, prefetched: Prefetched): Attempt {
   return {
     client,
     isolation,
-    known,
+    prefetched,
     reads: new Map(),
     writes: new Map(),
     first: undefined,
-    revision: known.revision,
+    revision: prefetched.revision,
     isStale: false,
   };
 }
@@ -111,22 +111,22 @@ function read(attempt: Attempt, key: Bytes): Promise<Found> {
   const before = attempt.reads.get(name);
   if (before !== undefined && attempt.isolation !== Isolation.ReadCommitted) return before.found;
   const bytes = copyBytes(key);
-  const found = attempt.known.found.has(name)
-    ? Promise.resolve(attempt.known.found.get(name))
-    : ask(attempt, bytes);
+  const found = attempt.prefetched.found.has(name)
+    ? Promise.resolve(attempt.prefetched.found.get(name))
+    : readFromCluster(attempt, bytes);
   attempt.reads.set(name, { key: bytes, found });
   return found;
 }
 
 /** Reads a key from the cluster, at the snapshot's revision if the isolation level uses one. */
-async function ask(attempt: Attempt, key: Buffer): Promise<Found> {
-  const { client, known } = attempt;
+async function readFromCluster(attempt: Attempt, key: Buffer): Promise<Found> {
+  const { client, prefetched } = attempt;
   try {
     let reply: RangeReply;
     if (!isSnapshot(attempt)) {
       reply = await client.range(key);
-    } else if (known.revision > 0) {
-      reply = await client.range(key, { revision: known.revision });
+    } else if (prefetched.revision > 0) {
+      reply = await client.range(key, { revision: prefetched.revision });
     } else if (attempt.first === undefined) {
       attempt.first = client.range(key);
       reply = await attempt.first;
@@ -145,7 +145,7 @@ async function ask(attempt: Attempt, key: Buffer): Promise<Found> {
 
 type Outcome =
   | { readonly isCommitted: true; readonly revision: number }
-  | { readonly isCommitted: false; readonly known: Known };
+  | { readonly isCommitted: false; readonly prefetched: Prefetched };
 
 async function commit(attempt: Attempt): Promise<Outcome> {
   const { client, reads, writes } = attempt;
@@ -161,7 +161,7 @@ async function commit(attempt: Attempt): Promise<Outcome> {
     otherwise: keys.map((key) => ({ get: key })),
   });
   if (reply.succeeded) return { isCommitted: true, revision: reply.revision };
-  return { isCommitted: false, known: knownFrom(reply, keys) };
+  return { isCommitted: false, prefetched: prefetchedFrom(reply, keys) };
 }
 
 /** Returns the conditions that must hold for the commit to succeed. */
@@ -180,10 +180,10 @@ function conditionsOf(attempt: Attempt, found: ReadonlyMap<string, Found>): Cond
   return [...unchanged, ...unwritten];
 }
 
-function knownFrom(reply: TxnReply, keys: readonly Buffer[]): Known {
+function prefetchedFrom(reply: TxnReply, keys: readonly Buffer[]): Prefetched {
   const found = new Map<string, Found>();
   for (const [slot, key] of keys.entries()) {
-    found.set(nameOf(key), rangeAnswer(reply, slot).kvs[0]);
+    found.set(nameOf(key), rangeResultAt(reply, slot).kvs[0]);
   }
   return { revision: reply.revision, found };
 }

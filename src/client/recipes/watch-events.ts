@@ -62,7 +62,7 @@ export async function awaitEvent(
  * @param knownRevision a revision at which the key existed
  * @throws the reason of `signal` if it aborts
  */
-export async function awaitGone(
+export async function awaitDeletion(
   client: Client,
   { key, createRevision }: CreatedKey,
   knownRevision: number,

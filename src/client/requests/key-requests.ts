@@ -92,7 +92,7 @@ export function grantRequest(ttlSeconds: number, options: LeaseGrantOptions): Le
 }
 
 /** Builds a leader transfer request. @throws KvorumError BadTransferee for an invalid node ID */
-export function moveRequest(target: NodeId): MoveLeaderRequest {
+export function moveLeaderRequest(target: NodeId): MoveLeaderRequest {
   if (Number.isInteger(target) && target >= 0 && target <= NODE_ID_MAX) return { target };
   throw new KvorumError(ErrorCode.BadTransferee);
 }

@@ -61,13 +61,13 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 
 /** Builds a transaction request. */
 export function txnRequest(transaction: Transaction): TxnRequest {
-  return shapeTxn(transaction, '', 1);
+  return buildTxn(transaction, '', 1);
 }
 
 /** Builds a transaction that runs `put` if the key is as expected, and otherwise reads the key. */
 export function swapRequest(key: Bytes, expected: Expected, put: TxnOp): TxnRequest {
   return {
-    compares: [shapeCondition(conditionOf(key, expected), 'expected')],
+    compares: [buildCompare(conditionOf(key, expected), 'expected')],
     success: [put],
     failure: [{ kind: OpKind.Range, request: rangeRequest(key, {}) }],
   };
@@ -86,32 +86,32 @@ export function isReadTxn(txn: TxnRequest): boolean {
   return txn.success.every(isRange) && txn.failure.every(isRange);
 }
 
-function shapeTxn(transaction: Transaction, place: string, depth: number): TxnRequest {
+function buildTxn(transaction: Transaction, path: string, depth: number): TxnRequest {
   if (depth > TXN_DEPTH_MAX) {
-    const why = `transactions lie within each other at most ${TXN_DEPTH_MAX} deep`;
-    throw new KvorumError(ErrorCode.TooManyOperations, `${place.slice(0, 64)}…: ${why}`);
+    const reason = `transactions lie within each other at most ${TXN_DEPTH_MAX} deep`;
+    throw new KvorumError(ErrorCode.TooManyOperations, `${path.slice(0, 64)}…: ${reason}`);
   }
   const { when = [], then: success = [], otherwise = [] } = transaction;
   return {
-    compares: when.map((each, at) => shapeCondition(each, `${place}when[${at}]`)),
-    success: success.map((each, at) => shapeOperation(each, `${place}then[${at}]`, depth)),
-    failure: otherwise.map((each, at) => shapeOperation(each, `${place}otherwise[${at}]`, depth)),
+    compares: when.map((each, at) => buildCompare(each, `${path}when[${at}]`)),
+    success: success.map((each, at) => buildOperation(each, `${path}then[${at}]`, depth)),
+    failure: otherwise.map((each, at) => buildOperation(each, `${path}otherwise[${at}]`, depth)),
   };
 }
 
-function shapeCondition(condition: Condition, place: string): Compare {
-  if (condition.key === undefined) throw wrong(place, 'it has no key');
+function buildCompare(condition: Condition, path: string): Compare {
+  if (condition.key === undefined) throw malformed(path, 'it has no key');
   const given = TARGETS.filter(([name]) => condition[name] !== undefined);
   const [first] = given;
   if (first === undefined || given.length > 1) {
     const names = TARGETS.map(([name]) => name).join(', ');
     const found = given.length === 0 ? 'none' : given.map(([name]) => name).join(' and ');
-    throw wrong(place, `expected one operand of ${names}; found ${found}`);
+    throw malformed(path, `expected one operand of ${names}; found ${found}`);
   }
   const operator = condition.operator ?? '=';
   const result = RESULTS.get(operator);
   if (result === undefined) {
-    throw wrong(place, `operator ${JSON.stringify(operator)} is none of = != < >`);
+    throw malformed(path, `operator ${JSON.stringify(operator)} is none of = != < >`);
   }
   const [name, target] = first;
   const isCounter = name !== 'value' && name !== 'lease';
@@ -119,17 +119,17 @@ function shapeCondition(condition: Condition, place: string): Compare {
     ...spanOf(condition.key, condition),
     result,
     target,
-    counter: isCounter ? integer(`${place}.${name}`, condition[name]) : 0,
+    counter: isCounter ? integer(`${path}.${name}`, condition[name]) : 0,
     value: condition.value === undefined ? NO_BYTES : toBuffer(condition.value),
     lease: leaseOf(condition.lease),
   };
 }
 
-function shapeOperation(operation: Operation, place: string, depth: number): TxnOp {
+function buildOperation(operation: Operation, path: string, depth: number): TxnOp {
   const given = KINDS.filter((kind) => kind in operation);
   if (given.length !== 1) {
     const found = given.length === 0 ? 'none' : given.join(' and ');
-    throw wrong(place, `expected one of ${KINDS.join(', ')}; found ${found}`);
+    throw malformed(path, `expected one of ${KINDS.join(', ')}; found ${found}`);
   }
   if ('put' in operation) {
     const request = putRequest(operation.put, operation.value ?? NO_BYTES, operation);
@@ -141,7 +141,7 @@ function shapeOperation(operation: Operation, place: string, depth: number): Txn
   if ('delete' in operation) {
     return { kind: OpKind.DeleteRange, request: deleteRequest(operation.delete, operation) };
   }
-  const request = shapeTxn(operation.txn, `${place}.txn.`, depth + 1);
+  const request = buildTxn(operation.txn, `${path}.txn.`, depth + 1);
   return { kind: OpKind.Txn, request };
 }
 
@@ -150,6 +150,6 @@ function conditionOf(key: Bytes, expected: Expected): Condition {
   return { key, ...expected };
 }
 
-function wrong(place: string, why: string): KvorumError {
-  return new KvorumError(ErrorCode.FrameMalformed, `malformed transaction: ${place}: ${why}`);
+function malformed(path: string, reason: string): KvorumError {
+  return new KvorumError(ErrorCode.FrameMalformed, `malformed transaction: ${path}: ${reason}`);
 }

@@ -12,7 +12,7 @@ import {
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { integer, toBuffer } from './key-requests.ts';
 
-const NOTHING: Buffer = Buffer.alloc(0);
+const NO_BYTES: Buffer = Buffer.alloc(0);
 
 /**
  * Normalizes a path as etcd does: `a//b/../c/` becomes `/a/c`.
@@ -28,12 +28,12 @@ export function cleanPath(path: string): string {
   const clean = `/${names.join('/')}`;
   const sizeBytes = Buffer.byteLength(clean);
   if (sizeBytes > V2_PATH_BYTES_MAX) {
-    const why = `kvorum: a path of ${sizeBytes} bytes is above ${V2_PATH_BYTES_MAX}`;
-    throw new KvorumError(ErrorCode.KeyTooLong, why);
+    const reason = `kvorum: a path of ${sizeBytes} bytes is above ${V2_PATH_BYTES_MAX}`;
+    throw new KvorumError(ErrorCode.KeyTooLong, reason);
   }
   if (names.length > V2_PATH_NAMES_MAX) {
-    const why = `kvorum: a path of ${names.length} names is above ${V2_PATH_NAMES_MAX}`;
-    throw new KvorumError(ErrorCode.KeyTooLong, why);
+    const reason = `kvorum: a path of ${names.length} names is above ${V2_PATH_NAMES_MAX}`;
+    throw new KvorumError(ErrorCode.KeyTooLong, reason);
   }
   return clean;
 }
@@ -47,8 +47,8 @@ export function v2PutRequest(
 ): V2WriteRequest {
   const { ttlSeconds } = options;
   if (ttlSeconds !== undefined && ttlSeconds > V2_TTL_SECONDS_MAX) {
-    const why = `ttlSeconds: ${ttlSeconds} is above ${V2_TTL_SECONDS_MAX}`;
-    throw new KvorumError(ErrorCode.FrameMalformed, why);
+    const reason = `ttlSeconds: ${ttlSeconds} is above ${V2_TTL_SECONDS_MAX}`;
+    throw new KvorumError(ErrorCode.FrameMalformed, reason);
   }
   return {
     method,
@@ -58,7 +58,7 @@ export function v2PutRequest(
     isRecursive: false,
     isRefresh: options.refresh ?? false,
     prevExist: options.prevExist,
-    prevValue: toBuffer(options.prevValue ?? NOTHING),
+    prevValue: toBuffer(options.prevValue ?? NO_BYTES),
     prevIndex: integer('prevIndex', options.prevIndex),
     ttlSeconds: ttlSeconds === undefined ? undefined : integer('ttlSeconds', ttlSeconds),
     time: NO_V2_TIME,
@@ -70,12 +70,12 @@ export function v2DeleteRequest(path: string, options: V2DeleteOptions): V2Write
   return {
     method: V2Method.Delete,
     path: cleanPath(path),
-    value: NOTHING,
+    value: NO_BYTES,
     isDirectory: options.directory ?? false,
     isRecursive: options.recursive ?? false,
     isRefresh: false,
     prevExist: undefined,
-    prevValue: toBuffer(options.prevValue ?? NOTHING),
+    prevValue: toBuffer(options.prevValue ?? NO_BYTES),
     prevIndex: integer('prevIndex', options.prevIndex),
     ttlSeconds: undefined,
     time: NO_V2_TIME,

@@ -39,20 +39,20 @@ import type { Router } from './router.ts';
  *
  * @param endpoint the only node to use; any node if omitted
  */
-export type Ask = <T>(
-  how: CallOptions,
-  shape: () => Request,
+export type SendRequest = <T>(
+  options: CallOptions,
+  build: () => Request,
   pick: (reply: Reply) => T,
   endpoint?: string,
 ) => Promise<T>;
 
 /** Creates the function that sends requests through a router. */
-export function createAsk(router: Router, requestTimeoutMs: number): Ask {
-  return (how, shape, pick, endpoint) =>
+export function createSendRequest(router: Router, requestTimeoutMs: number): SendRequest {
+  return (options, build, pick, endpoint) =>
     new Promise((resolve, reject) => {
       const only = endpoint === undefined ? undefined : parseEndpoint(endpoint);
-      const timeoutMs = how.timeoutMs ?? requestTimeoutMs;
-      router.start(shape(), only, timeoutMs, (reply) => resolve(pick(reply)), reject);
+      const timeoutMs = options.timeoutMs ?? requestTimeoutMs;
+      router.start(build(), only, timeoutMs, (reply) => resolve(pick(reply)), reject);
     });
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { ErrorCode, FrameType, KvorumError, Retry } from '../../../include/rpc.ts';
-import { CallKind, CallState, isUncertain } from './call.ts';
+import { CallKind, CallState, mayHaveTakenEffect } from './call.ts';
 import type { Link, LinkCall } from './link.ts';
 
 /** Maximum number of nodes named in one error. */
@@ -19,35 +19,39 @@ const NAMED_MAX = 16;
  */
 export function deadlineError(
   call: LinkCall,
-  asked: LinkCall,
+  inFlight: LinkCall,
   links: readonly Link[],
 ): KvorumError {
   const tried = call.only === undefined ? links : [call.only];
   const sinceMs = call.startedMs;
-  const reasons = tried.map((link) => reasonOf(link, asked, sinceMs)).filter((each) => each !== '');
+  const reasons = tried
+    .map((link) => reasonOf(link, inFlight, sinceMs))
+    .filter((each) => each !== '');
   const named = reasons.slice(0, NAMED_MAX).join('; ');
   const more = reasons.length > NAMED_MAX ? ` and ${reasons.length - NAMED_MAX} more` : '';
   // A node that is disconnected now may have been connected when the request was sent.
-  const isHeard = tried.some((link) => link.isConnected || link.heardMs >= call.startedMs);
-  const isReached = isHeard || isUncertain(call);
+  const hasResponded = tried.some(
+    (link) => link.isConnected || link.lastResponseMs >= call.startedMs,
+  );
+  const isReached = hasResponded || mayHaveTakenEffect(call);
 
   const head = isReached
     ? 'context deadline exceeded'
     : 'context deadline exceeded: no endpoint could be reached';
-  const why = named === '' ? '' : `: ${named}${more}`;
+  const detail = named === '' ? '' : `: ${named}${more}`;
   const code = isReached ? ErrorCode.DeadlineExceeded : ErrorCode.Unreachable;
-  return new KvorumError(code, `${head}${why}${outcomeOf(call)}`);
+  return new KvorumError(code, `${head}${detail}${outcomeOf(call)}`);
 }
 
 /** Returns the error for a call whose connection broke before the response arrived. */
 export function lostError(call: LinkCall, reason: string): KvorumError {
   const where = call.link?.endpoint.name ?? '';
-  const why = reason.startsWith(where) ? reason : `${where}: ${reason}`;
-  return new KvorumError(ErrorCode.ConnectionLost, `connection lost: ${why}${outcomeOf(call)}`);
+  const detail = reason.startsWith(where) ? reason : `${where}: ${reason}`;
+  return new KvorumError(ErrorCode.ConnectionLost, `connection lost: ${detail}${outcomeOf(call)}`);
 }
 
 /** Returns the node's error, extended with the outcome if a write may have taken effect. */
-export function refusedError(call: LinkCall, error: KvorumError): KvorumError {
+export function rejectedError(call: LinkCall, error: KvorumError): KvorumError {
   if (call.kind !== CallKind.Write) return error;
   if (error.retry !== Retry.Unknown && error.code !== ErrorCode.SessionExpired) return error;
   return new KvorumError(error.code, `${error.message}${outcomeOf(call)}`, { cause: error });
@@ -56,20 +60,22 @@ export function refusedError(call: LinkCall, error: KvorumError): KvorumError {
 /** Returns the message suffix that states whether a write took effect. */
 function outcomeOf(call: LinkCall): string {
   if (call.kind !== CallKind.Write) return '';
-  return isUncertain(call) ? '; nobody knows whether it took effect' : '; it did not take effect';
+  return mayHaveTakenEffect(call)
+    ? '; nobody knows whether it took effect'
+    : '; it did not take effect';
 }
 
 /** Describes why a link did not serve the call; empty if unknown. */
-function reasonOf(link: Link, asked: LinkCall, sinceMs: number): string {
+function reasonOf(link: Link, inFlight: LinkCall, sinceMs: number): string {
   const { name } = link.endpoint;
-  if (asked.link === link && asked.state === CallState.Sent) {
-    const isKnown = link.unreached !== '' && link.unreachedMs >= sinceMs;
-    const unreached = isKnown ? `, it does not reach ${link.unreached}` : '';
+  if (inFlight.link === link && inFlight.state === CallState.Sent) {
+    const isKnown = link.unreachable !== '' && link.unreachableMs >= sinceMs;
+    const unreachable = isKnown ? `, it does not reach ${link.unreachable}` : '';
     const before = failureOf(link, sinceMs) === '' ? '' : `, before that: ${link.failure}`;
-    return `${name}: no answer to ${requestName(asked)}${unreached}${before}`;
+    return `${name}: no answer to ${requestName(inFlight)}${unreachable}${before}`;
   }
   const failure = failureOf(link, sinceMs);
-  if (failure === '') return asked.link === link ? `${name}: no connection yet` : '';
+  if (failure === '') return inFlight.link === link ? `${name}: no connection yet` : '';
   return failure.startsWith(name) ? failure : `${name}: ${failure}`;
 }
 

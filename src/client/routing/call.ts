@@ -22,7 +22,7 @@ import {
   type Request,
   Retry,
 } from '../../../include/rpc.ts';
-import { type Bagged, NOWHERE } from '../../bag.ts';
+import { type BagItem, NOT_IN_BAG } from '../../bag.ts';
 import { isReadTxn } from '../requests/transactions.ts';
 import type { Session } from './session.ts';
 
@@ -57,29 +57,29 @@ export type CallKind = (typeof CallKind)[keyof typeof CallKind];
  *
  * @typeParam Place the link type. It is a parameter so that links depend on calls, not the reverse.
  */
-export type Call<Place> = Bagged & {
+export type Call<LinkType> = BagItem & {
   /** The wire request. For a write in a session, it includes the sequence number. */
   request: Request;
   /** The write to number in a session; undefined if the request needs no sequence number. */
   readonly write: Command | undefined;
   readonly kind: CallKind;
   /** The only node to use; undefined for any node. */
-  readonly only: Place | undefined;
+  readonly only: LinkType | undefined;
   readonly startedMs: number;
   /** The timeout; Infinity for the client's internal calls. */
   readonly timeoutMs: number;
   /** Receives the reply and the link that delivered it. */
-  readonly resolve: (reply: Reply, place: Place) => void;
+  readonly resolve: (reply: Reply, place: LinkType) => void;
   readonly reject: (error: KvorumError) => void;
   state: CallState;
   /** The link on which the call is queued or sent, if any. */
-  link: Place | undefined;
+  link: LinkType | undefined;
   /** The session that assigned the call's sequence number, if it has one. */
   session: Session | undefined;
   /** An attempt ended without a response, so the call may have taken effect. */
-  isDoubtful: boolean;
+  isOutcomeUnknown: boolean;
   /** Number of consecutive redirects followed. */
-  hopCount: number;
+  redirectCount: number;
   /** Number of rejections that required a new login. */
   loginCount: number;
   /** Number of failed attempts, which determines the backoff. */
@@ -113,21 +113,21 @@ export function kindOf(request: Request): CallKind {
 }
 
 /** Wraps a write with its session sequence number, keeping any on-behalf-of principal. */
-export function numbered(request: Request, mark: SessionMark, command: Command): Request {
+export function withSequenceNumber(request: Request, mark: SessionMark, command: Command): Request {
   const once = { type: FrameType.Once, mark, command } as const;
   return request.type === FrameType.As ? { ...request, request: once } : once;
 }
 
 /** Returns a write's session and sequence number, or undefined if it has none. */
 export function markOf(request: Request): SessionMark | undefined {
-  const asked = request.type === FrameType.As ? request.request : request;
-  return asked.type === FrameType.Once ? asked.mark : undefined;
+  const inner = request.type === FrameType.As ? request.request : request;
+  return inner.type === FrameType.Once ? inner.mark : undefined;
 }
 
 /** Returns the type of the reply to a request. */
-export function answeredAs(request: Request): Reply['type'] {
-  const asked = request.type === FrameType.As ? request.request : request;
-  return asked.type === FrameType.Once ? asked.command.type : asked.type;
+export function replyTypeOf(request: Request): Reply['type'] {
+  const inner = request.type === FrameType.As ? request.request : request;
+  return inner.type === FrameType.Once ? inner.command.type : inner.type;
 }
 
 /** Returns the write in a request if a session can number it, and otherwise undefined. */
@@ -151,65 +151,65 @@ export function writeOf(request: Request): Command | undefined {
 }
 
 /** Creates an unsent call. */
-export function createCall<Place>(
-  asked: Pick<
-    Call<Place>,
+export function createCall<LinkType>(
+  inner: Pick<
+    Call<LinkType>,
     'request' | 'write' | 'only' | 'startedMs' | 'timeoutMs' | 'resolve' | 'reject' | 'failedCount'
   >,
-): Call<Place> {
+): Call<LinkType> {
   return {
-    place: NOWHERE,
-    request: asked.request,
-    write: asked.write,
-    kind: kindOf(asked.request),
-    only: asked.only,
-    startedMs: asked.startedMs,
-    timeoutMs: asked.timeoutMs,
-    resolve: asked.resolve,
-    reject: asked.reject,
+    place: NOT_IN_BAG,
+    request: inner.request,
+    write: inner.write,
+    kind: kindOf(inner.request),
+    only: inner.only,
+    startedMs: inner.startedMs,
+    timeoutMs: inner.timeoutMs,
+    resolve: inner.resolve,
+    reject: inner.reject,
     state: CallState.Parked,
     link: undefined,
     session: undefined,
-    isDoubtful: false,
-    hopCount: 0,
+    isOutcomeUnknown: false,
+    redirectCount: 0,
     loginCount: 0,
-    failedCount: asked.failedCount,
-    dueMs: asked.startedMs,
+    failedCount: inner.failedCount,
+    dueMs: inner.startedMs,
     isProbed: false,
   };
 }
 
 /** Returns when a response is overdue: the time of the status probe, or after it the deadline. */
-export function overdueMs<Place>(call: Call<Place>): number {
+export function overdueMs<LinkType>(call: Call<LinkType>): number {
   const deadlineMs = call.startedMs + call.timeoutMs;
   if (call.isProbed) return deadlineMs;
   return deadlineMs - Math.min(PROBE_MS_MAX, call.timeoutMs * PROBE_PART);
 }
 
 /** Returns true if the call is restricted to this node and gets only one attempt. */
-export function isOnlyFor<Place>(call: Call<Place>, place: Place): boolean {
+export function isOnlyFor<LinkType>(call: Call<LinkType>, place: LinkType): boolean {
   return call.only === place && call.timeoutMs < Number.POSITIVE_INFINITY;
 }
 
 /** Returns true if a call is safe to resend when its outcome is unknown. */
-export function isRepeatable<Place>(call: Call<Place>): boolean {
+export function isRepeatable<LinkType>(call: Call<LinkType>): boolean {
   return call.kind !== CallKind.Write || call.session !== undefined;
 }
 
 /** Returns true if a rejected call may be retried. */
-export function mayAskAgain<Place>(call: Call<Place>, { retry, code }: KvorumError): boolean {
+export function mayRetry<LinkType>(call: Call<LinkType>, { retry, code }: KvorumError): boolean {
   // NoSpace is checked before deduplication, so an earlier attempt may have taken effect.
-  if (call.isDoubtful && code === ErrorCode.NoSpace) return true;
+  if (call.isOutcomeUnknown && code === ErrorCode.NoSpace) return true;
   return retry === Retry.Safe || (retry === Retry.Unknown && isRepeatable(call));
 }
 
 /** Returns true if a rejected call may be retried after the client logs in (again). */
-export function mayLogInAgain<Place>({ loginCount }: Call<Place>, code: ErrorCode): boolean {
-  return asksForLogin(code) && loginCount < LOGINS_MAX;
+export function mayLogInAgain<LinkType>({ loginCount }: Call<LinkType>, code: ErrorCode): boolean {
+  return requiresLogin(code) && loginCount < LOGINS_MAX;
 }
 
 /** Returns true if this error means that the client must log in (again). */
-export function asksForLogin(code: ErrorCode): boolean {
+export function requiresLogin(code: ErrorCode): boolean {
   return (
     code === ErrorCode.UserEmpty ||
     code === ErrorCode.AuthOldRevision ||
@@ -218,8 +218,8 @@ export function asksForLogin(code: ErrorCode): boolean {
 }
 
 /** Returns true if the call is a write that may have taken effect. */
-export function isUncertain<Place>(call: Call<Place>): boolean {
-  return call.kind === CallKind.Write && (call.isDoubtful || call.state === CallState.Sent);
+export function mayHaveTakenEffect<LinkType>(call: Call<LinkType>): boolean {
+  return call.kind === CallKind.Write && (call.isOutcomeUnknown || call.state === CallState.Sent);
 }
 
 /**

@@ -9,20 +9,20 @@ import { CLUSTER } from '../../../include/kvstore.ts';
 import {
   type AsRequest,
   ErrorCode,
+  type ForwardedPrincipal,
   FrameType,
   type KvorumError,
   LoginMethod,
   type LoginRequest,
   type LoginResult,
   type Request,
-  type SpokenFor,
 } from '../../../include/rpc.ts';
 import { decodeError } from '../../rpc/codecs/connection.ts';
 import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { Endpoint } from './endpoint.ts';
-import { knows } from './older-nodes.ts';
+import { supportsFrame } from './older-nodes.ts';
 
 /** The request ID reserved for the login on each connection. */
 export const LOGIN_ID = 0xffff_ffff;
@@ -34,14 +34,14 @@ export type Credentials = {
   /** Called when a node accepts the login. */
   readonly onLogin: (endpoint: Endpoint, result: LoginResult) => void;
   /** Returns true if logging in (again) at this node may resolve an authentication error. */
-  readonly mayHelp: (endpoint: Endpoint) => boolean;
+  readonly mayRetryLogin: (endpoint: Endpoint) => boolean;
   /** True for a gateway, which sends requests on behalf of other principals. */
   readonly isGateway: boolean;
 };
 
 /** Returns the credentials of a user with a password or a token. */
 export function credentialsOf(login: LoginRequest): Credentials {
-  return { loginAt: () => login, onLogin: () => {}, mayHelp: () => true, isGateway: false };
+  return { loginAt: () => login, onLogin: () => {}, mayRetryLogin: () => true, isGateway: false };
 }
 
 /**
@@ -51,7 +51,7 @@ export function credentialsOf(login: LoginRequest): Credentials {
 export function gatewayCredentials(own: Endpoint, ownSecret: Buffer): Credentials {
   let secret: Buffer | undefined;
   /** Nodes that accepted the gateway's login. Their auth errors concern the gateway's users. */
-  const proven = new Set<string>();
+  const authenticated = new Set<string>();
   const method = LoginMethod.Gateway;
   return {
     loginAt: ({ name }) => {
@@ -59,10 +59,10 @@ export function gatewayCredentials(own: Endpoint, ownSecret: Buffer): Credential
       return secret === undefined ? undefined : { method, secret };
     },
     onLogin: ({ name }, result) => {
-      proven.add(name);
+      authenticated.add(name);
       if (name === own.name && result.secret.length > 0) secret = Buffer.from(result.secret);
     },
-    mayHelp: ({ name }) => !proven.has(name),
+    mayRetryLogin: ({ name }) => !authenticated.has(name),
     isGateway: true,
   };
 }
@@ -74,7 +74,7 @@ export function beginLogin(
   endpoint: Endpoint,
 ): boolean {
   const login = credentials?.loginAt(endpoint);
-  if (login === undefined || !knows(connection, FrameType.Login)) return false;
+  if (login === undefined || !supportsFrame(connection, FrameType.Login)) return false;
   writeRequest(connection.writer, LOGIN_ID, { type: FrameType.Login, body: login });
   return true;
 }
@@ -102,14 +102,17 @@ export function endLogin(
 }
 
 /** Prepares an internal request. A gateway has no user, so it sends it as the cluster. */
-export function ownRequest(
+export function internalRequest(
   credentials: Credentials | undefined,
   request: AsRequest['request'],
 ): Request {
-  return madeFor(credentials?.isGateway === true ? CLUSTER : undefined, request);
+  return withPrincipal(credentials?.isGateway === true ? CLUSTER : undefined, request);
 }
 
 /** Wraps a request to be sent on behalf of a principal. Returns it unchanged if there is none. */
-export function madeFor(asker: SpokenFor | undefined, request: AsRequest['request']): Request {
-  return asker === undefined ? request : { type: FrameType.As, asker, request };
+export function withPrincipal(
+  principal: ForwardedPrincipal | undefined,
+  request: AsRequest['request'],
+): Request {
+  return principal === undefined ? request : { type: FrameType.As, asker: principal, request };
 }

@@ -15,39 +15,39 @@ const FOREVER_MS = 2 ** 31 - 1;
 /** A timer that fires at the earliest requested time. */
 export class DeadlineTimer {
   readonly #clock: Clock;
-  readonly #ring: (nowMs: number) => void;
+  readonly #onDue: (nowMs: number) => void;
   #timer: Timer | undefined = undefined;
   /** Only keeps the process alive, which the timers of a Clock do not. */
-  #hold: NodeJS.Timeout | undefined = undefined;
+  #keepAlive: NodeJS.Timeout | undefined = undefined;
   #atMs = Number.POSITIVE_INFINITY;
 
   /** @param ring called when the timer fires; it must schedule the next time */
-  constructor(clock: Clock, ring: (nowMs: number) => void) {
+  constructor(clock: Clock, onDue: (nowMs: number) => void) {
     this.#clock = clock;
-    this.#ring = ring;
+    this.#onDue = onDue;
   }
 
   /** Schedules the timer for clock time `atMs`, unless it is already set to fire by then. */
-  ringAt(atMs: number): void {
+  scheduleAt(atMs: number): void {
     if (atMs >= this.#atMs) return;
     this.#atMs = atMs;
     this.#timer?.cancel();
     const delayMs = Math.max(GRAIN_MS, Math.ceil(atMs - this.#clock.nowMs()));
     this.#timer = this.#clock.after(delayMs, this.#onTimer);
-    this.#hold ??= setInterval(() => {}, FOREVER_MS);
+    this.#keepAlive ??= setInterval(() => {}, FOREVER_MS);
   }
 
-  /** Cancels the timer until the next `ringAt`. */
+  /** Cancels the timer until the next `scheduleAt`. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    clearInterval(this.#hold);
-    this.#hold = undefined;
+    clearInterval(this.#keepAlive);
+    this.#keepAlive = undefined;
     this.#atMs = Number.POSITIVE_INFINITY;
   }
 
   readonly #onTimer = (): void => {
     this.stop();
-    this.#ring(this.#clock.nowMs());
+    this.#onDue(this.#clock.nowMs());
   };
 }

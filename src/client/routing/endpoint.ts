@@ -30,14 +30,14 @@ export function parseEndpoint(text: string): Endpoint {
   const path = /^unixs?:\/\/(.+)$/i.exec(bare)?.[1];
   if (path !== undefined) return { host: unixAddress(path), port: 0, name: `unix://${path}` };
   if (/^[a-z][a-z0-9+.-]*:\/\//i.test(bare))
-    throw refuse(text, 'only https://, http:// or unix:// may stand before it');
+    throw badEndpoint(text, 'only https://, http:// or unix:// may stand before it');
 
   const match = /^(?:\[([0-9a-fA-F:.%a-z]+)\]|([^:[\]/\s]+)):(\d{1,5})$/.exec(bare);
-  if (match === null) throw refuse(text, 'expected host:port, IPv6 addresses in brackets');
+  if (match === null) throw badEndpoint(text, 'expected host:port, IPv6 addresses in brackets');
   const [, inBrackets, plain, digits = ''] = match;
   const host = inBrackets ?? plain ?? '';
   const port = Number(digits);
-  if (port < 1 || port > 65_535) throw refuse(text, 'a port is 1 to 65535');
+  if (port < 1 || port > 65_535) throw badEndpoint(text, 'a port is 1 to 65535');
   return { host, port, name: formatEndpoint(host, port) };
 }
 
@@ -46,6 +46,6 @@ export function formatEndpoint(host: string, port: number): string {
   return remoteName(host, port);
 }
 
-function refuse(text: string, why: string): KvorumError {
-  return new KvorumError(ErrorCode.BadEndpoint, `bad endpoint ${JSON.stringify(text)}: ${why}`);
+function badEndpoint(text: string, reason: string): KvorumError {
+  return new KvorumError(ErrorCode.BadEndpoint, `bad endpoint ${JSON.stringify(text)}: ${reason}`);
 }

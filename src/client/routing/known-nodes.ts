@@ -14,12 +14,12 @@ import type { Link } from './link.ts';
 import type { RouterOptions } from './router-options.ts';
 
 /** The client's initial knowledge of the nodes. */
-export type KnownNodesOptions = Pick<RouterOptions, 'endpoints' | 'random' | 'learnsMembers'>;
+export type KnownNodesOptions = Pick<RouterOptions, 'endpoints' | 'random' | 'discoversMembers'>;
 
 /** The nodes a client knows. */
 export class KnownNodes {
   /** True if the client discovers the cluster's members from the nodes. */
-  readonly learnsMembers: boolean;
+  readonly discoversMembers: boolean;
   /** The target of the last redirect, until it fails. */
   leader: Link | undefined = undefined;
 
@@ -33,8 +33,8 @@ export class KnownNodes {
 
   /** @param options its endpoints must have no duplicates */
   constructor(options: KnownNodesOptions, createLink: (endpoint: Endpoint) => Link) {
-    const { endpoints, random, learnsMembers = false } = options;
-    this.learnsMembers = learnsMembers && endpoints.length === 1;
+    const { endpoints, random, discoversMembers = false } = options;
+    this.discoversMembers = discoversMembers && endpoints.length === 1;
     this.#endpoints = endpoints.map(createLink);
     this.#pin = this.#endpoints[random.below(endpoints.length)]!;
     this.#createLink = createLink;
@@ -50,9 +50,9 @@ export class KnownNodes {
    * applies when the client was configured with a single node and has not failed over from it.
    */
   isFinal(code: ErrorCode): boolean {
-    const isOfOne = code === ErrorCode.CorruptCluster || code === ErrorCode.DataLoss;
+    const isNodeSpecific = code === ErrorCode.CorruptCluster || code === ErrorCode.DataLoss;
     const isLost = this.#pin !== this.#endpoints[0];
-    return isOfOne && (this.#endpoints.length === 1 || (this.learnsMembers && !isLost));
+    return isNodeSpecific && (this.#endpoints.length === 1 || (this.discoversMembers && !isLost));
   }
 
   /** Returns the link to an endpoint or learned node, creating it if necessary. */
@@ -91,9 +91,9 @@ export class KnownNodes {
     if (!isRead && this.leader !== undefined && nowMs >= this.leader.notBeforeMs) {
       return this.leader;
     }
-    const place = this.#endpoints.indexOf(this.#pin);
+    const position = this.#endpoints.indexOf(this.#pin);
     for (let step = 0; step < this.#endpoints.length; step += 1) {
-      const link = this.#endpoints[(place + step) % this.#endpoints.length]!;
+      const link = this.#endpoints[(position + step) % this.#endpoints.length]!;
       if (nowMs < link.notBeforeMs) continue;
       this.#pin = link;
       return link;
@@ -112,13 +112,13 @@ export class KnownNodes {
    * endpoint stays pinned while it is connected and knows a leader, because the user wants that
    * node's responses.
    */
-  leave(link: Link): void {
+  failOverFrom(link: Link): void {
     if (this.leader === link) this.leader = undefined;
     if (this.#pin !== link) return;
-    const isOnlyGiven = this.learnsMembers && link === this.#endpoints[0];
+    const isOnlyGiven = this.discoversMembers && link === this.#endpoints[0];
     if (isOnlyGiven && link.isConnected && !link.isLeaderless) return;
-    const place = this.#endpoints.indexOf(link);
-    this.#pin = this.#endpoints[(place + 1) % this.#endpoints.length]!;
+    const position = this.#endpoints.indexOf(link);
+    this.#pin = this.#endpoints[(position + 1) % this.#endpoints.length]!;
   }
 
   /** Marks a learned link as the most recently used. */

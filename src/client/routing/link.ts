@@ -43,13 +43,13 @@ import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { dial, type OpenStream } from '../../rpc/connections/dial.ts';
-import { type ConnectionLimits, makingRequests } from '../../rpc/connections/limits.ts';
+import { type ConnectionLimits, clientSideLimits } from '../../rpc/connections/limits.ts';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
-import { answeredAs, type Call, CallState } from './call.ts';
+import { type Call, CallState, replyTypeOf } from './call.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from './credentials.ts';
 import type { Endpoint } from './endpoint.ts';
-import { adaptRequest, knows } from './older-nodes.ts';
-import { unreachedPeers } from './unreached-peers.ts';
+import { adaptRequest, supportsFrame } from './older-nodes.ts';
+import { describeUnreachablePeers } from './unreached-peers.ts';
 import { type WatchListener, WatchListeners } from './watch-listeners.ts';
 
 /** Maximum requests in flight per connection. A node stops reading at CLIENT_INFLIGHT_MAX. */
@@ -82,9 +82,9 @@ export type LinkOwner = {
   /** The call was sent, but no response will arrive. */
   readonly onLost: (link: Link, call: LinkCall) => void;
   readonly onReply: (link: Link, call: LinkCall, reply: Reply) => void;
-  readonly onRefused: (link: Link, call: LinkCall, error: KvorumError) => void;
+  readonly onRejected: (link: Link, call: LinkCall, error: KvorumError) => void;
   /** The node rejected the client's login, so the call was not sent. */
-  readonly onDenied: (call: LinkCall, error: KvorumError) => void;
+  readonly onLoginRejected: (call: LinkCall, error: KvorumError) => void;
   /** @param call undefined if the node is shutting down and names the node to use next */
   readonly onRedirect: (link: Link, call: LinkCall | undefined, redirect: Redirect) => void;
 };
@@ -102,12 +102,12 @@ export class Link {
   failure = '';
   failureMs = Number.NEGATIVE_INFINITY;
   /** The members that the node's last status reported as unreachable; empty if none. */
-  unreached = '';
-  unreachedMs = Number.NEGATIVE_INFINITY;
+  unreachable = '';
+  unreachableMs = Number.NEGATIVE_INFINITY;
   /** A status probe is in flight. */
   isProbing = false;
   /** When the node last sent HELLO or rejected a request. */
-  heardMs = Number.NEGATIVE_INFINITY;
+  lastResponseMs = Number.NEGATIVE_INFINITY;
 
   /** Number of consecutive status responses without a leader. */
   #leaderlessCount = 0;
@@ -121,11 +121,11 @@ export class Link {
   readonly #listeners: WatchListeners<Link> = new WatchListeners();
   #isLoggingIn = false;
   /** The error of the last rejected login. The next call retries the login. */
-  #denial: KvorumError | undefined = undefined;
+  #loginError: KvorumError | undefined = undefined;
 
   /** @param requestBytesMax largest write that the node accepts; defaults to REQUEST_BYTES_MAX */
   constructor(endpoint: Endpoint, owner: LinkOwner, requestBytesMax?: number) {
-    this.#limits = makingRequests(requestBytesMax);
+    this.#limits = clientSideLimits(requestBytesMax);
     this.endpoint = endpoint;
     this.#owner = owner;
   }
@@ -151,15 +151,15 @@ export class Link {
   }
 
   /** Records why the node failed, for use in error messages. */
-  noteFailure(reason: string, nowMs: number): void {
+  recordFailure(reason: string, nowMs: number): void {
     this.failure = reason;
     this.failureMs = nowMs;
   }
 
   /** Records the node's unreachable peers and whether it knows a leader. */
-  noteStatus(status: NodeStatus, nowMs: number): void {
-    this.unreached = unreachedPeers(status);
-    this.unreachedMs = nowMs;
+  recordStatus(status: NodeStatus, nowMs: number): void {
+    this.unreachable = describeUnreachablePeers(status);
+    this.unreachableMs = nowMs;
     this.#leaderlessCount = status.leader === NO_NODE ? this.#leaderlessCount + 1 : 0;
   }
 
@@ -178,14 +178,14 @@ export class Link {
     call.state = CallState.Queued;
     this.#queue.push(call);
     if (this.#connection === undefined) this.#connect();
-    else if (this.#denial !== undefined) this.logIn();
+    else if (this.#loginError !== undefined) this.logIn();
   }
 
   /** Logs in if the client has credentials. Calls are queued until the login completes. */
   logIn(): void {
     const { credentials } = this.#owner;
     if (this.#connection === undefined || this.#isLoggingIn) return;
-    this.#denial = undefined;
+    this.#loginError = undefined;
     this.#isLoggingIn = beginLogin(this.#connection, credentials, this.endpoint);
     this.#isReady = !this.#isLoggingIn;
   }
@@ -196,7 +196,8 @@ export class Link {
     assert(slot >= 0, 'a call that was sent is in the table', this.endpoint.name);
     this.#table[slot] = ABANDONED;
     const connection = this.#connection;
-    if (connection && knows(connection, FrameType.Cancel)) writeCancel(connection.writer, slot + 1);
+    if (connection && supportsFrame(connection, FrameType.Cancel))
+      writeCancel(connection.writer, slot + 1);
   }
 
   /** Listens to a watch that the node has accepted on this connection. */
@@ -211,7 +212,7 @@ export class Link {
   }
 
   /** Notifies all watch listeners that they should move to another node. */
-  disperse(): void {
+  moveWatches(): void {
     this.#leaderlessCount = 0;
     for (const listener of [...this.#listeners.values()]) listener.onStale();
   }
@@ -255,7 +256,7 @@ export class Link {
     connection.onFrame = this.#onFrame;
     connection.onClose = (_connection, reason, error) => this.#onEnd(reason, error);
     this.failedCount = 0;
-    this.heardMs = this.#owner.clock.nowMs();
+    this.lastResponseMs = this.#owner.clock.nowMs();
     this.nodeId = connection.hello?.nodeId ?? NO_NODE;
     this.#owner.onReady(this);
     this.logIn();
@@ -265,15 +266,15 @@ export class Link {
   #onLoggedIn(type: number, buffer: Buffer, start: number, end: number): void {
     const { credentials } = this.#owner;
     this.#isLoggingIn = false;
-    this.#denial = endLogin(credentials, this.endpoint, type, buffer, start, end);
-    if (this.#denial === undefined) {
+    this.#loginError = endLogin(credentials, this.endpoint, type, buffer, start, end);
+    if (this.#loginError === undefined) {
       this.#isReady = true;
       return this.#sendQueued();
     }
-    const isFinal = this.#denial.retry === Retry.Never;
+    const isFinal = this.#loginError.retry === Retry.Never;
     for (const call of this.#takeQueued()) {
-      if (isFinal) this.#owner.onDenied(call, this.#denial);
-      else this.#owner.onRefused(this, call, this.#denial);
+      if (isFinal) this.#owner.onLoginRejected(call, this.#loginError);
+      else this.#owner.onRejected(this, call, this.#loginError);
     }
   }
 
@@ -286,7 +287,7 @@ export class Link {
     end: number,
   ): void => {
     if (type >= FrameType.WatchEvents) {
-      this.#listeners.tell(this, type, id, buffer, start, end);
+      this.#listeners.dispatch(this, type, id, buffer, start, end);
       return;
     }
     if (id === LOGIN_ID) return this.#onLoggedIn(type, buffer, start, end);
@@ -298,13 +299,13 @@ export class Link {
     } else if (call === ABANDONED) {
       this.#release(slot);
     } else {
-      this.#answer(slot, call, type, buffer, start, end);
+      this.#onResponse(slot, call, type, buffer, start, end);
     }
     if (this.#queue.count > 0) this.#sendQueued();
   };
 
   /** Decodes a response. A malformed one throws, which closes the connection and loses the call. */
-  #answer(
+  #onResponse(
     slot: number,
     call: LinkCall,
     type: number,
@@ -314,14 +315,14 @@ export class Link {
   ): void {
     if (type === FrameType.Reply) {
       const { request } = call;
-      const reply = decodeReply(answeredAs(request), buffer, start, end);
+      const reply = decodeReply(replyTypeOf(request), buffer, start, end);
       this.#release(slot);
       this.#owner.onReply(this, call, reply);
     } else if (type === FrameType.Error) {
       const error = decodeError(buffer, start, end);
-      this.heardMs = this.#owner.clock.nowMs();
+      this.lastResponseMs = this.#owner.clock.nowMs();
       this.#release(slot);
-      this.#owner.onRefused(this, call, error);
+      this.#owner.onRejected(this, call, error);
     } else if (type === FrameType.Redirect) {
       const redirect = decodeRedirect(buffer, start, end);
       this.#release(slot);
@@ -340,7 +341,7 @@ export class Link {
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       this.#release(slot);
-      this.#owner.onRefused(this, call, error);
+      this.#owner.onRejected(this, call, error);
     }
   }
 
@@ -370,7 +371,7 @@ export class Link {
     const wasReady = this.#isReady;
     this.#isReady = false;
     this.#isLoggingIn = false;
-    this.#denial = undefined;
+    this.#loginError = undefined;
     this.#connection = undefined;
     if (!wasReady) this.failedCount += 1;
     const sent = this.#table.filter((call) => typeof call === 'object');

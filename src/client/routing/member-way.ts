@@ -8,12 +8,12 @@ import type { Log } from '../../../include/log.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { Clock } from '../../clock.ts';
 import { type OpenStream, openTcp } from '../../rpc/connections/dial.ts';
-import { openGatewayWay } from '../../tls/member-tls.ts';
+import { openGatewayDialer } from '../../tls/member-tls.ts';
 import type { Endpoint } from './endpoint.ts';
-import type { Way } from './way.ts';
+import type { ClientTransport } from './way.ts';
 
 /** Options of a member's transport. */
-export type MemberWayOptions = {
+export type MemberTransportOptions = {
   readonly tls?: TlsNodeSettings | undefined;
   /** Opens an in-process stream to the local node. If omitted, the node's port is used. */
   readonly openOwn?: (() => Duplex) | undefined;
@@ -24,13 +24,16 @@ export type MemberWayOptions = {
 };
 
 /** Opens a member's transport. @throws KvorumError BadCredentials */
-export function openMemberWay(own: Endpoint, options: MemberWayOptions): Way {
+export function openMemberTransport(
+  own: Endpoint,
+  options: MemberTransportOptions,
+): ClientTransport {
   const { tls, openOwn, openStream = openTcp } = options;
-  const way = tls && openGatewayWay(tls, openStream, options);
+  const tlsTransport = tls && openGatewayDialer(tls, openStream, options);
   const open: OpenStream = (address, port) => {
     const isOwn = address === own.host && port === own.port;
     if (isOwn && openOwn !== undefined) return openOwn();
-    return (way?.open ?? openStream)(address, port);
+    return (tlsTransport?.open ?? openStream)(address, port);
   };
-  return { open, close: () => way?.close() };
+  return { open, close: () => tlsTransport?.close() };
 }

@@ -19,11 +19,11 @@ import type { Connection } from '../../rpc/connections/connection.ts';
 export function adaptRequest(connection: Connection, request: Request): Request {
   const own = request.type === FrameType.As ? request.request : request;
   const { type } = own.type === FrameType.Once ? own.command : own;
-  if (!knows(connection, type)) throw new KvorumError(ErrorCode.ClusterTooOld);
-  return knows(connection, FrameType.As) ? request : own;
+  if (!supportsFrame(connection, type)) throw new KvorumError(ErrorCode.ClusterTooOld);
+  return supportsFrame(connection, FrameType.As) ? request : own;
 }
 
 /** Returns true if the node at the other end supports a frame type. */
-export function knows({ hello }: Connection, type: FrameType): boolean {
+export function supportsFrame({ hello }: Connection, type: FrameType): boolean {
   return (hello?.version ?? 0) >= sinceVersion(type);
 }

@@ -14,7 +14,7 @@ import type { Link } from './link.ts';
 export type ProbeOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly nodes: KnownNodes;
-  readonly ask: (
+  readonly send: (
     request: AsRequest['request'],
     only: Endpoint,
     timeoutMs: number,
@@ -24,20 +24,20 @@ export type ProbeOptions = {
 };
 
 /** Requests a node's status. Moves watches off a leaderless node, which may get no updates. */
-export function probe({ clock, nodes, ask }: ProbeOptions, link: Link): void {
+export function probe({ clock, nodes, send }: ProbeOptions, link: Link): void {
   if (link.isProbing) return;
   link.isProbing = true;
-  ask(
+  send(
     { type: FrameType.Status },
     link.endpoint,
     PROBE_MS_MAX,
     (reply) => {
       link.isProbing = false;
       if (reply.type !== FrameType.Status) return;
-      link.noteStatus(reply.body, clock.nowMs());
+      link.recordStatus(reply.body, clock.nowMs());
       if (!link.isLeaderless || nodes.all.length === 1) return;
-      nodes.leave(link);
-      link.disperse();
+      nodes.failOverFrom(link);
+      link.moveWatches();
     },
     () => {
       link.isProbing = false;
@@ -46,9 +46,9 @@ export function probe({ clock, nodes, ask }: ProbeOptions, link: Link): void {
 }
 
 /** Requests the member list from a node. On failure the client keeps the nodes it knows. */
-export function learnMembers({ nodes, ask }: ProbeOptions, link: Link): void {
-  if (!nodes.learnsMembers) return;
-  ask(
+export function discoverMembers({ nodes, send }: ProbeOptions, link: Link): void {
+  if (!nodes.discoversMembers) return;
+  send(
     { type: FrameType.MemberList, body: { serializable: true } },
     link.endpoint,
     PROBE_MS_MAX,

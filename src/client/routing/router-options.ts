@@ -11,7 +11,7 @@ export type RouterOptions = Pick<LinkOwner, 'clock' | 'dialTimeoutMs' | 'openStr
   /** At least one. */
   readonly endpoints: readonly Endpoint[];
   /** Request the member list on each new connection. Applies only with a single endpoint. */
-  readonly learnsMembers?: boolean;
+  readonly discoversMembers?: boolean;
   /** Give writes session sequence numbers, so that retries are deduplicated. */
   readonly hasSessions: boolean;
   /** Login credentials. The client is anonymous if omitted. */

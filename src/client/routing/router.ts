@@ -34,25 +34,25 @@ import {
   createCall,
   isOnlyFor,
   isRepeatable,
-  isUncertain,
   isWatchCancel,
-  mayAskAgain,
+  mayHaveTakenEffect,
   mayLogInAgain,
+  mayRetry,
   overdueMs,
   writeOf,
 } from './call.ts';
-import { deadlineError, lostError, refusedError } from './call-errors.ts';
-import { type Credentials, ownRequest } from './credentials.ts';
+import { deadlineError, lostError, rejectedError } from './call-errors.ts';
+import { type Credentials, internalRequest } from './credentials.ts';
 import { DeadlineTimer } from './deadline-timer.ts';
 import type { Endpoint } from './endpoint.ts';
 import { KnownNodes } from './known-nodes.ts';
 import { Link, type LinkCall, type LinkOwner } from './link.ts';
-import { learnMembers, type ProbeOptions, probe } from './probe.ts';
+import { discoverMembers, type ProbeOptions, probe } from './probe.ts';
 import type { RouterOptions } from './router-options.ts';
 import { Sessions } from './sessions.ts';
 
 /** Ticks between checks that a node with watches knows a leader (3 s). */
-const LEADER_QUESTION_TICKS = 6;
+const LEADER_CHECK_TICKS = 6;
 
 /** Sends requests to the nodes of a cluster. */
 export class Router implements LinkOwner {
@@ -68,7 +68,7 @@ export class Router implements LinkOwner {
   /** The user's calls. */
   readonly #calls: Bag<LinkCall> = new Bag();
   /** Internal calls, which have no deadline. */
-  readonly #ownCalls: Bag<LinkCall> = new Bag();
+  readonly #internalCalls: Bag<LinkCall> = new Bag();
   readonly #hasSessions: boolean;
   readonly #sessions: Sessions;
   readonly #timer: DeadlineTimer;
@@ -89,21 +89,21 @@ export class Router implements LinkOwner {
     this.#nodes = new KnownNodes(options, (at) => new Link(at, this, options.requestBytesMax));
     this.#hasSessions = options.hasSessions;
     this.#sessions = new Sessions({
-      ask: (request, ...how) =>
+      send: (request, ...rest) =>
         this.start(
-          ownRequest(this.credentials, request),
+          internalRequest(this.credentials, request),
           undefined,
           Number.POSITIVE_INFINITY,
-          ...how,
+          ...rest,
         ),
       cancel: (call) => this.cancel(call),
       proceed: (call) => this.#dispatch(call, this.clock.nowMs()),
       fail: (call, error) => this.#fail(call, error),
     });
-    this.#timer = new DeadlineTimer(options.clock, (nowMs) => this.#ring(nowMs));
-    const ask: ProbeOptions['ask'] = (request, ...how) =>
-      this.start(ownRequest(this.credentials, request), ...how);
-    this.#probing = { clock: this.clock, nodes: this.#nodes, ask };
+    this.#timer = new DeadlineTimer(options.clock, (nowMs) => this.#onTimer(nowMs));
+    const send: ProbeOptions['send'] = (request, ...rest) =>
+      this.start(internalRequest(this.credentials, request), ...rest);
+    this.#probing = { clock: this.clock, nodes: this.#nodes, send };
   }
 
   /** The cluster's ID; 0n before its first response. */
@@ -127,10 +127,10 @@ export class Router implements LinkOwner {
     reject: (error: KvorumError) => void,
     failedCount = 0,
   ): LinkCall | undefined {
-    const isOwn = timeoutMs === Number.POSITIVE_INFINITY || isWatchCancel(request);
-    const refusal = this.#refusal(isOwn);
-    if (refusal !== undefined) {
-      reject(refusal);
+    const isInternal = timeoutMs === Number.POSITIVE_INFINITY || isWatchCancel(request);
+    const rejection = this.#admissionError(isInternal);
+    if (rejection !== undefined) {
+      reject(rejection);
       return undefined;
     }
     const startedMs = this.clock.nowMs();
@@ -144,10 +144,10 @@ export class Router implements LinkOwner {
       reject,
       failedCount,
     });
-    if (isOwn) this.#ownCalls.add(call);
+    if (isInternal) this.#internalCalls.add(call);
     else this.#calls.add(call);
     this.#ticker ??= this.clock.every(CONNECTION_TICK_MS, this.#tick);
-    if (failedCount > 0) this.#pause(call, startedMs);
+    if (failedCount > 0) this.#backOff(call, startedMs);
     else this.#dispatch(call, startedMs);
     return call;
   }
@@ -160,19 +160,22 @@ export class Router implements LinkOwner {
   }
 
   /** Records a node's failure and fails over from it. */
-  leave(link: Link, why: string): void {
-    link.noteFailure(why, this.clock.nowMs());
-    this.#nodes.leave(link);
+  failOverFrom(link: Link, reason: string): void {
+    link.recordFailure(reason, this.clock.nowMs());
+    this.#nodes.failOverFrom(link);
   }
 
   /** Fails every request and closes every connection. */
   close(): void {
     this.#sessions.end();
     this.#isClosed = true;
-    for (const call of [...this.#calls.all(), ...this.#ownCalls.all()]) {
-      const why = 'the client was closed';
-      const isLost = isUncertain(call);
-      this.#fail(call, isLost ? lostError(call, why) : new KvorumError(ErrorCode.Stopped, why));
+    for (const call of [...this.#calls.all(), ...this.#internalCalls.all()]) {
+      const reason = 'the client was closed';
+      const isLost = mayHaveTakenEffect(call);
+      this.#fail(
+        call,
+        isLost ? lostError(call, reason) : new KvorumError(ErrorCode.Stopped, reason),
+      );
     }
     for (const link of this.#nodes.all) link.close();
     this.#sleep();
@@ -180,16 +183,16 @@ export class Router implements LinkOwner {
 
   onReady(link: Link): void {
     this.#onEvent({ kind: 'connected', endpoint: link.endpoint.name, nodeId: link.nodeId });
-    learnMembers(this.#probing, link);
+    discoverMembers(this.#probing, link);
   }
 
   onDown(link: Link, reason: string): void {
     if (this.#isClosed) return;
     const nowMs = this.clock.nowMs();
-    link.noteFailure(reason, nowMs);
+    link.recordFailure(reason, nowMs);
     const pauseMs = backoffMs(RECONNECT, link.failedCount, this.#random);
     link.notBeforeMs = nowMs + pauseMs;
-    this.#nodes.leave(link);
+    this.#nodes.failOverFrom(link);
     this.#onEvent({ kind: 'disconnected', endpoint: link.endpoint.name, reason });
   }
 
@@ -207,7 +210,7 @@ export class Router implements LinkOwner {
       this.#fail(call, lostError(call, link.failure));
       return;
     }
-    call.isDoubtful = true;
+    call.isOutcomeUnknown = true;
     this.#dispatch(call, this.clock.nowMs());
   }
 
@@ -217,27 +220,27 @@ export class Router implements LinkOwner {
     call.resolve(reply, link);
   }
 
-  onRefused(link: Link, call: LinkCall, error: KvorumError): void {
+  onRejected(link: Link, call: LinkCall, error: KvorumError): void {
     const nowMs = this.clock.nowMs();
     if (this.#sessions.isOver(call, error)) {
       this.#renumber(call, nowMs);
       return;
     }
-    if (this.#logsInAgain(link, call, error)) return this.#pause(call, nowMs);
+    if (this.#logsInAgain(link, call, error)) return this.#backOff(call, nowMs);
     const isFinal = isOnlyFor(call, link) || this.#nodes.isFinal(error.code);
-    if (isFinal || !mayAskAgain(call, error)) {
-      this.#fail(call, refusedError(call, error));
+    if (isFinal || !mayRetry(call, error)) {
+      this.#fail(call, rejectedError(call, error));
       return;
     }
-    if (error.retry === Retry.Unknown) call.isDoubtful = true;
-    link.noteFailure(error.message, nowMs);
+    if (error.retry === Retry.Unknown) call.isOutcomeUnknown = true;
+    link.recordFailure(error.message, nowMs);
     // Stay with a node that is only busy; fail over from one that cannot serve.
-    if (error.code !== ErrorCode.TooManyRequests) this.#nodes.leave(link);
+    if (error.code !== ErrorCode.TooManyRequests) this.#nodes.failOverFrom(link);
     this.#onEvent({ kind: 'retry', endpoint: link.endpoint.name, reason: error.message });
-    this.#pause(call, nowMs);
+    this.#backOff(call, nowMs);
   }
 
-  onDenied(call: LinkCall, error: KvorumError): void {
+  onLoginRejected(call: LinkCall, error: KvorumError): void {
     this.#fail(call, error);
   }
 
@@ -251,14 +254,14 @@ export class Router implements LinkOwner {
     const { leaderId } = redirect;
     const leader = target.endpoint.name;
     this.#onEvent({ kind: 'redirect', endpoint: link.endpoint.name, leaderId, leader });
-    call.hopCount += 1;
-    const isAstray = target === link || call.hopCount > REDIRECT_HOPS_MAX;
-    if (isAstray || nowMs < target.notBeforeMs) {
-      const why = `it redirects to node ${leaderId} at ${leader}, which does not serve`;
-      link.noteFailure(why, nowMs);
-      this.#nodes.leave(target);
-      call.hopCount = 0;
-      this.#pause(call, nowMs);
+    call.redirectCount += 1;
+    const isRedirectLoop = target === link || call.redirectCount > REDIRECT_HOPS_MAX;
+    if (isRedirectLoop || nowMs < target.notBeforeMs) {
+      const reason = `it redirects to node ${leaderId} at ${leader}, which does not serve`;
+      link.recordFailure(reason, nowMs);
+      this.#nodes.failOverFrom(target);
+      call.redirectCount = 0;
+      this.#backOff(call, nowMs);
       return;
     }
     this.#nodes.leader = target;
@@ -271,28 +274,28 @@ export class Router implements LinkOwner {
    * return the cached response.
    */
   #logsInAgain(link: Link, call: LinkCall, { code }: KvorumError): boolean {
-    const mayHelp = this.credentials?.mayHelp(link.endpoint) === true;
-    if (!mayHelp || !mayLogInAgain(call, code)) return false;
+    const mayRetryLogin = this.credentials?.mayRetryLogin(link.endpoint) === true;
+    if (!mayRetryLogin || !mayLogInAgain(call, code)) return false;
     call.loginCount += 1;
-    if (call.loginCount > 1 && !call.isDoubtful) this.#sessions.renumber(call);
+    if (call.loginCount > 1 && !call.isOutcomeUnknown) this.#sessions.renumber(call);
     // A gateway gets its secret for the other nodes from its own node.
     for (const each of this.#nodes.all) if (each.isConnected) each.logIn();
     return true;
   }
 
   /** Returns the error to reject a new request with, or undefined to accept it. */
-  #refusal(isOwn: boolean): KvorumError | undefined {
+  #admissionError(isInternal: boolean): KvorumError | undefined {
     if (this.#isClosed) return new KvorumError(ErrorCode.Stopped, 'the client is closed');
-    if (isOwn || this.#calls.size < CLIENT_CALLS_MAX) return undefined;
-    const why = `${CLIENT_CALLS_MAX} requests are under way in this client: await some first`;
-    return new KvorumError(ErrorCode.TooManyRequests, why);
+    if (isInternal || this.#calls.size < CLIENT_CALLS_MAX) return undefined;
+    const reason = `${CLIENT_CALLS_MAX} requests are under way in this client: await some first`;
+    return new KvorumError(ErrorCode.TooManyRequests, reason);
   }
 
   /** Resends a write in a new session: immediately the first time, then with backoff. */
   #renumber(call: LinkCall, nowMs: number): void {
     this.#sessions.renumber(call);
     if (call.failedCount > 0) {
-      this.#pause(call, nowMs);
+      this.#backOff(call, nowMs);
       return;
     }
     call.failedCount = 1;
@@ -301,8 +304,8 @@ export class Router implements LinkOwner {
 
   /** Sends a call to its node. Defers it while all nodes are backing off or no session is open. */
   #dispatch(call: LinkCall, nowMs: number): void {
-    if (!this.#sessions.number(call)) {
-      this.#expect(call);
+    if (!this.#sessions.assignSequence(call)) {
+      this.#scheduleOverdue(call);
       this.#sessions.open();
       return;
     }
@@ -314,18 +317,18 @@ export class Router implements LinkOwner {
   }
 
   #send(call: LinkCall, link: Link): void {
-    this.#expect(call);
+    this.#scheduleOverdue(call);
     link.send(call);
   }
 
   /** Schedules the time at which the response is overdue. */
-  #expect(call: LinkCall): void {
+  #scheduleOverdue(call: LinkCall): void {
     call.dueMs = overdueMs(call);
-    this.#timer.ringAt(call.dueMs);
+    this.#timer.scheduleAt(call.dueMs);
   }
 
   /** Parks a call for a backoff that grows with its failures. */
-  #pause(call: LinkCall, nowMs: number): void {
+  #backOff(call: LinkCall, nowMs: number): void {
     call.failedCount += 1;
     const pauseMs = backoffMs(RETRY, call.failedCount, this.#random);
     this.#parkUntil(call, nowMs + pauseMs);
@@ -335,25 +338,25 @@ export class Router implements LinkOwner {
     call.state = CallState.Parked;
     call.link = undefined;
     call.dueMs = Math.min(wakeMs, call.startedMs + call.timeoutMs);
-    this.#timer.ringAt(call.dueMs);
+    this.#timer.scheduleAt(call.dueMs);
   }
 
-  #ring(nowMs: number): void {
+  #onTimer(nowMs: number): void {
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const call of [...this.#calls.all(), ...this.#ownCalls.all()]) {
-      if (call.state !== CallState.Done && call.dueMs <= nowMs) this.#attend(call, nowMs);
+    for (const call of [...this.#calls.all(), ...this.#internalCalls.all()]) {
+      if (call.state !== CallState.Done && call.dueMs <= nowMs) this.#handleDue(call, nowMs);
       if (call.state !== CallState.Done) nextMs = Math.min(nextMs, call.dueMs);
     }
-    if (nextMs < Number.POSITIVE_INFINITY) this.#timer.ringAt(nextMs);
+    if (nextMs < Number.POSITIVE_INFINITY) this.#timer.scheduleAt(nextMs);
   }
 
   /** Handles a due call: fails it at its deadline, retries it, or probes the node's status. */
-  #attend(call: LinkCall, nowMs: number): void {
+  #handleDue(call: LinkCall, nowMs: number): void {
     const deadlineMs = call.startedMs + call.timeoutMs;
     const isWaiting = call.state === CallState.Waiting;
-    const asked = isWaiting ? (this.#sessions.opening ?? call) : call;
+    const inFlight = isWaiting ? (this.#sessions.opening ?? call) : call;
     if (nowMs >= deadlineMs) {
-      const error = deadlineError(call, asked, this.#nodes.all);
+      const error = deadlineError(call, inFlight, this.#nodes.all);
       if (call.state === CallState.Sent) call.link?.abandon(call);
       this.#fail(call, error);
     } else if (call.state === CallState.Parked) {
@@ -361,7 +364,7 @@ export class Router implements LinkOwner {
     } else {
       call.isProbed = true;
       call.dueMs = deadlineMs;
-      const { link, state, request } = asked;
+      const { link, state, request } = inFlight;
       if (link === undefined || state !== CallState.Sent) return;
       if (request.type !== FrameType.Status) probe(this.#probing, link);
     }
@@ -375,20 +378,20 @@ export class Router implements LinkOwner {
   #end(call: LinkCall): void {
     this.#sessions.settle(call);
     call.state = CallState.Done;
-    if (!this.#calls.delete(call)) this.#ownCalls.delete(call);
+    if (!this.#calls.delete(call)) this.#internalCalls.delete(call);
   }
 
   readonly #tick = (): void => {
     this.#tickCount += 1;
-    const isQuestionDue = this.#tickCount % LEADER_QUESTION_TICKS === 0;
+    const isCheckDue = this.#tickCount % LEADER_CHECK_TICKS === 0;
     let isWatched = false;
     for (const link of this.#nodes.all) {
       link.tick();
       if (!link.isWatched) continue;
       isWatched = true;
-      if (isQuestionDue) probe(this.#probing, link);
+      if (isCheckDue) probe(this.#probing, link);
     }
-    if (this.#calls.size === 0 && this.#ownCalls.size === 0 && !isWatched) this.#sleep();
+    if (this.#calls.size === 0 && this.#internalCalls.size === 0 && !isWatched) this.#sleep();
   };
 
   #sleep(): void {

@@ -3,14 +3,14 @@
  * settled, so that the nodes can discard their cached responses (include/session.ts).
  *
  *     1 ... acknowledged | settled, open, settled ... | next
- *                        '- at most SESSION_ANSWERS_MAX -'
+ *                        '- at most SESSION_RESPONSES_MAX -'
  *
  * A write is settled once its caller has received a result, including "outcome unknown". A copy
  * that is still in flight is then rejected with AnswerGiven, or takes effect, as any abandoned
  * write may.
  */
 
-import { SESSION_ANSWERS_MAX, type SessionMark } from '../../../include/kvstore.ts';
+import { SESSION_RESPONSES_MAX, type SessionMark } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
 
 /** The client's state for one session. */
@@ -23,7 +23,7 @@ export class Session {
   #next = 1;
   #acknowledged = 0;
   /** Ring indexed by sequence number, for those after `#acknowledged`: 1 if settled. */
-  readonly #settled: Uint8Array = new Uint8Array(SESSION_ANSWERS_MAX);
+  readonly #settled: Uint8Array = new Uint8Array(SESSION_RESPONSES_MAX);
 
   constructor(id: number) {
     this.id = id;
@@ -31,11 +31,11 @@ export class Session {
 
   /** True if the next sequence number would be too far ahead of the oldest unsettled write. */
   get isFull(): boolean {
-    return this.#next - this.#acknowledged > SESSION_ANSWERS_MAX;
+    return this.#next - this.#acknowledged > SESSION_RESPONSES_MAX;
   }
 
   /** Assigns the next sequence number. */
-  number(): SessionMark {
+  nextSequence(): SessionMark {
     assert(!this.isFull, 'a session that is full numbers no write', this.id);
     const sequence = this.#next;
     this.#next = sequence + 1;
@@ -45,12 +45,12 @@ export class Session {
   /** Marks the write with this sequence number as settled. */
   settle(sequence: number): void {
     const settled = this.#settled;
-    settled[sequence % SESSION_ANSWERS_MAX] = 1;
-    let slot = (this.#acknowledged + 1) % SESSION_ANSWERS_MAX;
+    settled[sequence % SESSION_RESPONSES_MAX] = 1;
+    let slot = (this.#acknowledged + 1) % SESSION_RESPONSES_MAX;
     while (settled[slot] === 1) {
       settled[slot] = 0;
       this.#acknowledged += 1;
-      slot = (slot + 1) % SESSION_ANSWERS_MAX;
+      slot = (slot + 1) % SESSION_RESPONSES_MAX;
     }
   }
 }

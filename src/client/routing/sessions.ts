@@ -15,14 +15,14 @@ import {
   type Reply,
 } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
-import { CallState, markOf, numbered } from './call.ts';
+import { CallState, markOf, withSequenceNumber } from './call.ts';
 import type { LinkCall } from './link.ts';
 import { Session } from './session.ts';
 
 /** The router functions that session management needs. */
 export type SessionsOwner = {
   /** Sends a request without a deadline. */
-  readonly ask: (
+  readonly send: (
     command: Command,
     resolve: (reply: Reply) => void,
     reject: (error: KvorumError) => void,
@@ -56,7 +56,7 @@ export class Sessions {
    *
    * @returns true if the call can be sent; otherwise it waits for a session
    */
-  number(call: LinkCall): boolean {
+  assignSequence(call: LinkCall): boolean {
     const command = call.write;
     if (command === undefined || call.session !== undefined) return true;
     const session = this.#current;
@@ -67,7 +67,7 @@ export class Sessions {
       return false;
     }
     call.session = session;
-    call.request = numbered(call.request, session.number(), command);
+    call.request = withSequenceNumber(call.request, session.nextSequence(), command);
     return true;
   }
 
@@ -75,7 +75,7 @@ export class Sessions {
   open(): void {
     if (this.#opening !== undefined) return;
     this.#current = undefined;
-    this.#opening = this.#owner.ask(
+    this.#opening = this.#owner.send(
       { type: FrameType.SessionOpen, body: { ttlSeconds: SESSION_TTL_SECONDS } },
       (reply) => this.#onOpened(reply),
       (error) => this.#onFailed(error),
@@ -100,12 +100,12 @@ export class Sessions {
   }
 
   /** Returns true if a write had no effect because its session has expired or is full. */
-  isOver({ session, isDoubtful }: LinkCall, { code }: KvorumError): boolean {
+  isOver({ session, isOutcomeUnknown }: LinkCall, { code }: KvorumError): boolean {
     if (session === undefined) return false;
     if (code !== ErrorCode.SessionExpired && code !== ErrorCode.SessionFull) return false;
     session.isOver = true;
     // An earlier attempt may have taken effect while the session was alive.
-    return !isDoubtful;
+    return !isOutcomeUnknown;
   }
 
   /**
@@ -118,7 +118,7 @@ export class Sessions {
     if (session === undefined || session.isOver) return;
     const body = { session: session.id };
     const ignore = (): void => {};
-    this.#owner.ask({ type: FrameType.SessionEnd, body }, ignore, ignore);
+    this.#owner.send({ type: FrameType.SessionEnd, body }, ignore, ignore);
   }
 
   #leave(call: LinkCall): void {

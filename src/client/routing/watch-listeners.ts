@@ -1,8 +1,8 @@
 /** Dispatches the watch frames of one connection to their listeners. */
 
-import type { V2Answer, WatchBatch } from '../../../include/kvstore.ts';
+import type { V2Response, WatchBatch } from '../../../include/kvstore.ts';
 import { FrameType, type WatchCancellation } from '../../../include/rpc.ts';
-import { decodeV2Told } from '../../rpc/codecs/v2.ts';
+import { decodeV2WaitResult } from '../../rpc/codecs/v2.ts';
 import {
   decodeWatchAgain,
   decodeWatchCancelled,
@@ -15,14 +15,14 @@ import {
  *
  * @typeParam Place the type of the link that serves the watch
  */
-export type WatchListener<Place> = {
+export type WatchListener<LinkType> = {
   readonly onEvents: (batch: WatchBatch) => void;
   /** Progress notification: all events up to `revision` have been delivered. */
-  readonly onNote: (revision: number) => void;
+  readonly onProgressNotify: (revision: number) => void;
   /** The node cancelled the watch. No more callbacks follow. */
-  readonly onCancelled: (place: Place, cancellation: WatchCancellation) => void;
+  readonly onCancelled: (link: LinkType, cancellation: WatchCancellation) => void;
   /** The event for a v2 wait arrived. No more callbacks follow. */
-  readonly onTold?: (answer: V2Answer) => void;
+  readonly onV2Result?: (result: V2Response) => void;
   /** The connection ended. No more callbacks follow. */
   readonly onLost: () => void;
   /** The node appears to get no updates, so another node may be more current. */
@@ -30,13 +30,13 @@ export type WatchListener<Place> = {
 };
 
 /** The listeners of one connection, by watch ID. */
-export class WatchListeners<Place> extends Map<number, WatchListener<Place>> {
+export class WatchListeners<LinkType> extends Map<number, WatchListener<LinkType>> {
   /** The last batch received for any watch. WatchAgain frames repeat it for other watches. */
   #lastBatch: WatchBatch | undefined;
 
   /** Dispatches a watch frame. A malformed frame throws, which closes the connection. */
-  tell(
-    place: Place,
+  dispatch(
+    link: LinkType,
     type: number,
     watchId: number,
     buffer: Buffer,
@@ -53,15 +53,15 @@ export class WatchListeners<Place> extends Map<number, WatchListener<Place>> {
     } else if (listener === undefined) {
       return;
     } else if (type === FrameType.WatchNote) {
-      listener.onNote(decodeWatchNote(buffer, start, end));
+      listener.onProgressNotify(decodeWatchNote(buffer, start, end));
     } else if (type === FrameType.V2Told) {
-      const answer = decodeV2Told(ownBytes(buffer, start, end), 0, end - start);
+      const result = decodeV2WaitResult(ownBytes(buffer, start, end), 0, end - start);
       this.delete(watchId);
-      listener.onTold?.(answer);
+      listener.onV2Result?.(result);
     } else if (type === FrameType.WatchCancelled) {
       const cancellation = decodeWatchCancelled(buffer, start, end);
       this.delete(watchId);
-      listener.onCancelled(place, cancellation);
+      listener.onCancelled(link, cancellation);
     }
   }
 }

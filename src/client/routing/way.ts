@@ -10,10 +10,10 @@ import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import { type OpenStream, openTcp } from '../../rpc/connections/dial.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
-import { LIBRARY_SETTINGS, WayOut } from '../../tls/way-out.ts';
+import { LIBRARY_SETTINGS, TlsDialer } from '../../tls/way-out.ts';
 
 /** A transport that opens streams to nodes. The owner must close it. */
-export type Way = { readonly open: OpenStream; readonly close: () => void };
+export type ClientTransport = { readonly open: OpenStream; readonly close: () => void };
 
 /**
  * Opens the transport that a client's endpoints require.
@@ -21,23 +21,23 @@ export type Way = { readonly open: OpenStream; readonly close: () => void };
  * @param names names of the TLS settings in error messages
  * @throws KvorumError BadEndpoint if TLS and plaintext endpoints are mixed; BadCredentials
  */
-export function openWay(
+export function openTransport(
   { endpoints, tls }: Pick<ClientOptions, 'endpoints' | 'tls'>,
   clock: Clock,
   names: FileSettings = LIBRARY_SETTINGS,
-): Way {
-  if (!isWaySecure({ endpoints, tls })) return { open: openTcp, close: () => {} };
-  return new WayOut(tls ?? {}, names, openTcp, { clock, log: NO_LOG });
+): ClientTransport {
+  if (!usesTls({ endpoints, tls })) return { open: openTcp, close: () => {} };
+  return new TlsDialer(tls ?? {}, names, openTcp, { clock, log: NO_LOG });
 }
 
 /** Returns true if the endpoints use TLS. @throws KvorumError BadEndpoint if schemes are mixed */
-export function isWaySecure({ endpoints, tls }: Pick<ClientOptions, 'endpoints' | 'tls'>): boolean {
+export function usesTls({ endpoints, tls }: Pick<ClientOptions, 'endpoints' | 'tls'>): boolean {
   const schemes = endpoints.map((endpoint) => /^\s*(https?|unixs?):/i.exec(endpoint)?.[1]);
   const isSecure = schemes.some((scheme) => /s$/i.test(scheme ?? ''));
   const isPlain = schemes.some((scheme) => /[px]$/i.test(scheme ?? ''));
   if (isSecure && isPlain) {
-    const why = 'some endpoints are https:// and others http://: ask all of them the same way';
-    throw new KvorumError(ErrorCode.BadEndpoint, why);
+    const reason = 'some endpoints are https:// and others http://: ask all of them the same way';
+    throw new KvorumError(ErrorCode.BadEndpoint, reason);
   }
   return isSecure || (!isPlain && tls !== undefined);
 }

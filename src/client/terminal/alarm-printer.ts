@@ -3,7 +3,7 @@
 import { ALARM_KIND_NAMES, type ReportedAlarm } from '../../../include/kvstore.ts';
 import { listAlarms } from '../../alarms.ts';
 import { printField, printHeaderFields } from './field-lines.ts';
-import { type Json, unlessEmpty } from './json.ts';
+import { type Json, omitEmpty } from './json.ts';
 import { headerJson } from './json-parts.ts';
 import type { AlarmPrinter, Output } from './printer.ts';
 
@@ -21,10 +21,10 @@ export function createJsonAlarmPrinter(print: (value: Json) => void): AlarmPrint
   return {
     alarms: (reply) => {
       const alarms = listAlarms(reply).map(({ nodeId, kind }) => ({
-        memberID: unlessEmpty(nodeId),
+        memberID: omitEmpty(nodeId),
         alarm: kind,
       }));
-      print({ header: headerJson(reply), alarms: unlessEmpty(alarms) });
+      print({ header: headerJson(reply), alarms: omitEmpty(alarms) });
     },
   };
 }

@@ -16,7 +16,7 @@ import { assert } from '../../assert.ts';
 import { prefixEnd } from '../requests/key-requests.ts';
 import { printField, printHeaderFields } from './field-lines.ts';
 import { goQuote } from './go-quote.ts';
-import { type Json, unlessEmpty } from './json.ts';
+import { type Json, omitEmpty } from './json.ts';
 import { headerJson } from './json-parts.ts';
 import type { AuthPrinter, Output } from './printer.ts';
 
@@ -89,36 +89,36 @@ export function createJsonAuthPrinter(print: (value: Json) => void): AuthPrinter
     authChange: (reply) => print({ header: headerJson(reply) }),
     authStatus: (reply) => {
       const { isEnabled, authRevision } = reply;
-      print({ header: headerJson(reply), enabled: unlessEmpty(isEnabled), authRevision });
+      print({ header: headerJson(reply), enabled: omitEmpty(isEnabled), authRevision });
     },
-    userList: (reply) => print({ header: headerJson(reply), users: unlessEmpty(reply.names) }),
-    roleList: (reply) => print({ header: headerJson(reply), roles: unlessEmpty(reply.names) }),
-    rolesOf: (reply) => print({ header: headerJson(reply), roles: unlessEmpty(reply.names) }),
+    userList: (reply) => print({ header: headerJson(reply), users: omitEmpty(reply.names) }),
+    roleList: (reply) => print({ header: headerJson(reply), roles: omitEmpty(reply.names) }),
+    rolesOf: (reply) => print({ header: headerJson(reply), roles: omitEmpty(reply.names) }),
     role: (reply) => {
       const rules = (isDenial: boolean): readonly Json[] | undefined =>
-        unlessEmpty(reply.permissions.filter((rule) => rule.isDenial === isDenial).map(ruleJson));
+        omitEmpty(reply.permissions.filter((rule) => rule.isDenial === isDenial).map(ruleJson));
       print({
         header: headerJson(reply),
         perm: rules(false),
         denied: rules(true),
-        filters_ranges: unlessEmpty(reply.filtersRanges),
+        filters_ranges: omitEmpty(reply.filtersRanges),
       });
     },
   };
 }
 
 function ruleJson({ type, key, rangeEnd }: Permission): Json {
-  return { permType: unlessEmpty(type), key: unlessEmpty(key), range_end: unlessEmpty(rangeEnd) };
+  return { permType: omitEmpty(type), key: omitEmpty(key), range_end: omitEmpty(rangeEnd) };
 }
 
 /** Creates the auth printer for the fields format. */
 export function createFieldsAuthPrinter(output: Output): AuthPrinter {
-  const refuse = (): void => assert(false, 'the answer has no form as fields');
+  const unsupportedResponse = (): void => assert(false, 'the answer has no form as fields');
   return {
     authChange: (reply) => printHeaderFields(output, reply),
-    authStatus: refuse,
-    userList: refuse,
-    rolesOf: refuse,
+    authStatus: unsupportedResponse,
+    userList: unsupportedResponse,
+    rolesOf: unsupportedResponse,
     roleList: (reply) => {
       printHeaderFields(output, reply);
       output(`"Roles" :${reply.names.map((name) => ` ${goQuote(Buffer.from(name))}`).join('')}\n`);

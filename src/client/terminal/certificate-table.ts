@@ -1,13 +1,13 @@
 /** Prints certificates, one per row, with the days left until each expires. */
 
-import type { CertificateFacts } from '../../../include/certificates.ts';
+import type { CertificateInfo } from '../../../include/certificates.ts';
 import { goQuote } from './go-quote.ts';
 import { printJson } from './json.ts';
 import type { Output } from './printer.ts';
 import { drawTable } from './table.ts';
 
 /** The displayed fields of one certificate. */
-export type CertificateRow = CertificateFacts & {
+export type CertificateRow = CertificateInfo & {
   /** The file that it was read from. */
   readonly file: string;
   readonly daysLeft: number;

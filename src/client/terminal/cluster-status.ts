@@ -2,7 +2,7 @@
 
 import { NO_NODE, Role } from '../../../include/node.ts';
 import type { StatusReply } from '../../../include/rpc.ts';
-import type { SurveyedNode } from '../operations/survey.ts';
+import type { DiscoveredNode } from '../operations/survey.ts';
 import { goQuote } from './go-quote.ts';
 import { printJson } from './json.ts';
 import { hexId, type Output } from './printer.ts';
@@ -37,7 +37,7 @@ export type StatusRow = {
 const HEADERS = ['id', 'address', 'role', 'term', 'applied', 'lag', 'peers', 'version'];
 
 /** Returns one status row per node. */
-export function statusRows(nodes: readonly SurveyedNode[]): StatusRow[] {
+export function statusRows(nodes: readonly DiscoveredNode[]): StatusRow[] {
   const commitIndex = Math.max(0, ...nodes.map((node) => node.status?.commitIndex ?? 0));
   return nodes.map(({ nodeId, endpoint, status, error }) => ({
     id: nodeId,
@@ -60,7 +60,7 @@ export function statusRows(nodes: readonly SurveyedNode[]): StatusRow[] {
 export function printClusterStatus(
   output: Output,
   format: 'simple' | 'table' | 'json' | 'fields',
-  nodes: readonly SurveyedNode[],
+  nodes: readonly DiscoveredNode[],
 ): void {
   const rows = statusRows(nodes);
   if (format === 'json') {

@@ -21,7 +21,7 @@ import { createFieldsWatchPrinter } from './watch-printer.ts';
 export function createFieldsPrinter(output: Output): Printer {
   const keys = createKeyPrinter(output);
   return {
-    refused: ['moveLeader', 'memberChange', 'authStatus', 'userList', 'rolesOf'],
+    unsupported: ['moveLeader', 'memberChange', 'authStatus', 'userList', 'rolesOf'],
     ...keys,
     ...createFieldsTxnPrinter(output, keys),
     ...createFieldsWatchPrinter(output),

@@ -8,7 +8,7 @@
 import type { HistoryEntry } from '../../../include/client.ts';
 import { printField, printPairFields } from './field-lines.ts';
 import { goQuote, hexString } from './go-quote.ts';
-import { printJson, unlessEmpty } from './json.ts';
+import { omitEmpty, printJson } from './json.ts';
 import type { HistoryPrinter, Output } from './printer.ts';
 
 /** Creates the history printer for the simple format. */
@@ -32,7 +32,7 @@ export function createJsonHistoryPrinter(output: Output): HistoryPrinter {
         create_revision: kv.createRevision,
         version: kv.version,
         value: kv.value,
-        lease: unlessEmpty(kv.lease),
+        lease: omitEmpty(kv.lease),
       };
       output(`${printJson({ revision, kind: kindName(kind), ...put })}\n`);
     },

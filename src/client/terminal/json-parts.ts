@@ -5,26 +5,26 @@
 
 import type { KeyValue } from '../../../include/kvstore.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
-import { type Json, unlessEmpty } from './json.ts';
+import { type Json, omitEmpty } from './json.ts';
 
 /** Returns the JSON fields of a response header. */
 export function headerJson(reply: ReplyHeader) {
   return {
-    cluster_id: unlessEmpty(reply.clusterId),
+    cluster_id: omitEmpty(reply.clusterId),
     member_id: reply.nodeId,
-    revision: unlessEmpty(reply.revision),
-    raft_term: unlessEmpty(reply.term),
+    revision: omitEmpty(reply.revision),
+    raft_term: omitEmpty(reply.term),
   };
 }
 
 /** Returns the JSON for a key-value pair, omitting zero-valued fields. */
 export function pairJson(each: KeyValue): Json {
   return {
-    key: unlessEmpty(each.key),
-    create_revision: unlessEmpty(each.createRevision),
-    mod_revision: unlessEmpty(each.modRevision),
-    version: unlessEmpty(each.version),
-    value: unlessEmpty(each.value),
-    lease: unlessEmpty(each.lease),
+    key: omitEmpty(each.key),
+    create_revision: omitEmpty(each.createRevision),
+    mod_revision: omitEmpty(each.modRevision),
+    version: omitEmpty(each.version),
+    value: omitEmpty(each.value),
+    lease: omitEmpty(each.lease),
   };
 }

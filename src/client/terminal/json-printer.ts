@@ -9,7 +9,7 @@ import { alarmText, createJsonAlarmPrinter } from './alarm-printer.ts';
 import { createJsonAuthPrinter } from './auth-printer.ts';
 import { formatGoDuration } from './go-duration.ts';
 import { createJsonHistoryPrinter } from './history-printer.ts';
-import { type Json, printJson, unlessEmpty } from './json.ts';
+import { type Json, omitEmpty, printJson } from './json.ts';
 import { headerJson, pairJson } from './json-parts.ts';
 import { createJsonLeasePrinter } from './lease-printer.ts';
 import { createJsonMemberPrinter } from './member-printer.ts';
@@ -23,7 +23,7 @@ import { createJsonWatchPrinter } from './watch-printer.ts';
 export function createJsonPrinter(output: Output): Printer {
   const print = (value: Json): void => output(`${printJson(value)}\n`);
   return {
-    refused: [],
+    unsupported: [],
     ...createKeyPrinter(print),
     ...createJsonTxnPrinter(output),
     ...createJsonWatchPrinter(output),
@@ -48,15 +48,15 @@ function createKeyPrinter(print: (value: Json) => void): KeyPrinter {
     range: (reply) =>
       print({
         header: headerJson(reply),
-        kvs: unlessEmpty(reply.kvs.map(pairJson)),
-        more: unlessEmpty(reply.more),
-        count: unlessEmpty(reply.count),
+        kvs: omitEmpty(reply.kvs.map(pairJson)),
+        more: omitEmpty(reply.more),
+        count: omitEmpty(reply.count),
       }),
     delete: (reply) =>
       print({
         header: headerJson(reply),
-        deleted: unlessEmpty(reply.deleted),
-        prev_kvs: unlessEmpty(reply.prevKvs.map(pairJson)),
+        deleted: omitEmpty(reply.deleted),
+        prev_kvs: omitEmpty(reply.prevKvs.map(pairJson)),
       }),
   };
 }
@@ -70,16 +70,16 @@ function createClusterPrinter(print: (value: Json) => void): ClusterPrinter {
           Endpoint: endpoint,
           Status: {
             header: headerJson(status),
-            version: unlessEmpty(status.version),
-            dbSize: unlessEmpty(status.dbSizeBytes),
+            version: omitEmpty(status.version),
+            dbSize: omitEmpty(status.dbSizeBytes),
             leader: status.leader === NO_NODE ? undefined : status.leader,
-            raftIndex: unlessEmpty(status.lastIndex),
-            raftTerm: unlessEmpty(status.term),
-            raftAppliedIndex: unlessEmpty(status.appliedIndex),
-            errors: unlessEmpty(listAlarms(status).map(alarmText)),
-            dbSizeInUse: unlessEmpty(status.dbSizeInUseBytes),
-            dbSizeQuota: unlessEmpty(status.quotaBytes),
-            isLearner: unlessEmpty(status.isLearner),
+            raftIndex: omitEmpty(status.lastIndex),
+            raftTerm: omitEmpty(status.term),
+            raftAppliedIndex: omitEmpty(status.appliedIndex),
+            errors: omitEmpty(listAlarms(status).map(alarmText)),
+            dbSizeInUse: omitEmpty(status.dbSizeInUseBytes),
+            dbSizeQuota: omitEmpty(status.quotaBytes),
+            isLearner: omitEmpty(status.isLearner),
           },
         })),
       ),
@@ -89,9 +89,9 @@ function createClusterPrinter(print: (value: Json) => void): ClusterPrinter {
           Endpoint: endpoint,
           HashKV: {
             header: headerJson(reply),
-            hash: unlessEmpty(reply.hash),
-            compact_revision: unlessEmpty(reply.compactRevision),
-            hash_revision: unlessEmpty(reply.hashRevision),
+            hash: omitEmpty(reply.hash),
+            compact_revision: omitEmpty(reply.compactRevision),
+            hash_revision: omitEmpty(reply.hashRevision),
           },
         })),
       ),
@@ -101,7 +101,7 @@ function createClusterPrinter(print: (value: Json) => void): ClusterPrinter {
           endpoint,
           health: isHealthy,
           took: formatGoDuration(tookMs),
-          error: unlessEmpty(error),
+          error: omitEmpty(error),
         })),
       ),
   };

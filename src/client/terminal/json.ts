@@ -30,7 +30,7 @@ export function printJson(value: Json): string {
 }
 
 /** Returns the value, or undefined where Go's omitempty would omit it: 0, false, null or empty. */
-export function unlessEmpty<T extends Json>(value: T): T | undefined {
+export function omitEmpty<T extends Json>(value: T): T | undefined {
   if (value === 0 || value === 0n || value === false || value === '' || value === null) {
     return undefined;
   }
@@ -43,8 +43,8 @@ function isList(value: object): value is readonly Json[] {
 }
 
 /** Characters that Go escapes differently from JavaScript. */
-const OTHERWISE = /[<>&\b\f\u2028\u2029]/;
-const EACH_OTHERWISE = /[<>&\u2028\u2029]|\\b|\\f|\\\\/g;
+const GO_ESCAPED = /[<>&\b\f\u2028\u2029]/;
+const GO_ESCAPED_GLOBAL = /[<>&\u2028\u2029]|\\b|\\f|\\\\/g;
 
 /** Strings that need no escapes in either: printable ASCII except `"`, `&`, `<`, `>` and `\`. */
 const PLAIN = /^[ !#-%'-;=?-[\]-~]*$/;
@@ -53,7 +53,7 @@ const PLAIN = /^[ !#-%'-;=?-[\]-~]*$/;
 export function quote(text: string): string {
   if (PLAIN.test(text)) return `"${text}"`;
   const json = JSON.stringify(text);
-  return OTHERWISE.test(text) ? json.replace(EACH_OTHERWISE, escapeOne) : json;
+  return GO_ESCAPED.test(text) ? json.replace(GO_ESCAPED_GLOBAL, escapeOne) : json;
 }
 
 function escapeOne(piece: string): string {

@@ -8,7 +8,7 @@
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { printField, printHeaderFields } from './field-lines.ts';
 import { goQuote } from './go-quote.ts';
-import { type Json, printJson, unlessEmpty } from './json.ts';
+import { type Json, omitEmpty, printJson } from './json.ts';
 import { headerJson } from './json-parts.ts';
 import { type LeasePrinter, leaseName, type Output } from './printer.ts';
 
@@ -61,7 +61,7 @@ export function createJsonLeasePrinter(output: Output): LeasePrinter {
         id: reply.id,
         ttl: reply.ttlSeconds,
         'granted-ttl': reply.grantedTtlSeconds,
-        keys: unlessEmpty(reply.keys) ?? null,
+        keys: omitEmpty(reply.keys) ?? null,
       }),
     leaseList: (reply) => print(reply, { leases: reply.ids.map((id) => ({ id })) }),
   };

@@ -10,7 +10,7 @@ import { assert } from '../../assert.ts';
 import { formatEndpoint } from '../routing/endpoint.ts';
 import { printField, printHeaderFields } from './field-lines.ts';
 import { goQuote } from './go-quote.ts';
-import { type Json, unlessEmpty } from './json.ts';
+import { type Json, omitEmpty } from './json.ts';
 import { headerJson } from './json-parts.ts';
 import { hexId, type MemberPrinter, type MemberScheme, type Output } from './printer.ts';
 import { drawTable } from './table.ts';
@@ -97,10 +97,10 @@ function memberCells(member: Member, scheme: MemberScheme): string[] {
 function memberJson(member: Member, scheme: MemberScheme): Json {
   return {
     ID: member.id,
-    name: unlessEmpty(member.name),
+    name: omitEmpty(member.name),
     peerURLs: [peerUrl(member, scheme)],
-    clientURLs: unlessEmpty([clientUrl(member, scheme)].filter((url) => url !== '')),
-    isLearner: unlessEmpty(member.isLearner),
+    clientURLs: omitEmpty([clientUrl(member, scheme)].filter((url) => url !== '')),
+    isLearner: omitEmpty(member.isLearner),
   };
 }
 

@@ -75,7 +75,7 @@ export type TxnPrinter = {
 
 /** Prints watch responses. */
 export type WatchPrinter = {
-  readonly watch: (told: WatchEvents, style: PairStyle) => void;
+  readonly watch: (batch: WatchEvents, style: PairStyle) => void;
   /** Reports that the watch was cancelled because its next revision is compacted. */
   readonly watchCancelled: (compactRevision: number) => void;
   /** Prints the current value of an observed key, such as an election's leader. */
@@ -168,7 +168,7 @@ export type SnapshotPrinter = {
 };
 
 /** The print methods for all kinds of response. */
-export type Answers = KeyPrinter &
+export type ResponsePrinters = KeyPrinter &
   SnapshotPrinter &
   TxnPrinter &
   WatchPrinter &
@@ -181,12 +181,12 @@ export type Answers = KeyPrinter &
   ClusterPrinter;
 
 /** A kind of response that can be printed. */
-export type Answer = keyof Answers;
+export type ResponseKind = keyof ResponsePrinters;
 
 /** One output format. */
-export type Printer = Answers & {
+export type Printer = ResponsePrinters & {
   /** Responses that this format does not support. Check this before sending the request. */
-  readonly refused: readonly Answer[];
+  readonly unsupported: readonly ResponseKind[];
 };
 
 /** Formats a node ID as etcdctl formats member IDs: unpadded hex. */

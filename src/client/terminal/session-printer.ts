@@ -1,6 +1,6 @@
 /** Prints session responses. */
 
-import type { SessionFacts } from '../../../include/kvstore.ts';
+import type { SessionInfo } from '../../../include/kvstore.ts';
 import type { SessionListReply } from '../../../include/rpc.ts';
 import { formatByteSize } from './byte-size.ts';
 import { printField, printHeaderFields } from './field-lines.ts';
@@ -70,7 +70,7 @@ export function drawSessions({ sessions }: SessionListReply): string {
   return drawTable(HEADERS, sessions.map(cells));
 }
 
-function cells(each: SessionFacts): string[] {
+function cells(each: SessionInfo): string[] {
   const { session, ttlSeconds, answers, answerBytes, lastIndex } = each;
   const size = formatByteSize(answerBytes);
   return [String(session), `${ttlSeconds}s`, String(answers), size, String(lastIndex)];

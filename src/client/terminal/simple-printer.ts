@@ -24,10 +24,10 @@ import { createSimpleTxnPrinter } from './txn-printer.ts';
 import { createSimpleWatchPrinter } from './watch-printer.ts';
 
 /** Creates the printer for the simple format. */
-export function createSimplePrinter(output: Output, errorOutput: Output): Printer {
+export function createSimplePrinter(output: Output, stderr: Output): Printer {
   const keys = createKeyPrinter(output);
   return {
-    refused: [],
+    unsupported: [],
     ...keys,
     ...createSimpleTxnPrinter(output, keys),
     ...createSimpleWatchPrinter(output),
@@ -38,7 +38,7 @@ export function createSimplePrinter(output: Output, errorOutput: Output): Printe
     ...createSimpleMemberPrinter(output),
     ...createSimpleAuthPrinter(output),
     ...createSimpleSnapshotPrinter(output),
-    ...createClusterPrinter(output, errorOutput),
+    ...createClusterPrinter(output, stderr),
   };
 }
 
@@ -58,7 +58,7 @@ function createKeyPrinter(output: Output): KeyPrinter {
   };
 }
 
-function createClusterPrinter(output: Output, errorOutput: Output): ClusterPrinter {
+function createClusterPrinter(output: Output, stderr: Output): ClusterPrinter {
   return {
     moveLeader: (reply, target) => {
       output(`Leadership transferred from ${hexId(reply.nodeId)} to ${hexId(target)}\n`);
@@ -75,7 +75,7 @@ function createClusterPrinter(output: Output, errorOutput: Output): ClusterPrint
           const took = formatGoDuration(tookMs);
           output(`${endpoint} is healthy: successfully committed proposal: took = ${took}\n`);
         } else {
-          errorOutput(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
+          stderr(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
         }
       }
     },

@@ -4,7 +4,7 @@ import { assert } from '../../assert.ts';
 import { formatByteSize } from './byte-size.ts';
 import { formatGoDuration } from './go-duration.ts';
 import { drawMembers } from './member-printer.ts';
-import type { Answer, Answers, EndpointStatus, Output, Printer } from './printer.ts';
+import type { EndpointStatus, Output, Printer, ResponseKind, ResponsePrinters } from './printer.ts';
 import { drawSessions } from './session-printer.ts';
 import { hashCells, statusCells } from './simple-printer.ts';
 import { createTableSnapshotPrinter } from './snapshot-printer.ts';
@@ -30,11 +30,11 @@ const HASH_HEADERS = ['endpoint', 'hash'];
 const HEALTH_HEADERS = ['endpoint', 'health', 'took', 'error'];
 
 /** Placeholder for responses that have no table format. */
-const refuse = (): void => assert(false, 'the answer has no form as a table');
+const unsupportedResponse = (): void => assert(false, 'the answer has no form as a table');
 
 /** The responses that the table format does not support. */
-const REFUSED: Omit<
-  Answers,
+const UNSUPPORTED: Omit<
+  ResponsePrinters,
   | 'endpointStatus'
   | 'endpointHash'
   | 'endpointHealth'
@@ -43,37 +43,37 @@ const REFUSED: Omit<
   | 'snapshotStatus'
   | 'snapshotHash'
 > = {
-  put: refuse,
-  range: refuse,
-  delete: refuse,
-  txn: refuse,
-  watch: refuse,
-  watchCancelled: refuse,
-  observed: refuse,
-  history: refuse,
-  leaseGrant: refuse,
-  leaseRevoke: refuse,
-  leaseKeepAlive: refuse,
-  leaseGone: refuse,
-  leaseTimeToLive: refuse,
-  leaseList: refuse,
-  alarms: refuse,
-  sessionEnd: refuse,
-  moveLeader: refuse,
-  memberChange: refuse,
-  authChange: refuse,
-  authStatus: refuse,
-  userList: refuse,
-  roleList: refuse,
-  rolesOf: refuse,
-  role: refuse,
+  put: unsupportedResponse,
+  range: unsupportedResponse,
+  delete: unsupportedResponse,
+  txn: unsupportedResponse,
+  watch: unsupportedResponse,
+  watchCancelled: unsupportedResponse,
+  observed: unsupportedResponse,
+  history: unsupportedResponse,
+  leaseGrant: unsupportedResponse,
+  leaseRevoke: unsupportedResponse,
+  leaseKeepAlive: unsupportedResponse,
+  leaseGone: unsupportedResponse,
+  leaseTimeToLive: unsupportedResponse,
+  leaseList: unsupportedResponse,
+  alarms: unsupportedResponse,
+  sessionEnd: unsupportedResponse,
+  moveLeader: unsupportedResponse,
+  memberChange: unsupportedResponse,
+  authChange: unsupportedResponse,
+  authStatus: unsupportedResponse,
+  userList: unsupportedResponse,
+  roleList: unsupportedResponse,
+  rolesOf: unsupportedResponse,
+  role: unsupportedResponse,
 };
 
 /** Creates the printer for the table format. */
 export function createTablePrinter(output: Output): Printer {
   return {
-    ...REFUSED,
-    refused: answerNames(REFUSED),
+    ...UNSUPPORTED,
+    unsupported: responseKinds(UNSUPPORTED),
     memberList: (reply, scheme) => output(drawMembers(reply, scheme)),
     sessionList: (reply) => output(drawSessions(reply)),
     ...createTableSnapshotPrinter(output),
@@ -102,6 +102,6 @@ function statusRow(each: EndpointStatus): string[] {
   return [endpoint, id, version, ...sizes, ...rest];
 }
 
-function answerNames(answers: Partial<Answers>): Answer[] {
-  return Object.keys(answers).filter((name): name is Answer => name in answers);
+function responseKinds(printers: Partial<ResponsePrinters>): ResponseKind[] {
+  return Object.keys(printers).filter((name): name is ResponseKind => name in printers);
 }

@@ -1,8 +1,8 @@
 /** `kvorum top`: one row per node, with its activity since the previous poll. */
 
-import type { MemberWork } from '../../../include/dashboard.ts';
+import type { MemberActivity } from '../../../include/dashboard.ts';
 import type { StatusReply } from '../../../include/rpc.ts';
-import type { WorkingNode } from '../operations/lookout.ts';
+import type { MonitoredNode } from '../operations/lookout.ts';
 import { formatByteSize } from './byte-size.ts';
 import { statusRows } from './cluster-status.ts';
 import { hexId } from './printer.ts';
@@ -18,7 +18,7 @@ const HEADERS: readonly string[] = [
  *
  * @param columnsMax maximum width; a wider table is split into several
  */
-export function drawTop(nodes: readonly WorkingNode[], columnsMax: number): string {
+export function drawTop(nodes: readonly MonitoredNode[], columnsMax: number): string {
   const rows = statusRows(nodes);
   return drawFoldedTable(
     HEADERS,
@@ -33,7 +33,7 @@ export function drawTop(nodes: readonly WorkingNode[], columnsMax: number): stri
   );
 }
 
-function cells(work: MemberWork, status: StatusReply, lag: number | undefined): string[] {
+function cells(work: MemberActivity, status: StatusReply, lag: number | undefined): string[] {
   return [
     wholeText(work.appliedRate),
     wholeText(lag),

@@ -8,7 +8,7 @@
 import { OpKind, type TxnOpResult, type TxnResult } from '../../../include/kvstore.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { printField, printHeaderFields } from './field-lines.ts';
-import { type Json, printJson, unlessEmpty } from './json.ts';
+import { type Json, omitEmpty, printJson } from './json.ts';
 import { headerJson, pairJson } from './json-parts.ts';
 import type { KeyPrinter, Output, PairStyle, TxnPrinter } from './printer.ts';
 
@@ -83,8 +83,8 @@ function innerHeader(revision: number): ReplyHeader {
 
 function branchJson({ succeeded, results }: TxnResult) {
   return {
-    succeeded: unlessEmpty(succeeded),
-    responses: unlessEmpty(results.map((each) => ({ Response: opResultJson(each) }))),
+    succeeded: omitEmpty(succeeded),
+    responses: omitEmpty(results.map((each) => ({ Response: opResultJson(each) }))),
   };
 }
 
@@ -93,8 +93,8 @@ function opResultJson({ kind, result }: TxnOpResult): Json {
   switch (kind) {
     case OpKind.Range: {
       const { kvs, more, count } = result;
-      const members = { kvs: unlessEmpty(kvs.map(pairJson)), more: unlessEmpty(more) };
-      return { ResponseRange: { header, ...members, count: unlessEmpty(count) } };
+      const members = { kvs: omitEmpty(kvs.map(pairJson)), more: omitEmpty(more) };
+      return { ResponseRange: { header, ...members, count: omitEmpty(count) } };
     }
     case OpKind.Put: {
       const { prevKv } = result;
@@ -103,9 +103,9 @@ function opResultJson({ kind, result }: TxnOpResult): Json {
     }
     case OpKind.DeleteRange: {
       const { deleted, prevKvs } = result;
-      const previous = unlessEmpty(prevKvs.map(pairJson));
+      const previous = omitEmpty(prevKvs.map(pairJson));
       return {
-        ResponseDeleteRange: { header, deleted: unlessEmpty(deleted), prev_kvs: previous },
+        ResponseDeleteRange: { header, deleted: omitEmpty(deleted), prev_kvs: previous },
       };
     }
     case OpKind.Txn:

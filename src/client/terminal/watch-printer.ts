@@ -7,7 +7,7 @@
 
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
 import { printField, printPairFields } from './field-lines.ts';
-import { type Json, printJson, unlessEmpty } from './json.ts';
+import { type Json, omitEmpty, printJson } from './json.ts';
 import { pairJson } from './json-parts.ts';
 import { printPair } from './pair-lines.ts';
 import type { Output, WatchPrinter } from './printer.ts';
@@ -35,21 +35,21 @@ export function createSimpleWatchPrinter(output: Output): WatchPrinter {
 /** Creates the watch printer for the JSON format. */
 export function createJsonWatchPrinter(output: Output): WatchPrinter {
   const print = (revision: number, events: readonly Json[], compactRevision: number): void => {
-    const told = {
-      Header: { revision: unlessEmpty(revision) },
+    const response = {
+      Header: { revision: omitEmpty(revision) },
       Events: events,
       CompactRevision: compactRevision,
       Canceled: compactRevision > 0,
       Created: false,
     };
-    output(`${printJson(told)}\n`);
+    output(`${printJson(response)}\n`);
   };
   return {
     watch: ({ revision, events }) => print(revision, events.map(eventJson), 0),
     watchCancelled: (compactRevision) => print(0, [], compactRevision),
     observed: (pair) => {
-      const told = { header: { revision: pair.modRevision }, kvs: [pairJson(pair)] };
-      output(`${printJson(told)}\n`);
+      const response = { header: { revision: pair.modRevision }, kvs: [pairJson(pair)] };
+      output(`${printJson(response)}\n`);
     },
   };
 }
@@ -75,7 +75,7 @@ export function createFieldsWatchPrinter(output: Output): WatchPrinter {
 
 function eventJson({ kind, kv, prevKv }: WatchEvent): Json {
   return {
-    type: unlessEmpty(kind),
+    type: omitEmpty(kind),
     kv: pairJson(kv),
     prev_kv: prevKv === undefined ? undefined : pairJson(prevKv),
   };

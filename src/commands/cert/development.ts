@@ -5,11 +5,11 @@
 
 import { join } from 'node:path';
 import { AUTHORITY_DAYS, CERTIFICATE_DAYS } from '../../../include/certificates.ts';
-import { refuseArguments } from '../line/errors.ts';
+import { rejectArguments } from '../line/errors.ts';
 import { readDevCluster } from '../server/conf-file.ts';
-import { flagReader, readDataDir, readSwitch } from '../server/flags.ts';
+import { flagReader, readBooleanFlag, readDataDir } from '../server/flags.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { AUTHORITY, certificatePath, isTaken, keyPath } from './files.ts';
+import { AUTHORITY, certificateExists, certificatePath, keyPath } from './files.ts';
 import { initAuthority, issueCertificates } from './issue.ts';
 
 /** Base names of the files. All nodes of the process share one certificate. */
@@ -17,10 +17,10 @@ const NODES = 'dev';
 const CLIENT = 'client';
 
 /** TLS flags for the development nodes and for their clients. */
-export type OwnCertificates = {
+export type DevCertificates = {
   readonly flags: Readonly<Record<string, string>>;
   /** Flags for a client, each preceded by a space. */
-  readonly proof: string;
+  readonly clientFlags: string;
 };
 
 /**
@@ -29,33 +29,33 @@ export type OwnCertificates = {
  *
  * @throws CommandError, NodeFault
  */
-export async function makeOwnCertificates(
+export async function createDevCertificates(
   argv: Readonly<Record<string, unknown>>,
   terminal: Terminal,
-): Promise<OwnCertificates> {
+): Promise<DevCertificates> {
   const flag = flagReader(argv, terminal.environment);
   const given = ['cert-file', 'key-file', 'trusted-ca-file'].find((name) => flag(name));
-  if (given !== undefined) refuseArguments(`--tls makes certificates: leave out --${given}`);
+  if (given !== undefined) rejectArguments(`--tls makes certificates: leave out --${given}`);
   const { nodes } = readDevCluster(flag);
   const dir = join(readDataDir(flag), 'certs');
   const silent = { ...terminal, write: () => {} };
   const nowMs = Date.now();
-  if (!isTaken(dir, AUTHORITY)) {
+  if (!certificateExists(dir, AUTHORITY)) {
     const validity = { nowMs, days: AUTHORITY_DAYS };
     await initAuthority(silent, { dir, name: 'kvorum dev CA', force: false, validity });
   }
-  const how = { dir, force: true, validity: { nowMs, days: CERTIFICATE_DAYS } };
+  const issueOptions = { dir, force: true, validity: { nowMs, days: CERTIFICATE_DAYS } };
   const hosts = nodes.map(({ address }) => address).join();
-  await issueCertificates(silent, { ...how, server: NODES, hosts });
+  await issueCertificates(silent, { ...issueOptions, server: NODES, hosts });
   const caFile = certificatePath(dir, AUTHORITY);
   const flags = {
     'cert-file': certificatePath(dir, NODES),
     'key-file': keyPath(dir, NODES),
     'trusted-ca-file': caFile,
   };
-  const proof = ` --cacert ${caFile}`;
-  if (!readSwitch(argv, flag, 'client-cert-auth')) return { flags, proof };
-  await issueCertificates(silent, { ...how, client: CLIENT });
-  const own = ` --cert ${certificatePath(dir, CLIENT)} --key ${keyPath(dir, CLIENT)}`;
-  return { flags, proof: `${proof}${own}` };
+  const clientFlags = ` --cacert ${caFile}`;
+  if (!readBooleanFlag(argv, flag, 'client-cert-auth')) return { flags, clientFlags };
+  await issueCertificates(silent, { ...issueOptions, client: CLIENT });
+  const certFlags = ` --cert ${certificatePath(dir, CLIENT)} --key ${keyPath(dir, CLIENT)}`;
+  return { flags, clientFlags: `${clientFlags}${certFlags}` };
 }

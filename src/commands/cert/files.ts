@@ -17,7 +17,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import type { CertificateFacts, CertificatePair } from '../../../include/certificates.ts';
+import type { CertificateInfo, CertificatePair } from '../../../include/certificates.ts';
 import { describeCertificate, findAuthorityFault } from '../../tls/certificates/describe.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 
@@ -43,7 +43,7 @@ export function keyPath(directory: string, name: string): string {
 }
 
 /** Returns true if a certificate or key with this name exists. */
-export function isTaken(directory: string, name: string): boolean {
+export function certificateExists(directory: string, name: string): boolean {
   return existsSync(certificatePath(directory, name)) || existsSync(keyPath(directory, name));
 }
 
@@ -73,7 +73,7 @@ export function readPair(directory: string, name: string): CertificatePair {
 
 /** Reads the CA and checks that it can sign. @throws CommandError */
 export function readAuthority(directory: string, nowMs: number): CertificatePair {
-  if (!isTaken(directory, AUTHORITY)) {
+  if (!certificateExists(directory, AUTHORITY)) {
     const remedy = `make one with \`kvorum cert init --dir ${directory}\``;
     throw badFile(`${directory} has no authority, ca.crt and ca.key: ${remedy}`);
   }
@@ -84,7 +84,7 @@ export function readAuthority(directory: string, nowMs: number): CertificatePair
 }
 
 /** Parses a PEM certificate. `path` is for the error message. @throws CommandError */
-export function describeFile(path: string, certificate: string): CertificateFacts {
+export function describeFile(path: string, certificate: string): CertificateInfo {
   try {
     return describeCertificate(certificate);
   } catch {
@@ -135,8 +135,8 @@ function attempt<T>(path: string, done: 'read' | 'made' | 'written', act: () => 
   try {
     return act();
   } catch (cause) {
-    const why = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
-    throw badFile(`${path} cannot be ${done} (${why})`);
+    const reason = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    throw badFile(`${path} cannot be ${done} (${reason})`);
   }
 }
 

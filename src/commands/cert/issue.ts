@@ -2,7 +2,7 @@
 
 import { isIP } from 'node:net';
 import {
-  type CertificateFacts,
+  type CertificateInfo,
   type CertificatePair,
   type CertificateRequest,
   COMMON_NAME_CHARACTERS_MAX,
@@ -11,22 +11,22 @@ import {
 import { isAddress, nodeOf } from '../../node/peers/nodes-conf.ts';
 import { daysLeft, describeCertificate, isSignedBy } from '../../tls/certificates/describe.ts';
 import { createAuthority, issueCertificate } from '../../tls/certificates/issue.ts';
-import { CommandError, ExitCode, refuseArguments } from '../line/errors.ts';
+import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { readCluster } from '../server/conf-file.ts';
 import { flagReader, readNodeId } from '../server/flags.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import {
   AUTHORITY,
+  certificateExists,
   certificatePath,
   describeFile,
-  isTaken,
   readAuthority,
   readPair,
   writePair,
 } from './files.ts';
 
 /** Loopback names that every node certificate includes. */
-const OWN_HOSTS = ['localhost', '127.0.0.1', '::1'];
+const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
 
 /** The flags of `cert init`. */
 export type InitOptions = {
@@ -51,14 +51,18 @@ export type IssueOptions = {
 /** Creates a CA. @throws CommandError */
 export async function initAuthority(terminal: Terminal, options: InitOptions): Promise<void> {
   const { dir, name, validity } = options;
-  refuseName('name', name);
-  if (!options.force && isTaken(dir, AUTHORITY)) {
+  validateName('name', name);
+  if (!options.force && certificateExists(dir, AUTHORITY)) {
     const there = `${certificatePath(dir, AUTHORITY)} or its key is there already`;
     throw new CommandError(ExitCode.Error, `${there}: --force makes another authority`);
   }
   const pair = await createAuthority(name, validity);
   writePair(dir, AUTHORITY, pair);
-  tell(terminal, certificatePath(dir, AUTHORITY), describeCertificate(pair.certificate));
+  printCertificate(
+    terminal,
+    certificatePath(dir, AUTHORITY),
+    describeCertificate(pair.certificate),
+  );
 }
 
 /**
@@ -73,7 +77,7 @@ export async function issueCertificates(terminal: Terminal, options: IssueOption
   const authority = readAuthority(dir, validity.nowMs);
   const kept = options.force
     ? []
-    : requests.filter((request) => isThere(dir, request, authority, validity.nowMs));
+    : requests.filter((request) => hasMatchingCertificate(dir, request, authority, validity.nowMs));
   for (const request of requests) {
     const path = certificatePath(dir, request.commonName);
     if (kept.includes(request)) {
@@ -82,15 +86,15 @@ export async function issueCertificates(terminal: Terminal, options: IssueOption
     }
     const pair = await issueCertificate(request, validity, authority);
     writePair(dir, request.commonName, pair);
-    tell(terminal, path, describeCertificate(pair.certificate));
+    printCertificate(terminal, path, describeCertificate(pair.certificate));
   }
 }
 
 /** Prints one line that describes a newly written certificate. */
-export function tell(terminal: Terminal, path: string, facts: CertificateFacts): void {
+export function printCertificate(terminal: Terminal, path: string, facts: CertificateInfo): void {
   const { commonName, hosts, endsAtMs } = facts;
-  const whom = hosts.length === 0 ? commonName : `${commonName} at ${hosts.join(', ')}`;
-  terminal.write(`${path}: ${whom}, until ${new Date(endsAtMs).toISOString().slice(0, 10)}\n`);
+  const subject = hosts.length === 0 ? commonName : `${commonName} at ${hosts.join(', ')}`;
+  terminal.write(`${path}: ${subject}, until ${new Date(endsAtMs).toISOString().slice(0, 10)}\n`);
 }
 
 /** Builds the certificate requests from the flags. Each common name is also the file name. */
@@ -98,23 +102,23 @@ function readRequests(terminal: Terminal, options: IssueOptions): CertificateReq
   const { client, server, id, conf, hosts = '' } = options;
   if (client !== undefined) {
     if ([server, conf, id, options.hosts].some((flag) => flag !== undefined)) {
-      refuseArguments('--client is for a user: leave out --server, --conf, --id and --hosts');
+      rejectArguments('--client is for a user: leave out --server, --conf, --id and --hosts');
     }
     return [{ commonName: fileName('client', client), hosts: [], usages: ['client'] }];
   }
   const others = hosts.split(',').flatMap((host) => host.trim() || []);
   const wrong = others.find((host) => !isAddress(host));
   if (wrong !== undefined) {
-    refuseArguments(`--hosts "${wrong}": expected host names and IP addresses, comma separated`);
+    rejectArguments(`--hosts "${wrong}": expected host names and IP addresses, comma separated`);
   }
   const request = (commonName: string, own: readonly string[]): CertificateRequest => ({
     commonName,
-    hosts: [...new Set([...own, ...OWN_HOSTS, ...others].map(plainHost))],
+    hosts: [...new Set([...own, ...LOOPBACK_HOSTS, ...others].map(normalizeHost))],
     usages: ['server', 'client'],
   });
   if (server !== undefined) {
     if (conf !== undefined || id !== undefined) {
-      refuseArguments('--server is for a member without nodes.conf: leave out --conf and --id');
+      rejectArguments('--server is for a member without nodes.conf: leave out --conf and --id');
     }
     return [request(fileName('server', server), [])];
   }
@@ -125,21 +129,21 @@ function readRequests(terminal: Terminal, options: IssueOptions): CertificateReq
 
 /** Checks that a common name is usable as a file name, and returns it. @throws CommandError */
 function fileName(flag: string, name: string): string {
-  refuseName(flag, name);
+  validateName(flag, name);
   if (name !== AUTHORITY && !/^node-\d+$|^[.-]|[/\\]/.test(name)) return name;
   const expected = 'expected no path, nor the name of a node or of the authority';
-  return refuseArguments(`--${flag} "${name}": ${expected}`);
+  return rejectArguments(`--${flag} "${name}": ${expected}`);
 }
 
 /** Normalises a host for a certificate: lower case, no trailing dot, canonical IPv6. */
-function plainHost(host: string): string {
+function normalizeHost(host: string): string {
   if (isIP(host) === 6) return new URL(`http://[${host}]`).hostname.slice(1, -1);
   return host.replace(/\.$/, '').toLowerCase();
 }
 
-function refuseName(flag: string, name: string): void {
+function validateName(flag: string, name: string): void {
   if (name !== '' && name.length <= COMMON_NAME_CHARACTERS_MAX && !/\p{Cc}/u.test(name)) return;
-  refuseArguments(`--${flag}: expected 1 to ${COMMON_NAME_CHARACTERS_MAX} characters`);
+  rejectArguments(`--${flag}: expected 1 to ${COMMON_NAME_CHARACTERS_MAX} characters`);
 }
 
 /**
@@ -147,24 +151,23 @@ function refuseName(flag: string, name: string): void {
  *
  * @throws CommandError if one exists but does not satisfy it
  */
-function isThere(
+function hasMatchingCertificate(
   dir: string,
   { commonName, hosts, usages }: CertificateRequest,
   authority: CertificatePair,
   nowMs: number,
 ): boolean {
-  if (!isTaken(dir, commonName)) return false;
+  if (!certificateExists(dir, commonName)) return false;
   const path = certificatePath(dir, commonName);
-  const refuse = (why: string, remedy = '`kvorum cert issue --force` makes a new one'): never => {
-    throw new CommandError(ExitCode.Error, `${path} is there, but ${why}: ${remedy}`);
+  const fail = (reason: string, remedy = '`kvorum cert issue --force` makes a new one'): never => {
+    throw new CommandError(ExitCode.Error, `${path} is there, but ${reason}: ${remedy}`);
   };
   const { certificate } = readPair(dir, commonName);
   const facts = describeFile(path, certificate);
-  if (String(facts.usages) !== String(usages))
-    refuse(`is for use as ${facts.usages.join(' and ')}`);
+  if (String(facts.usages) !== String(usages)) fail(`is for use as ${facts.usages.join(' and ')}`);
   const missing = hosts.find((host) => !facts.hosts.includes(host));
-  if (missing !== undefined) refuse(`does not name ${missing}`);
-  if (!isSignedBy(certificate, authority.certificate)) refuse('another authority signed it');
-  if (daysLeft(facts, nowMs) < 0) refuse('has ended', '`kvorum cert renew` lets it go on');
+  if (missing !== undefined) fail(`does not name ${missing}`);
+  if (!isSignedBy(certificate, authority.certificate)) fail('another authority signed it');
+  if (daysLeft(facts, nowMs) < 0) fail('has ended', '`kvorum cert renew` lets it go on');
   return true;
 }

@@ -17,7 +17,7 @@ import {
   readText,
   writeCertificate,
 } from './files.ts';
-import { tell } from './issue.ts';
+import { printCertificate } from './issue.ts';
 
 /** The flags of `cert renew`. */
 export type RenewOptions = {
@@ -56,6 +56,6 @@ export async function renewCertificates(terminal: Terminal, options: RenewOption
     const days = options.days ?? (name === AUTHORITY ? AUTHORITY_DAYS : CERTIFICATE_DAYS);
     const renewed = await renewCertificate(certificate, { nowMs, days }, authority);
     writeCertificate(dir, name, renewed);
-    tell(terminal, path, describeCertificate(renewed));
+    printCertificate(terminal, path, describeCertificate(renewed));
   }
 }

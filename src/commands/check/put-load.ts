@@ -12,14 +12,14 @@ export type PutLoad = {
   readonly keyBytes: number;
   readonly valueBytes: number;
   /** Maximum number of puts in flight. */
-  readonly atOnce: number;
+  readonly concurrency: number;
   /** Given the puts started so far, returns how many should have started, or undefined to stop. */
-  readonly due: (begun: number) => number | undefined;
+  readonly due: (startedCount: number) => number | undefined;
   readonly signal: AbortSignal;
 };
 
 /** Throughput, latency and failures of a finished load. */
-export type PutTimes = {
+export type PutStats = {
   readonly perSecond: number;
   readonly slowestSeconds: number;
   readonly deviationSeconds: number;
@@ -28,16 +28,16 @@ export type PutTimes = {
 };
 
 /** Interval between calls to `due`, in milliseconds. */
-const LOOK_MS = 5;
+const POLL_MS = 5;
 
 /** Sends puts as they become due until the load ends, and returns the measurements. */
-export async function putAll(client: Client, load: PutLoad): Promise<PutTimes> {
-  const { prefix, keyBytes, valueBytes, atOnce, due, signal } = load;
+export async function putAll(client: Client, load: PutLoad): Promise<PutStats> {
+  const { prefix, keyBytes, valueBytes, concurrency, due, signal } = load;
   const value = Buffer.alloc(valueBytes);
   const times: number[] = [];
   const failures = new Map<string, number>();
-  let begun = 0;
-  let underWay = 0;
+  let startedCount = 0;
+  let inFlight = 0;
   let onEnded = (): void => {};
   const putOne = async (): Promise<void> => {
     const key = Buffer.concat([Buffer.from(prefix), randomBytes(keyBytes)]);
@@ -46,10 +46,10 @@ export async function putAll(client: Client, load: PutLoad): Promise<PutTimes> {
       await client.put(key, value);
       times.push((performance.now() - startMs) / 1_000);
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause);
-      failures.set(why, (failures.get(why) ?? 0) + 1);
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      failures.set(reason, (failures.get(reason) ?? 0) + 1);
     }
-    underWay -= 1;
+    inFlight -= 1;
     onEnded();
   };
   const ended = (): Promise<void> => {
@@ -59,19 +59,19 @@ export async function putAll(client: Client, load: PutLoad): Promise<PutTimes> {
   };
 
   const startMs = performance.now();
-  for (let wanted = due(0); wanted !== undefined; wanted = due(begun)) {
+  for (let wanted = due(0); wanted !== undefined; wanted = due(startedCount)) {
     signal.throwIfAborted();
-    for (; begun < wanted && underWay < atOnce; begun += 1) {
-      underWay += 1;
+    for (; startedCount < wanted && inFlight < concurrency; startedCount += 1) {
+      inFlight += 1;
       void putOne();
     }
-    await (underWay === atOnce ? ended() : pause(LOOK_MS));
+    await (inFlight === concurrency ? ended() : pause(POLL_MS));
   }
-  while (underWay > 0) await ended();
+  while (inFlight > 0) await ended();
   return { ...summary(times, (performance.now() - startMs) / 1_000), failures };
 }
 
-function summary(times: readonly number[], elapsedSeconds: number): Omit<PutTimes, 'failures'> {
+function summary(times: readonly number[], elapsedSeconds: number): Omit<PutStats, 'failures'> {
   const mean = times.reduce((sum, time) => sum + time, 0) / Math.max(1, times.length);
   const squares = times.reduce((sum, time) => sum + (time - mean) ** 2, 0);
   return {

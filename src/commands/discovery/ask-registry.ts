@@ -5,13 +5,13 @@ import { readFileSync } from 'node:fs';
 import type { Agent, IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { assert } from '../../assert.ts';
-import { REGISTRY_TIMEOUT_MS, RegistryTrouble } from './registry.ts';
+import { REGISTRY_TIMEOUT_MS, UnavailableError } from './registry.ts';
 
 /** Maximum response size, far above the member list of the largest cluster. */
-const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
+const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
 
 /** TLS files for a registry: the CA to trust and the client certificate. */
-export type RegistryFiles = {
+export type TlsFiles = {
   readonly caFile?: string | undefined;
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
@@ -20,63 +20,63 @@ export type RegistryFiles = {
 };
 
 /** An HTTP request. */
-export type RegistryQuestion = {
+export type HttpRequest = {
   readonly method: 'GET' | 'PUT' | 'POST';
   readonly url: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
-  readonly files?: RegistryFiles;
+  readonly files?: TlsFiles;
   readonly timeoutMs?: number;
   /** Agent for connection reuse. Without one, each request opens its own connection. */
   readonly agent?: Agent | undefined;
   /** Name of the server in error messages. Defaults to `the registry`. */
-  readonly who?: string;
+  readonly serverName?: string;
 };
 
-/** An HTTP response. `askRegistry` returns only those with a status below 500. */
-export type RegistryReply = {
+/** An HTTP response. `sendHttpRequest` returns only those with a status below 500. */
+export type HttpResponse = {
   readonly status: number;
   readonly headers: IncomingMessage['headers'];
   readonly text: string;
 };
 
-/** A response exceeded ANSWER_BYTES_MAX. A retry will not help, but a smaller request may. */
-export class AnswerTooLong extends Error {
+/** A response exceeded RESPONSE_BYTES_MAX. A retry will not help, but a smaller request may. */
+export class ResponseTooLongError extends Error {
   override readonly name = 'AnswerTooLong';
 }
 
 /**
  * Sends a request and reads the response.
  *
- * @throws RegistryTrouble if the server is unreachable or returns a 5xx status
+ * @throws UnavailableError if the server is unreachable or returns a 5xx status
  */
-export async function askRegistry(question: RegistryQuestion): Promise<RegistryReply> {
+export async function sendHttpRequest(request: HttpRequest): Promise<HttpResponse> {
   try {
-    const signal = AbortSignal.timeout(question.timeoutMs ?? REGISTRY_TIMEOUT_MS);
-    const reply = await readReply(await openAnswer(question, signal));
+    const signal = AbortSignal.timeout(request.timeoutMs ?? REGISTRY_TIMEOUT_MS);
+    const reply = await readResponse(await openResponse(request, signal));
     if (reply.status < 500) return reply;
     throw new Error(`${reply.status} ${reply.text.trim()}`);
   } catch (cause) {
-    if (cause instanceof AnswerTooLong) throw cause;
-    throw troubleWith(question, cause);
+    if (cause instanceof ResponseTooLongError) throw cause;
+    throw unavailableError(request, cause);
   }
 }
 
 /** Builds the retryable error for a server that is unavailable. */
-export function troubleWith(
-  { url, who = 'the registry' }: Pick<RegistryQuestion, 'url' | 'who'>,
+export function unavailableError(
+  { url, serverName = 'the registry' }: Pick<HttpRequest, 'url' | 'serverName'>,
   cause: unknown,
-): RegistryTrouble {
-  const why = cause instanceof Error ? cause.message : String(cause);
-  return new RegistryTrouble(`${who} at ${new URL(url).origin}: ${why}`, { cause });
+): UnavailableError {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  return new UnavailableError(`${serverName} at ${new URL(url).origin}: ${reason}`, { cause });
 }
 
 /** Sends a request and returns the response with its body unread. */
-export async function openAnswer(
-  question: RegistryQuestion,
+export async function openResponse(
+  request: HttpRequest,
   signal: AbortSignal,
 ): Promise<IncomingMessage> {
-  const { method, url, headers = {}, body, files = {}, agent = false } = question;
+  const { method, url, headers = {}, body, files = {}, agent = false } = request;
   const read = (path: string | undefined) => (path ? readFileSync(path) : undefined);
   const options = { method, headers, signal, agent };
   const sent = url.startsWith('https:')
@@ -95,13 +95,15 @@ export async function openAnswer(
 }
 
 /** Reads a response body to its end. */
-export async function readReply(response: IncomingMessage): Promise<RegistryReply> {
+export async function readResponse(response: IncomingMessage): Promise<HttpResponse> {
   let bytes = 0;
   response.on('data', (chunk: Buffer) => {
     bytes += chunk.length;
-    if (bytes <= ANSWER_BYTES_MAX) return;
-    response.destroy(new AnswerTooLong(`an answer of more than ${ANSWER_BYTES_MAX} bytes`));
+    if (bytes <= RESPONSE_BYTES_MAX) return;
+    response.destroy(
+      new ResponseTooLongError(`an answer of more than ${RESPONSE_BYTES_MAX} bytes`),
+    );
   });
-  const { statusCode: status = 0, headers: told } = response;
-  return { status, headers: told, text: await text(response) };
+  const { statusCode: status = 0, headers: responseHeaders } = response;
+  return { status, headers: responseHeaders, text: await text(response) };
 }

@@ -14,7 +14,7 @@ import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { isAddress, NODES_MAX } from '../../node/peers/nodes-conf.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { NewMember } from './new-cluster.ts';
-import { type Registration, type Registry, RegistryTrouble } from './registry.ts';
+import { type Registration, type Registry, UnavailableError } from './registry.ts';
 
 /** Cap on the exponential backoff between retries to an unavailable registry, in seconds. */
 const RETRY_SECONDS_MAX = 64;
@@ -27,7 +27,7 @@ export type Registrant = {
 };
 
 /** How to report progress and how to sleep between retries. */
-export type Patience = {
+export type DiscoveryHooks = {
   /** Receives progress lines. */
   readonly write: (text: string) => void;
   readonly pause?: (ms: number) => Promise<unknown>;
@@ -45,49 +45,50 @@ export function registrationId(urls: readonly string[], token: string): string {
  * @returns all members in registration order
  * @throws CommandError if the cluster is full or the registry's contents are invalid
  */
-export async function gather(
+export async function registerAndWait(
   registry: Registry,
   self: Registrant,
-  patience: Patience,
+  hooks: DiscoveryHooks,
 ): Promise<readonly NewMember[]> {
-  const tell = (text: string): void => patience.write(`discovery: ${text}\n`);
-  const patiently = <T>(ask: () => Promise<T>): Promise<T> => askOn(ask, tell, patience.pause);
+  const report = (text: string): void => hooks.write(`discovery: ${text}\n`);
+  const withRetries = <T>(attempt: () => Promise<T>): Promise<T> =>
+    retryWithBackoff(attempt, report, hooks.pause);
   const id = registrationId(self.urls, registry.token);
   const value = [...self.urls]
     .sort()
     .map((url) => `${self.name}=${url}`)
     .join();
   const own = { id, value };
-  const size = readSize(await patiently(registry.size));
-  const before = await patiently(registry.members);
-  if (isRegistered(before, own, size)) tell(`${value} has registered already, and waits on`);
-  else await patiently(() => registry.register(own));
+  const size = readSize(await withRetries(registry.size));
+  const before = await withRetries(registry.members);
+  if (isRegistered(before, own, size)) report(`${value} has registered already, and waits on`);
+  else await withRetries(() => registry.register(own));
   for (let known = -1; ; ) {
-    const members = await patiently(registry.members);
+    const members = await withRetries(registry.members);
     const chosen = members.slice(0, size);
     if (members.length >= size) {
       if (chosen.some((member) => member.id === id)) return readCluster(chosen);
-      throw full(chosen);
+      throw clusterFullError(chosen);
     }
-    if (members.length !== known) tell(`${members.length} of ${size} members have registered`);
+    if (members.length !== known) report(`${members.length} of ${size} members have registered`);
     known = members.length;
-    await registry.news();
+    await registry.waitForChange();
   }
 }
 
 /** Retries with backoff until the registry responds; it may start later than the members. */
-async function askOn<T>(
-  ask: () => Promise<T>,
-  tell: (text: string) => void,
+async function retryWithBackoff<T>(
+  attempt: () => Promise<T>,
+  report: (text: string) => void,
   pause: (ms: number) => Promise<unknown> = setTimeout,
 ): Promise<T> {
   for (let seconds = 1; ; ) {
     try {
-      return await ask();
+      return await attempt();
     } catch (cause) {
-      if (!(cause instanceof RegistryTrouble)) throw cause;
+      if (!(cause instanceof UnavailableError)) throw cause;
       seconds = Math.min(seconds * 2, RETRY_SECONDS_MAX);
-      tell(`${cause.message}; it is asked again in ${seconds} s`);
+      report(`${cause.message}; it is asked again in ${seconds} s`);
       await pause(seconds * 1_000);
     }
   }
@@ -96,11 +97,11 @@ async function askOn<T>(
 function readSize(text: string | undefined): number {
   if (text === undefined) {
     const what = 'the token is wrong, or _config/size has to be put there first';
-    throw refusal(`size key not found: ${what}`);
+    throw discoveryError(`size key not found: ${what}`);
   }
   const size = Number(text);
   if (/^\d{1,3}$/.test(text) && size >= 1 && size <= NODES_MAX) return size;
-  throw refusal(`size key is bad: "${text}" is not a number from 1 to ${NODES_MAX}`);
+  throw discoveryError(`size key is bad: "${text}" is not a number from 1 to ${NODES_MAX}`);
 }
 
 /**
@@ -109,25 +110,25 @@ function readSize(text: string | undefined): number {
  * @throws CommandError if the cluster is full or the member's id or name is taken
  */
 function isRegistered(before: readonly Registration[], own: Registration, size: number): boolean {
-  const there = before.find(({ id }) => id === own.id);
-  if (there !== undefined && there.value !== own.value) {
-    const what = `${there.value} has registered already`;
+  const existing = before.find(({ id }) => id === own.id);
+  if (existing !== undefined && existing.value !== own.value) {
+    const what = `${existing.value} has registered already`;
     const remedy = 'start it under that name, or collect a new cluster with a new token';
-    throw refusal(`found duplicate id: ${what}: ${remedy}`);
+    throw discoveryError(`found duplicate id: ${what}: ${remedy}`);
   }
-  if (there !== undefined) return true;
-  if (before.length >= size) throw full(before.slice(0, size));
+  if (existing !== undefined) return true;
+  if (before.length >= size) throw clusterFullError(before.slice(0, size));
   const [name = ''] = own.value.split('=', 1);
-  const namesake = before.find(({ value }) => value.startsWith(`${name}=`));
-  if (namesake === undefined) return false;
-  throw refusal(`found duplicate name: ${namesake.value} has registered already`);
+  const duplicate = before.find(({ value }) => value.startsWith(`${name}=`));
+  if (duplicate === undefined) return false;
+  throw discoveryError(`found duplicate name: ${duplicate.value} has registered already`);
 }
 
 function readCluster(chosen: readonly Registration[]): readonly NewMember[] {
   const members = chosen.map(({ value }) => readMember(value));
   const names = new Set(members.map(({ name }) => name));
   if (names.size === members.length) return members;
-  throw refusal(`found duplicate name: ${valuesOf(chosen)}`);
+  throw discoveryError(`found duplicate name: ${valuesOf(chosen)}`);
 }
 
 /** Parses a registration. If the member has several URLs, the first is used. */
@@ -140,18 +141,20 @@ function readMember(value: string): NewMember {
   } catch {
     // Not a valid endpoint: fall through to the error below.
   }
-  throw refusal(`invalid URL: a member has registered as "${value}", not NAME=http://host:port`);
+  throw discoveryError(
+    `invalid URL: a member has registered as "${value}", not NAME=http://host:port`,
+  );
 }
 
-function full(members: readonly Registration[]): CommandError {
+function clusterFullError(members: readonly Registration[]): CommandError {
   const remedy = 'a further member is added to it and joins';
-  return refusal(`cluster is full: it has ${valuesOf(members)}; ${remedy}`);
+  return discoveryError(`cluster is full: it has ${valuesOf(members)}; ${remedy}`);
 }
 
 function valuesOf(members: readonly Registration[]): string {
   return members.map(({ value }) => value).join(', ');
 }
 
-function refusal(text: string): CommandError {
+function discoveryError(text: string): CommandError {
   return new CommandError(ExitCode.Error, `discovery: ${text}`);
 }

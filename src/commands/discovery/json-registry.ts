@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { JsonGateway, type JsonGatewayOptions } from './json-gateway.ts';
-import { LOOK_MS, type Registry, RegistryTrouble } from './registry.ts';
+import { POLL_MS, type Registry, UnavailableError } from './registry.ts';
 
 /** Connection options and key prefix of a JSON registry. */
 export type JsonRegistryOptions = JsonGatewayOptions & {
@@ -21,14 +21,14 @@ type JsonRange = {
 };
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
-const plain = (encoded: string): string => Buffer.from(encoded, 'base64').toString();
+const decodeBase64 = (encoded: string): string => Buffer.from(encoded, 'base64').toString();
 
 /** Opens a registry through the JSON gateway. */
 export function openJsonRegistry(options: JsonRegistryOptions): Registry {
   const { root, token } = options;
-  const ask = createAsker(options);
+  const request = createRequester(options);
   const range = async (path: string, range_end?: string) => {
-    const { kvs = [] } = (await ask('/v3/kv/range', {
+    const { kvs = [] } = (await request('/v3/kv/range', {
       key: base64(`${root}${path}`),
       ...(range_end === undefined ? {} : { range_end: base64(`${root}${range_end}`) }),
     })) as JsonRange;
@@ -38,41 +38,44 @@ export function openJsonRegistry(options: JsonRegistryOptions): Registry {
     token,
     size: async () => {
       const [pair] = await range('_config/size');
-      return pair === undefined ? undefined : plain(pair.value ?? '');
+      return pair === undefined ? undefined : decodeBase64(pair.value ?? '');
     },
     members: async () => {
       // '0' is the character after '/', so it ends the prefix range.
       const kvs = [...(await range('members/', 'members0'))];
       kvs.sort((a, b) => Number(a.create_revision) - Number(b.create_revision));
       return kvs.map(({ key, value = '' }) => {
-        return { id: plain(key).slice(`${root}members/`.length), value: plain(value) };
+        return {
+          id: decodeBase64(key).slice(`${root}members/`.length),
+          value: decodeBase64(value),
+        };
       });
     },
     register: async ({ id, value }) => {
       const key = base64(`${root}members/${id}`);
-      await ask('/v3/kv/txn', {
+      await request('/v3/kv/txn', {
         compare: [{ result: 'EQUAL', target: 'CREATE', key, create_revision: '0' }],
         success: [{ requestPut: { key, value: base64(value) } }],
       });
     },
-    news: () => pause(LOOK_MS),
+    waitForChange: () => pause(POLL_MS),
     close: async () => {},
   };
 }
 
 /** Returns a request function that tries each origin. Registry requests are idempotent. */
-function createAsker(options: JsonRegistryOptions) {
+function createRequester(options: JsonRegistryOptions) {
   const gateway = new JsonGateway(options);
   return async (path: string, body: object): Promise<unknown> => {
-    let trouble: unknown;
+    let lastError: unknown;
     for (const _origin of options.origins) {
       try {
-        return await gateway.ask(path, body);
+        return await gateway.request(path, body);
       } catch (cause) {
-        if (!(cause instanceof RegistryTrouble)) throw cause;
-        trouble = cause;
+        if (!(cause instanceof UnavailableError)) throw cause;
+        lastError = cause;
       }
     }
-    throw trouble;
+    throw lastError;
   };
 }

@@ -3,27 +3,27 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { ERRORS, KvorumError, Retry } from '../../../include/rpc.ts';
 import { connect } from '../../client/connect.ts';
-import { openWay } from '../../client/routing/way.ts';
+import { openTransport } from '../../client/routing/way.ts';
 import { createSystemClock } from '../../clock.ts';
 import { CLIENT_FLAGS } from '../../tls/server-side.ts';
-import type { RegistryFiles } from './ask-registry.ts';
-import { LOOK_MS, REGISTRY_TIMEOUT_MS, type Registry, RegistryTrouble } from './registry.ts';
+import type { TlsFiles } from './ask-registry.ts';
+import { POLL_MS, REGISTRY_TIMEOUT_MS, type Registry, UnavailableError } from './registry.ts';
 
 /** Opens a registry over the native protocol. `root` is its key prefix, with a trailing slash. */
 export function openNativeRegistry(
   endpoint: string,
   root: string,
   token: string,
-  { caFile: trustedCaFile, certFile, keyFile, skipVerify }: RegistryFiles,
+  { caFile: trustedCaFile, certFile, keyFile, skipVerify }: TlsFiles,
 ): Registry {
   const endpoints = [endpoint];
   const isSecure = trustedCaFile !== undefined || certFile !== undefined;
   const tls = isSecure ? { trustedCaFile, certFile, keyFile, skipVerify } : undefined;
   const clock = createSystemClock();
-  const way = openWay({ endpoints, tls }, clock, CLIENT_FLAGS);
+  const dialer = openTransport({ endpoints, tls }, clock, CLIENT_FLAGS);
   const client = connect(
     { endpoints, requestTimeoutMs: REGISTRY_TIMEOUT_MS },
-    { clock, openStream: way.open },
+    { clock, openStream: dialer.open },
   );
   return {
     token,
@@ -46,20 +46,20 @@ export function openNativeRegistry(
       tryOnce(endpoint, async () => {
         await client.compareAndSwap(`${root}members/${id}`, { absent: true }, value);
       }),
-    news: () => pause(LOOK_MS),
+    waitForChange: () => pause(POLL_MS),
     close: async () => {
       await client.close();
-      way.close();
+      dialer.close();
     },
   };
 }
 
-async function tryOnce<T>(endpoint: string, ask: () => Promise<T>): Promise<T> {
+async function tryOnce<T>(endpoint: string, attempt: () => Promise<T>): Promise<T> {
   try {
-    return await ask();
+    return await attempt();
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
     if (ERRORS.get(cause.code)?.retry === Retry.Never) throw cause;
-    throw new RegistryTrouble(`the registry at ${endpoint}: ${cause.message}`, { cause });
+    throw new UnavailableError(`the registry at ${endpoint}: ${cause.message}`, { cause });
   }
 }

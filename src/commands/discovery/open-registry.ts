@@ -1,7 +1,7 @@
 /** Selects the discovery registry implementation for a URL. */
 
 import { CommandError, ExitCode } from '../line/errors.ts';
-import type { RegistryFiles } from './ask-registry.ts';
+import type { TlsFiles } from './ask-registry.ts';
 import { openJsonRegistry } from './json-registry.ts';
 import { openNativeRegistry } from './native-registry.ts';
 import type { Registry } from './registry.ts';
@@ -23,7 +23,7 @@ export function registryRoot(token: string): string {
  *
  * @throws CommandError
  */
-export function openRegistry(url: string, files: RegistryFiles): Registry {
+export function openRegistry(url: string, files: TlsFiles): Registry {
   if (/^https?:\/\/[^/]+\/v2\/keys\/./.test(url)) return openV2Registry(url, files);
   const [, scheme, place = '', token = ''] =
     /^(kvorum|https?):\/\/([^/]+)\/([^/]+)\/?$/.exec(url) ?? [];

@@ -15,7 +15,7 @@ export type Registration = {
   readonly value: string;
 };
 
-/** The discovery registry of one new cluster. Transient failures reject with RegistryTrouble. */
+/** The discovery registry of one new cluster. Transient failures reject with UnavailableError. */
 export type Registry = {
   /** Distinguishes this cluster from others in the same registry. */
   readonly token: string;
@@ -26,12 +26,12 @@ export type Registry = {
   /** Registers a member unless its id is already registered. */
   readonly register: (member: Registration) => Promise<void>;
   /** Resolves when the member list may have changed since the last call to `members`. */
-  readonly news: () => Promise<void>;
+  readonly waitForChange: () => Promise<void>;
   readonly close: () => Promise<void>;
 };
 
 /** A retryable error: the registry is unreachable or has no leader. */
-export class RegistryTrouble extends Error {
+export class UnavailableError extends Error {
   override readonly name = 'RegistryTrouble';
 }
 
@@ -39,4 +39,4 @@ export class RegistryTrouble extends Error {
 export const REGISTRY_TIMEOUT_MS = 10_000;
 
 /** Polling interval for the member list when it cannot be watched, in milliseconds. */
-export const LOOK_MS = 300;
+export const POLL_MS = 300;

@@ -6,13 +6,13 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 import type { NewMember } from './new-cluster.ts';
 
 /** The members found in DNS, each named `host:port`, and which of them is this node. */
-export type NamedMembers = {
+export type SrvMembers = {
   readonly members: readonly NewMember[];
   readonly self: NewMember;
 };
 
 /** An SRV query. */
-export type SrvQuestion = {
+export type SrvQuery = {
   /** Record name, such as `_kvorum._tcp.example.com`. */
   readonly name: string;
   /** DNS server as `address:port`; undefined uses the system's servers. */
@@ -25,37 +25,37 @@ export type SrvQuestion = {
  * @param own this node's peer address; its record is found by host name or by resolved IP
  * @throws CommandError
  */
-export async function findNamedMembers(
-  { name, server }: SrvQuestion,
+export async function resolveSrvMembers(
+  { name, server }: SrvQuery,
   own: { readonly address: string; readonly port: number },
-): Promise<NamedMembers> {
+): Promise<SrvMembers> {
   const resolver = new Resolver({ timeout: 3_000, tries: 3 });
   if (server !== undefined) resolver.setServers([server]);
   const records = await resolver.resolveSrv(name).catch((cause: Error) => {
-    throw refusal(`error querying DNS SRV records for ${name}: ${cause.message}`);
+    throw discoveryError(`error querying DNS SRV records for ${name}: ${cause.message}`);
   });
-  const places = records.map((record) => formatEndpoint(record.name, record.port)).sort();
-  if (new Set(places).size < places.length)
-    throw refusal(`${name} names a member twice: ${places}`);
-  const members = places.map((place) => {
+  const endpoints = records.map((record) => formatEndpoint(record.name, record.port)).sort();
+  if (new Set(endpoints).size < endpoints.length)
+    throw discoveryError(`${name} names a member twice: ${endpoints}`);
+  const members = endpoints.map((place) => {
     const { host: address, port } = parseEndpoint(place);
     return { name: place, address, port };
   });
   const self = await findSelf(members, own);
   if (self !== undefined) return { members, self };
   const what = `${name} does not name ${formatEndpoint(own.address, own.port)}`;
-  throw refusal(`${what}: this node must be reached at one of ${places.join(', ')}`);
+  throw discoveryError(`${what}: this node must be reached at one of ${endpoints.join(', ')}`);
 }
 
 async function findSelf(
   members: readonly NewMember[],
   own: { readonly address: string; readonly port: number },
 ): Promise<NewMember | undefined> {
-  const alike = members.filter(({ port }) => port === own.port);
-  const named = alike.find(({ address }) => address.toLowerCase() === own.address.toLowerCase());
+  const samePort = members.filter(({ port }) => port === own.port);
+  const named = samePort.find(({ address }) => address.toLowerCase() === own.address.toLowerCase());
   if (named !== undefined) return named;
   const addresses = await addressesOf(own.address);
-  for (const member of alike) {
+  for (const member of samePort) {
     const others = await addressesOf(member.address);
     if (others.some((address) => addresses.includes(address))) return member;
   }
@@ -67,6 +67,6 @@ async function addressesOf(host: string): Promise<string[]> {
   return found.map(({ address }) => address);
 }
 
-function refusal(text: string): CommandError {
+function discoveryError(text: string): CommandError {
   return new CommandError(ExitCode.Error, text);
 }

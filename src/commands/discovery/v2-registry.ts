@@ -2,11 +2,11 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { askRegistry, type RegistryFiles, type RegistryReply } from './ask-registry.ts';
-import { LOOK_MS, type Registry } from './registry.ts';
+import { type HttpResponse, sendHttpRequest, type TlsFiles } from './ask-registry.ts';
+import { POLL_MS, type Registry } from './registry.ts';
 
 /** Long-poll timeout, after which the member list is read again, in milliseconds. */
-const NEWS_MS = 60_000;
+const LONG_POLL_MS = 60_000;
 
 /** Error codes of v2. */
 const KEY_NOT_FOUND = 100;
@@ -20,24 +20,24 @@ type Node = {
 };
 
 /** A response of etcd's v2 keys API. */
-type Answer = { readonly errorCode?: number; readonly message?: string; readonly node?: Node };
+type V2Response = { readonly errorCode?: number; readonly message?: string; readonly node?: Node };
 
 /** Opens a v2 registry. `url` names the directory and, as in etcd, also serves as the token. */
-export function openV2Registry(url: string, files: RegistryFiles = {}): Registry {
+export function openV2Registry(url: string, files: TlsFiles = {}): Registry {
   const root = url.replace(/\/+$/, '');
   /** The etcd index at the last call to `members`. */
   let index = 0;
-  const timeoutMs = NEWS_MS;
-  const get = (path: string) => askRegistry({ method: 'GET', url: `${root}${path}`, files });
+  const timeoutMs = LONG_POLL_MS;
+  const get = (path: string) => sendHttpRequest({ method: 'GET', url: `${root}${path}`, files });
   return {
     token: url,
     size: async () => {
-      const answer = parseAnswer(await get('/_config/size'), url);
-      return answer.errorCode === KEY_NOT_FOUND ? undefined : take(answer, url).value;
+      const response = parseResponse(await get('/_config/size'), url);
+      return response.errorCode === KEY_NOT_FOUND ? undefined : nodeOrThrow(response, url).value;
     },
     members: async () => {
       const reply = await get('');
-      const { nodes = [] } = take(parseAnswer(reply, url), url);
+      const { nodes = [] } = nodeOrThrow(parseResponse(reply, url), url);
       index = Number(reply.headers['x-etcd-index'] ?? 0);
       return nodes
         .map(({ key, value = '', createdIndex }) => {
@@ -47,41 +47,44 @@ export function openV2Registry(url: string, files: RegistryFiles = {}): Registry
         .sort((a, b) => a.createdIndex - b.createdIndex);
     },
     register: async ({ id, value }) => {
-      const reply = await askRegistry({
+      const reply = await sendHttpRequest({
         method: 'PUT',
         url: `${root}/${id}?prevExist=false`,
         headers: { 'content-type': 'application/x-www-form-urlencoded' },
         body: new URLSearchParams({ value }).toString(),
         files,
       });
-      const answer = parseAnswer(reply, url);
-      if (answer.errorCode !== KEY_EXISTS) take(answer, url);
+      const response = parseResponse(reply, url);
+      if (response.errorCode !== KEY_EXISTS) nodeOrThrow(response, url);
     },
-    news: async () => {
-      const question = `?wait=true&recursive=true&waitIndex=${index + 1}`;
-      const asked = askRegistry({ method: 'GET', url: `${root}${question}`, files, timeoutMs });
-      const reply = await asked.catch(() => undefined);
+    waitForChange: async () => {
+      const query = `?wait=true&recursive=true&waitIndex=${index + 1}`;
+      const pending = sendHttpRequest({ method: 'GET', url: `${root}${query}`, files, timeoutMs });
+      const reply = await pending.catch(() => undefined);
       // The caller rereads the members either way; pause after a failure to avoid a busy loop.
-      if (reply?.status !== 200) await pause(LOOK_MS);
+      if (reply?.status !== 200) await pause(POLL_MS);
     },
     close: async () => {},
   };
 }
 
-function parseAnswer({ status, text }: RegistryReply, url: string): Answer {
+function parseResponse({ status, text }: HttpResponse, url: string): V2Response {
   try {
-    return JSON.parse(text) as Answer;
+    return JSON.parse(text) as V2Response;
   } catch {
     const what = `discovery: bad discovery endpoint: it answers ${status}`;
-    throw refusal(url, `${what}, not with v2 keys (etcd serves them with --enable-v2)`);
+    throw discoveryError(url, `${what}, not with v2 keys (etcd serves them with --enable-v2)`);
   }
 }
 
-function take({ node, errorCode, message }: Answer, url: string): Node {
+function nodeOrThrow({ node, errorCode, message }: V2Response, url: string): Node {
   if (node !== undefined) return node;
-  throw refusal(url, `discovery: ${errorCode ?? 'no answer'}: ${message ?? 'it names no key'}`);
+  throw discoveryError(
+    url,
+    `discovery: ${errorCode ?? 'no answer'}: ${message ?? 'it names no key'}`,
+  );
 }
 
-function refusal(url: string, why: string): CommandError {
-  return new CommandError(ExitCode.Error, `${url}: ${why}`);
+function discoveryError(url: string, reason: string): CommandError {
+  return new CommandError(ExitCode.Error, `${url}: ${reason}`);
 }

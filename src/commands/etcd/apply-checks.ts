@@ -10,27 +10,27 @@
 import type { EtcdAlarm } from '../../../include/etcd-files.ts';
 import { AlarmKind } from '../../../include/kvstore.ts';
 import { type Command, FrameType } from '../../../include/rpc.ts';
-import { checkAccess } from '../../kvstore/auth/check-access.ts';
+import { authorize } from '../../kvstore/auth/check-access.ts';
 import type { Store } from '../../kvstore/store.ts';
-import { isGrowth } from '../../node/applying/full-store.ts';
-import type { Principal } from './raft-request.ts';
+import { growsStore } from '../../node/applying/full-store.ts';
+import type { EtcdPrincipal } from './raft-request.ts';
 
 /** CORRUPT blocks every change to keys and leases; NOSPACE blocks those that add data. */
 export function isBlockedByAlarm(alarms: readonly EtcdAlarm[], command: Command): boolean {
   return alarms.some(({ kind }) => {
     if (kind === AlarmKind.Corrupt) return command.type !== FrameType.Auth;
-    return kind === AlarmKind.NoSpace && isGrowth(command);
+    return kind === AlarmKind.NoSpace && growsStore(command);
   });
 }
 
 /** Returns true if etcd permits the request, given the store's current users and roles. */
-export function isAuthorized(store: Store, principal: Principal, command: Command): boolean {
+export function isAuthorized(store: Store, principal: EtcdPrincipal, command: Command): boolean {
   const { auth } = store;
   const { isEnabled, revision } = auth.status();
   if (!isEnabled) return true;
   const user = { user: principal.user, authRevision: revision, isVouchedFor: false };
   const mayUseKeys = (): boolean =>
-    principal.authRevision >= revision && checkAccess(auth, user, command) === 0;
+    principal.authRevision >= revision && authorize(auth, user, command) === 0;
   switch (command.type) {
     case FrameType.Compact:
     case FrameType.LeaseGrant:

@@ -108,8 +108,8 @@ async function parseFile(path: string): Promise<YamlMap> {
   try {
     document = parse(readFileSync(path, 'utf8'), { merge: true }) ?? {};
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw fileError(`error verifying flags, cannot read ${path}: ${why}`);
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw fileError(`error verifying flags, cannot read ${path}: ${reason}`);
   }
   if (isMap(document)) return document;
   throw fileError(

@@ -4,9 +4,9 @@
  */
 
 import { parseGoDuration } from '../../client/terminal/go-duration.ts';
-import type { RegistryFiles } from '../discovery/ask-registry.ts';
+import type { TlsFiles } from '../discovery/ask-registry.ts';
 import { parseBoolean } from '../line/flag-values.ts';
-import { verifying } from './urls.ts';
+import { invalidFlagsError } from './urls.ts';
 
 /** Reads a flag, or its default. */
 type Option = (name: string) => string;
@@ -18,7 +18,7 @@ export type EtcdDiscovery =
       readonly kind: 'v3';
       readonly token: string;
       readonly origins: readonly string[];
-      readonly files: RegistryFiles;
+      readonly files: TlsFiles;
       readonly login: { readonly user: string; readonly password: string } | undefined;
       readonly timeoutMs: number;
     }
@@ -30,7 +30,7 @@ export type EtcdDiscovery =
     };
 
 /** Mutually exclusive flags that define the members of a new cluster. */
-const WAYS = ['initial-cluster', 'discovery', 'discovery-endpoints', 'discovery-srv'];
+const BOOTSTRAP_FLAGS = ['initial-cluster', 'discovery', 'discovery-endpoints', 'discovery-srv'];
 
 /**
  * Reads the discovery flags. Returns undefined if discovery is not requested.
@@ -38,15 +38,17 @@ const WAYS = ['initial-cluster', 'discovery', 'discovery-endpoints', 'discovery-
  * @throws CommandError with etcd's wording
  */
 export function readDiscovery(option: Option): EtcdDiscovery | undefined {
-  const given = WAYS.filter((name) => option(name) !== '');
+  const given = BOOTSTRAP_FLAGS.filter((name) => option(name) !== '');
   if (given.length > 1) {
     const choices = '"initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"';
-    throw verifying(`multiple discovery or bootstrap flags are set. Choose one of ${choices}`);
+    throw invalidFlagsError(
+      `multiple discovery or bootstrap flags are set. Choose one of ${choices}`,
+    );
   }
   const token = option('discovery-token');
   if ((token === '') !== (option('discovery-endpoints') === ''))
-    throw verifying('--discovery-token and --discovery-endpoints go together');
-  if (token !== '') return readKeys(option, token);
+    throw invalidFlagsError('--discovery-token and --discovery-endpoints go together');
+  if (token !== '') return readV3Discovery(option, token);
   const url = option('discovery');
   if (url !== '') return { kind: 'v2', url: checkUrl(url) };
   const domain = option('discovery-srv');
@@ -57,10 +59,10 @@ export function readDiscovery(option: Option): EtcdDiscovery | undefined {
 
 function checkUrl(url: string): string {
   if (/^https?:/.test(url) && URL.canParse(url)) return url;
-  throw verifying(`--discovery has "${url}": expected http://host:port/v2/keys/…/TOKEN`);
+  throw invalidFlagsError(`--discovery has "${url}": expected http://host:port/v2/keys/…/TOKEN`);
 }
 
-function readKeys(option: Option, token: string): EtcdDiscovery {
+function readV3Discovery(option: Option, token: string): EtcdDiscovery {
   const files = {
     caFile: option('discovery-cacert'),
     certFile: option('discovery-cert'),
@@ -73,8 +75,9 @@ function readKeys(option: Option, token: string): EtcdDiscovery {
     .split(',')
     .map((each) => each.trim().replace(/\/$/, ''))
     .map((each) => (/^https?:/.test(each) ? each : `http${isSecure ? 's' : ''}://${each}`));
-  const odd = origins.find((each) => !URL.canParse(each));
-  if (odd !== undefined) throw verifying(`--discovery-endpoints has "${odd}": expected host:port`);
+  const invalid = origins.find((each) => !URL.canParse(each));
+  if (invalid !== undefined)
+    throw invalidFlagsError(`--discovery-endpoints has "${invalid}": expected host:port`);
   const waits = ['discovery-dial-timeout', 'discovery-request-timeout'];
   const timeoutMs = waits.reduce((sum, name) => sum + parseGoDuration(option(name)), 0);
   return { kind: 'v3', token, origins, files, login: readLogin(option), timeoutMs };
@@ -85,5 +88,7 @@ function readLogin(option: Option) {
   const password = inline ?? option('discovery-password');
   if (user === '') return undefined;
   if (password !== '') return { user, password };
-  throw verifying('--discovery-user needs a password: NAME:PASSWORD, or --discovery-password');
+  throw invalidFlagsError(
+    '--discovery-user needs a password: NAME:PASSWORD, or --discovery-password',
+  );
 }

@@ -1,13 +1,13 @@
 /** Runs cluster discovery for a new member that was started with etcd's flags. */
 
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
-import { gather } from '../discovery/gather.ts';
+import { registerAndWait } from '../discovery/gather.ts';
 import { newClusterOf } from '../discovery/new-cluster.ts';
 import { registryRoot } from '../discovery/open-registry.ts';
 import type { Registry } from '../discovery/registry.ts';
 import type { EtcdDiscovery } from './discovery-flags.ts';
 import type { EtcdPlan } from './plan.ts';
-import { formatUrl, verifying } from './urls.ts';
+import { formatUrl, invalidFlagsError } from './urls.ts';
 
 /** Finds the members of a new cluster, and which of them this one is. @throws CommandError */
 export async function discover(
@@ -19,8 +19,8 @@ export async function discover(
   const registry = await open(discovery);
   try {
     const self = { name: plan.name, urls: plan.peers.map(formatUrl) };
-    const members = await gather(registry, self, { write });
-    return placeIn(newClusterOf(members, registry.token, 'the registry'), plan.name);
+    const members = await registerAndWait(registry, self, { write });
+    return findSelfIn(newClusterOf(members, registry.token, 'the registry'), plan.name);
   } finally {
     await registry.close();
   }
@@ -39,16 +39,16 @@ async function lookUp(
   { domain, service, server }: Extract<EtcdDiscovery, { kind: 'srv' }>,
   { peer, token }: EtcdPlan,
 ) {
-  const { findNamedMembers } = await import('../discovery/srv-records.ts');
+  const { resolveSrvMembers } = await import('../discovery/srv-records.ts');
   const words = ['_etcd-server', ...(peer.isSecure ? ['ssl'] : []), ...(service ? [service] : [])];
-  const question = { name: `${words.join('-')}._tcp.${domain}`, server };
+  const query = { name: `${words.join('-')}._tcp.${domain}`, server };
   const own = { address: peer.host, port: peer.port };
-  const { members, self } = await findNamedMembers(question, own);
-  return placeIn(newClusterOf(members, token, question.name), self.name);
+  const { members, self } = await resolveSrvMembers(query, own);
+  return findSelfIn(newClusterOf(members, token, query.name), self.name);
 }
 
-function placeIn(cluster: ClusterConfig, name: string) {
+function findSelfIn(cluster: ClusterConfig, name: string) {
   const self = cluster.nodes.find((node) => node.name === name);
-  if (self === undefined) throw verifying(`the registry does not have ${name} any more`);
+  if (self === undefined) throw invalidFlagsError(`the registry does not have ${name} any more`);
   return { id: self.id, cluster };
 }

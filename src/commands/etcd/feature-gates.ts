@@ -5,7 +5,7 @@
 
 import { parseBoolean } from '../line/flag-values.ts';
 import type { GivenFlags } from './go-flags.ts';
-import { optionOf, refusal } from './options.ts';
+import { optionOf, startupError } from './options.ts';
 
 /** The gates of etcd 3.6 and 3.7, each with its equivalent pre-3.6 flag if kvorum uses one. */
 const GATES: ReadonlyMap<string, string | undefined> = new Map([
@@ -22,24 +22,24 @@ const GATES: ReadonlyMap<string, string | undefined> = new Map([
 
 /** Returns the enabled gates. `--feature-gates` overrides pre-3.6 flags. @throws CommandError */
 export function readFeatureGates(given: GivenFlags): ReadonlySet<string> {
-  const open = new Set<string>();
+  const enabled = new Set<string>();
   for (const [gate, older] of GATES) {
-    if (older !== undefined && parseBoolean(optionOf(given, older))) open.add(gate);
+    if (older !== undefined && parseBoolean(optionOf(given, older))) enabled.add(gate);
   }
   for (const word of optionOf(given, 'feature-gates').split(',')) {
     if (word === '') continue;
     const [gate = '', value = ''] = word.split('=');
-    if (!GATES.has(gate)) throw refusal(`unrecognized feature gate: ${gate}`);
-    if (isOpen(gate, value)) open.add(gate);
-    else open.delete(gate);
+    if (!GATES.has(gate)) throw startupError(`unrecognized feature gate: ${gate}`);
+    if (isEnabled(gate, value)) enabled.add(gate);
+    else enabled.delete(gate);
   }
-  return open;
+  return enabled;
 }
 
-function isOpen(gate: string, value: string): boolean {
+function isEnabled(gate: string, value: string): boolean {
   try {
     return parseBoolean(value);
   } catch {
-    throw refusal(`invalid value of ${gate}=${value}: expected true or false`);
+    throw startupError(`invalid value of ${gate}=${value}: expected true or false`);
   }
 }

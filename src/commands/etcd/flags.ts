@@ -16,14 +16,14 @@ import { LIMIT_FLAGS } from '../server/limit-flags.ts';
 export type FlagKind = 'string' | 'list' | 'boolean' | 'integer' | 'duration';
 
 /** How kvorum treats an etcd flag. */
-export type FlagFate = 'used' | 'ignored' | 'refused';
+export type FlagSupport = 'used' | 'ignored' | 'refused';
 
 /** A flag of etcd. */
 export type EtcdFlag = {
   readonly kind: FlagKind;
   /** Default value, as text. */
   readonly initial: string;
-  readonly fate: FlagFate;
+  readonly fate: FlagSupport;
   /** Help text: the flag's purpose or, if it is not used, the reason. */
   readonly text: string;
 };
@@ -31,16 +31,16 @@ export type EtcdFlag = {
 /** Defines flags of one kind and fate from rows of name, default and help text. */
 function flags(
   kind: FlagKind,
-  fate: FlagFate,
+  fate: FlagSupport,
   rows: readonly (readonly [name: string, initial: string, text: string])[],
 ): [string, EtcdFlag][] {
   return rows.map(([name, initial, text]) => [name, { kind, initial, fate, text }]);
 }
 
 /** Defines flags that share a kind, fate and reason, from a map of names to defaults. */
-function alike(
+function flagGroup(
   kind: FlagKind,
-  fate: FlagFate,
+  fate: FlagSupport,
   text: string,
   defaults: Readonly<Record<string, string>>,
 ): [string, EtcdFlag][] {
@@ -122,7 +122,7 @@ const USED: [string, EtcdFlag][] = [
 ];
 
 /** Limits and timeouts. */
-const LIMITED: [string, EtcdFlag][] = [
+const LIMIT_ENTRIES: [string, EtcdFlag][] = [
   ...Object.entries(LIMIT_FLAGS).map(([name, { kind, initial, text }]): [string, EtcdFlag] => {
     return [name, { kind, initial, fate: 'used', text }];
   }),
@@ -133,7 +133,7 @@ const LIMITED: [string, EtcdFlag][] = [
 ];
 
 /** Distributed tracing. */
-const TRACED: [string, EtcdFlag][] = [
+const TRACING: [string, EtcdFlag][] = [
   ...flags('boolean', 'used', [
     ['enable-distributed-tracing', 'false', 'tell a collector of requests, by OpenTelemetry'],
   ]),
@@ -148,7 +148,7 @@ const TRACED: [string, EtcdFlag][] = [
 ];
 
 /** The tracing flags under their etcd 3.5 names. */
-const TRACED_BEFORE: [string, EtcdFlag][] = TRACED.map(([name, flag]) => [
+const TRACING_EXPERIMENTAL: [string, EtcdFlag][] = TRACING.map(([name, flag]) => [
   `experimental-${name}`,
   { ...flag, text: `--${name}, as 3.5 calls it` },
 ]);
@@ -221,27 +221,31 @@ const DISCOVERY: [string, EtcdFlag][] = [
   ]),
 ];
 
-const REFUSED: [string, EtcdFlag][] = [
-  ...alike('string', 'refused', 'the registry is asked without a proxy', { 'discovery-proxy': '' }),
-  ...alike('string', 'refused', 'kvorum is no proxy: who finds the cluster full exits', {
+const REJECTED: [string, EtcdFlag][] = [
+  ...flagGroup('string', 'refused', 'the registry is asked without a proxy', {
+    'discovery-proxy': '',
+  }),
+  ...flagGroup('string', 'refused', 'kvorum is no proxy: who finds the cluster full exits', {
     'discovery-fallback': 'exit',
   }),
-  ...alike('string', 'refused', 'kvorum is no proxy', { proxy: 'off' }),
+  ...flagGroup('string', 'refused', 'kvorum is no proxy', { proxy: 'off' }),
 ];
 
 /** Flags without effect in kvorum, grouped by the reason that is logged. */
 const IGNORED: [string, EtcdFlag][] = [
-  ...alike('string', 'ignored', 'kvorum keeps its log in the data directory', { 'wal-dir': '' }),
-  ...alike('integer', 'ignored', 'kvorum keeps the files that it needs', {
+  ...flagGroup('string', 'ignored', 'kvorum keeps its log in the data directory', {
+    'wal-dir': '',
+  }),
+  ...flagGroup('integer', 'ignored', 'kvorum keeps the files that it needs', {
     'max-snapshots': '5',
     'max-wals': '5',
   }),
-  ...alike('string', 'ignored', 'kvorum writes to its store in its own way', {
+  ...flagGroup('string', 'ignored', 'kvorum writes to its store in its own way', {
     'backend-batch-interval': '',
     'experimental-backend-bbolt-freelist-type': 'array',
     'backend-bbolt-freelist-type': 'array',
   }),
-  ...alike('integer', 'ignored', 'kvorum writes to its store in its own way', {
+  ...flagGroup('integer', 'ignored', 'kvorum writes to its store in its own way', {
     'backend-batch-limit': '0',
     'experimental-compaction-batch-limit': '1000',
     'compaction-batch-limit': '1000',
@@ -250,15 +254,15 @@ const IGNORED: [string, EtcdFlag][] = [
     'experimental-bootstrap-defrag-threshold-megabytes': '0',
     'bootstrap-defrag-threshold-megabytes': '0',
   }),
-  ...alike('duration', 'ignored', 'kvorum writes to its store in its own way', {
+  ...flagGroup('duration', 'ignored', 'kvorum writes to its store in its own way', {
     'experimental-compaction-sleep-interval': '10ms',
     'compaction-sleep-interval': '10ms',
   }),
-  ...alike('duration', 'ignored', 'connections are kept alive by TCP', {
+  ...flagGroup('duration', 'ignored', 'connections are kept alive by TCP', {
     'discovery-keepalive-time': '2s',
     'discovery-keepalive-timeout': '6s',
   }),
-  ...alike('boolean', 'ignored', 'kvorum always does, or never needs to', {
+  ...flagGroup('boolean', 'ignored', 'kvorum always does, or never needs to', {
     'initial-election-tick-advance': 'true',
     'strict-reconfig-check': 'true',
     'pre-vote': 'true',
@@ -270,41 +274,41 @@ const IGNORED: [string, EtcdFlag][] = [
     'socket-reuse-port': 'false',
     'socket-reuse-address': 'false',
   }),
-  ...alike('boolean', 'ignored', 'kvorum does not have it', {
+  ...flagGroup('boolean', 'ignored', 'kvorum does not have it', {
     'enable-pprof': 'false',
     'experimental-stop-grpc-service-on-defrag': 'false',
   }),
-  ...alike('string', 'ignored', 'kvorum does not have it', {
+  ...flagGroup('string', 'ignored', 'kvorum does not have it', {
     'experimental-enable-v2v3': '',
     'v2-deprecation': '',
     'downgrade-check-time': '5s',
   }),
-  ...alike('duration', 'ignored', 'kvorum does not have it', {
+  ...flagGroup('duration', 'ignored', 'kvorum does not have it', {
     'experimental-downgrade-check-time': '5s',
   }),
-  ...alike('integer', 'ignored', 'kvorum is no proxy', {
+  ...flagGroup('integer', 'ignored', 'kvorum is no proxy', {
     'proxy-failure-wait': '5000',
     'proxy-refresh-interval': '30000',
     'proxy-dial-timeout': '1000',
     'proxy-write-timeout': '5000',
     'proxy-read-timeout': '0',
   }),
-  ...alike('string', 'ignored', 'kvorum shows all metrics that it has', { metrics: 'basic' }),
-  ...alike('string', 'ignored', 'kvorum writes its log in its own form', {
+  ...flagGroup('string', 'ignored', 'kvorum shows all metrics that it has', { metrics: 'basic' }),
+  ...flagGroup('string', 'ignored', 'kvorum writes its log in its own form', {
     logger: 'zap',
     'log-package-levels': '',
   }),
-  ...alike('boolean', 'ignored', 'give --log-level=debug', { debug: 'false' }),
+  ...flagGroup('boolean', 'ignored', 'give --log-level=debug', { debug: 'false' }),
 ];
 
 /** All etcd server flags, by name. */
 export const ETCD_FLAGS: ReadonlyMap<string, EtcdFlag> = new Map([
   ...USED,
-  ...LIMITED,
-  ...TRACED,
-  ...TRACED_BEFORE,
+  ...LIMIT_ENTRIES,
+  ...TRACING,
+  ...TRACING_EXPERIMENTAL,
   ...TLS,
   ...DISCOVERY,
-  ...REFUSED,
+  ...REJECTED,
   ...IGNORED,
 ]);

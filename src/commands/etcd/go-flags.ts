@@ -6,7 +6,7 @@
 import { parseGoDuration } from '../../client/terminal/go-duration.ts';
 import { CommandError } from '../line/errors.ts';
 import { parseBoolean, parseInteger } from '../line/flag-values.ts';
-import { nearWord } from '../line/near-word.ts';
+import { closestMatch } from '../line/near-word.ts';
 import type { EtcdFlag, FlagKind } from './flags.ts';
 
 /** Exit code for an invalid command line. */
@@ -37,7 +37,7 @@ export function parseGoFlags(
     const [, name = '', inline] = match;
     const flag = flags.get(name);
     if (flag === undefined) {
-      const near = nearWord(name, flags.keys());
+      const near = closestMatch(name, flags.keys());
       const meant = near === undefined ? '' : ` (did you mean -${near}?)`;
       throw usageError(`flag provided but not defined: -${name}${meant}`);
     }

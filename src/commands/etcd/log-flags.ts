@@ -5,7 +5,7 @@ import { parseBoolean } from '../line/flag-values.ts';
 import type { LogRotation } from '../server/log-file.ts';
 import type { GivenFlags } from './go-flags.ts';
 import { optionOf } from './options.ts';
-import { verifying } from './urls.ts';
+import { invalidFlagsError } from './urls.ts';
 
 /** etcd log levels that kvorum does not have. They map to `error`. */
 const FATAL_LEVELS = ['panic', 'fatal', 'dpanic'];
@@ -38,18 +38,18 @@ function readLevel(text: string): LogLevel {
   const level = LOG_LEVELS.find((each) => each === text);
   if (level !== undefined) return level;
   const levels = [...LOG_LEVELS, ...FATAL_LEVELS].join(', ');
-  throw verifying(`--log-level "${text}": expected one of ${levels}`);
+  throw invalidFlagsError(`--log-level "${text}": expected one of ${levels}`);
 }
 
 function readOutput(text: string): string {
   const [first = 'default', second] = text.split(',');
-  if (second !== undefined) throw verifying(`--log-outputs "${text}": give one output`);
+  if (second !== undefined) throw invalidFlagsError(`--log-outputs "${text}": give one output`);
   return first === 'default' || first === '' ? 'stderr' : first;
 }
 
 function readFormat(text: string | undefined): EtcdLogPlan['logFormat'] {
   if (text === undefined || text === 'json' || text === 'console') return text;
-  throw verifying(`--log-format "${text}": expected json or console`);
+  throw invalidFlagsError(`--log-format "${text}": expected json or console`);
 }
 
 /**
@@ -59,7 +59,7 @@ function readFormat(text: string | undefined): EtcdLogPlan['logFormat'] {
 function readRotation(given: GivenFlags, output: string): LogRotation | undefined {
   if (!parseBoolean(optionOf(given, 'enable-log-rotation'))) return undefined;
   if (output === 'stderr' || output === 'stdout') {
-    throw verifying('--enable-log-rotation requires --log-outputs to be a file');
+    throw invalidFlagsError('--enable-log-rotation requires --log-outputs to be a file');
   }
   const text = optionOf(given, 'log-rotation-config-json');
   const { maxsize = 100, maxage = 0, maxbackups = 0 } = parseRotation(text);
@@ -68,7 +68,7 @@ function readRotation(given: GivenFlags, output: string): LogRotation | undefine
     const bytesMax = (Number(maxsize) || 100) * BYTES_PER_MB;
     return { bytesMax, daysMax: Number(maxage), filesMax: Number(maxbackups) };
   }
-  throw verifying(`--log-rotation-config-json ${text}: expected whole numbers`);
+  throw invalidFlagsError(`--log-rotation-config-json ${text}: expected whole numbers`);
 }
 
 function parseRotation(text: string): Readonly<Record<string, unknown>> {
@@ -79,5 +79,5 @@ function parseRotation(text: string): Readonly<Record<string, unknown>> {
     // Reported below.
   }
   const example = '{"maxsize": 100, "maxage": 0, "maxbackups": 0}';
-  throw verifying(`--log-rotation-config-json ${text} is no JSON: expected ${example}`);
+  throw invalidFlagsError(`--log-rotation-config-json ${text} is no JSON: expected ${example}`);
 }

@@ -32,13 +32,14 @@ export async function readOptions(
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<EtcdOptions> {
   const { given, rest } = parseGoFlags(args, ETCD_FLAGS);
-  if (rest !== undefined) throw refusal(`'${rest}' is not a valid flag. See 'kvorum etcd --help'`);
+  if (rest !== undefined)
+    throw startupError(`'${rest}' is not a valid flag. See 'kvorum etcd --help'`);
   const configFile = given.get('config-file') ?? environment.ETCD_CONFIG_FILE;
   const options = configFile
     ? await readFileInstead(configFile, given, environment)
     : readEnvironment(given, environment);
   const { given: all, warnings } = options;
-  return { given: all, warnings: [...warnings, ...judge(all)] };
+  return { given: all, warnings: [...warnings, ...checkUnsupportedFlags(all)] };
 }
 
 /** Returns a flag's value, or its default if it was not set. */
@@ -59,15 +60,15 @@ function readEnvironment(
     const flag = ETCD_FLAGS.get(name);
     if (flag === undefined || variable !== variable.toUpperCase()) {
       if (isSecuritySetting(name) && !SERVICE_LINK.test(variable)) {
-        throw refusal(unknownSecuritySetting(`${variable} in the environment`));
+        throw startupError(unknownSecuritySetting(`${variable} in the environment`));
       }
       warnings.push(`unrecognized environment variable ${variable}=${value}`);
       continue;
     }
     if (given.has(name)) {
-      const why = 'is shadowed by corresponding command-line flag';
+      const reason = 'is shadowed by corresponding command-line flag';
       const remedy = 'either unset environment variable or disable flag';
-      throw refusal(`conflicting environment variable "${variable}" ${why} (${remedy})`);
+      throw startupError(`conflicting environment variable "${variable}" ${reason} (${remedy})`);
     }
     all.set(name, checkValue(name, flag.kind, value));
   }
@@ -95,12 +96,12 @@ function flagNameOf(variable: string): string {
 }
 
 /** Returns warnings for ignored flags. @throws CommandError if a refused flag is set */
-function judge(given: GivenFlags): string[] {
+function checkUnsupportedFlags(given: GivenFlags): string[] {
   const warnings: string[] = [];
   for (const [name, value] of given) {
     const { kind, initial, fate, text } = ETCD_FLAGS.get(name)!;
     if (fate === 'used' || isSame(kind, value, initial)) continue;
-    if (fate === 'refused') throw refusal(`--${name}=${value} is refused: ${text}`);
+    if (fate === 'refused') throw startupError(`--${name}=${value} is refused: ${text}`);
     warnings.push(`--${name}=${value} is ignored: ${text}`);
   }
   return warnings;
@@ -114,6 +115,6 @@ function isSame(kind: string, value: string, initial: string): boolean {
 }
 
 /** Builds the error that stops the start-up. */
-export function refusal(text: string): CommandError {
+export function startupError(text: string): CommandError {
   return new CommandError(ExitCode.Error, text);
 }

@@ -12,22 +12,22 @@ import {
   type ClusterConfig,
   CORRUPT_CHECK_MS,
   LOG_KEPT_BYTES_MAX,
+  type MaintenanceSettings,
   type NodeConfig,
   type ReadMode,
   SCRUB_MS,
-  type Upkeep,
 } from '../../../include/node.ts';
 import type { Tracing } from '../../../include/tracing.ts';
 import { parseGoDuration } from '../../client/terminal/go-duration.ts';
-import type { GateOptions } from '../../node/clients/gate.ts';
-import type { MemberPlace } from '../../node/node.ts';
+import type { AuthenticatorOptions } from '../../node/clients/gate.ts';
+import type { MemberAddress } from '../../node/node.ts';
 import { newClusterOf } from '../discovery/new-cluster.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { readAccess } from '../server/access-flags.ts';
 import { readAudit } from '../server/audit-flags.ts';
-import { readBcryptCost, readGate } from '../server/auth-flags.ts';
+import { readAuthOptions, readBcryptCost } from '../server/auth-flags.ts';
 import { type DnsSettings, readDns } from '../server/dns-flags.ts';
-import { checkTimes, readReads, readUiPlace } from '../server/flags.ts';
+import { checkTimes, readReadMode, readUiAddress } from '../server/flags.ts';
 import { readLimits } from '../server/limit-flags.ts';
 import { readRelease } from '../server/report-version.ts';
 import { readGatewayThreads } from '../server/thread-flags.ts';
@@ -42,11 +42,11 @@ import { type EtcdTls, readEtcdTls } from './tls.ts';
 import {
   formatUrl,
   type InitialMember,
-  type Place,
+  invalidFlagsError,
   readInitialCluster,
   readListenUrls,
   readUrls,
-  verifying,
+  type UrlAddress,
 } from './urls.ts';
 
 /** Minimum interval between watch progress notifications, in milliseconds, as in etcd. */
@@ -56,19 +56,19 @@ const PROGRESS_MS_MIN = 100;
 export type EtcdPlan = EtcdLogPlan & {
   readonly name: string;
   readonly dataDir: string;
-  readonly listenPeers: Place;
-  readonly listenClients: readonly Place[];
+  readonly listenPeers: UrlAddress;
+  readonly listenClients: readonly UrlAddress[];
   /** Additional listen address for the web UI. */
-  readonly uiPlace: Place | undefined;
+  readonly uiPlace: UrlAddress | undefined;
   /** Number of threads that serve clients; undefined derives it from the core count. */
   readonly gatewayThreads: number | undefined;
   /** Additional listen addresses for metrics and health checks. */
-  readonly listenMetrics: readonly Place[];
+  readonly listenMetrics: readonly UrlAddress[];
   readonly tls: EtcdTls;
   /** Advertised peer URL: the first of `peers`. `client` is the advertised client URL. */
-  readonly peer: Place;
-  readonly peers: readonly Place[];
-  readonly client: Place;
+  readonly peer: UrlAddress;
+  readonly peers: readonly UrlAddress[];
+  readonly client: UrlAddress;
   /** Members of the initial cluster. */
   readonly members: readonly InitialMember[];
   readonly token: string;
@@ -86,11 +86,11 @@ export type EtcdPlan = EtcdLogPlan & {
   /** The etcd version that the client ports report. */
   readonly release: EtcdRelease;
   /** Client authentication settings. */
-  readonly gate: GateOptions;
+  readonly gate: AuthenticatorOptions;
   readonly logKept: { readonly entriesMax: number; readonly bytesMax: number };
   readonly watchProgressMs: number;
   readonly slowRequestMs: number;
-  readonly upkeep: Upkeep;
+  readonly maintenance: MaintenanceSettings;
   readonly audit: AuditSettings | undefined;
   readonly limits: Limits;
   readonly tracing: Tracing | undefined;
@@ -126,16 +126,16 @@ export function readPlan(given: GivenFlags): EtcdPlan {
   const listenPeers = readListenUrls('listen-peer-urls', option('listen-peer-urls'));
   const listenClients = [
     ...readListenUrls('listen-client-urls', option('listen-client-urls')),
-    ...readMorePlaces('listen-client-http-urls', option),
+    ...readExtraListenUrls('listen-client-http-urls', option),
   ];
   if (given.has('listen-client-urls') && !given.has('advertise-client-urls')) {
     const what = '--advertise-client-urls is required when --listen-client-urls is set explicitly';
-    throw verifying(what);
+    throw invalidFlagsError(what);
   }
   const peers = readUrls('initial-advertise-peer-urls', option('initial-advertise-peer-urls'));
   const clients = readUrls('advertise-client-urls', option('advertise-client-urls'));
   const { heartbeatMs, electionMs } = readTimes(option);
-  const listenMetrics = readMorePlaces('listen-metrics-urls', option);
+  const listenMetrics = readExtraListenUrls('listen-metrics-urls', option);
   const tls = readEtcdTls(option, [...listenClients, ...listenMetrics], listenPeers);
   return {
     ...readInitialPlan(option),
@@ -145,7 +145,7 @@ export function readPlan(given: GivenFlags): EtcdPlan {
     client: clients[0]!,
     listenClients,
     listenMetrics,
-    uiPlace: readUiPlace(option('listen-ui')),
+    uiPlace: readUiAddress(option('listen-ui')),
     gatewayThreads: readGatewayThreads(option('gateway-threads') || undefined),
     tls,
     dataDir: option('data-dir') || `${name}.etcd`,
@@ -153,15 +153,15 @@ export function readPlan(given: GivenFlags): EtcdPlan {
     forcesNewCluster: parseBoolean(option('force-new-cluster')),
     heartbeatMs,
     electionMs,
-    reads: readReads(option('reads')),
+    reads: readReadMode(option('reads')),
     bcryptCost: readBcryptCost(option('bcrypt-cost')),
     hasV2: parseBoolean(option('enable-v2')),
     release: readRelease(option('report-version') || undefined),
-    gate: readGate(option),
+    gate: readAuthOptions(option),
     logKept: { entriesMax: readEntries(option('snapshot-count')), bytesMax: LOG_KEPT_BYTES_MAX },
     watchProgressMs: readProgress(given),
-    slowRequestMs: readNewest(given, 'warning-unary-request-duration').ms,
-    upkeep: readUpkeep(given, option),
+    slowRequestMs: readRenamedDuration(given, 'warning-unary-request-duration').ms,
+    maintenance: readMaintenance(given, option),
     limits: readLimits(givenOrOlder(given)),
     access: readAccess(option, parseBoolean(option('enable-grpc-gateway'))),
     tracing: readTracing(
@@ -173,7 +173,7 @@ export function readPlan(given: GivenFlags): EtcdPlan {
     dns: readDns((flag) => option(flag) || undefined),
     isUnsafe: parseBoolean(option('unsafe-no-fsync')),
     ...readEtcdLog(given),
-    warnings: [...placeWarnings(listenPeers, peers, clients), ...tls.warnings],
+    warnings: [...urlWarnings(listenPeers, peers, clients), ...tls.warnings],
   };
 }
 
@@ -182,12 +182,14 @@ export function initialCluster(plan: InitialPlan): { cluster: ClusterConfig; sel
   const { name, token, peer } = plan;
   const own = plan.members.find((member) => member.name === name);
   if (own === undefined) {
-    throw verifying(`couldn't find local name "${name}" in the initial cluster configuration`);
+    throw invalidFlagsError(
+      `couldn't find local name "${name}" in the initial cluster configuration`,
+    );
   }
   if (!own.places.some((place) => formatUrl(place) === formatUrl(peer))) {
     const has = `--initial-cluster has ${name}=${formatUrl(own.places[0]!)}`;
     const misses = `missing from --initial-advertise-peer-urls=${formatUrl(peer)}`;
-    throw verifying(`${has} but ${misses}`);
+    throw invalidFlagsError(`${has} but ${misses}`);
   }
   const members = plan.members.map((member) => {
     return { name: member.name, ...memberPlace(member.places[0]!) };
@@ -197,18 +199,18 @@ export function initialCluster(plan: InitialPlan): { cluster: ClusterConfig; sel
 }
 
 /** Returns the peer URLs of the other initial members, which a joining member contacts. */
-export function otherPlaces({ members, name }: EtcdPlan): string[] {
+export function otherPeerUrls({ members, name }: EtcdPlan): string[] {
   const others = members.filter((member) => member.name !== name);
   return others.flatMap(({ places }) => places.map((place) => formatUrl(place)));
 }
 
 /** Converts a parsed URL to the node's address type. */
-export function memberPlace({ host, port }: Place): MemberPlace {
+export function memberPlace({ host, port }: UrlAddress): MemberAddress {
   return { address: host, port };
 }
 
 /** Reads an optional flag with additional listen URLs. */
-function readMorePlaces(name: string, option: (name: string) => string): Place[] {
+function readExtraListenUrls(name: string, option: (name: string) => string): UrlAddress[] {
   const text = option(name);
   return text === '' ? [] : readListenUrls(name, text);
 }
@@ -217,18 +219,19 @@ function readTimes(option: (name: string) => string): { heartbeatMs: number; ele
   const heartbeatMs = Number(option('heartbeat-interval'));
   const electionMs = Number(option('election-timeout'));
   if (heartbeatMs <= 0)
-    throw verifying(`--heartbeat-interval must be >0 (set to ${heartbeatMs}ms)`);
-  if (electionMs <= 0) throw verifying(`--election-timeout must be >0 (set to ${electionMs}ms)`);
+    throw invalidFlagsError(`--heartbeat-interval must be >0 (set to ${heartbeatMs}ms)`);
+  if (electionMs <= 0)
+    throw invalidFlagsError(`--election-timeout must be >0 (set to ${electionMs}ms)`);
   checkTimes(heartbeatMs, electionMs);
   return { heartbeatMs, electionMs };
 }
 
 function readState(state: string): string {
   if (state === 'new' || state === 'existing') return state;
-  throw verifying(`--initial-cluster-state is "${state}": expected new or existing`);
+  throw invalidFlagsError(`--initial-cluster-state is "${state}": expected new or existing`);
 }
 
-function readUpkeep(given: GivenFlags, option: (name: string) => string): Upkeep {
+function readMaintenance(given: GivenFlags, option: (name: string) => string): MaintenanceSettings {
   return {
     quotaBytes: readQuota('quota-backend-bytes', option('quota-backend-bytes')),
     autoCompaction: readAutoCompaction(
@@ -243,21 +246,25 @@ function readUpkeep(given: GivenFlags, option: (name: string) => string): Upkeep
 /** Returns the corruption check interval: the shortest of etcd's three checks that is enabled. */
 function readCorruptCheck(given: GivenFlags): number {
   const gates = readFeatureGates(given);
-  const times = [Math.max(0, readNewest(given, 'corrupt-check-time').ms)];
-  if (gates.has('CompactHashCheck')) times.push(readNewest(given, 'compact-hash-check-time').ms);
+  const times = [Math.max(0, readRenamedDuration(given, 'corrupt-check-time').ms)];
+  if (gates.has('CompactHashCheck'))
+    times.push(readRenamedDuration(given, 'compact-hash-check-time').ms);
   if (gates.has('InitialCorruptCheck')) times.push(CORRUPT_CHECK_MS);
   const wanted = times.filter((ms) => ms > 0);
   return wanted.length === 0 ? 0 : Math.min(...wanted);
 }
 
 function readProgress(given: GivenFlags): number {
-  const { name, text, ms } = readNewest(given, 'watch-progress-notify-interval');
+  const { name, text, ms } = readRenamedDuration(given, 'watch-progress-notify-interval');
   if (ms >= PROGRESS_MS_MIN) return ms;
-  throw verifying(`--${name} must be at least ${PROGRESS_MS_MIN}ms (set to ${text})`);
+  throw invalidFlagsError(`--${name} must be at least ${PROGRESS_MS_MIN}ms (set to ${text})`);
 }
 
 /** Reads a duration that etcd has under two names: the newer one wins. */
-function readNewest(given: GivenFlags, newer: string): { name: string; text: string; ms: number } {
+function readRenamedDuration(
+  given: GivenFlags,
+  newer: string,
+): { name: string; text: string; ms: number } {
   const name = given.has(newer) ? newer : `experimental-${newer}`;
   const text = optionOf(given, name);
   return { name, text, ms: parseGoDuration(text) };
@@ -271,14 +278,14 @@ function givenOrOlder(given: GivenFlags): (name: string) => string | undefined {
 function readEntries(text: string): number {
   const count = Number(text);
   if (count > 0) return count;
-  throw verifying(`--snapshot-count must be >0 (set to ${text})`);
+  throw invalidFlagsError(`--snapshot-count must be >0 (set to ${text})`);
 }
 
 /** Warns about URLs that go unused, because a kvorum member has a single address. */
-function placeWarnings(
-  listenPeers: readonly Place[],
-  peers: readonly Place[],
-  clients: readonly Place[],
+function urlWarnings(
+  listenPeers: readonly UrlAddress[],
+  peers: readonly UrlAddress[],
+  clients: readonly UrlAddress[],
 ): string[] {
   const warnings: string[] = [];
   for (const [flag, places] of [
@@ -292,8 +299,10 @@ function placeWarnings(
   }
   const [peer, client] = [peers[0]!, clients[0]!];
   if (peer.host !== client.host) {
-    const told = formatUrl({ ...client, host: peer.host });
-    warnings.push(`--advertise-client-urls: members are told ${told}, with the host of the peers`);
+    const advertised = formatUrl({ ...client, host: peer.host });
+    warnings.push(
+      `--advertise-client-urls: members are told ${advertised}, with the host of the peers`,
+    );
   }
   return warnings;
 }

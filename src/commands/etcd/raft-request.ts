@@ -12,7 +12,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { TXN_OPS_CEILING } from '../../../include/limits.ts';
 import { type Command, FrameType, type InternalCommand } from '../../../include/rpc.ts';
-import { damaged } from '../../etcd-files/damaged.ts';
+import { corruptFileError } from '../../etcd-files/damaged.ts';
 import { FieldReader, Wire } from '../../etcd-files/schema/fields.ts';
 import { RpcError } from '../../gateway/calls/call.ts';
 import { decode, ProtobufError } from '../../gateway/protobuf/decode.ts';
@@ -42,7 +42,7 @@ const LEASE_SECONDS_MIN = 2;
 export type Change = Command | Extract<InternalCommand, { type: typeof FrameType.LeaseCheckpoint }>;
 
 /** The user in a request's header. Without authentication the name is empty and the revision 0. */
-export type Principal = {
+export type EtcdPrincipal = {
   readonly user: string;
   /** The auth revision at which etcd authenticated the user. */
   readonly authRevision: number;
@@ -64,13 +64,15 @@ export async function changeOf(data: Buffer, hash: Hash): Promise<Change | undef
   try {
     return await readChange(data, hash);
   } catch (cause) {
-    const isDamaged = cause instanceof ProtobufError || cause instanceof RpcError;
-    throw isDamaged ? damaged(`its log has a request that is none: ${cause.message}`) : cause;
+    const isCorrupt = cause instanceof ProtobufError || cause instanceof RpcError;
+    throw isCorrupt
+      ? corruptFileError(`its log has a request that is none: ${cause.message}`)
+      : cause;
   }
 }
 
 /** Reads which user sent the request in an entry. @throws KvorumError FrameMalformed */
-export function principalOf(data: Buffer): Principal {
+export function principalOf(data: Buffer): EtcdPrincipal {
   let user = '';
   let authRevision = 0;
   const header = findField(data, (field) => field === Field.Header);
@@ -220,6 +222,6 @@ function roleChange(field: number, read: Read): AuthRequest | undefined {
       return { action: AuthAction.RoleRevokePermission, role, key, rangeEnd };
     }
     default:
-      throw damaged(`its log has a request that this kvorum does not know: ${field}`);
+      throw corruptFileError(`its log has a request that this kvorum does not know: ${field}`);
   }
 }

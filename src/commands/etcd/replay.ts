@@ -6,10 +6,15 @@
  */
 
 import type { EtcdAlarm } from '../../../include/etcd-files.ts';
-import { type ByteMap, CLUSTER, FLUSH_BYTES, type StoreHome } from '../../../include/kvstore.ts';
+import {
+  type ByteMap,
+  CLUSTER,
+  FLUSH_BYTES,
+  type StoreLocation,
+} from '../../../include/kvstore.ts';
 import { REQUEST_BYTES_CEILING, TXN_OPS_CEILING } from '../../../include/limits.ts';
 import { ERRORS, ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { damaged } from '../../etcd-files/damaged.ts';
+import { corruptFileError } from '../../etcd-files/damaged.ts';
 import type { EtcdLog, LoggedEntry } from '../../etcd-files/wal/read-log.ts';
 import { openStore, type Store } from '../../kvstore/store.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
@@ -119,18 +124,18 @@ function apply(
   if (invalid === ErrorCode.LeaseTtlTooLarge) return;
   if (invalid !== 0) throw unusable(index, invalid);
   // The request has passed etcd's checks, so kvorum's own permission rules must not run again.
-  const result = applyCommand(store, { type: FrameType.As, asker: CLUSTER, command });
+  const result = applyCommand(store, { type: FrameType.As, responder: CLUSTER, command });
   if (typeof result === 'number' && OWN_LIMIT_ERRORS.includes(result)) {
     throw unusable(index, result);
   }
 }
 
 function unusable(index: number, code: ErrorCode): Error {
-  return damaged(`entry ${index} of its log: ${ERRORS.get(code)?.text}`);
+  return corruptFileError(`entry ${index} of its log: ${ERRORS.get(code)?.text}`);
 }
 
-/** Wraps the caller's map as a StoreHome, which neither closes nor replaces it. */
-function homeOf(map: ByteMap, path: string): StoreHome {
+/** Wraps the caller's map as a StoreLocation, which neither closes nor replaces it. */
+function homeOf(map: ByteMap, path: string): StoreLocation {
   const never = (): Promise<never> => Promise.reject(new Error('nobody sends it a snapshot'));
   return {
     path,

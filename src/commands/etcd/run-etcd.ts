@@ -7,49 +7,49 @@ import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { LevelledLog } from '../../node/member/levelled-log.ts';
 import { readIdentity } from '../../node/start/data-directory.ts';
 import type { CommandContext } from '../line/context.ts';
-import { refuseBusyPorts } from '../server/busy-ports.ts';
+import { checkPortsFree } from '../server/busy-ports.ts';
 import { type Joined, joinCluster, type Publication, publishMember } from '../server/join.ts';
 import { createServerLog } from '../server/log.ts';
 import { LogFile } from '../server/log-file.ts';
 import type { OwnNode } from '../server/member-client.ts';
-import { dnsOf, drawSecret, runServer } from '../server/run-server.ts';
+import { dnsOf, generateSecret, runServer } from '../server/run-server.ts';
 import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
-import { type EtcdPlan, initialCluster, memberPlace, otherPlaces } from './plan.ts';
-import { choosePort, reachable, verifying } from './urls.ts';
+import { type EtcdPlan, initialCluster, memberPlace, otherPeerUrls } from './plan.ts';
+import { choosePort, invalidFlagsError, localEndpoint } from './urls.ts';
 
 /** etcd's subdirectory of the data directory. */
 const ETCD_MEMBER_DIRECTORY = 'member';
 
 /** kvorum's subdirectory of a data directory that etcd has used. */
-const OWN_DIRECTORY = 'kvorum';
+const KVORUM_DIRECTORY = 'kvorum';
 
 const UNSAFE = '--unsafe-no-fsync';
 
 /** Runs a node until a signal stops it. Resolves when it has stopped. */
 export async function runEtcd(given: EtcdPlan, context: CommandContext): Promise<void> {
-  const plan = await besideEtcd(given, context.terminal);
-  await refuseBusyPorts([...plan.listenClients, ...plan.listenMetrics]);
+  const plan = await importEtcdDataIfPresent(given, context.terminal);
+  await checkPortsFree([...plan.listenClients, ...plan.listenMetrics]);
   const tls = plan.tls.selfSigned.length === 0 ? plan.tls.settings : await makeTls(plan);
   const { id, cluster, hasRunBefore = false } = await findSelf(plan, tls, context.terminal);
   const { logFile, log } = openLog(id, plan, context.terminal);
   for (const warning of plan.warnings) log.warn(warning);
   const listenPeers = await choosePort(plan.listenPeers);
-  const endpoint = reachable(listenPeers);
-  const { dataDir, heartbeatMs, electionMs, reads, logKept, watchProgressMs, upkeep } = plan;
+  const endpoint = localEndpoint(listenPeers);
+  const { dataDir, heartbeatMs, electionMs, reads, logKept, watchProgressMs, maintenance } = plan;
   const { slowRequestMs, gate, audit, isUnsafe, limits } = plan;
   const { bcryptCost, hasUi, hasV2, release, tracing, access } = plan;
-  const tellsOrigins = audit !== undefined;
-  const times = { heartbeatMs, electionMs, watchProgressMs, upkeep, slowRequestMs };
+  const forwardsOrigins = audit !== undefined;
+  const times = { heartbeatMs, electionMs, watchProgressMs, maintenance, slowRequestMs };
   const places = { place: memberPlace(plan.peer), listen: memberPlace(listenPeers) };
   const { clusterId } = cluster;
   const { forcesNewCluster } = plan;
   if (isUnsafe) log.warn('WRITES ARE NOT SYNCED: a power failure loses them', { flag: UNSAFE });
-  const secret = drawSecret();
+  const secret = generateSecret();
   const metrics = plan.listenMetrics.map((place) => ({ ...place, isForMetrics: true }));
   const { uiPlace, listenClients, gatewayThreads: threadCount } = plan;
   const { isSecure } = listenClients[0]!;
-  const pages = uiPlace === undefined ? [] : [{ ...uiPlace, isSecure }];
-  const listens = [...listenClients, ...pages, ...metrics];
+  const uiListeners = uiPlace === undefined ? [] : [{ ...uiPlace, isSecure }];
+  const listens = [...listenClients, ...uiListeners, ...metrics];
   await runServer(
     {
       id,
@@ -69,7 +69,7 @@ export async function runEtcd(given: EtcdPlan, context: CommandContext): Promise
         ...places,
       },
       gateway: {
-        ...{ id, clusterId, listens, threadCount, endpoint, tls, secret, tellsOrigins },
+        ...{ id, clusterId, listens, threadCount, endpoint, tls, secret, forwardsOrigins },
         ...{ electionMs, limits, tracing, access, bcryptCost, hasUi, hasV2, release },
       },
       dns: dnsOf(plan.dns, { id, clusterId, endpoint, tls, secret }),
@@ -108,9 +108,9 @@ async function findSelf(
     const { cluster, self } = initialCluster(plan);
     return { id: self.id, cluster };
   }
-  const endpoints = otherPlaces(plan);
+  const endpoints = otherPeerUrls(plan);
   if (endpoints.length === 0) {
-    throw verifying('cannot fetch cluster info: --initial-cluster names no other member');
+    throw invalidFlagsError('cannot fetch cluster info: --initial-cluster names no other member');
   }
   const place = memberPlace(peer);
   const clientPort = client.port;
@@ -129,19 +129,19 @@ async function findSelf(
 }
 
 /** If etcd has used the data directory, imports its data once and runs in a subdirectory. */
-async function besideEtcd(plan: EtcdPlan, terminal: Terminal): Promise<EtcdPlan> {
+async function importEtcdDataIfPresent(plan: EtcdPlan, terminal: Terminal): Promise<EtcdPlan> {
   const { dataDir } = plan;
   if (readIdentity(dataDir) !== undefined) return plan;
-  const own = join(dataDir, OWN_DIRECTORY);
-  const isTakenOver = readIdentity(own) !== undefined;
+  const own = join(dataDir, KVORUM_DIRECTORY);
+  const isImported = readIdentity(own) !== undefined;
   const hasEtcd = existsSync(join(dataDir, ETCD_MEMBER_DIRECTORY));
-  if (!isTakenOver && !hasEtcd) return plan;
+  if (!isImported && !hasEtcd) return plan;
   if (hasEtcd) {
-    const { checkOrigin, takeOver } = await import('./take-over.ts');
-    if (isTakenOver) await checkOrigin(dataDir, own);
-    else await takeOver(plan, own, terminal);
+    const { checkOrigin, importDataDir } = await import('./take-over.ts');
+    if (isImported) await checkOrigin(dataDir, own);
+    else await importDataDir(plan, own, terminal);
   }
-  return { ...plan, dataDir: own, forcesNewCluster: isTakenOver && plan.forcesNewCluster };
+  return { ...plan, dataDir: own, forcesNewCluster: isImported && plan.forcesNewCluster };
 }
 
 /** Describes the name and client port to publish. Like etcd, a member does so on each start. */

@@ -3,7 +3,7 @@
  * that it does not know. kvorum refuses to start if the setting may be meant to protect the server.
  */
 
-import { nearWord } from '../line/near-word.ts';
+import { closestMatch } from '../line/near-word.ts';
 import { ETCD_FLAGS } from './flags.ts';
 
 const SECURITY_TERMS =
@@ -15,7 +15,9 @@ const SECURITY_TERMS =
  * @param name in lower case, with dashes; a nested key of the config file includes its path
  */
 export function isSecuritySetting(name: string): boolean {
-  return [name, nearWord(name, ETCD_FLAGS.keys()) ?? ''].some((each) => SECURITY_TERMS.test(each));
+  return [name, closestMatch(name, ETCD_FLAGS.keys()) ?? ''].some((each) =>
+    SECURITY_TERMS.test(each),
+  );
 }
 
 /** Returns the error text for an unknown security setting, quoted as the user wrote it. */

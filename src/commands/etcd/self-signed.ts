@@ -32,7 +32,7 @@ async function makePair(side: 'client' | 'peer', plan: EtcdPlan) {
     certFile: join(directory, `${side}.crt`),
     keyFile: join(directory, `${side}.key`),
   };
-  if (isGood(files.certFile)) return files;
+  if (isUnexpired(files.certFile)) return files;
   const places = [plan.peer, plan.client, plan.listenPeers, ...plan.listenClients];
   const hosts = new Set(['localhost', '127.0.0.1', hostname(), ...places.map(({ host }) => host)]);
   const { certificate, key } = await issueCertificate(
@@ -49,7 +49,7 @@ async function makePair(side: 'client' | 'peer', plan: EtcdPlan) {
   return files;
 }
 
-function isGood(path: string): boolean {
+function isUnexpired(path: string): boolean {
   if (!existsSync(path)) return false;
   return daysLeft(describeCertificate(readFileSync(path)), Date.now()) > 0;
 }

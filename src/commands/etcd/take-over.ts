@@ -20,10 +20,10 @@ import type { EtcdAlarm, EtcdMeta } from '../../../include/etcd-files.ts';
 import { AlarmKind } from '../../../include/kvstore.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { BoltReader } from '../../etcd-files/bbolt/reader.ts';
-import { damaged } from '../../etcd-files/damaged.ts';
+import { corruptFileError } from '../../etcd-files/damaged.ts';
 import { withFile } from '../../etcd-files/file-source.ts';
 import { countMembers, readAlarms, readMeta } from '../../etcd-files/schema/database.ts';
-import { adoptFile } from '../../etcd-files/store/adopt.ts';
+import { importEtcdFile } from '../../etcd-files/store/adopt.ts';
 import {
   createLog,
   type EtcdLog,
@@ -34,7 +34,7 @@ import { firstConfiguration } from '../../node/peers/roster.ts';
 import { ORIGIN_NAME, restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
 import { ProgressLine, progressBar } from '../terminal/progress-line.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { refusal } from './options.ts';
+import { startupError } from './options.ts';
 import { type EtcdPlan, initialCluster } from './plan.ts';
 import { alarmsAt, replay } from './replay.ts';
 
@@ -44,7 +44,7 @@ const CORRUPT_WARNING =
   'Warning: etcd had an active CORRUPT alarm, which is not carried over. Verify the data.\n';
 
 /** Metadata read from etcd's database before the import. */
-type Look = {
+type DatabaseInfo = {
   readonly meta: EtcdMeta;
   readonly memberCount: number;
   readonly alarms: readonly EtcdAlarm[];
@@ -57,22 +57,26 @@ type Look = {
  * @param own the directory to create
  * @throws CommandError with the reason and an alternative if the import is not possible
  */
-export async function takeOver(plan: EtcdPlan, own: string, terminal: Terminal): Promise<void> {
+export async function importDataDir(
+  plan: EtcdPlan,
+  targetDir: string,
+  terminal: Terminal,
+): Promise<void> {
   const { dataDir, forcesNewCluster } = plan;
   const path = databaseOf(dataDir);
   const line = new ProgressLine(terminal);
   try {
-    refuseRunning(path);
-    const { meta, memberCount, alarms: stored, transaction } = await look(path);
+    checkEtcdStopped(path);
+    const { meta, memberCount, alarms: stored, transaction } = await inspectDatabase(path);
     if (memberCount > 1 && !forcesNewCluster) {
-      throw otherwise(
+      throw importError(
         dataDir,
         `it is one of ${memberCount} members, and may lack what others have`,
       );
     }
     const log = await readLog(join(dataDir, 'member', 'wal'), meta.consistentIndex);
     // A sole member is its own quorum, so entries past its commit index are applied too.
-    const entries = entriesBehind(
+    const entries = entriesAfter(
       log,
       meta.consistentIndex,
       memberCount > 1 ? log.commit : undefined,
@@ -82,15 +86,15 @@ export async function takeOver(plan: EtcdPlan, own: string, terminal: Terminal):
     const { cluster, self } = initialCluster({ ...plan, members });
     const sha256 = createHash('sha256').update(`etcd ${transaction} ${log.lastIndex}`).digest();
     const { revision } = await restoreDirectory({
-      dataDir: own,
+      dataDir: targetDir,
       nodeId: self.id,
       bornId: cluster.clusterId,
       clusterId: restoredClusterId(cluster.clusterId, sha256, plan.token),
       configuration: firstConfiguration(cluster.nodes),
       ...{ bumpRevision: 0, marksCompacted: false, origin: originOf(transaction) },
       fill: async (fill, to) => {
-        const map = await adoptFile(fill, path, to, (done, size) => {
-          if (line.isOnScreen) line.show(`taking over ${progressBar(done, size)}`);
+        const map = await importEtcdFile(fill, path, to, (done, size) => {
+          if (line.isTty) line.show(`taking over ${progressBar(done, size)}`);
         });
         alarms = await replay(map, to, entries, alarms);
         return map;
@@ -101,20 +105,20 @@ export async function takeOver(plan: EtcdPlan, own: string, terminal: Terminal):
     if (alarms.some(({ kind }) => kind === AlarmKind.Corrupt)) terminal.writeError(CORRUPT_WARNING);
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
-    throw otherwise(dataDir, cause.message);
+    throw importError(dataDir, cause.message);
   }
 }
 
 /** Refuses to start if etcd has written to its database since the import. @throws CommandError */
-export async function checkOrigin(dataDir: string, own: string): Promise<void> {
+export async function checkOrigin(dataDir: string, targetDir: string): Promise<void> {
   const path = databaseOf(dataDir);
   if (!existsSync(path)) return;
-  const origin = join(own, ORIGIN_NAME);
-  const { transaction } = await look(path);
+  const origin = join(targetDir, ORIGIN_NAME);
+  const { transaction } = await inspectDatabase(path);
   if (!existsSync(origin) || readFileSync(origin, 'utf8') === originOf(transaction)) return;
   const what = `etcd has run in ${dataDir} since kvorum took it over`;
-  const choice = `move ${own} away to take it over again, or ${join(dataDir, 'member')} to go on`;
-  throw refusal(`${what}: ${choice} without what was written to etcd`);
+  const choice = `move ${targetDir} away to take it over again, or ${join(dataDir, 'member')} to go on`;
+  throw startupError(`${what}: ${choice} without what was written to etcd`);
 }
 
 function databaseOf(dataDir: string): string {
@@ -125,7 +129,7 @@ function originOf(transaction: number): string {
   return `etcd's database as of its transaction ${transaction}\n`;
 }
 
-function look(path: string): Promise<Look> {
+function inspectDatabase(path: string): Promise<DatabaseInfo> {
   return withFile(path, (file) => {
     const database = new BoltReader(file);
     const { transaction } = database;
@@ -151,19 +155,20 @@ async function readLog(directory: string, after: number): Promise<EtcdLog> {
 }
 
 /** Returns the log entries after `index`, up to and including `to`. */
-function entriesBehind(log: EtcdLog, index: number, to = log.lastIndex): LoggedEntry[] {
+function entriesAfter(log: EtcdLog, index: number, to = log.lastIndex): LoggedEntry[] {
   const entries: LoggedEntry[] = [];
   for (let next = index + 1; next <= to; next += 1) {
     const entry = log.entries.get(next);
-    if (entry === undefined) throw damaged(`its log lacks entry ${next}`);
+    if (entry === undefined) throw corruptFileError(`its log lacks entry ${next}`);
     entries.push(entry);
   }
   return entries;
 }
 
 /** Throws if etcd is running, which shows as a lock on its database in /proc/locks. */
-function refuseRunning(path: string): void {
-  if (!existsSync(path)) throw refusal(`there is no ${path}: is it another directory of etcd's?`);
+function checkEtcdStopped(path: string): void {
+  if (!existsSync(path))
+    throw startupError(`there is no ${path}: is it another directory of etcd's?`);
   const { ino, dev } = statSync(path);
   const hex = (number: number): string => number.toString(16).padStart(2, '0');
   const file = `${hex((dev >> 8) & 0xfff)}:${hex((dev & 0xff) | ((dev >> 12) & 0xfff00))}:${ino}`;
@@ -171,13 +176,13 @@ function refuseRunning(path: string): void {
   const lock = locks.split('\n').find((text) => text.includes(` ${file} `));
   if (lock === undefined) return;
   const pid = /WRITE +(-?\d+)/.exec(lock)?.[1];
-  throw refusal(`etcd runs there (process ${pid}) and holds ${path}: stop it first`);
+  throw startupError(`etcd runs there (process ${pid}) and holds ${path}: stop it first`);
 }
 
-function otherwise(dataDir: string, why: string): Error {
-  const what = `the data of etcd in ${dataDir} cannot be taken over: ${why}`;
+function importError(dataDir: string, reason: string): Error {
+  const what = `the data of etcd in ${dataDir} cannot be taken over: ${reason}`;
   const save = 'save it while etcd runs with `etcdctl snapshot save FILE`';
-  return refusal(
+  return startupError(
     `${what}; ${save}, and make each member's directory with \`kvorum snapshot restore FILE\``,
   );
 }

@@ -14,10 +14,10 @@ import { type Clock, createSystemClock } from '../../clock.ts';
 import { listen as openPort } from '../../gateway/connections/listen.ts';
 import { openTcp } from '../../rpc/connections/dial.ts';
 import type { CommandContext } from '../line/context.ts';
-import { releasingWhenInterrupted, whenAborted } from '../line/interrupts.ts';
+import { whenAborted, withInterruptCleanup } from '../line/interrupts.ts';
 import type { EtcdFlag } from './flags.ts';
 import { parseGoFlags } from './go-flags.ts';
-import { refusal } from './options.ts';
+import { startupError } from './options.ts';
 
 /** The gateway's flags, with etcd's defaults. */
 const FLAGS: ReadonlyMap<string, EtcdFlag> = new Map([
@@ -45,9 +45,10 @@ function flag(kind: EtcdFlag['kind'], initial: string, text: string): EtcdFlag {
 
 /** Parses the arguments of `kvorum etcd gateway`. @throws CommandError */
 export function readTcpGateway([word, ...args]: readonly string[]): TcpGatewayPlan {
-  if (word !== 'start') throw refusal('usage: kvorum etcd gateway start --endpoints=HOST:PORT,...');
+  if (word !== 'start')
+    throw startupError('usage: kvorum etcd gateway start --endpoints=HOST:PORT,...');
   const { given, rest } = parseGoFlags(args, FLAGS);
-  if (rest !== undefined) throw refusal(`"${rest}" is no flag of kvorum etcd gateway start`);
+  if (rest !== undefined) throw startupError(`"${rest}" is no flag of kvorum etcd gateway start`);
   const option = (name: string): string => given.get(name) ?? FLAGS.get(name)!.initial;
   return {
     remotes: option('endpoints').split(',').map(parseEndpoint),
@@ -62,7 +63,7 @@ export async function runTcpGateway(
   context: CommandContext,
 ): Promise<void> {
   const plan = readTcpGateway(args);
-  await releasingWhenInterrupted(context, async (signal) => {
+  await withInterruptCleanup(context, async (signal) => {
     const { stop } = await startTcpGateway(plan, createSystemClock());
     const names = plan.remotes.map(({ name }) => name).join(', ');
     context.terminal.writeError(`${plan.listen.name} passes connections on to ${names}\n`);
@@ -78,42 +79,42 @@ export async function startTcpGateway(
 ): Promise<{ readonly stop: () => Promise<void> }> {
   const remotes = places.map((place): Remote => ({ place, failedMs: Number.NEGATIVE_INFINITY }));
   const clients = new Set<Socket>();
-  let turn = 0;
+  let rotation = 0;
   /** Returns the members in the order to try: round-robin, with recently failed ones last. */
   const choose = (): Remote[] => {
-    turn += 1;
-    const inTurn = remotes.map((_, slot) => remotes[(slot + turn) % remotes.length]!);
-    const isWell = ({ failedMs }: Remote): boolean => clock.nowMs() - failedMs >= retryMs;
-    return [...inTurn.filter(isWell), ...inTurn.filter((remote) => !isWell(remote))];
+    rotation += 1;
+    const rotated = remotes.map((_, slot) => remotes[(slot + rotation) % remotes.length]!);
+    const isHealthy = ({ failedMs }: Remote): boolean => clock.nowMs() - failedMs >= retryMs;
+    return [...rotated.filter(isHealthy), ...rotated.filter((remote) => !isHealthy(remote))];
   };
-  const pass = (client: Socket, [remote, ...others]: readonly Remote[]): void => {
+  const forward = (client: Socket, [remote, ...others]: readonly Remote[]): void => {
     if (remote === undefined || client.destroyed) {
       client.destroy();
       return;
     }
     const member = openTcp(remote.place.host, remote.place.port);
     const giveUp = (): void => {
-      late.cancel();
+      dialTimer.cancel();
       member
         .off('connect', begin)
         .on('error', () => {})
         .destroy();
       remote.failedMs = clock.nowMs();
-      pass(client, others);
+      forward(client, others);
     };
     const begin = (): void => {
-      late.cancel();
+      dialTimer.cancel();
       member.off('error', giveUp);
       remote.failedMs = Number.NEGATIVE_INFINITY;
       join(client, member);
     };
-    const late = clock.after(DIAL_MS, giveUp);
+    const dialTimer = clock.after(DIAL_MS, giveUp);
     member.once('error', giveUp).once('connect', begin);
   };
   const server = createServer({ noDelay: true }, (client) => {
     clients.add(client);
     client.on('error', () => client.destroy()).on('close', () => clients.delete(client));
-    pass(client, choose());
+    forward(client, choose());
   });
   await openPort(server, listen);
   const stop = async (): Promise<void> => {

@@ -9,7 +9,7 @@ import {
 } from '../../../include/tls.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { readVersion } from '../server/tls-flags.ts';
-import { formatUrl, type Place, verifying } from './urls.ts';
+import { formatUrl, invalidFlagsError, type UrlAddress } from './urls.ts';
 
 /** Reads a flag, or its default. */
 type Option = (name: string) => string;
@@ -27,8 +27,8 @@ export type EtcdTls = {
 /** Reads the TLS flags. `listenClients` includes the metrics listeners. @throws CommandError */
 export function readEtcdTls(
   option: Option,
-  listenClients: readonly Place[],
-  listenPeers: readonly Place[],
+  listenClients: readonly UrlAddress[],
+  listenPeers: readonly UrlAddress[],
 ): EtcdTls {
   const protocol: TlsProtocol = {
     minVersion: readVersion('tls-min-version', option('tls-min-version')),
@@ -37,7 +37,7 @@ export function readEtcdTls(
   };
   const warnings: string[] = [];
   const selfSigned: ('client' | 'peer')[] = [];
-  const isWanted = (side: 'client' | 'peer', places: readonly Place[]): boolean => {
+  const isWanted = (side: 'client' | 'peer', places: readonly UrlAddress[]): boolean => {
     const prefix = side === 'peer' ? 'peer-' : '';
     const hasPair = option(`${prefix}cert-file`) !== '' && option(`${prefix}key-file`) !== '';
     const isAuto = !hasPair && parseBoolean(option(`${prefix}auto-tls`));
@@ -50,16 +50,16 @@ export function readEtcdTls(
     if (isAuto) selfSigned.push(side);
     if (hasPair || isAuto) return true;
     const files = `--${prefix}cert-file, --${prefix}key-file`;
-    throw verifying(
+    throw invalidFlagsError(
       `TLS key/cert (${files}) must be provided for ${side} url ${formatUrl(secure)}`,
     );
   };
   const client = isWanted('client', listenClients) ? clientSide(option, protocol) : undefined;
   const peer = isWanted('peer', listenPeers) ? peerSide(option, protocol) : undefined;
-  const unverified = { client: whyClientsUnverified(client), peer: whyPeersUnverified(peer) };
+  const unverified = { client: clientsUnverifiedReason(client), peer: peersUnverifiedReason(peer) };
   for (const side of ['client', 'peer'] as const) {
-    const why = unverified[side];
-    if (why !== undefined) warnings.push(...checkUnverified(option, side, why));
+    const reason = unverified[side];
+    if (reason !== undefined) warnings.push(...checkUnverified(option, side, reason));
   }
   const settings = client === undefined && peer === undefined ? undefined : { client, peer };
   const selfSignedYears = Number(option('self-signed-cert-validity'));
@@ -67,14 +67,14 @@ export function readEtcdTls(
 }
 
 /** Returns why client certificates are not verified, or undefined if they are. */
-function whyClientsUnverified(client: TlsServerSettings | undefined): string | undefined {
+function clientsUnverifiedReason(client: TlsServerSettings | undefined): string | undefined {
   if (client === undefined) return 'no client URL uses https';
   if (client.clientCertificates === ClientCertificates.Demanded) return undefined;
   return 'without --trusted-ca-file, clients are not asked for a certificate';
 }
 
 /** Returns why peer certificates are not verified, or undefined if they are. */
-function whyPeersUnverified(peer: TlsPeerSettings | undefined): string | undefined {
+function peersUnverifiedReason(peer: TlsPeerSettings | undefined): string | undefined {
   if (peer === undefined) return 'no peer URL uses https';
   return peer.skipVerify === true ? '--peer-auto-tls does not verify certificates' : undefined;
 }
@@ -85,26 +85,26 @@ function whyPeersUnverified(peer: TlsPeerSettings | undefined): string | undefin
  * @returns warnings for the flags that have no effect
  * @throws CommandError for a name restriction, which would admit everyone
  */
-function checkUnverified(option: Option, side: 'client' | 'peer', why: string): string[] {
+function checkUnverified(option: Option, side: 'client' | 'peer', reason: string): string[] {
   for (const name of [`${side}-cert-allowed-cn`, `${side}-cert-allowed-hostname`]) {
     if (option(name) === '') continue;
     const remedy = `use https URLs with a certificate and a trusted CA, or remove the restriction`;
-    throw verifying(`--${name} cannot be enforced: ${why}; ${remedy}`);
+    throw invalidFlagsError(`--${name} cannot be enforced: ${reason}; ${remedy}`);
   }
   const prefix = side === 'peer' ? 'peer-' : '';
   const files = [`${prefix}trusted-ca-file`, `${side}-crl-file`].filter((name) => option(name));
   const switches = [`${prefix}client-cert-auth`].filter((name) => parseBoolean(option(name)));
-  return [...switches, ...files].map((name) => `--${name} has no effect: ${why}`);
+  return [...switches, ...files].map((name) => `--${name} has no effect: ${reason}`);
 }
 
 /** Builds the client-side TLS settings. As in etcd, setting a trusted CA turns on mTLS. */
 function clientSide(option: Option, protocol: TlsProtocol): TlsServerSettings {
-  const isDemanded = option('trusted-ca-file') !== '' || parseBoolean(option('client-cert-auth'));
+  const isRequired = option('trusted-ca-file') !== '' || parseBoolean(option('client-cert-auth'));
   return {
     ...protocol,
     ...sideFiles(option, ''),
     crlFile: fileOf(option('client-crl-file')),
-    clientCertificates: isDemanded ? ClientCertificates.Demanded : ClientCertificates.Ignored,
+    clientCertificates: isRequired ? ClientCertificates.Demanded : ClientCertificates.Ignored,
     allowedCommonNames: listOf(option('client-cert-allowed-cn')),
     allowedHostnames: listOf(option('client-cert-allowed-hostname')),
   };

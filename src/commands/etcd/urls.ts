@@ -9,13 +9,13 @@ import { MEMBER_NAME_BYTES_MAX } from '../../../include/node.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { isAddress } from '../../node/peers/nodes-conf.ts';
 import { unixAddress, unixPath } from '../../rpc/connections/unix-path.ts';
-import { refusal } from './options.ts';
+import { startupError } from './options.ts';
 
 /** A Unix socket URL. As in etcd, everything after the slashes is the path. */
 const UNIX_URL = /^unix(s?):\/\/(.+)$/;
 
 /** The address in a parsed URL. */
-export type Place = {
+export type UrlAddress = {
   /** A name or an IP address, without brackets; `unix:PATH` for a socket. */
   readonly host: string;
   /** 0 for a Unix socket, or to pick a free port. */
@@ -25,21 +25,21 @@ export type Place = {
 };
 
 /** A member of an initial cluster. */
-export type InitialMember = { readonly name: string; readonly places: readonly Place[] };
+export type InitialMember = { readonly name: string; readonly places: readonly UrlAddress[] };
 
 /** Reads the URLs of a flag, at least one. @throws CommandError */
-export function readUrls(flag: string, text: string): Place[] {
+export function readUrls(flag: string, text: string): UrlAddress[] {
   return splitUrls(flag, text).map((url) => readUrl(flag, url, 1));
 }
 
 function splitUrls(flag: string, text: string): string[] {
   const urls = text.split(',').filter((url) => url !== '');
-  if (urls.length === 0) throw verifying(`--${flag} is empty: expected http://host:port`);
+  if (urls.length === 0) throw invalidFlagsError(`--${flag} is empty: expected http://host:port`);
   return urls.map((url) => url.trim());
 }
 
 /** Parses listen URLs, which must be IP addresses, localhost or sockets. @throws CommandError */
-export function readListenUrls(flag: string, text: string): Place[] {
+export function readListenUrls(flag: string, text: string): UrlAddress[] {
   return splitUrls(flag, text).map((url) => {
     const [, secure, path] = UNIX_URL.exec(url) ?? [];
     if (path !== undefined)
@@ -47,12 +47,12 @@ export function readListenUrls(flag: string, text: string): Place[] {
     const place = readUrl(flag, url, 0);
     if (place.host === 'localhost') return { ...place, host: '127.0.0.1' };
     if (isIP(place.host) !== 0) return place;
-    throw verifying(`expected IP in URL for binding (${formatUrl(place)})`);
+    throw invalidFlagsError(`expected IP in URL for binding (${formatUrl(place)})`);
   });
 }
 
 /** Replaces port 0 with a free port, because those who dial the listener need to know it. */
-export async function choosePort(place: Place): Promise<Place> {
+export async function choosePort(place: UrlAddress): Promise<UrlAddress> {
   const { host, port } = place;
   if (port !== 0 || unixPath(host) !== undefined) return place;
   const server = createServer().listen(0, host);
@@ -64,20 +64,21 @@ export async function choosePort(place: Place): Promise<Place> {
 }
 
 /** Returns the endpoint for reaching a listener locally: a wildcard address becomes loopback. */
-export function reachable({ host, port }: Place): string {
+export function localEndpoint({ host, port }: UrlAddress): string {
   const own = host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;
   return formatEndpoint(own, port);
 }
 
 /** Parses `name=url,name=url`. A name is repeated for each of its URLs. @throws CommandError */
 export function readInitialCluster(text: string): InitialMember[] {
-  const members = new Map<string, Place[]>();
+  const members = new Map<string, UrlAddress[]>();
   for (const word of text.split(',').filter((each) => each.trim() !== '')) {
     const at = word.indexOf('=');
     const name = word.slice(0, at).trim();
-    if (at < 1) throw verifying(`--initial-cluster has "${word}": expected NAME=http://host:port`);
+    if (at < 1)
+      throw invalidFlagsError(`--initial-cluster has "${word}": expected NAME=http://host:port`);
     if (Buffer.byteLength(name) > MEMBER_NAME_BYTES_MAX) {
-      throw verifying(
+      throw invalidFlagsError(
         `the name ${name.slice(0, 20)}… has more than ${MEMBER_NAME_BYTES_MAX} bytes`,
       );
     }
@@ -89,18 +90,18 @@ export function readInitialCluster(text: string): InitialMember[] {
 }
 
 /** Formats an address as a URL. */
-export function formatUrl({ host, port, isSecure }: Place): string {
+export function formatUrl({ host, port, isSecure }: UrlAddress): string {
   const endpoint = formatEndpoint(host, port);
   if (unixPath(host) === undefined) return `${isSecure === true ? 'https' : 'http'}://${endpoint}`;
   return isSecure === true ? endpoint.replace('unix:', 'unixs:') : endpoint;
 }
 
 /** Parses one URL. `portMin` is 0 if the OS may pick the port. */
-function readUrl(flag: string, text: string, portMin: number): Place {
+function readUrl(flag: string, text: string, portMin: number): UrlAddress {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const port = /:(\d{1,5})\/?$/.exec(text)?.[1];
   if (url === undefined || port === undefined) {
-    throw verifying(`--${flag} has "${text}": expected http://host:port`);
+    throw invalidFlagsError(`--${flag} has "${text}": expected http://host:port`);
   }
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
   const isSecure = url.protocol === 'https:';
@@ -108,7 +109,7 @@ function readUrl(flag: string, text: string, portMin: number): Place {
   if (isBare && isAddress(host) && Number(port) >= portMin) {
     return { host, port: Number(port), ...secureIf(isSecure) };
   }
-  throw verifying(`--${flag} has "${text}": expected http://host:port`);
+  throw invalidFlagsError(`--${flag} has "${text}": expected http://host:port`);
 }
 
 function secureIf(isSecure: boolean): { readonly isSecure?: true } {
@@ -116,6 +117,6 @@ function secureIf(isSecure: boolean): { readonly isSecure?: true } {
 }
 
 /** Builds an invalid-flags error with etcd's wording. */
-export function verifying(text: string): Error {
-  return refusal(`error verifying flags, ${text}. See 'kvorum etcd --help'`);
+export function invalidFlagsError(text: string): Error {
+  return startupError(`error verifying flags, ${text}. See 'kvorum etcd --help'`);
 }

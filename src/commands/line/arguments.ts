@@ -3,7 +3,7 @@
  * start with a dash even after `--`, and their count errors differ from etcdctl's.
  */
 
-import { refuseArguments } from './errors.ts';
+import { rejectArguments } from './errors.ts';
 
 /** yargs' result: `_` holds the command and subcommand names, then the arguments before `--`. */
 export type ParsedArguments = {
@@ -17,18 +17,18 @@ export type ParsedArguments = {
  * @param wordCount number of words in the command name: 2 for `endpoint status`
  */
 export function commandArguments(argv: ParsedArguments, wordCount = 1): string[] {
-  return [...argumentsBefore(argv, wordCount), ...(argumentsBehind(argv) ?? [])];
+  return [...argumentsBeforeDashes(argv, wordCount), ...(argumentsAfterDashes(argv) ?? [])];
 }
 
 /** Returns the arguments between the command name and `--`. */
-export function argumentsBefore(argv: ParsedArguments, wordCount = 1): string[] {
+export function argumentsBeforeDashes(argv: ParsedArguments, wordCount = 1): string[] {
   return argv._.slice(wordCount).map(String);
 }
 
 /** Returns the arguments after `--`, or undefined if there is no `--`. */
-export function argumentsBehind(argv: ParsedArguments): string[] | undefined {
-  const behind = argv['--'];
-  return Array.isArray(behind) ? behind.map(String) : undefined;
+export function argumentsAfterDashes(argv: ParsedArguments): string[] | undefined {
+  const after = argv['--'];
+  return Array.isArray(after) ? after.map(String) : undefined;
 }
 
 /**
@@ -38,9 +38,9 @@ export function argumentsBehind(argv: ParsedArguments): string[] | undefined {
  * @param wordCount number of words in the command name
  * @throws CommandError
  */
-export function refuseWords(argv: ParsedArguments, wordCount = 1): void {
+export function rejectPositionals(argv: ParsedArguments, wordCount = 1): void {
   const [word] = commandArguments(argv, wordCount);
   if (word === undefined) return;
   const command = argv._.slice(0, wordCount).join(' ');
-  refuseArguments(`${command} accepts flags only, not ${JSON.stringify(word)}`);
+  rejectArguments(`${command} accepts flags only, not ${JSON.stringify(word)}`);
 }

@@ -1,14 +1,14 @@
 /** Validates `--bump-revision` and `--mark-compacted`, for `snapshot restore` and `serve`. */
 
-import { refuseArguments } from './errors.ts';
+import { rejectArguments } from './errors.ts';
 
 /** Requires both flags or neither, so old watches cannot resume as if no revision was lost. */
 export function checkBump(bumpRevision: number, marksCompacted: boolean): void {
-  if (bumpRevision < 0) refuseArguments('--bump-revision is how many revisions to add, 0 or more');
+  if (bumpRevision < 0) rejectArguments('--bump-revision is how many revisions to add, 0 or more');
   if (bumpRevision > 0 && !marksCompacted) {
-    refuseArguments('--mark-compacted is required with --bump-revision');
+    rejectArguments('--mark-compacted is required with --bump-revision');
   }
   if (bumpRevision === 0 && marksCompacted) {
-    refuseArguments('--mark-compacted is allowed with --bump-revision only');
+    rejectArguments('--mark-compacted is allowed with --bump-revision only');
   }
 }

@@ -12,24 +12,24 @@ import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { Tracing } from '../../../include/tracing.ts';
 import { connect } from '../../client/connect.ts';
-import { isWaySecure } from '../../client/routing/way.ts';
+import { usesTls } from '../../client/routing/way.ts';
 import { createFieldsPrinter } from '../../client/terminal/fields-printer.ts';
 import { createJsonPrinter } from '../../client/terminal/json-printer.ts';
 import {
-  type Answer,
   hexId,
   type MemberScheme,
   type PairStyle,
   type Printer,
+  type ResponseKind,
 } from '../../client/terminal/printer.ts';
 import { createSimplePrinter } from '../../client/terminal/simple-printer.ts';
 import { createTablePrinter } from '../../client/terminal/table-printer.ts';
-import type { ListenPlace } from '../../gateway/connections/listen.ts';
-import type { DnsPlace } from '../../gateway/dns/ports.ts';
-import type { ThreadPlace } from '../../gateway/threads/common-counts.ts';
+import type { ListenAddress } from '../../gateway/connections/listen.ts';
+import type { DnsAddress } from '../../gateway/dns/ports.ts';
+import type { ThreadSlot } from '../../gateway/threads/common-counts.ts';
 import type { PairMemory } from '../../rpc/connections/memory-pair.ts';
 import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
-import type { MarkMemory } from '../../rpc/connections/state-mark.ts';
+import type { StateVersionMemory } from '../../rpc/connections/state-mark.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
 import type { LogStyle, Terminal } from '../terminal/terminal.ts';
 import { chooseDefaultEndpoints } from './default-endpoints.ts';
@@ -59,11 +59,11 @@ export type GatewayWorkerData = {
   /** Id of the gateway's node. */
   readonly id: NodeId;
   readonly clusterId: bigint;
-  readonly listens: readonly ListenPlace[];
+  readonly listens: readonly ListenAddress[];
   /** Number of gateway threads. Defaults to a number based on the core count. */
   readonly threadCount?: number | undefined;
   /** This thread's position among the gateway threads. Omitted if it is the only one. */
-  readonly place?: ThreadPlace;
+  readonly place?: ThreadSlot;
   /** The node's listen address, `host:port`. */
   readonly endpoint: string;
   /** TLS settings. Plaintext if omitted. */
@@ -71,7 +71,7 @@ export type GatewayWorkerData = {
   /** Secret that authenticates the gateway to its node. */
   readonly secret?: string | undefined;
   /** Shared memory in which the node signals state changes, if available. */
-  readonly mark?: MarkMemory | undefined;
+  readonly mark?: StateVersionMemory | undefined;
   /** Connection limits. The defaults apply if omitted. */
   readonly connectionsMax?: ConnectionsMax;
   readonly electionMs?: number;
@@ -88,7 +88,7 @@ export type GatewayWorkerData = {
   /** The etcd version to report. Defaults to ETCD_VERSION. */
   readonly release?: EtcdRelease | undefined;
   /** Whether to forward client addresses to the node, for the audit log. */
-  readonly tellsOrigins?: boolean;
+  readonly forwardsOrigins?: boolean;
   /** Whether the web UI can inject faults into the cluster, as under `kvorum dev`. */
   readonly canBreak?: boolean;
 };
@@ -99,7 +99,7 @@ export type DnsWorkerData = Pick<
   'id' | 'clusterId' | 'endpoint' | 'tls' | 'secret'
 > & {
   readonly kind: 'dns';
-  readonly place: DnsPlace;
+  readonly place: DnsAddress;
   /** Zones served from keys in SkyDNS format. If empty, all zones are served. */
   readonly zones: readonly string[];
   /** How long stale records are served without a quorum, in milliseconds. */
@@ -107,10 +107,10 @@ export type DnsWorkerData = Pick<
 };
 
 /** Start-up data for a front-end thread of a node: a gateway or the DNS server. */
-export type FrontWorkerData = GatewayWorkerData | DnsWorkerData;
+export type FrontendWorkerData = GatewayWorkerData | DnsWorkerData;
 
 /** Start-up data for any worker thread. */
-export type WorkerData = NodeWorkerData | FrontWorkerData;
+export type WorkerData = NodeWorkerData | FrontendWorkerData;
 
 /** Sent by a node's worker thread once the node has started. */
 export const StartedMessage = 'started';
@@ -125,7 +125,7 @@ export const StopMessage = 'stop';
 export type ConnectMessage = { readonly kind: 'connect'; readonly memory: PairMemory };
 
 /** Other messages to a node's worker thread. */
-export type NodeOrder =
+export type NodeThreadMessage =
   | ConnectMessage
   /** Blocks the thread until the shared `frozen` flag is 0. */
   | { readonly kind: 'freeze' }
@@ -174,14 +174,14 @@ export type Invocation = {
 export async function openInvocation(
   context: CommandContext,
   argv: Readonly<Record<string, unknown>>,
-  answer: Answer | undefined,
+  responseKind: ResponseKind | undefined,
   target: 'cluster' | 'node' = 'cluster',
 ): Promise<Invocation> {
   const given = readSettings(argv, context.terminal.environment);
   const printer = await createPrinter(context.terminal, given);
-  if (answer !== undefined && printer.refused.includes(answer)) {
-    const why = `${given.format} not supported as output format`;
-    throw new CommandError(ExitCode.BadFeature, why);
+  if (responseKind !== undefined && printer.unsupported.includes(responseKind)) {
+    const reason = `${given.format} not supported as output format`;
+    throw new CommandError(ExitCode.BadFeature, reason);
   }
   const mayFallBack = target === 'cluster' && given.hasDefaultEndpoints;
   const endpoints = mayFallBack ? await chooseDefaultEndpoints(given) : given.endpoints;
@@ -190,7 +190,7 @@ export async function openInvocation(
     settings,
     client: openClient(context, settings, settings.endpoints),
     printer,
-    scheme: isWaySecure(settings) ? 'https' : 'http',
+    scheme: usesTls(settings) ? 'https' : 'http',
     style: { hex: settings.hex, keysOnly: false, valuesOnly: false },
   };
 }
@@ -203,8 +203,8 @@ export async function completeLogin(
   const { login } = settings;
   const isGiven = login === undefined || login.password !== undefined;
   if (isGiven || settings.token !== undefined) return settings;
-  const { askPassword } = await import('./secrets.ts');
-  return { ...settings, login: { ...login, password: await askPassword(terminal) } };
+  const { promptPassword } = await import('./secrets.ts');
+  return { ...settings, login: { ...login, password: await promptPassword(terminal) } };
 }
 
 /** Returns a client for the endpoints, reusing an earlier one that has the same settings. */
@@ -217,8 +217,8 @@ export function openClient(
   const { tls, verbose, login, token } = settings;
   const { requestTimeoutMs, dialTimeoutMs, requestBytesMax } = settings;
   const limits = { requestTimeoutMs, dialTimeoutMs, requestBytesMax };
-  const who = token === undefined ? login : { token };
-  const name = JSON.stringify([endpoints, limits, tls, verbose, who]);
+  const identity = token === undefined ? login : { token };
+  const name = JSON.stringify([endpoints, limits, tls, verbose, identity]);
   const open = context.clients.get(name);
   if (open !== undefined) return open;
 

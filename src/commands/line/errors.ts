@@ -44,23 +44,23 @@ export class ReportedFailure extends CommandError {
 }
 
 /** An unknown flag, without its dashes, or an unknown command. */
-export type UnknownWord =
+export type UnknownArgument =
   | { readonly kind: 'flag'; readonly word: string }
   /** `behind` is the parent command; empty for a top-level command. */
-  | { readonly kind: 'command'; readonly word: string; readonly behind: string };
+  | { readonly kind: 'command'; readonly word: string; readonly parent: string };
 
 /** An invalid command line. It is printed with a suggestion and a pointer to the help. */
 export class UsageError extends CommandError {
-  readonly unknown: UnknownWord | undefined;
+  readonly unknown: UnknownArgument | undefined;
 
-  constructor(text: string, unknown?: UnknownWord) {
+  constructor(text: string, unknown?: UnknownArgument) {
     super(ExitCode.Error, text);
     this.unknown = unknown;
   }
 }
 
 /** Throws the error for a wrong number or combination of arguments. */
-export function refuseArguments(text: string): never {
+export function rejectArguments(text: string): never {
   throw new CommandError(ExitCode.BadArguments, text);
 }
 

@@ -7,14 +7,14 @@ import { goUnquote } from '../../client/terminal/go-unquote.ts';
 import { bytesToText } from './byte-text.ts';
 
 /** The words of a line or, on a syntax error, a description of what was expected. */
-export type LineWords = { readonly words: readonly string[] } | { readonly expected: string };
+export type EtcdctlTokens = { readonly words: readonly string[] } | { readonly expected: string };
 
 /**
  * Splits a line into words.
  *
  * @returns words in which non-UTF-8 bytes are escaped (byte-text.ts)
  */
-export function cutLineWords(line: string): LineWords {
+export function tokenizeEtcdctlLine(line: string): EtcdctlTokens {
   const words: string[] = [];
   let at = 0;
   for (;;) {

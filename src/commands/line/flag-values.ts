@@ -6,7 +6,7 @@
 
 import { NODE_ID_MAX } from '../../../include/node.ts';
 import { parseGoDuration } from '../../client/terminal/go-duration.ts';
-import { refuseArguments, UsageError } from './errors.ts';
+import { rejectArguments, UsageError } from './errors.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;
 
@@ -39,12 +39,12 @@ export function parseBoolean(text: string): boolean {
 
 /** Reads a decimal integer. Throws Error with Go's text. */
 export function parseInteger(text: string): number {
-  const refuse = (why: string): never => {
-    throw new Error(`strconv.ParseInt: parsing ${JSON.stringify(text)}: ${why}`);
+  const fail = (reason: string): never => {
+    throw new Error(`strconv.ParseInt: parsing ${JSON.stringify(text)}: ${reason}`);
   };
-  if (!/^[+-]?\d+$/.test(text)) return refuse('invalid syntax');
+  if (!/^[+-]?\d+$/.test(text)) return fail('invalid syntax');
   const value = Number(text);
-  return Number.isSafeInteger(value) ? value : refuse('value out of range');
+  return Number.isSafeInteger(value) ? value : fail('value out of range');
 }
 
 /** Parses a lease id given in a flag: hex, below 2^63. */
@@ -59,23 +59,23 @@ export function parseLeaseArgument(text: string): bigint {
   return parseLease(text, 'bad lease ID arg');
 }
 
-function parseLease(text: string, complaint: string): bigint {
-  const refuse = (why: string): never => {
-    const parsing = `strconv.ParseInt: parsing ${JSON.stringify(text)}: ${why}`;
-    return refuseArguments(`${complaint} (${parsing}), expecting ID in Hex`);
+function parseLease(text: string, errorPrefix: string): bigint {
+  const fail = (reason: string): never => {
+    const parsing = `strconv.ParseInt: parsing ${JSON.stringify(text)}: ${reason}`;
+    return rejectArguments(`${errorPrefix} (${parsing}), expecting ID in Hex`);
   };
-  if (!/^[0-9a-fA-F]+$/.test(text)) return refuse('invalid syntax');
+  if (!/^[0-9a-fA-F]+$/.test(text)) return fail('invalid syntax');
   const id = BigInt(`0x${text}`);
-  return id <= INT64_MAX ? id : refuse('value out of range');
+  return id <= INT64_MAX ? id : fail('value out of range');
 }
 
 /** Reads a node id: hex, as it is printed. */
 export function parseNodeId(text: string): number {
-  const refuse = (why: string): never =>
-    refuseArguments(`strconv.ParseUint: parsing ${JSON.stringify(text)}: ${why}`);
-  if (!/^[0-9a-fA-F]+$/.test(text)) return refuse('invalid syntax');
+  const fail = (reason: string): never =>
+    rejectArguments(`strconv.ParseUint: parsing ${JSON.stringify(text)}: ${reason}`);
+  if (!/^[0-9a-fA-F]+$/.test(text)) return fail('invalid syntax');
   const id = Number.parseInt(text, 16);
-  return id <= NODE_ID_MAX ? id : refuse('value out of range');
+  return id <= NODE_ID_MAX ? id : fail('value out of range');
 }
 
 /** Runs `parse` and converts its failure into a UsageError that names the flag. */
@@ -83,7 +83,9 @@ export function readFlag<T>(name: string, text: string, parse: () => T): T {
   try {
     return parse();
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new UsageError(`invalid argument ${JSON.stringify(text)} for "--${name}" flag: ${why}`);
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new UsageError(
+      `invalid argument ${JSON.stringify(text)} for "--${name}" flag: ${reason}`,
+    );
   }
 }

@@ -1,7 +1,7 @@
 /** Parses nested commands: the lines of a txn script and of `watch -i`. */
 
 import yargs from 'yargs';
-import { bindSwitches, isValued, PARSER_CONFIGURATION } from './parser-configuration.ts';
+import { bindBooleanFlags, flagTakesValue, PARSER_CONFIGURATION } from './parser-configuration.ts';
 import type { Flags } from './settings.ts';
 
 /**
@@ -27,5 +27,5 @@ export function parseInnerCommand<T extends Flags>(
     .fail((text, failure) => {
       throw failure ?? new Error(text);
     })
-    .parseSync(isEtcdctl ? bindSwitches(words, (word) => isValued(word, flags)) : words);
+    .parseSync(isEtcdctl ? bindBooleanFlags(words, (word) => flagTakesValue(word, flags)) : words);
 }

@@ -14,11 +14,11 @@ type Interruptible = { readonly interrupts?: Interrupts };
 /** A source of interrupts. */
 export type Interrupts = {
   /** Calls `told` on each interrupt. Returns a function that removes the listener. */
-  readonly listen: (told: () => void) => () => void;
+  readonly listen: (listener: () => void) => () => void;
 };
 
 /** A source of interrupts that its owner triggers by calling `raise`. */
-export type RaisedInterrupts = Interrupts & {
+export type ManualInterrupts = Interrupts & {
   /** Notifies all listeners. Returns true if there were any. */
   readonly raise: () => boolean;
 };
@@ -26,33 +26,33 @@ export type RaisedInterrupts = Interrupts & {
 const NEVER: AbortSignal = new AbortController().signal;
 
 const PROCESS_INTERRUPTS: Interrupts = {
-  listen: (told) => {
-    process.on('SIGINT', told).on('SIGTERM', told);
-    return () => process.off('SIGINT', told).off('SIGTERM', told);
+  listen: (listener) => {
+    process.on('SIGINT', listener).on('SIGTERM', listener);
+    return () => process.off('SIGINT', listener).off('SIGTERM', listener);
   },
 };
 
 /** Reports only SIGTERM. The terminal also sends Ctrl-C to the child, which handles it. */
 const PROCESS_TERMINATIONS: Interrupts = {
-  listen: (told) => {
+  listen: (listener) => {
     const ignore = (): void => {};
-    process.on('SIGINT', ignore).on('SIGTERM', told);
-    return () => process.off('SIGINT', ignore).off('SIGTERM', told);
+    process.on('SIGINT', ignore).on('SIGTERM', listener);
+    return () => process.off('SIGINT', ignore).off('SIGTERM', listener);
   },
 };
 
 /** Creates a source of interrupts that is triggered by calling `raise`. */
-export function createInterrupts(): RaisedInterrupts {
+export function createInterrupts(): ManualInterrupts {
   const listeners = new Set<() => void>();
   return {
-    listen: (told) => {
-      listeners.add(told);
-      return () => listeners.delete(told);
+    listen: (listener) => {
+      listeners.add(listener);
+      return () => listeners.delete(listener);
     },
     raise: () => {
-      const isHeard = listeners.size > 0;
-      for (const told of [...listeners]) told();
-      return isHeard;
+      const hasListeners = listeners.size > 0;
+      for (const listener of [...listeners]) listener();
+      return hasListeners;
     },
   };
 }
@@ -73,7 +73,7 @@ export function untilInterrupted<T>(
  * Runs a task that needs cleanup. `signal` aborts on the first interrupt, and a second one kills
  * the process.
  */
-export function releasingWhenInterrupted<T>(
+export function withInterruptCleanup<T>(
   context: Interruptible,
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {

@@ -2,7 +2,7 @@
 
 import type { KeySpan } from '../../../include/client.ts';
 import { textToBytes } from './byte-text.ts';
-import { refuseArguments } from './errors.ts';
+import { rejectArguments } from './errors.ts';
 
 /** Flags that widen a key to a range. */
 export const SPAN_FLAGS = {
@@ -23,14 +23,14 @@ export function readKeySpan(
   const prefix = flags.prefix ?? false;
   const fromKey = flags.fromKey ?? false;
   if (prefix && fromKey) {
-    refuseArguments('`--prefix` and `--from-key` cannot be set at the same time, choose one');
+    rejectArguments('`--prefix` and `--from-key` cannot be set at the same time, choose one');
   }
 
   const [first = '', rangeEnd] = args;
   const key = textToBytes(first);
   if (rangeEnd === undefined) return { key, span: { prefix, fromKey } };
   if (prefix || fromKey) {
-    refuseArguments(
+    rejectArguments(
       'too many arguments, only accept one argument when `--prefix` or `--from-key` is set',
     );
   }

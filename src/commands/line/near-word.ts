@@ -1,17 +1,17 @@
 /** "Did you mean" suggestions for mistyped words. */
 
 /** Maximum edit distance for a suggestion. */
-const MISTAKES_MAX = 2;
+const EDIT_DISTANCE_MAX = 2;
 
 /** One edit is allowed per this many letters of the word. */
-const LETTERS_PER_MISTAKE = 3;
+const LETTERS_PER_EDIT = 3;
 
 /** Returns the known word that is closest to `word`, or undefined if none is close enough. */
-export function nearWord(word: string, known: Iterable<string>): string | undefined {
-  let fewest = Math.min(MISTAKES_MAX, Math.floor(word.length / LETTERS_PER_MISTAKE));
+export function closestMatch(word: string, known: Iterable<string>): string | undefined {
+  let fewest = Math.min(EDIT_DISTANCE_MAX, Math.floor(word.length / LETTERS_PER_EDIT));
   let near: string | undefined;
   for (const candidate of known) {
-    const count = countMistakes(word, candidate);
+    const count = editDistance(word, candidate);
     if (count > fewest || (near !== undefined && count === fewest)) continue;
     fewest = count;
     near = candidate;
@@ -20,7 +20,7 @@ export function nearWord(word: string, known: Iterable<string>): string | undefi
 }
 
 /** Returns the Damerau-Levenshtein distance: insertions, deletions, changes and adjacent swaps. */
-function countMistakes(one: string, other: string): number {
+function editDistance(one: string, other: string): number {
   let twoBefore: number[] = [];
   let before = Array.from({ length: other.length + 1 }, (_, count) => count);
   for (let row = 1; row <= one.length; row += 1) {

@@ -3,18 +3,18 @@
  * `kvorum completion`.
  */
 
-import { isValued } from './parser-configuration.ts';
+import { flagTakesValue } from './parser-configuration.ts';
 import { type Flags, GLOBAL_FLAGS } from './settings.ts';
 
 const NO_FLAGS: Flags = {};
 
 /** Maps each command name, such as `lease grant`, to its own flags. */
-export type CommandWords = ReadonlyMap<string, Flags>;
+export type CommandTable = ReadonlyMap<string, Flags>;
 
 /** Command tables: those available in `kvorum shell`, and all of the program's. */
-export type KnownWords = {
-  readonly shell: CommandWords;
-  readonly program: CommandWords;
+export type CommandTables = {
+  readonly shell: CommandTable;
+  readonly program: CommandTable;
 };
 
 /**
@@ -24,19 +24,19 @@ export type KnownWords = {
  * @param words the line's words; the last is empty if the line ends with a space
  * @returns all matching candidates, sorted
  */
-export function completeWords(words: readonly string[], commands: CommandWords): string[] {
+export function completeWords(words: readonly string[], commands: CommandTable): string[] {
   const last = words.at(-1) ?? '';
   const before = words.slice(0, -1);
   if (before.includes('--') || takesValue(before.at(-1), commands)) return [];
-  const plain = plainWords(before, commands);
+  const plain = positionalWords(before, commands);
   const candidates = last.startsWith('-')
-    ? flagsBehind(plain, commands)
-    : commandsBehind(plain, commands);
+    ? flagsAfter(plain, commands)
+    : commandsAfter(plain, commands);
   return candidates.filter((word) => word.startsWith(last)).sort();
 }
 
 /** Returns the words before `--` that are neither flags nor flag values. */
-export function plainWords(words: readonly string[], commands: CommandWords): string[] {
+export function positionalWords(words: readonly string[], commands: CommandTable): string[] {
   const end = words.includes('--') ? words.indexOf('--') : words.length;
   return words
     .slice(0, end)
@@ -44,21 +44,21 @@ export function plainWords(words: readonly string[], commands: CommandWords): st
 }
 
 /** Returns true if `word` is a long or short flag of any command that takes a separate value. */
-export function takesValue(word: string | undefined, commands: CommandWords): boolean {
+export function takesValue(word: string | undefined, commands: CommandTable): boolean {
   if (word === undefined || !word.startsWith('-')) return false;
-  return [GLOBAL_FLAGS, ...commands.values()].some((flags) => isValued(word, flags));
+  return [GLOBAL_FLAGS, ...commands.values()].some((flags) => flagTakesValue(word, flags));
 }
 
 /** Returns the flags of the longest command that `words` start with, plus the global flags. */
-export function flagsBehind(words: readonly string[], commands: CommandWords): string[] {
+export function flagsAfter(words: readonly string[], commands: CommandTable): string[] {
   const [first = '', second = ''] = words;
   const own = commands.get(`${first} ${second}`) ?? commands.get(first) ?? NO_FLAGS;
   return [...Object.keys(own), ...Object.keys(GLOBAL_FLAGS)].map((flag) => `--${flag}`);
 }
 
 /** Returns the command or subcommand names that can follow `words`. */
-export function commandsBehind(words: readonly string[], commands: CommandWords): string[] {
-  if (words[0] === 'help') return commandsBehind(words.slice(1), commands);
+export function commandsAfter(words: readonly string[], commands: CommandTable): string[] {
+  if (words[0] === 'help') return commandsAfter(words.slice(1), commands);
   const found = new Set<string>();
   for (const command of commands.keys()) {
     const parts = command.split(' ');

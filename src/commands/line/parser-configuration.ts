@@ -13,7 +13,7 @@ export const PARSER_CONFIGURATION = {
 } as const;
 
 /** Returns true if the word at `place` is a flag without `=` followed by `true` or `false`. */
-export function isSwitchGuess(words: readonly string[], place: number): boolean {
+export function isFollowedByBoolean(words: readonly string[], place: number): boolean {
   const word = words[place] ?? '';
   const isBare = /^-.*[^-]/.test(word) && !word.includes('=');
   return isBare && /^(true|false)$/.test(words[place + 1] ?? '');
@@ -26,20 +26,20 @@ export function isSwitchGuess(words: readonly string[], place: number): boolean 
  *
  * @param takesValue whether a word is a flag whose value is the next word
  */
-export function bindSwitches(
+export function bindBooleanFlags(
   words: readonly string[],
   takesValue: (word: string) => boolean,
 ): string[] {
   const end = words.includes('--') ? words.indexOf('--') : words.length;
   return words.map((word, place) => {
     const isValue = place > 0 && takesValue(words[place - 1] ?? '');
-    const isGuess = place < end && !isValue && isSwitchGuess(words, place);
+    const isGuess = place < end && !isValue && isFollowedByBoolean(words, place);
     return isGuess && !takesValue(word) ? `${word}=true` : word;
   });
 }
 
 /** Returns true if `word` is the long or short form of one of `flags` that takes a value. */
-export function isValued(word: string, flags: Flags): boolean {
+export function flagTakesValue(word: string, flags: Flags): boolean {
   return Object.entries(flags).some(
     ([name, { type, alias }]) =>
       type !== 'boolean' && (word === `--${name}` || word === `-${alias}`),

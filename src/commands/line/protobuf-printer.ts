@@ -7,7 +7,7 @@
 
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
-import type { Answer, Answers, Printer } from '../../client/terminal/printer.ts';
+import type { Printer, ResponseKind, ResponsePrinters } from '../../client/terminal/printer.ts';
 import { createTablePrinter } from '../../client/terminal/table-printer.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
 import { encodeBorrowed } from '../../gateway/protobuf/encode.ts';
@@ -31,18 +31,18 @@ export function createProtobufPrinter(write: (bytes: Buffer) => void): Printer {
   const print = <T>(type: MessageType<T>, message: T): void => {
     write(Buffer.from(encodeBorrowed(type, message)));
   };
-  const own: Partial<Answers> = {
+  const own: Partial<ResponsePrinters> = {
     put: (reply) => print(PutResponse, putResponse(headerOf(reply), reply)),
     range: (reply) => print(RangeResponse, rangeResponse(headerOf(reply), reply)),
     delete: (reply) => print(DeleteRangeResponse, deleteResponse(headerOf(reply), reply)),
     txn: (reply) => print(TxnResponse, txnResponse(headerOf(reply), reply)),
   };
-  const all = createTablePrinter(refuse);
+  const all = createTablePrinter(failUnsupported);
   const refused = Object.keys(all).filter((name) => name !== 'refused' && !(name in own));
-  return { ...all, ...own, refused: refused as Answer[] };
+  return { ...all, ...own, unsupported: refused as ResponseKind[] };
 }
 
-function refuse(): void {
+function failUnsupported(): void {
   assert(false, 'an answer that has no such form is refused before it is asked for');
 }
 

@@ -4,8 +4,8 @@
  */
 
 import type { Readable } from 'node:stream';
-import { isScreen, type Terminal } from '../terminal/terminal.ts';
-import { CommandError, refuseArguments } from './errors.ts';
+import { isTtyStream, type Terminal } from '../terminal/terminal.ts';
+import { CommandError, rejectArguments } from './errors.ts';
 
 /** Maximum length of a line read from a pipe. A password has at most 72 bytes. */
 const LINE_BYTES_MAX = 4_096;
@@ -14,29 +14,29 @@ const LINE_BYTES_MAX = 4_096;
 const EXIT_INTERRUPTED = 130;
 
 /** Prompts for the login password. */
-export async function askPassword(terminal: Terminal): Promise<string> {
-  return ask(terminal, 'Password: ');
+export async function promptPassword(terminal: Terminal): Promise<string> {
+  return promptSecret(terminal, 'Password: ');
 }
 
 /** Prompts twice for a user's new password. @throws CommandError with etcdctl's wording */
-export async function askNewPassword(terminal: Terminal, user: string): Promise<string> {
-  const first = await ask(terminal, `Password of ${user}: `);
-  if (first === '') refuseArguments('empty password');
-  const second = await ask(terminal, `Type password of ${user} again for confirmation: `);
-  if (first !== second) refuseArguments('given passwords are different');
+export async function promptNewPassword(terminal: Terminal, user: string): Promise<string> {
+  const first = await promptSecret(terminal, `Password of ${user}: `);
+  if (first === '') rejectArguments('empty password');
+  const second = await promptSecret(terminal, `Type password of ${user} again for confirmation: `);
+  if (first !== second) rejectArguments('given passwords are different');
   return first;
 }
 
 /** Reads a new password from stdin without a prompt. @throws CommandError */
 export async function readPassword(terminal: Terminal): Promise<string> {
   const password = await readSecret(terminal);
-  if (password === '') refuseArguments('empty password');
+  if (password === '') rejectArguments('empty password');
   return password;
 }
 
 /** Prompts on stderr, so that the prompt is visible when stdout is redirected. */
-async function ask(terminal: Terminal, question: string): Promise<string> {
-  terminal.writeError(question);
+async function promptSecret(terminal: Terminal, prompt: string): Promise<string> {
+  terminal.writeError(prompt);
   try {
     return await readSecret(terminal);
   } finally {
@@ -47,7 +47,7 @@ async function ask(terminal: Terminal, question: string): Promise<string> {
 async function readSecret({ input, hiddenLine }: Terminal): Promise<string> {
   if (hiddenLine !== undefined) return hiddenLine();
   if (input === undefined) return '';
-  return isScreen(input) ? readHidden(input) : readLine(input);
+  return isTtyStream(input) ? readHidden(input) : readLine(input);
 }
 
 /** Reads a line from a TTY, with line editing but without echo. */

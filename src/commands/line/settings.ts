@@ -29,7 +29,7 @@ export function textFormat(format: Format): Exclude<Format, 'protobuf'> {
   throw new CommandError(ExitCode.BadFeature, 'protobuf not supported as output format');
 }
 
-const WRITES = 'max-request-bytes';
+const MAX_REQUEST_BYTES_FLAG = 'max-request-bytes';
 
 /** The flags that every command has. Values are read by `readSettings`. */
 export const GLOBAL_FLAGS = {
@@ -59,7 +59,7 @@ export const GLOBAL_FLAGS = {
     describe: 'how long a command may take',
     defaultDescription: '5s',
   },
-  [WRITES]: {
+  [MAX_REQUEST_BYTES_FLAG]: {
     type: 'string',
     requiresArg: true,
     describe: 'most bytes of a write, as the nodes are told by the same flag',
@@ -137,7 +137,7 @@ export function readSettings(
     const given = text(name);
     return given === undefined ? defaultMs : durationFlag(name)(given);
   };
-  const given = text(WRITES);
+  const given = text(MAX_REQUEST_BYTES_FLAG);
 
   return {
     endpoints: readEndpoints(text('endpoints') ?? ENDPOINT_DEFAULT),
@@ -146,7 +146,8 @@ export function readSettings(
     hex: boolean('hex'),
     dialTimeoutMs: duration('dial-timeout', DIAL_TIMEOUT_MS),
     requestTimeoutMs: duration('command-timeout', REQUEST_TIMEOUT_MS),
-    requestBytesMax: given === undefined ? REQUEST_BYTES_MAX : sizeFlag(WRITES)(given),
+    requestBytesMax:
+      given === undefined ? REQUEST_BYTES_MAX : sizeFlag(MAX_REQUEST_BYTES_FLAG)(given),
     tls: readTls((name) => {
       const flag = argv[name];
       if (typeof flag === 'string' || typeof flag === 'boolean') return flag;
@@ -175,11 +176,11 @@ export function readLogin(
   // `--user name:password` overrides a password in the environment.
   const isWhole = flag('user') !== '' && colon >= 0;
   const password = flag('password') || (isWhole ? '' : variable('password'));
-  const [user, behind] =
+  const [user, resolvedPassword] =
     password === '' && colon >= 0
       ? [given.slice(0, colon), given.slice(colon + 1)]
       : [given, password === '' ? undefined : password];
-  return user === '' ? undefined : { user, password: behind };
+  return user === '' ? undefined : { user, password: resolvedPassword };
 }
 
 /** Returns the name of the environment variable for a flag. */

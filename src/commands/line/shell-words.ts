@@ -3,7 +3,7 @@
 import { UsageError } from './errors.ts';
 
 /** The words of a line, and whether whitespace follows the last one. */
-export type Words = { readonly words: readonly string[]; readonly endsWithBlank: boolean };
+export type ShellTokens = { readonly words: readonly string[]; readonly endsWithBlank: boolean };
 
 const ESCAPES: ReadonlyMap<string, string> = new Map([
   ['n', '\n'],
@@ -20,7 +20,7 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
  *
  * @throws UsageError for an unclosed quote
  */
-export function cutWords(line: string): Words {
+export function tokenizeShellLine(line: string): ShellTokens {
   const words: string[] = [];
   let word: string | undefined;
   let at = 0;

@@ -9,20 +9,20 @@ import { CommandError, ExitCode, UsageError } from './errors.ts';
  * @param command the parent command's name
  * @param own its subcommands, in the order of the help text
  */
-export function refuseSubcommand(
+export function rejectSubcommand(
   argv: ParsedArguments,
   command: string,
-  own: readonly string[],
+  subcommands: readonly string[],
 ): never {
   const [word] = commandArguments(argv);
   if (word !== undefined) throw unknownCommand(word, command);
-  const words = `${own.slice(0, -1).join(', ')} or ${own.at(-1)}`;
+  const words = `${subcommands.slice(0, -1).join(', ')} or ${subcommands.at(-1)}`;
   throw new CommandError(ExitCode.Error, `${command} needs a command: ${words}`);
 }
 
 /** Builds the error for an unknown command. `behind` is its parent command, if any. */
-export function unknownCommand(word: string, behind = ''): UsageError {
-  const whole = behind === '' ? 'kvorum' : `kvorum ${behind}`;
+export function unknownCommand(word: string, parent = ''): UsageError {
+  const whole = parent === '' ? 'kvorum' : `kvorum ${parent}`;
   const text = `unknown command ${JSON.stringify(word)} for "${whole}"`;
-  return new UsageError(text, { kind: 'command', word, behind });
+  return new UsageError(text, { kind: 'command', word, parent });
 }

@@ -6,20 +6,20 @@
  *
  * @param background must end when its signal aborts; it may reject with the abort reason
  */
-export async function beside<T>(
+export async function withBackgroundTask<T>(
   outer: AbortSignal,
   background: (signal: AbortSignal) => Promise<unknown>,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const over = new AbortController();
-  const signal = AbortSignal.any([outer, over.signal]);
+  const finished = new AbortController();
+  const signal = AbortSignal.any([outer, finished.signal]);
   const working = work(signal);
-  const going = background(signal);
+  const backgroundTask = background(signal);
   try {
-    await Promise.race([working, going]);
+    await Promise.race([working, backgroundTask]);
     return await working;
   } finally {
-    over.abort();
-    await Promise.allSettled([working, going]);
+    finished.abort();
+    await Promise.allSettled([working, backgroundTask]);
   }
 }

@@ -5,7 +5,7 @@
 
 import type { KeyValue } from '../../../include/kvstore.ts';
 import { goQuote } from '../../client/terminal/go-quote.ts';
-import { FIRST_KEY, keyBehind, type Side } from './side.ts';
+import { FIRST_KEY, keyAfter, type Side } from './side.ts';
 
 /** The comparison stops after this many differences. */
 export const DIFFERENCES_MAX = 10;
@@ -28,23 +28,23 @@ export async function compareSides(
   revision: number,
   onKeys: (keyCount: number) => void,
 ): Promise<Comparison> {
-  const here = new Walk(source, revision);
-  const there = new Walk(destination, revision);
+  const sourceCursor = new PairCursor(source, revision);
+  const destinationCursor = new PairCursor(destination, revision);
   const differences: string[] = [];
   let keyCount = 0;
   while (differences.length < DIFFERENCES_MAX) {
-    if (here.isSpent || there.isSpent) {
+    if (sourceCursor.needsPage || destinationCursor.needsPage) {
       if (keyCount > 0) onKeys(keyCount);
-      await Promise.all([here.fill(), there.fill()]);
+      await Promise.all([sourceCursor.fill(), destinationCursor.fill()]);
     }
-    const [ours, theirs] = [here.pair, there.pair];
+    const [ours, theirs] = [sourceCursor.pair, destinationCursor.pair];
     if (ours === undefined && theirs === undefined) break;
     const order = orderOf(ours, theirs);
     if (order <= 0) {
-      here.step();
+      sourceCursor.step();
       keyCount += 1;
     }
-    if (order >= 0) there.step();
+    if (order >= 0) destinationCursor.step();
     const found = differenceOf(order <= 0 ? ours : undefined, order >= 0 ? theirs : undefined);
     if (found !== undefined) differences.push(found);
   }
@@ -66,17 +66,17 @@ function differenceOf(
     const key = goQuote((ours ?? theirs)?.key ?? FIRST_KEY);
     return `${key}: only at the ${theirs === undefined ? 'source' : 'destination'}`;
   }
-  const parts = FACTS.filter((fact) => ours[fact] !== theirs[fact]).map((fact) => {
-    return `${fact} ${ours[fact]} and ${theirs[fact]}`;
+  const parts = COMPARED_FIELDS.filter((field) => ours[field] !== theirs[field]).map((field) => {
+    return `${field} ${ours[field]} and ${theirs[field]}`;
   });
   if (!ours.value.equals(theirs.value)) parts.push('another value');
   return parts.length === 0 ? undefined : `${goQuote(ours.key)}: ${parts.join(', ')}`;
 }
 
-const FACTS = ['createRevision', 'modRevision', 'version', 'lease'] as const;
+const COMPARED_FIELDS = ['createRevision', 'modRevision', 'version', 'lease'] as const;
 
 /** A cursor over all pairs at one revision. */
-class Walk {
+class PairCursor {
   readonly #read: ReadPage;
   readonly #revision: number;
   #kvs: readonly KeyValue[] = [];
@@ -95,7 +95,7 @@ class Walk {
   }
 
   /** Whether the next page must be read before the cursor can continue. */
-  get isSpent(): boolean {
+  get needsPage(): boolean {
     return this.#slot === this.#kvs.length && this.#start !== undefined;
   }
 
@@ -104,10 +104,10 @@ class Walk {
   }
 
   async fill(): Promise<void> {
-    if (this.#start === undefined || !this.isSpent) return;
+    if (this.#start === undefined || !this.needsPage) return;
     const { kvs, more } = await this.#read(this.#start, this.#revision);
     const last = kvs.at(-1);
-    this.#start = more && last !== undefined ? keyBehind(last.key) : undefined;
+    this.#start = more && last !== undefined ? keyAfter(last.key) : undefined;
     this.#kvs = kvs;
     this.#slot = 0;
   }

@@ -2,11 +2,11 @@
 
 import { WatchError } from '../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
-import { AnswerTooLong, troubleWith } from '../discovery/ask-registry.ts';
+import { ResponseTooLongError, unavailableError } from '../discovery/ask-registry.ts';
 import { JsonGateway, type JsonGatewayOptions } from '../discovery/json-gateway.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { readFileLines } from '../transfer/file-lines.ts';
-import { FIRST_KEY, keyBehind, type Side, type SidePage, type Tie, type Write } from './side.ts';
+import { FIRST_KEY, type Guard, keyAfter, type Side, type SidePage, type Write } from './side.ts';
 
 /** Target page size in bytes. The pair limit is estimated from the previous page. */
 const PAGE_BYTES = 1024 * 1024;
@@ -60,18 +60,18 @@ const ALL = { key: base64(FIRST_KEY), range_end: base64(FIRST_KEY) };
 /** Creates the migration side for an etcd cluster. */
 export function createEtcdSide(options: JsonGatewayOptions): Side {
   const gateway = new JsonGateway(options);
-  const range = async (body: object) => (await gateway.ask('/v3/kv/range', body)) as JsonRange;
+  const range = async (body: object) => (await gateway.request('/v3/kv/range', body)) as JsonRange;
   return {
     revision: async () => revisionOf(await range({ key: ALL.key, count_only: true })),
     changes: (startRevision, signal) => follow(gateway, options, startRevision, signal),
-    write: async (writes, ties = []) => {
-      const body = { compare: ties.map(compareOf), success: writes.map(requestOf) };
-      const told = (await gateway.ask('/v3/kv/txn', body)) as JsonTxn;
-      return { isMade: told.succeeded === true, revision: revisionOf(told) };
+    write: async (writes, guards = []) => {
+      const body = { compare: guards.map(compareOf), success: writes.map(requestOf) };
+      const response = (await gateway.request('/v3/kv/txn', body)) as JsonTxn;
+      return { succeeded: response.succeeded === true, revision: revisionOf(response) };
     },
-    writesAtOnce: 1, // concurrent HTTP requests may be reordered
+    writesInFlightMax: 1, // concurrent HTTP requests may be reordered
     countKeys: async (first, last) => {
-      const span = { key: base64(first), range_end: base64(keyBehind(last)) };
+      const span = { key: base64(first), range_end: base64(keyAfter(last)) };
       return Number((await range({ ...span, count_only: true })).count ?? 0);
     },
     readPage: createPageReader(range),
@@ -80,28 +80,30 @@ export function createEtcdSide(options: JsonGatewayOptions): Side {
 }
 
 function leasesOf(gateway: JsonGateway) {
-  const ask = async (path: string, body: object): Promise<unknown> =>
-    gateway.ask(`/v3/lease/${path}`, body);
+  const request = async (path: string, body: object): Promise<unknown> =>
+    gateway.request(`/v3/lease/${path}`, body);
   return {
     leases: async () => {
-      const { leases = [] } = (await ask('leases', {})) as { leases?: { ID: string }[] };
+      const { leases = [] } = (await request('leases', {})) as { leases?: { ID: string }[] };
       return leases.map(({ ID }) => BigInt(ID));
     },
     findLease: async (id: bigint) => {
       type JsonLease = { TTL?: string; grantedTTL?: string; keys?: string[] };
-      const lease = (await ask('timetolive', { ID: String(id), keys: true })) as JsonLease;
+      const lease = (await request('timetolive', { ID: String(id), keys: true })) as JsonLease;
       if (Number(lease.TTL ?? 0) < 0) return undefined;
       return { ttlSeconds: Number(lease.grantedTTL), hasKeys: (lease.keys ?? []).length > 0 };
     },
     grantLease: async (id: bigint, ttlSeconds: number) => {
-      await ask('grant', { ID: String(id), TTL: String(ttlSeconds) });
+      await request('grant', { ID: String(id), TTL: String(ttlSeconds) });
     },
     renewLease: async (id: bigint) => {
-      const told = (await ask('keepalive', { ID: String(id) })) as { result?: { TTL?: string } };
-      return Number(told.result?.TTL ?? 0);
+      const response = (await request('keepalive', { ID: String(id) })) as {
+        result?: { TTL?: string };
+      };
+      return Number(response.result?.TTL ?? 0);
     },
     revokeLease: async (id: bigint) => {
-      await ask('revoke', { ID: String(id) });
+      await request('revoke', { ID: String(id) });
     },
   };
 }
@@ -119,7 +121,7 @@ function createPageReader(range: (body: object) => Promise<JsonRange>): Side['re
       limit = Math.min(PAGE_PAIRS_MAX, Math.max(1, fitting));
       return { kvs: pairs, more };
     } catch (error) {
-      if (!(error instanceof AnswerTooLong) || limit === 1) throw error;
+      if (!(error instanceof ResponseTooLongError) || limit === 1) throw error;
       limit = Math.ceil(limit / 10);
       return read(start, revision);
     }
@@ -129,23 +131,24 @@ function createPageReader(range: (body: object) => Promise<JsonRange>): Side['re
 
 async function* follow(
   gateway: JsonGateway,
-  { origins, who = 'etcd' }: JsonGatewayOptions,
+  { origins, serverName = 'etcd' }: JsonGatewayOptions,
   startRevision: number,
   signal: AbortSignal,
 ): AsyncGenerator<readonly WatchEvent[]> {
   const body = { create_request: { ...ALL, start_revision: startRevision, fragment: true } };
   const response = await gateway.open('/v3/watch', body, signal);
-  const trouble = (cause: unknown) => troubleWith({ url: origins[0] ?? '', who }, cause);
+  const unavailable = (cause: unknown) =>
+    unavailableError({ url: origins[0] ?? '', serverName }, cause);
   const lines = readFileLines(response, LINE_BYTES_MAX);
   let events: WatchEvent[] = [];
   for (;;) {
     const { value: line, done } = await lines.next().catch((cause: unknown) => {
-      throw trouble(cause);
+      throw unavailable(cause);
     });
-    if (done === true) throw trouble('the watch has ended');
+    if (done === true) throw unavailable('the watch has ended');
     const { result = {}, error }: JsonWatch = JSON.parse(line);
-    if (error !== undefined) throw trouble(error.message);
-    if (result.canceled === true) throw endOf(result);
+    if (error !== undefined) throw unavailable(error.message);
+    if (result.canceled === true) throw cancellationError(result);
     events = events.concat((result.events ?? []).map(eventOf));
     // A fragment's last revision may continue in the next fragment.
     const open = result.fragment === true ? events.at(-1)?.kv.modRevision : undefined;
@@ -157,7 +160,10 @@ async function* follow(
 }
 
 /** Converts etcd's watch cancellation into an error. */
-function endOf({ compact_revision, cancel_reason }: NonNullable<JsonWatch['result']>): Error {
+function cancellationError({
+  compact_revision,
+  cancel_reason,
+}: NonNullable<JsonWatch['result']>): Error {
   if (compact_revision !== undefined) return new WatchError(Number(compact_revision));
   return new CommandError(ExitCode.Error, `etcd has ended the watch: ${cancel_reason}`);
 }
@@ -184,7 +190,7 @@ function pairOf(pair: JsonPair): KeyValue {
 
 const RESULTS = { '<': 'LESS', '=': 'EQUAL', '>': 'GREATER' } as const;
 
-function compareOf({ key, operator, modRevision }: Tie): object {
+function compareOf({ key, operator, modRevision }: Guard): object {
   const facts = { target: 'MOD', result: RESULTS[operator], mod_revision: String(modRevision) };
   return { key: base64(key), ...facts };
 }

@@ -3,23 +3,23 @@
 import { type Client, type Operation, PAGE_BYTES } from '../../../include/client.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import { whenAborted } from '../line/interrupts.ts';
-import { FIRST_KEY, keyBehind, type Side, type Write } from './side.ts';
+import { FIRST_KEY, keyAfter, type Side, type Write } from './side.ts';
 
 /** Concurrent writes share one WAL fsync. Going beyond this many gains little. */
-const WRITES_AT_ONCE = 64;
+const WRITES_IN_FLIGHT_MAX = 64;
 
 /** Creates the migration side for a kvorum client. The caller still owns the client. */
 export function createKvorumSide(client: Client): Side {
   return {
     revision: async () => (await client.range(FIRST_KEY, { countOnly: true })).revision,
     changes: (startRevision, signal) => follow(client, startRevision, signal),
-    write: async (writes, ties = []) => {
-      const reply = await client.txn({ when: ties, then: writes.map(operationOf) });
-      return { isMade: reply.succeeded, revision: reply.revision };
+    write: async (writes, guards = []) => {
+      const reply = await client.txn({ when: guards, then: writes.map(operationOf) });
+      return { succeeded: reply.succeeded, revision: reply.revision };
     },
-    writesAtOnce: WRITES_AT_ONCE,
+    writesInFlightMax: WRITES_IN_FLIGHT_MAX,
     countKeys: async (first, last) =>
-      (await client.range(first, { rangeEnd: keyBehind(last), countOnly: true })).count,
+      (await client.range(first, { rangeEnd: keyAfter(last), countOnly: true })).count,
     readPage: (start, revision) =>
       client.range(start, { fromKey: true, revision, pageBytes: PAGE_BYTES, uncounted: true }),
     leases: async () => (await client.leases()).ids,

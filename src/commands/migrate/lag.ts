@@ -1,10 +1,10 @@
 /** Tracks the replication lag of a migration's destination. */
 
 /** Maximum number of samples. Beyond it, every other sample is dropped. */
-const LOOKS_MAX = 1_000;
+const SAMPLES_MAX = 1_000;
 
 /** A sample of the source's revision. */
-type Look = { readonly revision: number; readonly atMs: number };
+type Sample = { readonly revision: number; readonly atMs: number };
 
 /** Estimates replication lag from samples of the source's revision. */
 export class Lag {
@@ -12,17 +12,17 @@ export class Lag {
   revisionCount = 0;
   /** Approximate age of the oldest revision that the destination lacks. */
   seconds = 0;
-  #looks: Look[] = [];
+  #samples: Sample[] = [];
 
   /** Records the current revisions of the source and the destination. Called periodically. */
-  look(sourceRevision: number, revision: number): void {
+  sample(sourceRevision: number, revision: number): void {
     const atMs = performance.now();
     this.revisionCount = Math.max(0, sourceRevision - revision);
-    this.#looks.push({ revision: sourceRevision, atMs });
-    this.#looks = this.#looks.filter((look) => look.revision > revision);
-    if (this.#looks.length > LOOKS_MAX)
-      this.#looks = this.#looks.filter((_, slot) => slot % 2 === 0);
-    this.seconds = (atMs - (this.#looks[0]?.atMs ?? atMs)) / 1_000;
+    this.#samples.push({ revision: sourceRevision, atMs });
+    this.#samples = this.#samples.filter((sample) => sample.revision > revision);
+    if (this.#samples.length > SAMPLES_MAX)
+      this.#samples = this.#samples.filter((_, slot) => slot % 2 === 0);
+    this.seconds = (atMs - (this.#samples[0]?.atMs ?? atMs)) / 1_000;
   }
 }
 

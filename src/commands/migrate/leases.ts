@@ -7,17 +7,17 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { mayPass } from '../transfer/persist.ts';
+import { isTransient } from '../transfer/persist.ts';
 import type { Side } from './side.ts';
 
 /** Interval between checks for leases that are due for renewal, in milliseconds. */
-const RENEW_LOOK_MS = 250;
+const RENEW_POLL_MS = 250;
 
 /** Interval between comparisons of the two clusters' leases, in milliseconds. */
 const COMPARE_MS = 5_000;
 
 /** Maximum number of lease requests in flight. */
-const ASKED_MAX = 32;
+const REQUESTS_IN_FLIGHT_MAX = 32;
 
 /** TTL for a lease that is gone at the source but whose keys have yet to be replayed. */
 const ENDED_TTL_SECONDS = 60;
@@ -44,7 +44,7 @@ export class LeaseMirror {
   }
 
   /** Ensures that the leases exist at the destination before `revision` attaches keys to them. */
-  async need(ids: readonly bigint[], revision: number): Promise<void> {
+  async ensure(ids: readonly bigint[], revision: number): Promise<void> {
     for (const id of ids) {
       if (!this.#held.has(id)) await this.#adopt(id);
       const held = this.#held.get(id);
@@ -53,31 +53,31 @@ export class LeaseMirror {
   }
 
   /** Renews and reconciles leases until aborted. `written` returns the destination's revision. */
-  async keep(signal: AbortSignal, written: () => number): Promise<void> {
+  async maintain(signal: AbortSignal, written: () => number): Promise<void> {
     // Separate loops, so that an unavailable source does not delay renewals.
     await Promise.all([
-      again(signal, RENEW_LOOK_MS, () => this.#renewDue()),
-      again(signal, COMPARE_MS, () => this.compare(written())),
+      repeat(signal, RENEW_POLL_MS, () => this.#renewDue()),
+      repeat(signal, COMPARE_MS, () => this.compare(written())),
     ]);
   }
 
   /** Reconciles the destination's leases with the source's, keeping any that still have keys. */
   async compare(writtenRevision: number): Promise<void> {
     // Start with the destination: all leases of a restored snapshot need renewing soon.
-    const there = await this.#destination.leases();
-    await inTurns(there, async (id) => this.#held.has(id) || this.#adopt(id));
-    const here = new Set(await this.#source.leases());
-    const missing = [...here].filter((id) => !this.#held.has(id));
-    await inTurns(missing, (id) => this.#adopt(id));
+    const atDestination = await this.#destination.leases();
+    await inBatches(atDestination, async (id) => this.#held.has(id) || this.#adopt(id));
+    const atSource = new Set(await this.#source.leases());
+    const missing = [...atSource].filter((id) => !this.#held.has(id));
+    await inBatches(missing, (id) => this.#adopt(id));
     for (const [id, held] of this.#held) {
-      if (!here.has(id)) await this.#drop(id, held, writtenRevision);
+      if (!atSource.has(id)) await this.#drop(id, held, writtenRevision);
     }
   }
 
   async #renewDue(): Promise<void> {
     const nowMs = performance.now();
     const due = [...this.#held].filter(([, { dueMs }]) => dueMs <= nowMs);
-    await inTurns(due, async ([id, held]) => {
+    await inBatches(due, async ([id, held]) => {
       const ttlSeconds = await this.#destination.renewLease(id);
       if (ttlSeconds > 0) held.dueMs = dueAfter(ttlSeconds);
       else this.#held.delete(id);
@@ -105,11 +105,11 @@ export class LeaseMirror {
   async #drop(id: bigint, held: HeldLease, writtenRevision: number): Promise<void> {
     const { neededRevision } = held;
     if (neededRevision > writtenRevision) return;
-    const there = await this.#destination.findLease(id);
-    if (there?.hasKeys === true || (await this.#source.findLease(id)) !== undefined) return;
+    const atDestination = await this.#destination.findLease(id);
+    if (atDestination?.hasKeys === true || (await this.#source.findLease(id)) !== undefined) return;
     if (held.neededRevision !== neededRevision || this.#held.get(id) !== held) return; // outdated
     this.#held.delete(id);
-    if (there === undefined) return;
+    if (atDestination === undefined) return;
     const revoking = this.#destination.revokeLease(id);
     this.#revoking = revoking.catch(() => {}); // only the caller sees a failure
     await revoking;
@@ -122,7 +122,7 @@ function dueAfter(ttlSeconds: number): number {
 }
 
 /** Repeats an action until `signal` aborts, ignoring transient errors. */
-async function again(
+async function repeat(
   signal: AbortSignal,
   pauseMs: number,
   act: () => Promise<void>,
@@ -131,15 +131,18 @@ async function again(
     try {
       await act();
     } catch (error) {
-      if (!mayPass(error)) throw error; // the write path reports transient errors
+      if (!isTransient(error)) throw error; // the write path reports transient errors
     }
     await wait(pauseMs, undefined, { signal }).catch(() => {}); // the loop handles abort
   }
 }
 
 /** Calls `act` for every item, in concurrent batches of ASKED_MAX. */
-async function inTurns<T>(items: readonly T[], act: (item: T) => Promise<unknown>): Promise<void> {
-  for (let start = 0; start < items.length; start += ASKED_MAX) {
-    await Promise.all(items.slice(start, start + ASKED_MAX).map(act));
+async function inBatches<T>(
+  items: readonly T[],
+  act: (item: T) => Promise<unknown>,
+): Promise<void> {
+  for (let start = 0; start < items.length; start += REQUESTS_IN_FLIGHT_MAX) {
+    await Promise.all(items.slice(start, start + REQUESTS_IN_FLIGHT_MAX).map(act));
   }
 }

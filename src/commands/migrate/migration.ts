@@ -7,9 +7,9 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { WatchError } from '../../../include/client.ts';
-import { wholeRevisions } from '../transfer/mirror.ts';
-import { mayPass, persist } from '../transfer/persist.ts';
-import { beside } from './beside.ts';
+import { groupByRevision } from '../transfer/mirror.ts';
+import { isTransient, retryTransient } from '../transfer/persist.ts';
+import { withBackgroundTask } from './beside.ts';
 import { Lag } from './lag.ts';
 import type { LeaseMirror } from './leases.ts';
 import {
@@ -22,8 +22,8 @@ import {
 import type { Side } from './side.ts';
 
 /** Polling intervals for progress, in milliseconds: while following, and during the cutover. */
-const LOOK_MS = 1_000;
-const AWAIT_MS = 50;
+const POLL_MS = 1_000;
+const CUTOVER_POLL_MS = 50;
 
 /** The clusters and callbacks of a migration. */
 export type MigrationOptions = {
@@ -31,7 +31,7 @@ export type MigrationOptions = {
   readonly destination: Side;
   readonly leases: LeaseMirror;
   /** Called once when a transient failure starts, and once when it ends. */
-  readonly onTrouble: (text: string) => void;
+  readonly onWarning: (text: string) => void;
   /** Called periodically with the destination's lag. */
   readonly onLag: (lag: Lag) => void;
 };
@@ -54,32 +54,32 @@ export class Migration {
 
   /** Reads and validates the destination's revision. Must be called before `follow`. */
   async begin(signal: AbortSignal): Promise<void> {
-    await this.#persist('destination', signal, () => this.#writer.look());
-    checkOrder(await this.#persist('source', signal, (side) => side.revision()), this.revision);
+    await this.#retry('destination', signal, () => this.#writer.refreshRevision());
+    checkOrder(await this.#retry('source', signal, (side) => side.revision()), this.revision);
   }
 
   /**
    * Replicates the source. After `switching` aborts, resolves once the destination has reached the
    * revision that the source had at that point.
    */
-  async follow(switching: AbortSignal, signal: AbortSignal): Promise<void> {
-    await beside(
+  async follow(cutover: AbortSignal, signal: AbortSignal): Promise<void> {
+    await withBackgroundTask(
       signal,
       (inner) => this.#replayAll(inner),
-      (inner) => this.#untilEqual(switching, inner),
+      (inner) => this.#untilEqual(cutover, inner),
     );
   }
 
-  async #untilEqual(switching: AbortSignal, signal: AbortSignal): Promise<void> {
+  async #untilEqual(cutover: AbortSignal, signal: AbortSignal): Promise<void> {
     for (;;) {
-      const isLast = switching.aborted;
-      const target = await this.#persist('source', signal, (side) => side.revision());
+      const isLast = cutover.aborted;
+      const target = await this.#retry('source', signal, (side) => side.revision());
       do {
-        this.#lag.look(target, this.revision);
+        this.#lag.sample(target, this.revision);
         this.#options.onLag(this.#lag);
         if (isLast && this.revision >= target) return;
-        const awaited = isLast ? signal : AbortSignal.any([signal, switching]);
-        const pause = wait(isLast ? AWAIT_MS : LOOK_MS, undefined, { signal: awaited });
+        const awaited = isLast ? signal : AbortSignal.any([signal, cutover]);
+        const pause = wait(isLast ? CUTOVER_POLL_MS : POLL_MS, undefined, { signal: awaited });
         await pause.catch(() => {}); // the next line checks for abort
         signal.throwIfAborted();
       } while (isLast);
@@ -91,7 +91,7 @@ export class Migration {
     for (;;) {
       try {
         for await (const events of this.#options.source.changes(this.revision + 1, signal)) {
-          await this.#replay(wholeRevisions(events), signal);
+          await this.#replay(groupByRevision(events), signal);
         }
       } catch (error) {
         signal.throwIfAborted();
@@ -101,10 +101,10 @@ export class Migration {
             `the source has forgotten what was before revision ${compactRevision}`,
           );
         }
-        if (!mayPass(error)) throw error;
+        if (!isTransient(error)) throw error;
       }
       // The watch has ended. Restart it once the source is available.
-      await this.#persist('source', signal, (side) => side.revision());
+      await this.#retry('source', signal, (side) => side.revision());
     }
   }
 
@@ -119,20 +119,22 @@ export class Migration {
     const leases = new Set(revisions.flat().map(({ kv }) => kv.lease));
     leases.delete(0n);
     const { leases: mirror } = this.#options;
-    await this.#persist('destination', signal, () => mirror.need([...leases], last));
+    await this.#retry('destination', signal, () => mirror.ensure([...leases], last));
     while (this.revision < last) {
-      await this.#persist('destination', signal, () => this.#writer.write(revisions));
+      await this.#retry('destination', signal, () => this.#writer.write(revisions));
     }
     if (this.revision > last) throw foreignWrite(last, this.revision);
   }
 
-  #persist<T>(
-    who: 'source' | 'destination',
+  #retry<T>(
+    serverName: 'source' | 'destination',
     signal: AbortSignal,
     attempt: (side: Side) => Promise<T>,
   ): Promise<T> {
-    const { onTrouble, [who]: side } = this.#options;
-    return persist({ who: `the ${who}`, signal, onTrouble }, () => attempt(side));
+    const { onWarning, [serverName]: side } = this.#options;
+    return retryTransient({ serverName: `the ${serverName}`, signal, onWarning }, () =>
+      attempt(side),
+    );
   }
 }
 

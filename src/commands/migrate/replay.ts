@@ -7,7 +7,7 @@
  */
 
 import { EventKind, NO_RANGE_END, TXN_OPS_MAX, type WatchEvent } from '../../../include/kvstore.ts';
-import { keyBehind, type Side, type Write } from './side.ts';
+import { keyAfter, type Side, type Write } from './side.ts';
 
 /** Operations per nested transaction. Half of TXN_OPS_MAX is left for the enclosing one. */
 const GROUP_WRITES_MAX = TXN_OPS_MAX / 2;
@@ -35,7 +35,7 @@ export async function replayOf(
   };
   const writes: Write[] = [];
   for (const run of runsOf(events)) {
-    for (const write of await joinDeletions(run, isAll)) writes.push(write);
+    for (const write of await mergeDeletions(run, isAll)) writes.push(write);
     if (writes.length > REPLAY_WRITES_MAX) return undefined;
   }
   if (writes.length <= TXN_OPS_MAX) return writes;
@@ -56,11 +56,11 @@ function runsOf(events: readonly WatchEvent[]): WatchEvent[][] {
   const runs: WatchEvent[][] = [];
   let last: WatchEvent | undefined;
   for (const event of events) {
-    const goesOn =
+    const continuesRun =
       last?.kind === EventKind.Delete &&
       event.kind === EventKind.Delete &&
       Buffer.compare(last.kv.key, event.kv.key) < 0;
-    if (goesOn) runs.at(-1)?.push(event);
+    if (continuesRun) runs.at(-1)?.push(event);
     else runs.push([event]);
     last = event;
   }
@@ -68,16 +68,16 @@ function runsOf(events: readonly WatchEvent[]): WatchEvent[][] {
 }
 
 /** Merges a run of deletions into ranges, halving it until no range contains other keys. */
-async function joinDeletions(
+async function mergeDeletions(
   run: readonly WatchEvent[],
   isAll: (first: Buffer, last: Buffer, count: number) => Promise<boolean>,
 ): Promise<readonly Write[]> {
   const [first, last] = [run[0], run.at(-1)];
   if (first === undefined || last === undefined || run.length === 1) return run.map(writeOf);
   if (await isAll(first.kv.key, last.kv.key, run.length)) {
-    return [{ kind: 'delete', key: first.kv.key, rangeEnd: keyBehind(last.kv.key) }];
+    return [{ kind: 'delete', key: first.kv.key, rangeEnd: keyAfter(last.kv.key) }];
   }
   const middle = run.length >> 1;
-  const left = await joinDeletions(run.slice(0, middle), isAll);
-  return [...left, ...(await joinDeletions(run.slice(middle), isAll))];
+  const left = await mergeDeletions(run.slice(0, middle), isAll);
+  return [...left, ...(await mergeDeletions(run.slice(middle), isAll))];
 }

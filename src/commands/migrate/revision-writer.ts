@@ -10,10 +10,10 @@
 import { EventKind, TXN_OPS_MAX, type WatchEvent } from '../../../include/kvstore.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { REPLAY_WRITES_MAX, replayOf } from './replay.ts';
-import type { Side, Tie, Write } from './side.ts';
+import type { Guard, Side, Write } from './side.ts';
 
 /** Maximum bytes of keys and values in flight, unless a single revision is larger. */
-const TOGETHER_BYTES_MAX = 1024 * 1024;
+const IN_FLIGHT_BYTES_MAX = 1024 * 1024;
 
 /** All events of one revision. */
 export type Revision = readonly WatchEvent[];
@@ -22,8 +22,8 @@ export type Revision = readonly WatchEvent[];
 const REMEDY = 'restore a new snapshot of the source, and follow from there';
 
 /** Builds the error for a migration that cannot continue, including the remedy. */
-export function cannotFollow(why: string): CommandError {
-  return new CommandError(ExitCode.Error, `${why}: ${REMEDY}`);
+export function cannotFollow(reason: string): CommandError {
+  return new CommandError(ExitCode.Error, `${reason}: ${REMEDY}`);
 }
 
 /** Builds the error for an unexpected revision: another writer, or an expired lease. */
@@ -38,16 +38,16 @@ export class RevisionWriter {
   revision = 0;
   readonly #side: Side;
   /** True if the destination may be ahead of `revision`. */
-  #isUnsure = true;
+  #isStale = true;
 
   constructor(side: Side) {
     this.#side = side;
   }
 
   /** Reads the destination's revision unless it is already known. */
-  async look(): Promise<void> {
-    if (this.#isUnsure) this.revision = await this.#side.revision();
-    this.#isUnsure = false;
+  async refreshRevision(): Promise<void> {
+    if (this.#isStale) this.revision = await this.#side.revision();
+    this.#isStale = false;
   }
 
   /**
@@ -55,24 +55,24 @@ export class RevisionWriter {
    * After a failure, the caller retries with the same revisions.
    */
   async write(revisions: readonly Revision[]): Promise<void> {
-    await this.look();
+    await this.refreshRevision();
     const left = revisions.filter((events) => numberOf(events) > this.revision);
-    const together = left.slice(0, countTogether(left, this.#side.writesAtOnce));
-    const writes = await Promise.all(together.map((events) => this.#writesOf(events)));
-    this.#isUnsure = true;
+    const pipelined = left.slice(0, countPipelined(left, this.#side.writesInFlightMax));
+    const writes = await Promise.all(pipelined.map((events) => this.#writesOf(events)));
+    this.#isStale = true;
     const results = await Promise.allSettled(
-      together.map((events, slot) => {
-        return this.#side.write(writes[slot] ?? [], tiesOf(events, together[slot - 1]));
+      pipelined.map((events, slot) => {
+        return this.#side.write(writes[slot] ?? [], guardsOf(events, pipelined[slot - 1]));
       }),
     );
     for (const result of results) {
       if (result.status === 'rejected') throw result.reason;
-      const { isMade, revision } = result.value;
-      if (!isMade) return; // a guard failed; the next call rereads the revision
+      const { succeeded, revision } = result.value;
+      if (!succeeded) return; // a guard failed; the next call rereads the revision
       if (revision !== this.revision + 1) throw foreignWrite(this.revision + 1, revision);
       this.revision = revision;
     }
-    this.#isUnsure = false;
+    this.#isStale = false;
   }
 
   async #writesOf(events: Revision): Promise<readonly Write[]> {
@@ -89,31 +89,31 @@ export function numberOf(events: Revision): number {
 }
 
 /** Returns how many of the leading revisions can be in flight together. */
-function countTogether(revisions: readonly Revision[], countMax: number): number {
+function countPipelined(revisions: readonly Revision[], countMax: number): number {
   let bytes = 0;
   for (const [slot, events] of revisions.entries()) {
     for (const { kv } of events) bytes += kv.key.length + kv.value.length;
     if (slot === 0) continue;
     // A deletion leaves no key to guard on, and a large revision depends on the current keys.
     const before = revisions[slot - 1];
-    const canBeTied = before?.at(-1)?.kind === EventKind.Put && before.length <= TXN_OPS_MAX;
-    const isFull = slot >= countMax || bytes > TOGETHER_BYTES_MAX || events.length > TXN_OPS_MAX;
-    if (isFull || !canBeTied) return slot;
+    const canBeGuarded = before?.at(-1)?.kind === EventKind.Put && before.length <= TXN_OPS_MAX;
+    const isFull = slot >= countMax || bytes > IN_FLIGHT_BYTES_MAX || events.length > TXN_OPS_MAX;
+    if (isFull || !canBeGuarded) return slot;
   }
   return revisions.length;
 }
 
 /** Returns the guards that apply a revision only once and only after its predecessor. */
-function tiesOf(events: Revision, before: Revision | undefined): readonly Tie[] {
-  const ties: Tie[] = [];
+function guardsOf(events: Revision, before: Revision | undefined): readonly Guard[] {
+  const guards: Guard[] = [];
   const [first, last] = [events[0], before?.at(-1)];
   if (first?.kind === EventKind.Put) {
-    ties.push({ key: first.kv.key, operator: '<', modRevision: first.kv.modRevision });
+    guards.push({ key: first.kv.key, operator: '<', modRevision: first.kv.modRevision });
   } else if (first !== undefined) {
-    ties.push({ key: first.kv.key, operator: '>', modRevision: 0 });
+    guards.push({ key: first.kv.key, operator: '>', modRevision: 0 });
   }
   if (last !== undefined) {
-    ties.push({ key: last.kv.key, operator: '=', modRevision: last.kv.modRevision });
+    guards.push({ key: last.kv.key, operator: '=', modRevision: last.kv.modRevision });
   }
-  return ties;
+  return guards;
 }

@@ -13,16 +13,16 @@ export type Write =
   | { readonly kind: 'group'; readonly writes: readonly Write[] };
 
 /** A transaction guard on a key's mod revision, which is 0 for an absent key. */
-export type Tie = {
+export type Guard = {
   readonly key: Buffer;
   readonly operator: '<' | '=' | '>';
   readonly modRevision: number;
 };
 
 /** The result of a transaction. */
-export type Made = {
+export type TxnOutcome = {
   /** Whether all guards held. */
-  readonly isMade: boolean;
+  readonly succeeded: boolean;
   readonly revision: number;
 };
 
@@ -49,9 +49,9 @@ export type Side = {
     signal: AbortSignal,
   ) => AsyncIterable<readonly WatchEvent[]>;
   /** Applies the writes as one revision if all guards hold. */
-  readonly write: (writes: readonly Write[], ties?: readonly Tie[]) => Promise<Made>;
+  readonly write: (writes: readonly Write[], guards?: readonly Guard[]) => Promise<TxnOutcome>;
   /** Maximum number of writes in flight. They are normally applied in the order sent. */
-  readonly writesAtOnce: number;
+  readonly writesInFlightMax: number;
   /** Counts the keys from `first` to `last`, inclusive. */
   readonly countKeys: (first: Buffer, last: Buffer) => Promise<number>;
   /** Reads a page of pairs from `start` on, at the given revision. */
@@ -69,6 +69,6 @@ export type Side = {
 export const FIRST_KEY: Buffer = Buffer.from([0]);
 
 /** Returns the key that immediately follows `key` in sort order. */
-export function keyBehind(key: Buffer): Buffer {
+export function keyAfter(key: Buffer): Buffer {
   return Buffer.concat([key, FIRST_KEY]);
 }

@@ -2,8 +2,8 @@
 
 import { ProgressLine } from '../terminal/progress-line.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { persist } from '../transfer/persist.ts';
-import { beside } from './beside.ts';
+import { retryTransient } from '../transfer/persist.ts';
+import { withBackgroundTask } from './beside.ts';
 import { type Comparison, compareSides, type ReadPage } from './compare.ts';
 import { type Lag, lagText } from './lag.ts';
 import { LeaseMirror } from './leases.ts';
@@ -22,12 +22,12 @@ export type Outcome = Comparison & {
 };
 
 /** Migrates one cluster to another and verifies the result. */
-export class Takeover {
+export class MigrationRunner {
   readonly #terminal: Terminal;
   readonly #source: Side;
   readonly #destination: Side;
   readonly #line: ProgressLine;
-  #saidMs = Number.NEGATIVE_INFINITY;
+  #reportedMs = Number.NEGATIVE_INFINITY;
 
   constructor(terminal: Terminal, source: Side, destination: Side) {
     this.#terminal = terminal;
@@ -40,19 +40,19 @@ export class Takeover {
    * Replicates until `switching` aborts, catches up to the source's last revision, and compares the
    * clusters. If `signal` aborts, rejects with its reason.
    */
-  async run(switching: AbortSignal, signal: AbortSignal): Promise<Outcome> {
+  async run(cutover: AbortSignal, signal: AbortSignal): Promise<Outcome> {
     const leases = new LeaseMirror(this.#source, this.#destination);
     const migration = new Migration({
       ...{ source: this.#source, destination: this.#destination, leases },
-      onTrouble: this.#warn,
-      onLag: (lag) => this.#sayLag(lag, migration.revision),
+      onWarning: this.#warn,
+      onLag: (lag) => this.#reportLag(lag, migration.revision),
     });
     await migration.begin(signal);
-    return beside(
+    return withBackgroundTask(
       signal,
-      (inner) => leases.keep(inner, () => migration.revision),
+      (inner) => leases.maintain(inner, () => migration.revision),
       async (inner) => {
-        await migration.follow(switching, inner);
+        await migration.follow(cutover, inner);
         const outcome = await this.#compare(migration.revision, inner);
         await leases.compare(migration.revision);
         return outcome;
@@ -68,15 +68,15 @@ export class Takeover {
   }
 
   async #compare(revision: number, signal: AbortSignal): Promise<Outcome> {
-    const patient = (who: string, { readPage }: Side): ReadPage => {
-      const patience = { who, signal, onTrouble: this.#warn };
-      return (start, at) => persist(patience, () => readPage(start, at));
+    const withRetries = (serverName: string, { readPage }: Side): ReadPage => {
+      const retryOptions = { serverName, signal, onWarning: this.#warn };
+      return (start, at) => retryTransient(retryOptions, () => readPage(start, at));
     };
     const comparison = await compareSides(
-      patient('the source', this.#source),
-      patient('the destination', this.#destination),
+      withRetries('the source', this.#source),
+      withRetries('the destination', this.#destination),
       revision,
-      (keyCount) => this.#say(`comparing at revision ${revision}: ${keyCount} keys`),
+      (keyCount) => this.#report(`comparing at revision ${revision}: ${keyCount} keys`),
     );
     return { ...comparison, revision, sourceRevision: await this.#source.revision() };
   }
@@ -86,15 +86,15 @@ export class Takeover {
     this.#terminal.writeError(`${text}\n`);
   };
 
-  #sayLag(lag: Lag, revision: number): void {
-    this.#say(lagText(lag, revision));
+  #reportLag(lag: Lag, revision: number): void {
+    this.#report(lagText(lag, revision));
   }
 
   /** Redraws the progress line on a TTY, and otherwise prints it every REPORT_MS. */
-  #say(text: string): void {
+  #report(text: string): void {
     const nowMs = performance.now();
-    if (!this.#line.isOnScreen && nowMs - this.#saidMs < REPORT_MS) return;
-    this.#saidMs = nowMs;
+    if (!this.#line.isTty && nowMs - this.#reportedMs < REPORT_MS) return;
+    this.#reportedMs = nowMs;
     this.#line.show(text);
   }
 }

@@ -2,7 +2,7 @@
 
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { DeleteOptions } from '../../../include/client.ts';
-import { refuseArguments } from '../line/errors.ts';
+import { rejectArguments } from '../line/errors.ts';
 import { readKeySpan, SPAN_FLAGS } from '../line/key-arguments.ts';
 import type { Flags } from '../line/settings.ts';
 
@@ -21,7 +21,7 @@ export function readDeletion(
   argv: Argv,
 ): { readonly key: Buffer; readonly options: DeleteOptions } {
   if (args.length === 0 || args.length > 2) {
-    refuseArguments('del command needs one argument as key and an optional argument as range_end');
+    rejectArguments('del command needs one argument as key and an optional argument as range_end');
   }
   const { key, span } = readKeySpan(args, argv);
   return { key, options: { ...span, prevKv: argv['prev-kv'] ?? false } };

@@ -3,7 +3,7 @@
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { PutOptions } from '../../../include/client.ts';
 import { textToBytes } from '../line/byte-text.ts';
-import { refuseArguments } from '../line/errors.ts';
+import { rejectArguments } from '../line/errors.ts';
 import { parseLeaseId } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
 
@@ -26,11 +26,11 @@ export function readPut(
   argv: Argv,
 ): { readonly key: Buffer; readonly value: Buffer | undefined; readonly options: PutOptions } {
   const ignoreValue = argv['ignore-value'] ?? false;
-  if (args.length === 0) refuseArguments(VALUE_NEEDED);
+  if (args.length === 0) rejectArguments(VALUE_NEEDED);
   if (ignoreValue && args.length > 1) {
-    refuseArguments("put command needs only 1 argument when 'ignore-value' is set");
+    rejectArguments("put command needs only 1 argument when 'ignore-value' is set");
   }
-  if (args.length > 2) refuseArguments(`${VALUE_NEEDED}; one with spaces stands in quotes`);
+  if (args.length > 2) rejectArguments(`${VALUE_NEEDED}; one with spaces stands in quotes`);
   const [key = '', value = ignoreValue ? '' : undefined] = args;
   return {
     key: textToBytes(key),

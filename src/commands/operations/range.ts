@@ -3,7 +3,7 @@
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { RangeOptions } from '../../../include/client.ts';
 import { SortOrder, SortTarget } from '../../../include/kvstore.ts';
-import { CommandError, ExitCode, refuseArguments } from '../line/errors.ts';
+import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { integerFlag } from '../line/flag-values.ts';
 import { readKeySpan, SPAN_FLAGS } from '../line/key-arguments.ts';
 import type { Flags } from '../line/settings.ts';
@@ -53,7 +53,7 @@ export function readRange(
   argv: RangeFlags,
 ): { readonly key: Buffer; readonly options: RangeOptions } {
   if (args.length === 0 || args.length > 2) {
-    refuseArguments('get command needs one argument as key and an optional argument as range_end');
+    rejectArguments('get command needs one argument as key and an optional argument as range_end');
   }
   const { key, span } = readKeySpan(args, argv);
   return { key, options: { ...readOptions(argv), ...span } };
@@ -86,8 +86,8 @@ function readConsistency(text: string): boolean {
   throw new CommandError(ExitCode.BadFeature, `unknown consistency flag ${JSON.stringify(text)}`);
 }
 
-function readSort<T>(known: ReadonlyMap<string, T>, complaint: string, text: string): T {
+function readSort<T>(known: ReadonlyMap<string, T>, errorPrefix: string, text: string): T {
   const found = known.get(text.toUpperCase());
   if (found !== undefined) return found;
-  throw new CommandError(ExitCode.BadFeature, `${complaint} ${text}`);
+  throw new CommandError(ExitCode.BadFeature, `${errorPrefix} ${text}`);
 }

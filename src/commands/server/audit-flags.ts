@@ -49,7 +49,7 @@ export function readAudit(
   const given = flag('audit-log-level') ?? 'writes';
   const level = AUDIT_LEVELS.find((each) => each === given);
   if (level === undefined) {
-    throw refusal(`--audit-log-level "${given}": expected one of ${AUDIT_LEVELS.join(', ')}`);
+    throw flagError(`--audit-log-level "${given}": expected one of ${AUDIT_LEVELS.join(', ')}`);
   }
   const fileBytesMax = readCount(flag, 'audit-log-size', AUDIT_FILE_BYTES, FILE_BYTES_MIN);
   const filesMax = readCount(flag, 'audit-log-files', AUDIT_FILES, 1);
@@ -71,9 +71,9 @@ function readCount(
   const text = flag(name);
   if (text === undefined) return initial;
   if (/^\d{1,15}$/.test(text) && Number(text) >= least) return Number(text);
-  throw refusal(`--${name} "${text}": expected a whole number from ${least}`);
+  throw flagError(`--${name} "${text}": expected a whole number from ${least}`);
 }
 
-function refusal(text: string): CommandError {
+function flagError(text: string): CommandError {
   return new CommandError(ExitCode.Error, text);
 }

@@ -1,6 +1,6 @@
 /** Authentication flags: password hashing and tokens. */
 
-import type { GateOptions } from '../../node/clients/gate.ts';
+import type { AuthenticatorOptions } from '../../node/clients/gate.ts';
 import { TOKEN_TTL_MS } from '../../node/identity/token-clock.ts';
 import { BCRYPT_COST, BCRYPT_COST_MAX, BCRYPT_COST_MIN } from '../../passwords/passwords.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
@@ -30,7 +30,9 @@ export const AUTH_FLAGS = {
 } as const satisfies Flags;
 
 /** Reads the client authentication settings. @throws CommandError, NodeFault */
-export function readGate(flag: (name: keyof typeof AUTH_FLAGS) => string | undefined): GateOptions {
+export function readAuthOptions(
+  flag: (name: keyof typeof AUTH_FLAGS) => string | undefined,
+): AuthenticatorOptions {
   const jwt = readAuthToken(flag('auth-token'));
   const bcryptCost = readBcryptCost(flag('bcrypt-cost'));
   return { tokenTtlMs: readTokenTtlMs(flag('auth-token-ttl')), jwt, bcryptCost };
@@ -50,6 +52,6 @@ export function readTokenTtlMs(text: string | undefined): number {
   if (text === undefined) return TOKEN_TTL_MS;
   const seconds = /^\d{1,9}$/.test(text) ? Number(text) : 0;
   if (seconds > 0) return seconds * 1_000;
-  const why = `--auth-token-ttl "${text}": expected seconds, a whole number from 1`;
-  throw new CommandError(ExitCode.Error, why);
+  const reason = `--auth-token-ttl "${text}": expected seconds, a whole number from 1`;
+  throw new CommandError(ExitCode.Error, reason);
 }

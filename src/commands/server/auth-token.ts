@@ -21,15 +21,15 @@ export function readAuthToken(text = 'simple'): Jwt | undefined {
   const [kind, ...pairs] = text.split(',');
   if (kind !== 'jwt') {
     const form = 'jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=10m';
-    throw refusal(`"${text}": expected simple, or ${form}`);
+    throw flagError(`"${text}": expected simple, or ${form}`);
   }
   const fields = new Map<string, string>();
   for (const pair of pairs) {
     const [, name = '', value = ''] = /^([^=]*)=(.+)$/.exec(pair) ?? [];
     if (!FIELDS.includes(name)) {
-      throw refusal(`"${pair}": expected NAME=VALUE, of ${FIELDS.join(', ')}`);
+      throw flagError(`"${pair}": expected NAME=VALUE, of ${FIELDS.join(', ')}`);
     }
-    if (fields.has(name)) throw refusal(`${name} is given twice: give it once`);
+    if (fields.has(name)) throw flagError(`${name} is given twice: give it once`);
     fields.set(name, value);
   }
   const [publicPath, privatePath] = [fields.get('pub-key'), fields.get('priv-key')];
@@ -49,9 +49,9 @@ function readTtlMs(text: string): number {
     // Reported below, with the same message as a TTL that is too short.
   }
   if (ttlMs >= TTL_MS_MIN) return ttlMs;
-  throw refusal(`ttl "${text}": expected a duration from 1s on, such as 10m`);
+  throw flagError(`ttl "${text}": expected a duration from 1s on, such as 10m`);
 }
 
-function refusal(text: string): CommandError {
+function flagError(text: string): CommandError {
   return new CommandError(ExitCode.Error, `--auth-token: ${text}`);
 }

@@ -17,11 +17,11 @@ import {
 } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import { createSystemClock } from '../../clock.ts';
-import type { MemberPlace } from '../../node/node.ts';
-import { checkGuest } from '../../rpc/connections/check-guest.ts';
+import type { MemberAddress } from '../../node/node.ts';
+import { checkTlsRole } from '../../rpc/connections/check-guest.ts';
 import { Connection } from '../../rpc/connections/connection.ts';
 import { readHello } from '../../rpc/connections/handshake.ts';
-import { STRANGER_LIMITS } from '../../rpc/connections/limits.ts';
+import { HANDSHAKE_LIMITS } from '../../rpc/connections/limits.ts';
 import { Port } from '../../rpc/connections/port.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { openPortTls } from '../../tls/member-tls.ts';
@@ -36,7 +36,7 @@ const WAIT_MS = PEER_SILENCE_MAX_MS + 2 * RECONNECT_MAX_MS;
  * @throws KvorumError BadEndpoint, BadCredentials (as rejection)
  */
 export async function awaitPeer(
-  { address, port }: MemberPlace,
+  { address, port }: MemberAddress,
   settings: TlsNodeSettings | undefined,
 ): Promise<Hello | undefined> {
   const clock = createSystemClock();
@@ -44,32 +44,32 @@ export async function awaitPeer(
   const tls = settings && openPortTls(settings, { clock, log: NO_LOG });
   const connections: Set<Connection> = new Set();
   let settle: (hello: Hello | undefined) => void = () => {};
-  const heard = new Promise<Hello | undefined>((resolve) => {
+  const received = new Promise<Hello | undefined>((resolve) => {
     settle = resolve;
   });
-  const entrance = new Port({
+  const listener = new Port({
     openMax: CONNECTIONS_RESERVED,
     tls,
     clock,
     log: NO_LOG,
     onFailed: () => {},
-    onConnection: (stream, remote, guest) => {
-      const connection = new Connection(stream, remote, STRANGER_LIMITS, clock, flushQueue);
+    onConnection: (stream, remote, accepted) => {
+      const connection = new Connection(stream, remote, HANDSHAKE_LIMITS, clock, flushQueue);
       connections.add(connection);
-      connection.onGone = () => void connections.delete(connection);
+      connection.onSocketClosed = () => void connections.delete(connection);
       connection.onFrame = (_connection, type, _id, buffer, start, end) => {
         const hello = readHello(type, buffer, start, end);
-        checkGuest(hello, guest, { tls });
+        checkTlsRole(hello, accepted, { tls });
         connection.close();
         if (hello.role === ConnectionRole.Peer && hello.targetId !== NO_NODE) settle(hello);
       };
     },
   });
-  await entrance.open(address, port);
+  await listener.open(address, port);
   const timer = clock.after(WAIT_MS, () => settle(undefined));
-  const hello = await heard;
+  const hello = await received;
   timer.cancel();
-  const closed = entrance.close();
+  const closed = listener.close();
   for (const connection of connections) connection.close();
   await closed;
   return hello;

@@ -13,22 +13,22 @@ import { Ballast, tuneHeap } from './heap.ts';
 import type { ThreadMessage } from './run-gateway.ts';
 
 /** Services that the parent thread provides. */
-export type BesideNode = {
+export type FrontendServices = {
   readonly log: Log;
   /** Connects to the node. */
   readonly openOwn: () => Duplex;
 };
 
 /** Calls `start` on the parent's open message, and stops the result on the next message. */
-export async function serveBesideNode(
-  start: (lent: BesideNode) => Promise<{ readonly stop: () => Promise<void> }>,
+export async function runFrontendThread(
+  start: (services: FrontendServices) => Promise<{ readonly stop: () => Promise<void> }>,
 ): Promise<void> {
   const log = createThreadLog();
   // Messages sent while this thread loads are queued until it listens.
   if ((await nextMessage()) !== OpenMessage) return;
   const started = await start({ log, openOwn });
-  tuneHeap(Ballast.BesideNode);
-  say({ kind: 'started' });
+  tuneHeap(Ballast.Frontend);
+  postToParent({ kind: 'started' });
   await nextMessage();
   await started.stop();
 }
@@ -39,19 +39,24 @@ function nextMessage(): Promise<unknown> {
 
 /** Creates a log that forwards events to the parent, which writes them to the node's log. */
 function createThreadLog(): Log {
-  const tell =
+  const forward =
     (level: keyof Log): LogEvent =>
     (event, fields = {}) =>
-      say({ kind: 'event', level, event, fields });
-  return { debug: tell('debug'), info: tell('info'), warn: tell('warn'), error: tell('error') };
+      postToParent({ kind: 'event', level, event, fields });
+  return {
+    debug: forward('debug'),
+    info: forward('info'),
+    warn: forward('warn'),
+    error: forward('error'),
+  };
 }
 
 function openOwn(): Duplex {
   const memory = createPairMemory();
-  say({ kind: 'connect', memory });
+  postToParent({ kind: 'connect', memory });
   return openEnd(memory, End.First);
 }
 
-function say(message: ThreadMessage): void {
+function postToParent(message: ThreadMessage): void {
   parentPort?.postMessage(message);
 }

@@ -1,6 +1,6 @@
 /** Detects ports that are in use before the server starts anything. */
 
-import { checkPlace, type ListenPlace } from '../../gateway/connections/listen.ts';
+import { checkListenAddress, type ListenAddress } from '../../gateway/connections/listen.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 
 /**
@@ -9,9 +9,9 @@ import { CommandError, ExitCode } from '../line/errors.ts';
  *
  * @throws CommandError
  */
-export async function refuseBusyPorts(places: readonly ListenPlace[]): Promise<void> {
+export async function checkPortsFree(places: readonly ListenAddress[]): Promise<void> {
   try {
-    for (const place of places) await checkPlace(place);
+    for (const place of places) await checkListenAddress(place);
   } catch (cause) {
     throw new CommandError(ExitCode.Error, cause instanceof Error ? cause.message : String(cause));
   }

@@ -79,8 +79,8 @@ function readText(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (cause) {
-    const why = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    const reason = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
     const remedy = "give the cluster's nodes.conf with --conf, or create one with `kvorum init`";
-    throw new CommandError(ExitCode.Error, `cannot read ${path} (${why}): ${remedy}`);
+    throw new CommandError(ExitCode.Error, `cannot read ${path} (${reason}): ${remedy}`);
   }
 }

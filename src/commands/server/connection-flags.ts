@@ -69,16 +69,16 @@ function readMax(
   const perAddress = readCount(name, flag(name));
   if (perAddress === undefined) return { inAll, perAddress: Math.min(initial.perAddress, inAll) };
   if (perAddress <= inAll) return { inAll, perAddress };
-  throw refusal(`--${name} ${perAddress} is above --${what}-max ${inAll}: give at most that`);
+  throw flagError(`--${name} ${perAddress} is above --${what}-max ${inAll}: give at most that`);
 }
 
 function readCount(name: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const count = Number(text);
   if (/^\d{1,7}$/.test(text) && count >= 1 && count <= COUNT_MAX) return count;
-  throw refusal(`--${name} "${text}": expected a number of connections, from 1 to ${COUNT_MAX}`);
+  throw flagError(`--${name} "${text}": expected a number of connections, from 1 to ${COUNT_MAX}`);
 }
 
-function refusal(text: string): CommandError {
+function flagError(text: string): CommandError {
   return new CommandError(ExitCode.Error, text);
 }

@@ -3,13 +3,13 @@
 import type { NodeId } from '../../../include/node.ts';
 import type { Fault, FaultsView } from '../../../include/raft-view.ts';
 import type { FaultSwitch } from '../../gateway/ui/faults-page.ts';
-import type { NodeOrder } from '../line/context.ts';
+import type { NodeThreadMessage } from '../line/context.ts';
 
 /** A member into which faults can be injected. */
-export type BreakableMember = {
+export type FaultTarget = {
   readonly id: NodeId;
   /** Sends an order to the member. A partition order is sent again after a restart. */
-  readonly tell: (order: NodeOrder) => void;
+  readonly send: (order: NodeThreadMessage) => void;
   /** Stops the member's thread and resolves when it has exited. A no-op if already stopped. */
   readonly kill: () => Promise<void>;
   /** Restarts the member and resolves when it has started. A no-op if it is running. */
@@ -19,35 +19,35 @@ export type BreakableMember = {
 };
 
 /** Injects faults into members and tracks which faults are active. */
-export class Faults implements FaultSwitch {
-  readonly #members: readonly BreakableMember[];
+export class FaultInjector implements FaultSwitch {
+  readonly #members: readonly FaultTarget[];
   readonly #frozen: Set<NodeId> = new Set();
   readonly #killed: Set<NodeId> = new Set();
   /** Partitioned links, keyed by the two node ids with the lower one first. */
-  readonly #cut: Map<string, readonly [NodeId, NodeId]> = new Map();
+  readonly #partitions: Map<string, readonly [NodeId, NodeId]> = new Map();
 
-  constructor(members: readonly BreakableMember[]) {
+  constructor(members: readonly FaultTarget[]) {
     this.#members = members;
   }
 
   readonly view = (): FaultsView => ({
     frozen: [...this.#frozen],
     killed: [...this.#killed],
-    cut: [...this.#cut.values()],
+    cut: [...this.#partitions.values()],
   });
 
   /** Sends all orders without waiting in between. Each member handles its orders in sequence. */
   readonly run = async (faults: readonly Fault[]): Promise<void> => {
-    await Promise.all(faults.map((fault) => this.#do(fault)));
+    await Promise.all(faults.map((fault) => this.#inject(fault)));
   };
 
-  #do(fault: Fault): Promise<void> | undefined {
+  #inject(fault: Fault): Promise<void> | undefined {
     if ('between' in fault) {
       const [low, high] = [Math.min(...fault.between), Math.max(...fault.between)];
-      if (fault.kind === 'cut') this.#cut.set(`${low} ${high}`, [low, high]);
-      else this.#cut.delete(`${low} ${high}`);
-      for (const { id, tell } of this.#members) {
-        if (id === low || id === high) tell(this.#cutOrder(id));
+      if (fault.kind === 'cut') this.#partitions.set(`${low} ${high}`, [low, high]);
+      else this.#partitions.delete(`${low} ${high}`);
+      for (const { id, send } of this.#members) {
+        if (id === low || id === high) send(this.#partitionMessage(id));
       }
       return undefined;
     }
@@ -73,13 +73,13 @@ export class Faults implements FaultSwitch {
         this.#killed.delete(id);
         return member.restart();
       case 'write':
-        member.tell({ kind: 'write', key: fault.key });
+        member.send({ kind: 'write', key: fault.key });
     }
     return undefined;
   }
 
-  #cutOrder(id: NodeId): NodeOrder {
-    const links = [...this.#cut.values()].filter((link) => link.includes(id));
+  #partitionMessage(id: NodeId): NodeThreadMessage {
+    const links = [...this.#partitions.values()].filter((link) => link.includes(id));
     return { kind: 'cut', off: links.map(([low, high]) => (low === id ? high : low)) };
   }
 }

@@ -11,21 +11,21 @@ import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { End, ThreadConnections } from '../../rpc/connections/memory-pair.ts';
 import {
-  type NodeOrder,
+  type NodeThreadMessage,
   type NodeWorkerData,
   type StartWorker,
   StopMessage,
 } from '../line/context.ts';
 import { ExitCode } from '../line/errors.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import type { BreakableMember } from './dev-faults.ts';
+import type { FaultTarget } from './dev-faults.ts';
 import type { ServerSettings } from './flags.ts';
 import { createServerLog } from './log.ts';
-import type { ConnectToNode, FrontThread } from './run-gateway.ts';
-import { createFront, dnsOf, gatewayOf } from './run-server.ts';
+import type { ConnectToNode, FrontendThread } from './run-gateway.ts';
+import { createFrontend, dnsOf, gatewayOf } from './run-server.ts';
 
 /** A node and its front-end threads. */
-export type DevMember = BreakableMember & {
+export type DevMember = FaultTarget & {
   readonly stop: () => void;
   /** Whether node and gateway have started. */
   readonly started: Promise<boolean>;
@@ -46,7 +46,7 @@ export function startMember(
   const self = nodeOf(settings.cluster, id);
   const gatewaySettings = gatewayOf(self, settings, data.secret);
   const threadCount = settings.gatewayThreads ?? 1; // the nodes share the cores
-  const created = createFront(
+  const created = createFrontend(
     gatewaySettings && { kind: 'gateway', ...gatewaySettings, threadCount, canBreak: true },
     startWorker,
     log,
@@ -76,8 +76,8 @@ export function startMember(
     await (await dns)?.stop();
     return code === 0 ? gatewayCode : code;
   });
-  const { stop, tell, kill, restart, freeze, thaw } = thread;
-  return { id, stop, tell, kill, restart, freeze, thaw, started, ended };
+  const { stop, send, kill, restart, freeze, thaw } = thread;
+  return { id, stop, send, kill, restart, freeze, thaw, started, ended };
 }
 
 /**
@@ -91,11 +91,11 @@ async function startDns(
   startWorker: StartWorker,
   log: Log,
   connect: ConnectToNode,
-): Promise<FrontThread | undefined> {
+): Promise<FrontendThread | undefined> {
   if (id !== nodes[0]?.id) return undefined;
   const node = { id, clusterId, tls, secret, endpoint: formatEndpoint(address, port) };
-  const front = await createFront(dnsOf(dns, node), startWorker, log, connect);
-  if (front === undefined || dns?.isAskedFor === true) return front;
+  const front = await createFrontend(dnsOf(dns, node), startWorker, log, connect);
+  if (front === undefined || dns?.isExplicit === true) return front;
   const open = (): Promise<void> =>
     front.open().catch((cause: Error) => log.info('no DNS', { reason: cause.message }));
   return { ...front, open, stop: () => front.stop() };
@@ -111,13 +111,13 @@ class NodeThread {
   /** Resolves to whether the current thread started successfully. */
   started: Promise<boolean>;
   #ended: Promise<number>;
-  #cut: NodeOrder = { kind: 'cut', off: [] };
+  #partition: NodeThreadMessage = { kind: 'cut', off: [] };
   /** In-process connections from the front-end threads. */
   readonly #connections: ThreadConnections = new ThreadConnections(End.Second);
   #hasEnded = false;
   #isKilled = false;
   #isStopping = false;
-  #goOn = (): void => undefined;
+  #resume = (): void => undefined;
 
   constructor(data: NodeWorkerData, startWorker: StartWorker, writeError: (text: string) => void) {
     this.#data = data;
@@ -133,7 +133,7 @@ class NodeThread {
       const code = await this.#ended;
       if (!this.#isKilled || this.#isStopping) return code;
       await new Promise<void>((resolve) => {
-        this.#goOn = resolve;
+        this.#resume = resolve;
       });
       if (this.#isStopping) return ExitCode.Success;
     }
@@ -143,18 +143,18 @@ class NodeThread {
     this.#isStopping = true;
     this.thaw();
     this.#worker.postMessage(StopMessage);
-    this.#goOn();
+    this.#resume();
   };
 
-  readonly tell = (order: NodeOrder): void => {
-    if (order.kind === 'cut') this.#cut = order;
+  readonly send = (order: NodeThreadMessage): void => {
+    if (order.kind === 'cut') this.#partition = order;
     this.#worker.postMessage(order);
   };
 
   readonly connect: ConnectToNode = (memory) => {
     this.#connections.add(memory);
     if (this.#hasEnded) this.#connections.hangUp();
-    else this.tell({ kind: 'connect', memory });
+    else this.send({ kind: 'connect', memory });
   };
 
   readonly kill = async (): Promise<void> => {
@@ -170,13 +170,13 @@ class NodeThread {
     if (this.#isStopping) return;
     this.#isKilled = false;
     [this.#worker, this.started, this.#ended] = this.#start();
-    this.#goOn();
+    this.#resume();
     await this.started;
   };
 
   readonly freeze = (): void => {
     Atomics.store(this.#frozen, 0, 1);
-    this.tell({ kind: 'freeze' });
+    this.send({ kind: 'freeze' });
   };
 
   readonly thaw = (): void => {
@@ -187,7 +187,7 @@ class NodeThread {
   #start(): [Worker, Promise<boolean>, Promise<number>] {
     const { id } = this.#data;
     const worker = this.#startWorker(this.#data);
-    worker.postMessage(this.#cut);
+    worker.postMessage(this.#partition);
     this.#hasEnded = false;
     const started = new Promise<boolean>((resolve) => {
       worker.once('message', () => resolve(true));

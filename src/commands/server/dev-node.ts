@@ -9,14 +9,14 @@ import { parentPort } from 'node:worker_threads';
 import { CLUSTER } from '../../../include/kvstore.ts';
 import type { NodeConfig, NodeId } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { requestWrite } from '../../node/clients/requests.ts';
+import { handleWrite } from '../../node/clients/requests.ts';
 import type { Node } from '../../node/node.ts';
-import { type Asker, PATIENT } from '../../node/requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../node/requests/asker.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import { type OpenStream, openTcp } from '../../rpc/connections/dial.ts';
 import { End, openEnd, type PairMemory } from '../../rpc/connections/memory-pair.ts';
 import {
-  type NodeOrder,
+  type NodeThreadMessage,
   type NodeWorkerData,
   StartedMessage,
   StopMessage,
@@ -31,13 +31,13 @@ import { openNode } from './run-server.ts';
 export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
   const settings = readServerSettings(data.argv, process.env, data.cluster);
   const log = createServerLog(data.id, settings.logLevel, data.logStyle);
-  const way = new BreakableWay(settings.cluster.nodes);
+  const dialer = new PartitionableDialer(settings.cluster.nodes);
   let node: Node | undefined;
   const stopped = new Promise<void>((resolve) => {
-    parentPort?.on('message', (order: NodeOrder | typeof StopMessage) => {
+    parentPort?.on('message', (order: NodeThreadMessage | typeof StopMessage) => {
       if (order === StopMessage) resolve();
       else if (order.kind === 'freeze') Atomics.wait(new Int32Array(data.frozen), 0, 1);
-      else if (order.kind === 'cut') way.cut(order.off);
+      else if (order.kind === 'cut') dialer.cut(order.off);
       else if (order.kind === 'connect') connect(node, order.memory);
       else if (node !== undefined) write(node, order.key);
     });
@@ -45,7 +45,7 @@ export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
   const dataDir = join(settings.dataDir, `node-${data.id}`);
   const audit = settings.audit && auditOfNode(settings.audit, data.id);
   const own = { ...settings, dataDir, audit, secret: data.secret };
-  node = await openNode(data.id, own, log, { openStream: way.open });
+  node = await openNode(data.id, own, log, { openStream: dialer.open });
   tuneHeap(Ballast.Node);
   parentPort?.postMessage(StartedMessage);
   await stopped;
@@ -64,11 +64,11 @@ function connect(node: Node | undefined, memory: PairMemory): void {
 /** Proposes one write as a client would, but ignores the response and does not retry. */
 function write({ member }: Node, key: string): void {
   const ignore = (): void => undefined;
-  const asker: Asker = {
-    ...PATIENT,
-    who: CLUSTER,
-    answer: ignore,
-    refuse: ignore,
+  const responder: Responder = {
+    ...NO_FLOW_CONTROL,
+    principal: CLUSTER,
+    respond: ignore,
+    reject: ignore,
     redirect: ignore,
   };
   const body = {
@@ -76,14 +76,14 @@ function write({ member }: Node, key: string): void {
     ...{ prevKv: false, ignoreValue: false, ignoreLease: false },
   };
   const command = { type: FrameType.Put, body } as const;
-  requestWrite(member, asker, 0, encodeCommand(command), command);
+  handleWrite(member, responder, 0, encodeCommand(command), command);
 }
 
 /** A dialer for peer connections that can simulate network partitions. */
-class BreakableWay {
+class PartitionableDialer {
   readonly #nodes: readonly NodeConfig[];
   readonly #streams: Map<Duplex, NodeId | undefined> = new Map();
-  #off: readonly NodeId[] = [];
+  #blocked: readonly NodeId[] = [];
 
   constructor(nodes: readonly NodeConfig[]) {
     this.#nodes = nodes;
@@ -91,7 +91,7 @@ class BreakableWay {
 
   readonly open: OpenStream = (address, port) => {
     const to = this.#nodes.find((node) => node.address === address && node.port === port)?.id;
-    if (to !== undefined && this.#off.includes(to)) return openNothing();
+    if (to !== undefined && this.#blocked.includes(to)) return openFailingStream();
     const stream = openTcp(address, port);
     this.#streams.set(stream, to);
     stream.once('close', () => this.#streams.delete(stream));
@@ -100,7 +100,7 @@ class BreakableWay {
 
   /** Partitions this node from exactly these members. */
   cut(off: readonly NodeId[]): void {
-    this.#off = off;
+    this.#blocked = off;
     for (const [stream, to] of this.#streams) {
       if (to !== undefined && off.includes(to)) stream.destroy();
     }
@@ -108,7 +108,7 @@ class BreakableWay {
 }
 
 /** Returns a stream that fails immediately. */
-function openNothing(): Duplex {
+function openFailingStream(): Duplex {
   const stream = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
   setImmediate(() => stream.destroy(new Error('the link is cut')));
   return stream;

@@ -10,7 +10,7 @@ import type { FaultSwitch } from '../../gateway/ui/faults-page.ts';
 const CHANNEL = 'kvorum dev';
 
 /** Messages on the channel. */
-type Said =
+type FaultMessage =
   /** From a gateway: inject these faults. An empty list only requests the current state. */
   | { readonly kind: 'do'; readonly thread: number; readonly id: number; readonly faults: Fault[] }
   /** From the main thread: the request has completed. */
@@ -18,39 +18,44 @@ type Said =
   | { readonly kind: 'broken'; readonly view: FaultsView };
 
 /** Opens a gateway's end of the fault-injection channel. */
-export function openSwitch(): FaultSwitch {
+export function openFaultChannel(): FaultSwitch {
   const channel = openChannel();
   const waiting = new Map<number, () => void>();
   let view: FaultsView = { frozen: [], killed: [], cut: [] };
   let id = 0;
   channel.onmessage = ({ data }) => {
-    const said = data as Said;
-    if (said.kind === 'broken') view = said.view;
-    if (said.kind !== 'done' || said.thread !== threadId) return;
-    waiting.get(said.id)?.();
-    waiting.delete(said.id);
+    const message = data as FaultMessage;
+    if (message.kind === 'broken') view = message.view;
+    if (message.kind !== 'done' || message.thread !== threadId) return;
+    waiting.get(message.id)?.();
+    waiting.delete(message.id);
   };
   const run = (faults: readonly Fault[]): Promise<void> =>
     new Promise((resolve) => {
       id += 1;
       waiting.set(id, resolve);
-      channel.postMessage({ kind: 'do', thread: threadId, id, faults: [...faults] } satisfies Said);
+      channel.postMessage({
+        kind: 'do',
+        thread: threadId,
+        id,
+        faults: [...faults],
+      } satisfies FaultMessage);
     });
   void run([]);
   return { view: () => view, run };
 }
 
 /** Serves fault requests on the main thread. Returns a function that closes the channel. */
-export function serveSwitch({ view, run }: FaultSwitch): () => void {
+export function serveFaultChannel({ view, run }: FaultSwitch): () => void {
   const channel = openChannel();
-  const say = (said: Said): void => channel.postMessage(said);
+  const post = (message: FaultMessage): void => channel.postMessage(message);
   channel.onmessage = async ({ data }) => {
-    const said = data as Said;
-    if (said.kind !== 'do') return;
-    const done = run(said.faults);
-    say({ kind: 'broken', view: view() });
+    const message = data as FaultMessage;
+    if (message.kind !== 'do') return;
+    const done = run(message.faults);
+    post({ kind: 'broken', view: view() });
     await done;
-    say({ kind: 'done', thread: said.thread, id: said.id });
+    post({ kind: 'done', thread: message.thread, id: message.id });
   };
   return () => channel.close();
 }

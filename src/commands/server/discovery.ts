@@ -53,7 +53,7 @@ export async function discoverCluster(
   const source = url ?? domain;
   if (source === undefined) return undefined;
   if (url !== undefined && domain !== undefined)
-    throw refusal('give --discovery or --discovery-srv, not both');
+    throw flagError('give --discovery or --discovery-srv, not both');
   const self = readSelf(flag);
   const known = readIdentity(dataDir);
   if (known !== undefined) {
@@ -63,13 +63,13 @@ export async function discoverCluster(
     return { id: known.nodeId, cluster, self: node };
   }
   if (url === undefined) {
-    const { findNamedMembers } = await import('../discovery/srv-records.ts');
-    const question = { name: `_kvorum._tcp.${source}`, server: flag('discovery-dns') };
-    const { members, self: named } = await findNamedMembers(question, self);
+    const { resolveSrvMembers } = await import('../discovery/srv-records.ts');
+    const query = { name: `_kvorum._tcp.${source}`, server: flag('discovery-dns') };
+    const { members, self: named } = await resolveSrvMembers(query, self);
     return joinedAs(newClusterOf(members, source, source), { ...self, name: named.name });
   }
   const { openRegistry } = await import('../discovery/open-registry.ts');
-  const { gather } = await import('../discovery/gather.ts');
+  const { registerAndWait } = await import('../discovery/gather.ts');
   const registry = openRegistry(url, {
     caFile: flag('trusted-ca-file'),
     certFile: flag('cert-file'),
@@ -77,7 +77,7 @@ export async function discoverCluster(
   });
   try {
     const urls = [`http://${formatEndpoint(self.address, self.port)}`];
-    const members = await gather(registry, { name: self.name, urls }, { write });
+    const members = await registerAndWait(registry, { name: self.name, urls }, { write });
     return joinedAs(newClusterOf(members, registry.token, url), self);
   } finally {
     await registry.close();
@@ -94,13 +94,13 @@ function joinedAs(cluster: ClusterConfig, { name, clientPort }: Self): Joined {
 function readSelf(flag: FlagReader): Self {
   const listen = flag('listen');
   if (listen === undefined) {
-    throw refusal('discovery needs --listen: host:port where the others reach this node');
+    throw flagError('discovery needs --listen: host:port where the others reach this node');
   }
   const { host: address, port, name } = parseEndpoint(listen);
   const clientPort = readPort('client-port', flag('client-port'));
   return { address, port, name: flag('name') ?? name, clientPort };
 }
 
-function refusal(text: string): CommandError {
+function flagError(text: string): CommandError {
   return new CommandError(ExitCode.Error, text);
 }

@@ -4,7 +4,7 @@ import type { Options } from 'yargs';
 import { DNS_DEV_PORT, DNS_STALE_MS } from '../../../include/dns.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { parseGoDuration } from '../../client/terminal/go-duration.ts';
-import type { DnsPlace } from '../../gateway/dns/ports.ts';
+import type { DnsAddress } from '../../gateway/dns/ports.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 
@@ -12,7 +12,7 @@ import type { Flags } from '../line/settings.ts';
 const NONE = 'none';
 
 /** Default DNS listen address of `kvorum dev`. */
-const DEV_PLACE: DnsPlace = { host: '127.0.0.1', port: DNS_DEV_PORT };
+const DEV_ADDRESS: DnsAddress = { host: '127.0.0.1', port: DNS_DEV_PORT };
 
 /** The DNS flags. */
 export const DNS_FLAGS = {
@@ -39,16 +39,16 @@ export const DNS_FLAGS = {
 /** `--listen-dns` for `kvorum dev`, where DNS is on by default. */
 export const DEV_DNS_FLAG = {
   ...DNS_FLAGS['listen-dns'],
-  defaultDescription: formatEndpoint(DEV_PLACE.host, DEV_PLACE.port),
+  defaultDescription: formatEndpoint(DEV_ADDRESS.host, DEV_ADDRESS.port),
 } as const satisfies Options;
 
 /** Settings of the DNS server. */
 export type DnsSettings = {
-  readonly place: DnsPlace;
+  readonly place: DnsAddress;
   readonly zones: readonly string[];
   readonly staleMs: number;
   /** True if DNS was explicitly requested. The node then does not run without it. */
-  readonly isAskedFor: boolean;
+  readonly isExplicit: boolean;
 };
 
 /**
@@ -65,14 +65,14 @@ export function readDns(
   if (given === NONE || (given === undefined && !isDev)) return undefined;
   const zones = (flag('dns-zones') ?? '').split(',').map((zone) => zone.trim());
   return {
-    place: given === undefined ? DEV_PLACE : readPlace(given),
+    place: given === undefined ? DEV_ADDRESS : readAddress(given),
     zones: zones.filter((zone) => zone !== ''),
     staleMs: readStale(flag('dns-stale')),
-    isAskedFor: given !== undefined,
+    isExplicit: given !== undefined,
   };
 }
 
-function readPlace(text: string): DnsPlace {
+function readAddress(text: string): DnsAddress {
   const { host, port } = parseEndpoint(text);
   if (port !== 0) return { host, port };
   throw new CommandError(ExitCode.Error, `--listen-dns "${text}": expected host:port`);
@@ -86,6 +86,6 @@ function readStale(text: string | undefined): number {
   } catch {
     // Reported below.
   }
-  const why = `--dns-stale "${text}": expected a duration such as 30s or 5m`;
-  throw new CommandError(ExitCode.Error, why);
+  const reason = `--dns-stale "${text}": expected a duration such as 30s or 5m`;
+  throw new CommandError(ExitCode.Error, reason);
 }

@@ -3,12 +3,12 @@
 import { workerData } from 'node:worker_threads';
 import { createSystemClock } from '../../clock.ts';
 import { startDns } from '../../gateway/dns/dns.ts';
-import { createRandom, drawSeed } from '../../random.ts';
+import { createRandom, generateSeed } from '../../random.ts';
 import type { DnsWorkerData } from '../line/context.ts';
-import { serveBesideNode } from './beside-node.ts';
+import { runFrontendThread } from './beside-node.ts';
 
 const { kind: _, id: nodeId, ...settings } = workerData as DnsWorkerData;
-void serveBesideNode((lent) => {
-  const random = createRandom(drawSeed());
-  return startDns({ ...settings, nodeId, clock: createSystemClock(), random, ...lent });
+void runFrontendThread((services) => {
+  const random = createRandom(generateSeed());
+  return startDns({ ...settings, nodeId, clock: createSystemClock(), random, ...services });
 });

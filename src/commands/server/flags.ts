@@ -15,6 +15,7 @@ import {
   HEARTBEAT_MS,
   LOG_KEPT_BYTES_MAX,
   LOG_KEPT_ENTRIES_MAX,
+  type MaintenanceSettings,
   NODE_ID_MAX,
   type NodeId,
   READ_MODES,
@@ -22,22 +23,21 @@ import {
   SCRUB_MS,
   SLOW_REQUEST_MS,
   TICK_MS,
-  type Upkeep,
 } from '../../../include/node.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { Tracing } from '../../../include/tracing.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { parseGoDuration } from '../../client/terminal/go-duration.ts';
-import type { ListenPlace } from '../../gateway/connections/listen.ts';
-import type { GateOptions } from '../../node/clients/gate.ts';
-import type { LogKept } from '../../node/member/log-trim.ts';
+import type { ListenAddress } from '../../gateway/connections/listen.ts';
+import type { AuthenticatorOptions } from '../../node/clients/gate.ts';
+import type { LogRetention } from '../../node/member/log-trim.ts';
 import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { environmentName, type Flags } from '../line/settings.ts';
 import { ACCESS_FLAGS, readAccess } from './access-flags.ts';
 import { AUDIT_FLAGS, readAudit } from './audit-flags.ts';
-import { AUTH_FLAGS, readBcryptCost, readGate } from './auth-flags.ts';
+import { AUTH_FLAGS, readAuthOptions, readBcryptCost } from './auth-flags.ts';
 import { readCluster } from './conf-file.ts';
 import {
   CONNECTION_FLAGS,
@@ -50,7 +50,7 @@ import { REPORT_FLAGS, readRelease } from './report-version.ts';
 import { readGatewayThreads, THREAD_FLAGS } from './thread-flags.ts';
 import { readServerTls, TLS_SERVER_FLAGS } from './tls-flags.ts';
 import { readTracing, TRACING_FLAGS } from './tracing-flags.ts';
-import { readAutoCompaction, readCheckTime, readQuota, UPKEEP_FLAGS } from './upkeep-flags.ts';
+import { MAINTENANCE_FLAGS, readAutoCompaction, readCheckTime, readQuota } from './upkeep-flags.ts';
 
 /** Longest election timeout, in milliseconds (etcd's). */
 const ELECTION_MS_MAX = 50_000;
@@ -108,7 +108,7 @@ export const SERVER_FLAGS = {
     describe: 'from which time on a request is logged with its parts',
     defaultDescription: `${SLOW_REQUEST_MS}ms`,
   },
-  ...UPKEEP_FLAGS,
+  ...MAINTENANCE_FLAGS,
   ...CONNECTION_FLAGS,
   ...LIMIT_SERVER_FLAGS,
   ...TRACING_FLAGS,
@@ -147,10 +147,10 @@ export type ServerSettings = {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly reads: ReadMode;
-  readonly logKept: LogKept;
+  readonly logKept: LogRetention;
   /** Requests that take at least this long are logged with a breakdown, in milliseconds. */
   readonly slowRequestMs: number;
-  readonly upkeep: Upkeep;
+  readonly maintenance: MaintenanceSettings;
   /** Undefined when there is no audit log. */
   readonly audit: AuditSettings | undefined;
   readonly limits: Limits;
@@ -164,9 +164,9 @@ export type ServerSettings = {
   /** Undefined for plaintext. */
   readonly tls: TlsNodeSettings | undefined;
   /** Additional listen addresses for metrics and health checks. */
-  readonly metricsPlaces: readonly ListenPlace[];
+  readonly metricsPlaces: readonly ListenAddress[];
   /** Additional listen address of the client port, for the web UI. */
-  readonly uiPlace: ListenPlace | undefined;
+  readonly uiPlace: ListenAddress | undefined;
   /** Number of threads that serve the client port; undefined derives it from the core count. */
   readonly gatewayThreads: number | undefined;
   /** Whether the client port serves the web UI. */
@@ -180,7 +180,7 @@ export type ServerSettings = {
   /** bcrypt cost for password hashes: the base-2 logarithm of the number of rounds. */
   readonly bcryptCost: number;
   /** Client authentication settings. */
-  readonly gate: GateOptions;
+  readonly gate: AuthenticatorOptions;
 };
 
 /** Returns the value of a flag or its environment variable, or undefined if neither is set. */
@@ -227,30 +227,30 @@ export function readServerSettings(
     logLevel: readLogLevel(text('log-level') ?? 'info'),
     heartbeatMs,
     electionMs,
-    reads: readReads(text('reads') ?? 'quorum'),
+    reads: readReadMode(text('reads') ?? 'quorum'),
     logKept: { entriesMax, bytesMax: LOG_KEPT_BYTES_MAX },
-    upkeep: readUpkeep(text),
+    maintenance: readMaintenance(text),
     audit: readAudit(text),
     limits: readLimits(text),
     access: readAccess(text),
-    tracing: readTracing(readSwitch(argv, text, 'enable-distributed-tracing'), text),
+    tracing: readTracing(readBooleanFlag(argv, text, 'enable-distributed-tracing'), text),
     connectionsMax: readConnections(text),
     clientPortConnectionsMax: readClientPortConnections(text),
-    uiPlace: readUiPlace(text('listen-ui')),
+    uiPlace: readUiAddress(text('listen-ui')),
     gatewayThreads: readGatewayThreads(text('gateway-threads')),
-    hasUi: !readSwitch(argv, text, 'no-ui'),
-    hasV2: !readSwitch(argv, text, 'no-v2'),
+    hasUi: !readBooleanFlag(argv, text, 'no-ui'),
+    hasV2: !readBooleanFlag(argv, text, 'no-v2'),
     release: readRelease(text('report-version')),
     bcryptCost: readBcryptCost(text('bcrypt-cost')),
-    gate: readGate(text),
+    gate: readAuthOptions(text),
     slowRequestMs: readSlowRequest(text('warning-unary-request-duration')),
-    tls: readServerTls(text, (name) => readSwitch(argv, text, name)),
-    metricsPlaces: readMetricsPlaces(text('listen-metrics-urls')),
+    tls: readServerTls(text, (name) => readBooleanFlag(argv, text, name)),
+    metricsPlaces: readMetricsAddresses(text('listen-metrics-urls')),
     dns: readDns(text),
   };
 }
 
-function readUpkeep(text: FlagReader): Upkeep {
+function readMaintenance(text: FlagReader): MaintenanceSettings {
   const mode = text('auto-compaction-mode') ?? 'periodic';
   const name = 'corrupt-check-time';
   const checkTime = text(name);
@@ -262,7 +262,7 @@ function readUpkeep(text: FlagReader): Upkeep {
   };
 }
 
-function readMetricsPlaces(text = ''): ListenPlace[] {
+function readMetricsAddresses(text = ''): ListenAddress[] {
   const urls = text.split(',').filter((url) => url !== '');
   return urls.map((url) => {
     const { host, port } = parseEndpoint(url);
@@ -271,7 +271,7 @@ function readMetricsPlaces(text = ''): ListenPlace[] {
 }
 
 /** Parses `--listen-ui`. Returns undefined if it is not set. @throws KvorumError BadEndpoint */
-export function readUiPlace(
+export function readUiAddress(
   text: string | undefined,
 ): { readonly host: string; readonly port: number } | undefined {
   if (text === undefined || text === '') return undefined;
@@ -285,7 +285,7 @@ export function readUiPlace(
  *
  * @throws CommandError for any other word, which may be meant to enable a security setting
  */
-export function readSwitch(
+export function readBooleanFlag(
   argv: Readonly<Record<string, unknown>>,
   flag: FlagReader,
   name: string,
@@ -310,7 +310,7 @@ export function readPort(name: string, text: string | undefined): number | undef
   if (text === undefined) return undefined;
   const port = Number(text);
   if (/^\d{1,5}$/.test(text) && port >= 1 && port <= 65_535) return port;
-  throw refusal(`--${name} "${text}": expected a port, a number from 1 to 65535`);
+  throw flagError(`--${name} "${text}": expected a port, a number from 1 to 65535`);
 }
 
 /** Reads a node id. @throws CommandError */
@@ -319,37 +319,37 @@ export function readNodeId(text: string | undefined): NodeId {
     return Number(text);
   }
   const given = text === undefined ? 'is not given' : `"${text}" is not a node id`;
-  throw refusal(`--id ${given}: expected the number of a node in nodes.conf`);
+  throw flagError(`--id ${given}: expected the number of a node in nodes.conf`);
 }
 
 function readMs(name: string, text: string | undefined, defaultMs: number): number {
   if (text === undefined) return defaultMs;
   if (/^\d{1,9}$/.test(text) && Number(text) >= TICK_MS) return Number(text);
-  throw refusal(`--${name} "${text}": expected milliseconds, a whole number from ${TICK_MS}`);
+  throw flagError(`--${name} "${text}": expected milliseconds, a whole number from ${TICK_MS}`);
 }
 
 function readCount(name: string, text: string | undefined, defaultCount: number): number {
   if (text === undefined) return defaultCount;
   if (/^\d{1,9}$/.test(text)) return Number(text);
-  throw refusal(`--${name} "${text}": expected a whole number`);
+  throw flagError(`--${name} "${text}": expected a whole number`);
 }
 
 /** Reads how linearizable reads are confirmed. @throws CommandError */
-export function readReads(text: string): ReadMode {
+export function readReadMode(text: string): ReadMode {
   const mode = READ_MODES.find((each) => each === text);
   if (mode !== undefined) return mode;
-  throw refusal(`--reads "${text}": expected ${READ_MODES.join(' or ')}`);
+  throw flagError(`--reads "${text}": expected ${READ_MODES.join(' or ')}`);
 }
 
 /** Validates the election timeout against the heartbeat and its maximum. @throws CommandError */
 export function checkTimes(heartbeatMs: number, electionMs: number): void {
   if (electionMs < HEARTBEATS_PER_ELECTION_MIN * heartbeatMs) {
     const least = HEARTBEATS_PER_ELECTION_MIN * heartbeatMs;
-    const why = `--election-timeout ${electionMs} is below 5 heartbeats of ${heartbeatMs} ms`;
-    throw refusal(`${why}: give at least ${least}`);
+    const reason = `--election-timeout ${electionMs} is below 5 heartbeats of ${heartbeatMs} ms`;
+    throw flagError(`${reason}: give at least ${least}`);
   }
   if (electionMs > ELECTION_MS_MAX) {
-    throw refusal(`--election-timeout ${electionMs}: give at most ${ELECTION_MS_MAX}`);
+    throw flagError(`--election-timeout ${electionMs}: give at most ${ELECTION_MS_MAX}`);
   }
 }
 
@@ -359,16 +359,16 @@ function readSlowRequest(text: string | undefined): number {
     return parseGoDuration(text);
   } catch {
     const name = '--warning-unary-request-duration';
-    throw refusal(`${name} "${text}": expected a duration such as 300ms or 1s`);
+    throw flagError(`${name} "${text}": expected a duration such as 300ms or 1s`);
   }
 }
 
 function readLogLevel(text: string): LogLevel {
   const level = LOG_LEVELS.find((each) => each === text);
   if (level !== undefined) return level;
-  throw refusal(`--log-level "${text}": expected one of ${LOG_LEVELS.join(', ')}`);
+  throw flagError(`--log-level "${text}": expected one of ${LOG_LEVELS.join(', ')}`);
 }
 
-function refusal(text: string): CommandError {
+function flagError(text: string): CommandError {
   return new CommandError(ExitCode.Error, text);
 }

@@ -3,17 +3,18 @@
 import { workerData } from 'node:worker_threads';
 import { createSystemClock } from '../../clock.ts';
 import { startGateway } from '../../gateway/gateway.ts';
-import { createRandom, drawSeed } from '../../random.ts';
+import { createRandom, generateSeed } from '../../random.ts';
 import type { GatewayWorkerData } from '../line/context.ts';
-import { serveBesideNode } from './beside-node.ts';
+import { runFrontendThread } from './beside-node.ts';
 
 const { kind: _, id: nodeId, canBreak, tracing, ...settings } = workerData as GatewayWorkerData;
-void serveBesideNode(async (lent) => {
-  const random = createRandom(drawSeed());
-  const faults = canBreak === true ? (await import('./dev-switch.ts')).openSwitch() : undefined;
+void runFrontendThread(async (services) => {
+  const random = createRandom(generateSeed());
+  const faults =
+    canBreak === true ? (await import('./dev-switch.ts')).openFaultChannel() : undefined;
   const clock = createSystemClock();
-  const { log } = lent;
+  const { log } = services;
   const tracer =
     tracing && (await import('../../gateway/tracing/tracer.ts')).openTracer(tracing, clock, log);
-  return startGateway({ ...settings, ...lent, nodeId, clock, random, faults, tracer });
+  return startGateway({ ...settings, ...services, nodeId, clock, random, faults, tracer });
 });

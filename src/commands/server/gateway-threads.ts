@@ -12,12 +12,12 @@ import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:net';
 import { availableParallelism } from 'node:os';
 import type { Log } from '../../../include/log.ts';
-import { type ListenPlace, listen } from '../../gateway/connections/listen.ts';
-import { createPlaces } from '../../gateway/threads/common-counts.ts';
+import { type ListenAddress, listen } from '../../gateway/connections/listen.ts';
+import { createThreadSlots } from '../../gateway/threads/common-counts.ts';
 import { unixPath } from '../../rpc/connections/unix-path.ts';
 import type { GatewayWorkerData, StartWorker } from '../line/context.ts';
-import { refuseBusyPorts } from './busy-ports.ts';
-import { type ConnectToNode, type FrontThread, startFrontThread } from './run-gateway.ts';
+import { checkPortsFree } from './busy-ports.ts';
+import { type ConnectToNode, type FrontendThread, startFrontendThread } from './run-gateway.ts';
 
 /** Starts a gateway's threads: `data.threadCount`, or a number based on the core count. */
 export async function startGatewayThreads(
@@ -25,19 +25,19 @@ export async function startGatewayThreads(
   data: GatewayWorkerData,
   log: Log,
   connect: ConnectToNode,
-): Promise<FrontThread> {
-  const busy = data.listens.filter(isSharable);
-  const count = await countThreads(data.threadCount, busy, log);
-  if (count === 1) return startFrontThread(startWorker, data, log, connect);
-  const shared = busy.map((place) => ({ ...place, isShared: true }));
+): Promise<FrontendThread> {
+  const sharable = data.listens.filter(isSharable);
+  const count = await countThreads(data.threadCount, sharable, log);
+  if (count === 1) return startFrontendThread(startWorker, data, log, connect);
+  const shared = sharable.map((place) => ({ ...place, isShared: true }));
   const listens = [...shared, ...data.listens.filter((place) => !isSharable(place))];
-  const threads = createPlaces(count, randomBytes(16).toString('hex')).map((place) => {
+  const threads = createThreadSlots(count, randomBytes(16).toString('hex')).map((place) => {
     const own = { ...data, place, listens: place.number === 0 ? listens : shared };
-    return startFrontThread(startWorker, own, log, connect);
+    return startFrontendThread(startWorker, own, log, connect);
   });
   return {
     open: async () => {
-      await refuseBusyPorts(busy);
+      await checkPortsFree(sharable);
       // Open the first thread last, because it reports that the gateway has started.
       for (const thread of threads.toReversed()) await thread.open();
     },
@@ -56,13 +56,13 @@ export function threadsFor(coreCount: number): number {
   return coreCount < 8 ? 2 : 3;
 }
 
-function isSharable({ host, port, isForMetrics }: ListenPlace): boolean {
+function isSharable({ host, port, isForMetrics }: ListenAddress): boolean {
   return unixPath(host) === undefined && port > 0 && isForMetrics !== true;
 }
 
 async function countThreads(
   asked: number | undefined,
-  places: readonly ListenPlace[],
+  places: readonly ListenAddress[],
   log: Log,
 ): Promise<number> {
   const count = asked ?? threadsFor(availableParallelism());

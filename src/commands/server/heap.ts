@@ -26,7 +26,7 @@ import { memoryBudget } from '../../memory.ts';
 const MIB = 1024 * 1024;
 
 /** Ballast sizes in bytes. A node's thread needs less, as its Raft log also counts as live. */
-export const Ballast = { Node: 32 * MIB, BesideNode: 160 * MIB } as const;
+export const Ballast = { Node: 32 * MIB, Frontend: 160 * MIB } as const;
 /** One of the values of Ballast. */
 export type Ballast = (typeof Ballast)[keyof typeof Ballast];
 
@@ -42,11 +42,11 @@ export const NODE_FLAGS: readonly string[] = [`--max-semi-space-size=${YOUNG_BYT
 const SCAVENGER_MIB = YOUNG_BYTES_MAX / 4 / MIB;
 
 /** A thread counts as busy once its young generation reaches this size, or after this many GCs. */
-const YOUNG_BYTES_AT_WORK = 8 * MIB;
-const COLLECTIONS_AT_WORK = 50;
+const BUSY_YOUNG_BYTES = 8 * MIB;
+const BUSY_COLLECTIONS = 50;
 
 /** Whether V8 can count buffers like other objects. Older versions print an error for the flag. */
-const KNOWS_BUFFERS = Number.parseInt(process.versions.node, 10) >= 24;
+const HAS_EXTERNAL_MEMORY_FLAG = Number.parseInt(process.versions.node, 10) >= 24;
 
 const kept: { ballast?: ArrayBuffer } = {};
 
@@ -57,12 +57,12 @@ const kept: { ballast?: ArrayBuffer } = {};
  * which is only valid for the flags it was compiled with. Threads started later would recompile.
  */
 export function tuneHeap(ballast: Ballast): void {
-  settleGlobals();
-  if (!KNOWS_BUFFERS) return;
+  inlineGlobalGetters();
+  if (!HAS_EXTERNAL_MEMORY_FLAG) return;
   let collectionCount = 0;
   const observer = new PerformanceObserver(() => {
     collectionCount += 1;
-    if (youngBytes() < YOUNG_BYTES_AT_WORK && collectionCount < COLLECTIONS_AT_WORK) return;
+    if (youngBytes() < BUSY_YOUNG_BYTES && collectionCount < BUSY_COLLECTIONS) return;
     observer.disconnect();
     setFlagsFromString('--no-parallel-scavenge');
     setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${SCAVENGER_MIB}`);
@@ -82,7 +82,7 @@ function youngBytes(): number {
 }
 
 /** Replaces Node's getters for these globals with values. A getter call blocks optimisation. */
-function settleGlobals(): void {
+function inlineGlobalGetters(): void {
   for (const name of ['Buffer', 'performance'] as const) {
     Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
   }

@@ -15,7 +15,7 @@ import type { Log } from '../../../include/log.ts';
 import type { ClusterConfig, NodeConfig, NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
-import type { MemberPlace } from '../../node/node.ts';
+import type { MemberAddress } from '../../node/node.ts';
 import { isAt } from '../../node/peers/roster.ts';
 import { readIdentity } from '../../node/start/data-directory.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
@@ -23,7 +23,7 @@ import type { Flags } from '../line/settings.ts';
 import { showOwnJoining } from '../terminal/member-progress.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { awaitPeer } from './await-peer.ts';
-import { type FlagReader, readPort, readSwitch } from './flags.ts';
+import { type FlagReader, readBooleanFlag, readPort } from './flags.ts';
 import {
   connectAsJoiner,
   connectAsMember,
@@ -58,9 +58,9 @@ export const JOIN_FLAGS = {
 /** Settings from the flags of a joining node. */
 export type JoinSettings = {
   readonly endpoints: readonly string[];
-  readonly place: MemberPlace;
+  readonly place: MemberAddress;
   /** The listen address, if it differs from the advertised `place`. */
-  readonly listen?: MemberPlace;
+  readonly listen?: MemberAddress;
   readonly clientPort: number | undefined;
   readonly name: string | undefined;
   readonly isLearner: boolean;
@@ -80,7 +80,7 @@ export type Joined = {
 };
 
 /** Delay before a failed attempt to publish the member's name is retried, in milliseconds. */
-const PUBLISH_AGAIN_MS = 1_000;
+const PUBLISH_RETRY_MS = 1_000;
 
 /** Reads the join flags; undefined without --join. @throws CommandError, KvorumError BadEndpoint */
 export function readJoinSettings(
@@ -97,8 +97,8 @@ export function readJoinSettings(
   const { host: address, port } = parseEndpoint(listen);
   const clientPort = readPort('client-port', flag('client-port'));
   const name = flag('name');
-  const isLearner = readSwitch(argv, flag, 'learner');
-  const credentials = { tls: readServerTls(flag, (each) => readSwitch(argv, flag, each)) };
+  const isLearner = readBooleanFlag(argv, flag, 'learner');
+  const credentials = { tls: readServerTls(flag, (each) => readBooleanFlag(argv, flag, each)) };
   const place = { address, port };
   return { endpoints: join.split(','), place, clientPort, name, isLearner, credentials };
 }
@@ -119,9 +119,9 @@ export async function joinCluster(settings: JoinSettings, dataDir: string): Prom
     });
     if (listed === undefined) return await rejoinUnlisted(settings);
     const { members, clusterId } = listed;
-    const there = members.find((member) => isAt(member, place));
-    if (there !== undefined) {
-      return { ...joinedAs(there.id, clusterId, settings), hasRunBefore: there.name !== '' };
+    const existing = members.find((member) => isAt(member, place));
+    if (existing !== undefined) {
+      return { ...joinedAs(existing.id, clusterId, settings), hasRunBefore: existing.name !== '' };
     }
     if (isAdded) throw notAdded(place);
     const member = { ...place, isLearner, ...(clientPort === undefined ? {} : { clientPort }) };
@@ -181,7 +181,7 @@ function joinedAs(id: NodeId, clusterId: bigint, settings: JoinSettings): Joined
 }
 
 /** Publishes this member's name, which marks it as started. Retries until it succeeds. */
-export async function nameMember(
+export async function publishMemberName(
   { id }: Joined,
   settings: JoinSettings,
   node: OwnNode,
@@ -236,13 +236,13 @@ export async function publishMember(
     } catch (cause) {
       if (stopped.aborted) break;
       log.warn('not named', { reason: cause instanceof Error ? cause.message : String(cause) });
-      await new Promise<void>((resolve) => void setTimeout(resolve, PUBLISH_AGAIN_MS).unref());
+      await new Promise<void>((resolve) => void setTimeout(resolve, PUBLISH_RETRY_MS).unref());
     }
   }
   await client.close();
 }
 
-function notAdded({ address, port }: MemberPlace): CommandError {
+function notAdded({ address, port }: MemberAddress): CommandError {
   const what = `the cluster has no member at http://${formatEndpoint(address, port)}`;
   return new CommandError(ExitCode.Error, `${what}: add it first, with member add`);
 }

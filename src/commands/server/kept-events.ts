@@ -2,12 +2,12 @@
  * Persists a node's recent log events across restarts, as JSON lines in the file `events` in its
  * data directory.
  *
- * The whole file is rewritten KEPT_AFTER_MS after an event is logged. The write runs in the thread
+ * The whole file is rewritten WRITE_DELAY_MS after an event is logged. The write runs in the thread
  * pool, so a hung disk blocks nothing. Only `close` writes synchronously; it also runs when the
  * process exits, so that a fatal error is kept. The file is never synced, so a power failure loses
  * the newest events.
  *
- * Limit: KEPT_BYTES_MAX; beyond it the oldest events are dropped.
+ * Limit: EVENTS_FILE_BYTES_MAX; beyond it the oldest events are dropped.
  */
 
 import { writeFileSync } from 'node:fs';
@@ -18,10 +18,10 @@ import type { Clock, Timer } from '../../clock.ts';
 import type { LogTail } from '../../node/member/log-tail.ts';
 
 /** How long events are batched before a write, in milliseconds. */
-const KEPT_AFTER_MS = 1_000;
+const WRITE_DELAY_MS = 1_000;
 
 /** Maximum size of the file, in bytes. */
-export const KEPT_BYTES_MAX = 256 * 1024;
+export const EVENTS_FILE_BYTES_MAX = 256 * 1024;
 
 /** The file is private, because slow-request events contain keys. */
 const FILE = { mode: 0o600 };
@@ -34,7 +34,7 @@ export class KeptEvents {
   /** Set while a write is scheduled or in progress. */
   #timer: Timer | undefined;
   /** Whether an event was logged since the last write began. */
-  #isBehind = false;
+  #isDirty = false;
 
   private constructor(path: string, tail: LogTail, clock: Pick<Clock, 'after'>) {
     this.#path = path;
@@ -51,34 +51,34 @@ export class KeptEvents {
     const path = join(dataDir, 'events');
     // The file is missing on the first start. An unreadable file is replaced later.
     const text = await readFile(path, 'utf8').catch(() => '');
-    tail.restore(text.slice(-KEPT_BYTES_MAX).split('\n').flatMap(readEvent));
+    tail.restore(text.slice(-EVENTS_FILE_BYTES_MAX).split('\n').flatMap(readEvent));
     return new KeptEvents(path, tail, clock);
   }
 
   /** Starts persisting events. Called once the node owns the data directory. */
   begin(): void {
-    this.#tail.onNoted = this.#noted;
+    this.#tail.onRecorded = this.#onLogged;
     process.on('exit', this.close);
-    this.#noted('info');
+    this.#onLogged('info');
   }
 
   /** Writes the events synchronously and stops persisting. */
   readonly close = (): void => {
     process.off('exit', this.close);
-    this.#tail.onNoted = undefined;
+    this.#tail.onRecorded = undefined;
     this.#writeNow();
   };
 
-  readonly #noted = (level: LogLevel): void => {
-    this.#isBehind = true;
-    const delayMs = level === 'error' ? 0 : KEPT_AFTER_MS;
+  readonly #onLogged = (level: LogLevel): void => {
+    this.#isDirty = true;
+    const delayMs = level === 'error' ? 0 : WRITE_DELAY_MS;
     this.#timer ??= this.#clock.after(delayMs, () => void this.#write());
   };
 
   async #write(): Promise<void> {
     const timer = this.#timer;
     const draft = `${this.#path}.tmp`;
-    this.#isBehind = false;
+    this.#isDirty = false;
     try {
       await writeFile(draft, this.#text(), FILE);
       // If the timer has changed, a newer version was written meanwhile.
@@ -88,7 +88,7 @@ export class KeptEvents {
     }
     if (this.#timer !== timer) return;
     this.#timer = undefined;
-    if (this.#isBehind) this.#noted('info');
+    if (this.#isDirty) this.#onLogged('info');
   }
 
   #writeNow(): void {
@@ -106,7 +106,7 @@ export class KeptEvents {
     let sizeBytes = 0;
     const first = lines.findLastIndex((line) => {
       sizeBytes += Buffer.byteLength(line);
-      return sizeBytes > KEPT_BYTES_MAX;
+      return sizeBytes > EVENTS_FILE_BYTES_MAX;
     });
     return lines.slice(first + 1).join('');
   }

@@ -31,7 +31,7 @@ type LimitFlag = {
   readonly text: string;
 };
 
-const NO_END = Number.MAX_SAFE_INTEGER;
+const UNBOUNDED = Number.MAX_SAFE_INTEGER;
 
 /** The limit flags by name. */
 export const LIMIT_FLAGS: Readonly<Record<string, LimitFlag>> = {
@@ -46,12 +46,12 @@ export const LIMIT_FLAGS: Readonly<Record<string, LimitFlag>> = {
     text: `most operations of a transaction; for all members alike, at most ${TXN_OPS_CEILING}`,
   },
   'memory-limit-bytes': {
-    ...{ limit: 'memoryBytes', kind: 'integer', least: MEMORY_LIMIT_BYTES_MIN, most: NO_END },
+    ...{ limit: 'memoryBytes', kind: 'integer', least: MEMORY_LIMIT_BYTES_MIN, most: UNBOUNDED },
     initial: '',
     text: 'Memory that response and buffer limits are sized from (default: cgroup limit or RAM)',
   },
   'max-learners': {
-    ...{ limit: 'learnersMax', kind: 'integer', least: 1, most: NO_END },
+    ...{ limit: 'learnersMax', kind: 'integer', least: 1, most: UNBOUNDED },
     initial: String(LIMITS.learnersMax),
     text: 'most members that are to stay learners',
   },
@@ -61,32 +61,32 @@ export const LIMIT_FLAGS: Readonly<Record<string, LimitFlag>> = {
     text: 'most requests under way on one connection of gRPC',
   },
   'grpc-keepalive-min-time': {
-    ...{ limit: 'pingMinMs', kind: 'duration', least: 0, most: NO_END },
+    ...{ limit: 'pingMinMs', kind: 'duration', least: 0, most: UNBOUNDED },
     initial: '5s',
     text: 'clients of gRPC that ping more often are cut',
   },
   'grpc-keepalive-interval': {
-    ...{ limit: 'pingAfterMs', kind: 'duration', least: 0, most: NO_END },
+    ...{ limit: 'pingAfterMs', kind: 'duration', least: 0, most: UNBOUNDED },
     initial: '2h',
     text: 'after so much silence clients of gRPC are pinged; 0: never',
   },
   'grpc-keepalive-timeout': {
-    ...{ limit: 'pingTimeoutMs', kind: 'duration', least: 0, most: NO_END },
+    ...{ limit: 'pingTimeoutMs', kind: 'duration', least: 0, most: UNBOUNDED },
     initial: '20s',
     text: 'and cut when they do not answer for so long; 0: never',
   },
   'warning-apply-duration': {
-    ...{ limit: 'slowApplyMs', kind: 'duration', least: 0, most: NO_END },
+    ...{ limit: 'slowApplyMs', kind: 'duration', least: 0, most: UNBOUNDED },
     initial: '100ms',
     text: 'from when on an entry of the log counts as slow to apply',
   },
   'raft-read-timeout': {
-    ...{ limit: 'peerReadMs', kind: 'duration', least: PEER_MS_MIN, most: NO_END },
+    ...{ limit: 'peerReadMs', kind: 'duration', least: PEER_MS_MIN, most: UNBOUNDED },
     initial: '2s',
     text: 'how long a member may be silent until its connection is cut',
   },
   'raft-write-timeout': {
-    ...{ limit: 'peerWriteMs', kind: 'duration', least: PEER_MS_MIN, most: NO_END },
+    ...{ limit: 'peerWriteMs', kind: 'duration', least: PEER_MS_MIN, most: UNBOUNDED },
     initial: '',
     text: 'how long a member may read nothing of what it is sent; left out: as long as it speaks',
   },
@@ -121,16 +121,16 @@ export function readLimits(flag: (name: string) => string | undefined): Limits {
 
 function read(name: string, text: string): number {
   const { kind, least, most } = LIMIT_FLAGS[name]!;
-  const value = kind === 'integer' ? wholeOf(text) : durationOf(text);
+  const value = kind === 'integer' ? integerOf(text) : durationOf(text);
   const unit = kind === 'integer' ? '' : ' ms';
-  const end = most === NO_END ? '' : ` to ${most}`;
+  const end = most === UNBOUNDED ? '' : ` to ${most}`;
   if (value !== undefined && value >= least && value <= most) return value;
   const what = kind === 'integer' ? 'a whole number' : 'a time such as 5s,';
   const expected = `expected ${what} from ${least}${unit}${end}`;
   throw new CommandError(ExitCode.Error, `--${name} "${text}": ${expected}`);
 }
 
-function wholeOf(text: string): number | undefined {
+function integerOf(text: string): number | undefined {
   return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
 }
 

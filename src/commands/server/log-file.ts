@@ -22,7 +22,7 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 const DAY_MS = 24 * 3_600_000;
 
 /** The timestamp in a rotated file's name: `kvorum-2026-12-23T01-30-00.000.log`. */
-const ASIDE_TIME = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/;
+const ROTATED_TIME = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/;
 
 /** Rotation size and retention. A `daysMax` or `filesMax` of 0 means no limit. */
 export type LogRotation = {
@@ -47,8 +47,8 @@ export class LogFile {
       this.#descriptor = openSync(path, 'a');
       this.#sizeBytes = fstatSync(this.#descriptor).size;
     } catch (cause) {
-      const why = `cannot open the log file ${path} (${reasonOf(cause)})`;
-      throw new CommandError(ExitCode.Error, `${why}: give a file in a directory to write to`);
+      const reason = `cannot open the log file ${path} (${reasonOf(cause)})`;
+      throw new CommandError(ExitCode.Error, `${reason}: give a file in a directory to write to`);
     }
   }
 
@@ -59,29 +59,31 @@ export class LogFile {
     try {
       const rotation = this.#rotation;
       if (rotation !== undefined && this.#sizeBytes + bytes.length > rotation.bytesMax) {
-        this.#putAside(rotation, new Date());
+        this.#rotate(rotation, new Date());
       }
       this.#sizeBytes += bytes.length;
       while (offset < bytes.length) offset += writeSync(this.#descriptor, bytes, offset);
     } catch (cause) {
       // Report the first dropped line on stderr, which may still be read.
       if (this.#droppedLines === 0) {
-        const why = `cannot write to ${this.path} (${reasonOf(cause)})`;
-        process.stderr.write(`${why}: lines are dropped until it is reopened or has space again\n`);
+        const reason = `cannot write to ${this.path} (${reasonOf(cause)})`;
+        process.stderr.write(
+          `${reason}: lines are dropped until it is reopened or has space again\n`,
+        );
       }
       this.#droppedLines += 1;
     }
   }
 
   /** Rotates the file. On failure, keeps using it and retries after another `bytesMax`. */
-  #putAside(rotation: LogRotation, now: Date): void {
+  #rotate(rotation: LogRotation, now: Date): void {
     this.#sizeBytes = 0;
     const { dir, name, ext } = parse(this.path);
     const time = now.toISOString().slice(0, -1).replaceAll(':', '-');
     try {
       renameSync(this.path, join(dir, `${name}-${time}${ext}`));
-      this.#openAgain();
-      const old = asideOf(this.path).filter(({ atMs }, place) => {
+      this.#reopenFile();
+      const old = listRotatedFiles(this.path).filter(({ atMs }, place) => {
         const isOver = rotation.filesMax > 0 && place >= rotation.filesMax;
         return isOver || (rotation.daysMax > 0 && now.getTime() - atMs > rotation.daysMax * DAY_MS);
       });
@@ -92,7 +94,7 @@ export class LogFile {
   }
 
   /** Switches to the file that is now at `path`, creating it if needed. */
-  #openAgain(): void {
+  #reopenFile(): void {
     const descriptor = openSync(this.path, 'a');
     closeSync(this.#descriptor);
     this.#descriptor = descriptor;
@@ -102,7 +104,7 @@ export class LogFile {
   /** Reopens `path` after external rotation. On failure, keeps using the current file. */
   reopen(log: Log): void {
     try {
-      this.#openAgain();
+      this.#reopenFile();
     } catch (cause) {
       log.warn('log file not reopened', { path: this.path, reason: reasonOf(cause) });
       return;
@@ -114,12 +116,12 @@ export class LogFile {
 }
 
 /** Lists a log's rotated files, newest first. */
-function asideOf(path: string): { readonly path: string; readonly atMs: number }[] {
+function listRotatedFiles(path: string): { readonly path: string; readonly atMs: number }[] {
   const { dir, name: stem, ext } = parse(path);
   return readdirSync(dir === '' ? '.' : dir)
     .filter((name) => name.startsWith(`${stem}-`) && name.endsWith(ext))
     .map((name) => ({ name, time: name.slice(stem.length + 1, name.length - ext.length) }))
-    .filter(({ time }) => ASIDE_TIME.test(time))
+    .filter(({ time }) => ROTATED_TIME.test(time))
     .sort((a, b) => (a.time < b.time ? 1 : -1))
     .map(({ name, time }) => {
       const [day, hour = ''] = time.split('T');

@@ -15,23 +15,27 @@ const YELLOW = 33;
 const RED = 31;
 
 /** Prefix and colour for each log level. Only warnings and errors have a prefix. */
-const MARKS: Readonly<Record<LogLevel, { readonly word: string; readonly colour: number }>> = {
-  debug: { word: '', colour: DIM },
-  info: { word: '', colour: 0 },
-  warn: { word: 'WARN ', colour: YELLOW },
-  error: { word: 'ERROR ', colour: RED },
-};
+const LEVEL_STYLES: Readonly<Record<LogLevel, { readonly word: string; readonly colour: number }>> =
+  {
+    debug: { word: '', colour: DIM },
+    info: { word: '', colour: 0 },
+    warn: { word: 'WARN ', colour: YELLOW },
+    error: { word: 'ERROR ', colour: RED },
+  };
 
-type Sentence = (fields: LogFields) => string;
+type EventFormatter = (fields: LogFields) => string;
 
-const peer: Sentence = (fields) => `: node ${fields.peer}${reasonIn(fields)}`;
-const place: Sentence = ({ address, port }) => ` at ${address}:${port}`;
-const inTerm: Sentence = ({ term }) => ` in term ${term}`;
-const vote: Sentence = ({ candidate, term, granted }) =>
+const peer: EventFormatter = (fields) => `: node ${fields.peer}${reasonIn(fields)}`;
+const place: EventFormatter = ({ address, port }) => ` at ${address}:${port}`;
+const inTerm: EventFormatter = ({ term }) => ` in term ${term}`;
+const vote: EventFormatter = ({ candidate, term, granted }) =>
   ` ${granted === true ? 'for' : 'refused to'} node ${candidate} in term ${term}`;
 
 /** Formatters for the text that follows an event's name. */
-export const SENTENCES: ReadonlyMap<string, Sentence> = new Map<string, Sentence>([
+export const EVENT_FORMATTERS: ReadonlyMap<string, EventFormatter> = new Map<
+  string,
+  EventFormatter
+>([
   ['node started', place],
   ['gateway started', place],
   ['DNS started', place],
@@ -64,10 +68,10 @@ export function createLineFormat(nodeId: NodeId, style: 'plain' | 'coloured'): L
   const nodeColour = NODE_COLOURS[nodeId % NODE_COLOURS.length]!;
   const name = paint(nodeColour, `node ${nodeId}`);
   return (level, event, fields, now) => {
-    const { word, colour } = MARKS[level];
-    const { stack, ...told } = fields;
-    const sentence = SENTENCES.get(event);
-    const rest = sentence === undefined ? fieldsOf(told) : sentence(told);
+    const { word, colour } = LEVEL_STYLES[level];
+    const { stack, ...shownFields } = fields;
+    const formatter = EVENT_FORMATTERS.get(event);
+    const rest = formatter === undefined ? fieldsOf(shownFields) : formatter(shownFields);
     const text = paint(colour, oneLine(`${word}${event}${rest}`));
     const trace = typeof stack === 'string' ? `${stack}\n` : '';
     return `${paint(DIM, timeOf(now))} ${name}  ${text}\n${trace}`;

@@ -13,14 +13,14 @@ import type { LogStyle } from '../terminal/terminal.ts';
 import { createLineFormat } from './log-lines.ts';
 
 /** A log destination: a stream, or the descriptor of stdout or stderr. */
-export type LogPlace = DestinationStream | 1 | 2;
+export type LogDestination = DestinationStream | 1 | 2;
 
 /** Creates the log of one node. */
 export function createServerLog(
   nodeId: NodeId,
   level: LogLevel,
   style: LogStyle,
-  place: LogPlace = 1,
+  place: LogDestination = 1,
 ): LevelledLog {
   const stream = typeof place === 'number' ? pino.destination({ dest: place, sync: true }) : place;
   const log = style === 'json' ? jsonLog(nodeId, stream) : lineLog(nodeId, style, stream);

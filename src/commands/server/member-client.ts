@@ -10,19 +10,19 @@ import { type AsRequest, LoginMethod } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import { connect } from '../../client/connect.ts';
 import { memberRequests } from '../../client/operations/members.ts';
-import { type Ask, createAsk } from '../../client/routing/ask.ts';
+import { createSendRequest, type SendRequest } from '../../client/routing/ask.ts';
 import {
   type Credentials,
   credentialsOf,
   gatewayCredentials,
-  ownRequest,
+  internalRequest,
 } from '../../client/routing/credentials.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
-import { openMemberWay } from '../../client/routing/member-way.ts';
+import { openMemberTransport } from '../../client/routing/member-way.ts';
 import { Router } from '../../client/routing/router.ts';
 import { createSystemClock } from '../../clock.ts';
-import type { MemberPlace } from '../../node/node.ts';
-import { createRandom, drawSeed } from '../../random.ts';
+import type { MemberAddress } from '../../node/node.ts';
+import { createRandom, generateSeed } from '../../random.ts';
 
 /** Milliseconds that the cluster has to respond: a change may wait for another to end. */
 export const MEMBER_REQUEST_TIMEOUT_MS = 15_000;
@@ -47,11 +47,11 @@ export function connectAsMember(options: ClientOptions, { tls }: MemberCredentia
   if (tls === undefined) return connect(options);
   const clock = createSystemClock();
   const own = parseEndpoint(options.endpoints[0] ?? '');
-  const way = openMemberWay(own, { tls, clock, log: NO_LOG });
-  const client = connect(options, { clock, openStream: way.open });
+  const dialer = openMemberTransport(own, { tls, clock, log: NO_LOG });
+  const client = connect(options, { clock, openStream: dialer.open });
   const close = async (): Promise<void> => {
     await client.close();
-    way.close();
+    dialer.close();
   };
   return { ...client, close };
 }
@@ -63,7 +63,7 @@ export function connectAsMember(options: ClientOptions, { tls }: MemberCredentia
  */
 export function connectAsJoiner(
   endpoints: readonly string[],
-  { address, port }: MemberPlace,
+  { address, port }: MemberAddress,
   credentials: MemberCredentials,
 ): Pick<MembershipClient, 'members' | 'close'> {
   const login = credentialsOf({ method: LoginMethod.Joiner, address, port });
@@ -88,24 +88,24 @@ function connectWith(
 ): MembershipClient {
   const clock = createSystemClock();
   const endpoints = names.map(parseEndpoint);
-  const way = openMemberWay(endpoints[0]!, { tls, openOwn, clock, log: NO_LOG });
+  const dialer = openMemberTransport(endpoints[0]!, { tls, openOwn, clock, log: NO_LOG });
   const router = new Router({
     endpoints,
     credentials,
     dialTimeoutMs: DIAL_TIMEOUT_MS,
     hasSessions: false,
     clock,
-    random: createRandom(drawSeed()),
-    openStream: way.open,
+    random: createRandom(generateSeed()),
+    openStream: dialer.open,
     onEvent: () => {},
   });
-  const askPlainly = createAsk(router, MEMBER_REQUEST_TIMEOUT_MS);
-  const ask: Ask = (how, shape, pick) =>
-    askPlainly(how, () => ownRequest(credentials, shape() as AsRequest['request']), pick);
-  const { members, updateMember } = memberRequests(ask);
+  const sendUnwrapped = createSendRequest(router, MEMBER_REQUEST_TIMEOUT_MS);
+  const send: SendRequest = (how, shape, pick) =>
+    sendUnwrapped(how, () => internalRequest(credentials, shape() as AsRequest['request']), pick);
+  const { members, updateMember } = memberRequests(send);
   const close = async (): Promise<void> => {
     router.close();
-    way.close();
+    dialer.close();
   };
   return { members, updateMember, close };
 }

@@ -8,15 +8,15 @@ import type { NodeConfig } from '../../../include/node.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import type { CommandContext } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { isScreen, logStyleOf, type Terminal } from '../terminal/terminal.ts';
+import { isTtyStream, logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import { readDevCluster } from './conf-file.ts';
-import { Faults } from './dev-faults.ts';
+import { FaultInjector } from './dev-faults.ts';
 import { startMember } from './dev-member.ts';
-import { serveSwitch } from './dev-switch.ts';
+import { serveFaultChannel } from './dev-switch.ts';
 import { readDns } from './dns-flags.ts';
 import { flagReader, readServerSettings, type ServerSettings } from './flags.ts';
 import { connectAsMember } from './member-client.ts';
-import { drawSecret } from './run-server.ts';
+import { generateSecret } from './run-server.ts';
 
 /**
  * Runs all nodes until a signal stops them or all have exited.
@@ -26,7 +26,7 @@ import { drawSecret } from './run-server.ts';
 export async function runDev(
   argv: Readonly<Record<string, unknown>>,
   context: CommandContext,
-  proof = '',
+  clientFlags = '',
 ): Promise<void> {
   const { startWorker, terminal } = context;
   if (startWorker === undefined) {
@@ -40,7 +40,7 @@ export async function runDev(
   const shared = { kind: 'node', logStyle, cluster, argv: plainFlags(argv) } as const;
   const members = settings.cluster.nodes.map(({ id }) =>
     startMember(
-      { ...shared, id, secret: drawSecret(), frozen: new SharedArrayBuffer(4) },
+      { ...shared, id, secret: generateSecret(), frozen: new SharedArrayBuffer(4) },
       settings,
       startWorker,
       terminal,
@@ -55,23 +55,27 @@ export async function runDev(
   process.once('SIGINT', stop);
   void Promise.all(members.map(({ started }) => started)).then((outcomes) => {
     const running = settings.cluster.nodes.filter((_, slot) => outcomes[slot] === true);
-    return sayNext({ ...settings, proof }, running, terminal, stopping.signal);
+    return printNextStep({ ...settings, clientFlags }, running, terminal, stopping.signal);
   });
-  const closeSwitch = serveSwitch(new Faults(members));
+  const closeFaultChannel = serveFaultChannel(new FaultInjector(members));
   const codes = await Promise.all(members.map(({ ended }) => ended));
-  closeSwitch();
+  closeFaultChannel();
   if (codes.every((code) => code !== 0)) throw new CommandError(ExitCode.Error, 'no node runs');
 }
 
 /** On a TTY, prints a first command to try once all nodes know a leader. */
-async function sayNext(
-  { tls, hasUi, proof }: Pick<ServerSettings, 'tls' | 'hasUi'> & { readonly proof: string },
+async function printNextStep(
+  {
+    tls,
+    hasUi,
+    clientFlags,
+  }: Pick<ServerSettings, 'tls' | 'hasUi'> & { readonly clientFlags: string },
   running: readonly NodeConfig[],
   { errorOutput, writeError }: Terminal,
   stopping: AbortSignal,
 ): Promise<void> {
   const [first] = running;
-  if (first === undefined || !isScreen(errorOutput) || stopping.aborted) return;
+  if (first === undefined || !isTtyStream(errorOutput) || stopping.aborted) return;
   const served = running.map(async ({ address, port }) => {
     const endpoints = [formatEndpoint(address, port)];
     const client = connectAsMember({ endpoints }, { tls });
@@ -85,7 +89,7 @@ async function sayNext(
   const program = process.argv[1]?.endsWith('.ts') ? 'make && target/kvorum' : 'kvorum';
   const endpoint = formatEndpoint(first.address, first.port);
   const flag = endpoint === ENDPOINT_DEFAULT ? '' : ` --endpoints ${endpoint}`;
-  const next = `${program}${flag}${proof} put a 10`;
+  const next = `${program}${flag}${clientFlags} put a 10`;
   const page = hasUi ? pageOf(first, tls?.client === undefined ? 'http' : 'https') : '';
   writeError(`${page}Ready. In another terminal: ${next}\n`);
 }

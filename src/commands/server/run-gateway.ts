@@ -10,7 +10,7 @@ import type { Log, LogFields } from '../../../include/log.ts';
 import { End, type PairMemory, ThreadConnections } from '../../rpc/connections/memory-pair.ts';
 import {
   type ConnectMessage,
-  type FrontWorkerData,
+  type FrontendWorkerData,
   type GatewayWorkerData,
   OpenMessage,
   type StartWorker,
@@ -37,7 +37,7 @@ export type ThreadMessage =
     };
 
 /** A handle on a node's gateway or DNS thread. */
-export type FrontThread = {
+export type FrontendThread = {
   /**
    * Tells the thread to open its port; call it once the node is ready. Resolves when it serves.
    *
@@ -55,13 +55,13 @@ export type GatewaySettings = Omit<GatewayWorkerData, 'kind'>;
 export type ConnectToNode = (memory: PairMemory) => void;
 
 /** Starts a front-end thread, which loads its modules while the node starts. */
-export function startFrontThread(
+export function startFrontendThread(
   startWorker: StartWorker,
-  data: FrontWorkerData,
+  data: FrontendWorkerData,
   log: Log,
   connect: ConnectToNode,
-): FrontThread {
-  return new Keeper(startWorker, data, log, connect);
+): FrontendThread {
+  return new ThreadSupervisor(startWorker, data, log, connect);
 }
 
 /** One run of a worker thread. */
@@ -73,16 +73,21 @@ type Thread = {
 };
 
 /** Runs a front-end thread and restarts it after a crash. */
-class Keeper implements FrontThread {
+class ThreadSupervisor implements FrontendThread {
   readonly #startWorker: StartWorker;
-  readonly #data: FrontWorkerData;
+  readonly #data: FrontendWorkerData;
   readonly #log: Log;
   readonly #connect: ConnectToNode;
   #thread: Thread;
   #isStopping = false;
   #pauseMs = RESTART_MIN_MS;
 
-  constructor(startWorker: StartWorker, data: FrontWorkerData, log: Log, connect: ConnectToNode) {
+  constructor(
+    startWorker: StartWorker,
+    data: FrontendWorkerData,
+    log: Log,
+    connect: ConnectToNode,
+  ) {
     this.#startWorker = startWorker;
     this.#data = data;
     this.#log = log;
@@ -93,10 +98,10 @@ class Keeper implements FrontThread {
   async open(): Promise<void> {
     const { worker, started, ended } = this.#thread;
     worker.postMessage(OpenMessage);
-    const why = await Promise.race([started, ended]);
-    if (why !== undefined) throw new CommandError(ExitCode.Error, why);
+    const reason = await Promise.race([started, ended]);
+    if (reason !== undefined) throw new CommandError(ExitCode.Error, reason);
     this.#pauseMs = RESTART_MIN_MS;
-    void ended.then((why) => this.#restart(why));
+    void ended.then((reason) => this.#restart(reason));
   }
 
   async stop(): Promise<void> {
@@ -107,15 +112,15 @@ class Keeper implements FrontThread {
 
   #start(): Thread {
     const worker = this.#startWorker(this.#data);
-    let why = '';
+    let reason = '';
     worker.on('error', (cause) => {
-      why = cause.message;
+      reason = cause.message;
     });
     const connections = new ThreadConnections(End.First);
     const ended = new Promise<string>((resolve) => {
       worker.once('exit', () => {
         connections.hangUp();
-        resolve(why);
+        resolve(reason);
       });
     });
     const started = new Promise<undefined>((resolve) => {
@@ -130,10 +135,10 @@ class Keeper implements FrontThread {
     return { worker, started, ended };
   }
 
-  async #restart(why: string): Promise<void> {
+  async #restart(reason: string): Promise<void> {
     if (this.#isStopping) return;
     const thread = this.#data.kind === 'gateway' ? this.#data.place?.number : undefined;
-    this.#log.error(FAILED[this.#data.kind], { reason: why, againMs: this.#pauseMs, thread });
+    this.#log.error(FAILED[this.#data.kind], { reason, againMs: this.#pauseMs, thread });
     await new Promise((resolve) => setTimeout(resolve, this.#pauseMs));
     this.#pauseMs = Math.min(this.#pauseMs * 2, RESTART_MAX_MS);
     if (this.#isStopping) return;

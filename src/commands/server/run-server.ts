@@ -21,40 +21,40 @@ import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { type Clock, createSystemClock } from '../../clock.ts';
 import type { AuditTrail } from '../../node/audit/audit-notes.ts';
 import type { LevelledLog } from '../../node/member/levelled-log.ts';
-import type { MemberPlace, Node, NodeMachine, NodeOptions } from '../../node/node.ts';
+import type { MemberAddress, Node, NodeMachine, NodeOptions } from '../../node/node.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { End, openEnd } from '../../rpc/connections/memory-pair.ts';
-import { createMarkMemory } from '../../rpc/connections/state-mark.ts';
+import { createStateVersionMemory } from '../../rpc/connections/state-mark.ts';
 import { unixAddress } from '../../rpc/connections/unix-path.ts';
 import type {
   CommandContext,
   DnsWorkerData,
-  FrontWorkerData,
+  FrontendWorkerData,
   StartWorker,
 } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { isScreen, logStyleOf } from '../terminal/terminal.ts';
-import { refuseBusyPorts } from './busy-ports.ts';
+import { isTtyStream, logStyleOf } from '../terminal/terminal.ts';
+import { checkPortsFree } from './busy-ports.ts';
 import { singleNode } from './conf-file.ts';
 import { discoverCluster } from './discovery.ts';
 import type { DnsSettings } from './dns-flags.ts';
 import {
   type FlagReader,
   flagReader,
+  readBooleanFlag,
   readDataDir,
   readNodeId,
   readPort,
   readServerSettings,
-  readSwitch,
   type ServerSettings,
 } from './flags.ts';
 import { readForceFlags } from './force-flags.ts';
 import { Ballast, tuneHeap } from './heap.ts';
-import { joinCluster, nameMember, readJoinSettings, showProgress } from './join.ts';
+import { joinCluster, publishMemberName, readJoinSettings, showProgress } from './join.ts';
 import { KeptEvents } from './kept-events.ts';
 import { createServerLog } from './log.ts';
 import { LogFile } from './log-file.ts';
-import type { ConnectToNode, FrontThread, GatewaySettings } from './run-gateway.ts';
+import type { ConnectToNode, FrontendThread, GatewaySettings } from './run-gateway.ts';
 import { findServiceManager } from './service-manager.ts';
 
 /** A node's settings, apart from its id. */
@@ -77,7 +77,7 @@ export type NodeSettings = Pick<
   | 'limits'
   | 'mark'
 > &
-  Pick<ServerSettings, 'heartbeatMs' | 'electionMs' | 'reads' | 'logKept' | 'upkeep'> &
+  Pick<ServerSettings, 'heartbeatMs' | 'electionMs' | 'reads' | 'logKept' | 'maintenance'> &
   Partial<Pick<ServerSettings, 'audit'>> & {
     /** Whether writes are acknowledged without fsync, for tests. Defaults to false. */
     readonly isUnsafe?: boolean;
@@ -112,7 +112,7 @@ export async function serve(
   const joining = readJoinSettings(argv, flag);
   const dataDir = readDataDir(flag);
   if (joining?.clientPort !== undefined) {
-    await refuseBusyPorts([{ host: joining.place.address, port: joining.clientPort }]);
+    await checkPortsFree([{ host: joining.place.address, port: joining.clientPort }]);
   }
   const joined =
     joining === undefined
@@ -128,7 +128,7 @@ export async function serve(
   const style = logFile === undefined ? logStyleOf(terminal.output, terminal) : 'json';
   const log = createServerLog(id, settings.logLevel, style, logFile);
   const place = joined === undefined ? {} : { place: placeOf(joined.self) };
-  const secret = drawSecret();
+  const secret = generateSecret();
   // The front-end threads of a node that joined know only that member.
   const self = joined?.self ?? nodeOf(settings.cluster, id);
   const start: ServerStart = {
@@ -150,7 +150,7 @@ export async function serve(
     onServing: (stopped, openOwn) => {
       if (joined === undefined || joining === undefined) return;
       const endpoint = formatEndpoint(self.address, self.port);
-      void nameMember(
+      void publishMemberName(
         joined,
         joining,
         { endpoint, tls: settings.tls, secret, openOwn },
@@ -169,14 +169,17 @@ function readSingleNode(
   flag: FlagReader,
 ): ReturnType<typeof singleNode> {
   const single = singleNode(flag, readPort('client-port', flag('client-port')));
-  if (single !== undefined && (flag('name') !== undefined || readSwitch(argv, flag, 'learner'))) {
-    const why = '--name and --learner do not apply to a single node: add --join, or remove them';
-    throw new CommandError(ExitCode.Error, why);
+  if (
+    single !== undefined &&
+    (flag('name') !== undefined || readBooleanFlag(argv, flag, 'learner'))
+  ) {
+    const reason = '--name and --learner do not apply to a single node: add --join, or remove them';
+    throw new CommandError(ExitCode.Error, reason);
   }
   return single;
 }
 
-function placeOf({ address, port }: NodeConfig): MemberPlace {
+function placeOf({ address, port }: NodeConfig): MemberAddress {
   return { address, port };
 }
 
@@ -188,9 +191,9 @@ export async function runServer(
   const { log, logFile, onServing } = start;
   process.on('uncaughtException', (cause) => endProcess(log, cause));
   // On a TTY, SIGHUP means that the terminal was closed, and must still end the process.
-  if (!isScreen(output)) process.on('SIGHUP', () => logFile?.reopen(log));
+  if (!isTtyStream(output)) process.on('SIGHUP', () => logFile?.reopen(log));
   // A signal during start-up also stops the node gracefully; a repeated one ends it at once.
-  const stopAsked = new Promise<void>((resolve) => {
+  const stopRequested = new Promise<void>((resolve) => {
     process.once('SIGTERM', resolve);
     process.once('SIGINT', resolve);
   });
@@ -201,15 +204,15 @@ export async function runServer(
       onRestored = resolve;
     });
     const settings = { ...current.node, onRestored };
-    const { node, fronts } = await openAll({ ...current, node: settings }, startWorker);
+    const { node, frontends } = await openAll({ ...current, node: settings }, startWorker);
     if (current === start) tuneHeap(Ballast.Node);
     manager?.ready();
     const stopping = new AbortController();
     onServing(stopping.signal, node.openStream);
-    const restoredId = await Promise.race([stopAsked.then(() => undefined), restored]);
+    const restoredId = await Promise.race([stopRequested.then(() => undefined), restored]);
     if (restoredId === undefined) manager?.stopping();
     stopping.abort();
-    await Promise.all(fronts.map((front) => front.stop()));
+    await Promise.all(frontends.map((frontend) => frontend.stop()));
     await node.stop();
     if (restoredId === undefined) return;
     current = await intoRestoredCluster(current, restoredId);
@@ -234,23 +237,23 @@ async function intoRestoredCluster(start: ServerStart, clusterId: bigint): Promi
 async function openAll(
   { id, node: settings, gateway, dns, log }: ServerStart,
   startWorker: StartWorker | undefined,
-): Promise<{ readonly node: Node; readonly fronts: readonly FrontThread[] }> {
-  await refuseBusyPorts(gateway?.listens ?? []);
-  const mark = createMarkMemory();
+): Promise<{ readonly node: Node; readonly frontends: readonly FrontendThread[] }> {
+  await checkPortsFree(gateway?.listens ?? []);
+  const mark = createStateVersionMemory();
   const wanted = [gateway && ({ kind: 'gateway', ...gateway, mark } as const), dns];
   let node: Node | undefined;
   const connect: ConnectToNode = (memory) =>
     node?.adopt(openEnd(memory, End.Second), 'this process');
   const started = await Promise.all(
-    wanted.map((data) => createFront(data, startWorker, log, connect)),
+    wanted.map((data) => createFrontend(data, startWorker, log, connect)),
   );
-  const fronts = started.filter((front) => front !== undefined);
+  const frontends = started.filter((frontend) => frontend !== undefined);
   try {
     node = await openNode(id, { ...settings, mark }, log);
-    for (const front of fronts) await front.open();
-    return { node, fronts };
+    for (const frontend of frontends) await frontend.open();
+    return { node, frontends };
   } catch (cause) {
-    await Promise.all(fronts.map((front) => front.stop()));
+    await Promise.all(frontends.map((frontend) => frontend.stop()));
     await node?.stop();
     throw cause;
   }
@@ -288,8 +291,8 @@ export function gatewayOf(
   const own = [...(hasPort ? [place] : []), ...(uiPlace === undefined ? [] : [uiPlace])];
   const secured = tls === undefined ? own : own.map((each) => ({ ...each, isSecure: true }));
   const listens = [...secured, ...metricsPlaces];
-  const tellsOrigins = settings.audit !== undefined;
-  const more = { connectionsMax, electionMs, bcryptCost, hasUi, hasV2, release, tellsOrigins };
+  const forwardsOrigins = settings.audit !== undefined;
+  const more = { connectionsMax, electionMs, bcryptCost, hasUi, hasV2, release, forwardsOrigins };
   return {
     threadCount,
     id,
@@ -316,24 +319,24 @@ export function dnsOf(
 }
 
 /** Generates the random secret with which a gateway authenticates to its node. */
-export function drawSecret(): string {
+export function generateSecret(): string {
   return randomBytes(24).toString('base64url');
 }
 
 /** Starts the gateway or DNS thread for `data`. Returns undefined if there is none to start. */
-export async function createFront(
-  data: FrontWorkerData | undefined,
+export async function createFrontend(
+  data: FrontendWorkerData | undefined,
   startWorker: StartWorker | undefined,
   log: Log,
   connect: ConnectToNode,
-): Promise<FrontThread | undefined> {
+): Promise<FrontendThread | undefined> {
   if (data === undefined || startWorker === undefined) return undefined;
   if (data.kind === 'gateway') {
     const { startGatewayThreads } = await import('./gateway-threads.ts');
     return startGatewayThreads(startWorker, data, log, connect);
   }
-  const { startFrontThread } = await import('./run-gateway.ts');
-  return startFrontThread(startWorker, data, log, connect);
+  const { startFrontendThread } = await import('./run-gateway.ts');
+  return startFrontendThread(startWorker, data, log, connect);
 }
 
 /**

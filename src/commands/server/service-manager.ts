@@ -16,7 +16,7 @@ import type { Log } from '../../../include/log.ts';
 import type { Clock } from '../../clock.ts';
 
 /** The shell ignores signals, so that it survives to report that the node is stopping. */
-const TELL_EACH_LINE = `
+const NOTIFY_SCRIPT = `
   trap '' TERM INT HUP
   while read -r state; do systemd-notify "$state"; done
 `;
@@ -40,7 +40,7 @@ export function findServiceManager(
   log: Log,
 ): ServiceManager | undefined {
   if (!environment.NOTIFY_SOCKET) return undefined;
-  const shell = spawn('/bin/sh', ['-c', TELL_EACH_LINE], {
+  const shell = spawn('/bin/sh', ['-c', NOTIFY_SCRIPT], {
     env: environment,
     stdio: ['pipe', 'ignore', 'inherit'],
   });
@@ -51,15 +51,15 @@ export function findServiceManager(
   shell.unref();
   return {
     ready: () => {
-      tell(shell, 'READY=1');
+      notify(shell, 'READY=1');
       const watchdogMs = readWatchdogMs(environment);
-      if (watchdogMs !== undefined) clock.every(watchdogMs / 2, () => tell(shell, 'WATCHDOG=1'));
+      if (watchdogMs !== undefined) clock.every(watchdogMs / 2, () => notify(shell, 'WATCHDOG=1'));
     },
-    stopping: () => tell(shell, 'STOPPING=1'),
+    stopping: () => notify(shell, 'STOPPING=1'),
   };
 }
 
-function tell(shell: ChildProcess, state: string): void {
+function notify(shell: ChildProcess, state: string): void {
   if (shell.stdin?.writable) shell.stdin.write(`${state}\n`);
 }
 

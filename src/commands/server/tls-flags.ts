@@ -42,8 +42,8 @@ export function readServerTls(
   isOn: (name: string) => boolean,
 ): TlsNodeSettings | undefined {
   const certFile = flag('cert-file');
-  if (certFile === undefined) return refuseLost(flag, isOn);
-  const need = (name: string, why: string): string => flag(name) ?? refuse(`--${name} ${why}`);
+  if (certFile === undefined) return rejectOrphanTlsFlags(flag, isOn);
+  const need = (name: string, reason: string): string => flag(name) ?? fail(`--${name} ${reason}`);
   const crlFile = flag('crl-file');
   const minVersion = readVersion('tls-min-version', flag('tls-min-version'));
   const shared = { crlFile, minVersion };
@@ -73,18 +73,20 @@ export function readServerTls(
 export function readVersion(name: string, text: string | undefined): TlsVersion | undefined {
   if (text === undefined || text === '') return undefined;
   const version = TLS_VERSIONS.find((each) => each === text);
-  return version ?? refuse(`--${name} "${text}": expected ${TLS_VERSIONS.join(' or ')}`);
+  return version ?? fail(`--${name} "${text}": expected ${TLS_VERSIONS.join(' or ')}`);
 }
 
 /** Rejects TLS flags without --cert-file, since the operator would assume that TLS is on. */
-function refuseLost(
+function rejectOrphanTlsFlags(
   flag: (name: string) => string | undefined,
   isOn: (name: string) => boolean,
 ): undefined {
-  const lost = Object.keys(TLS_SERVER_FLAGS).find((name) => flag(name) !== undefined || isOn(name));
-  if (lost !== undefined) refuse(`--${lost} is about TLS: give --cert-file and --key-file too`);
+  const orphan = Object.keys(TLS_SERVER_FLAGS).find(
+    (name) => flag(name) !== undefined || isOn(name),
+  );
+  if (orphan !== undefined) fail(`--${orphan} is about TLS: give --cert-file and --key-file too`);
 }
 
-function refuse(text: string): never {
+function fail(text: string): never {
   throw new CommandError(ExitCode.Error, text);
 }

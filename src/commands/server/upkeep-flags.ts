@@ -9,7 +9,7 @@ import type { Flags } from '../line/settings.ts';
 const HOUR_MS = 3_600_000;
 
 /** The maintenance flags. */
-export const UPKEEP_FLAGS = {
+export const MAINTENANCE_FLAGS = {
   'quota-bytes': {
     type: 'string',
     requiresArg: true,
@@ -46,7 +46,7 @@ export const UPKEEP_FLAGS = {
 export function readQuota(name: string, text: string): number {
   const quotaBytes = Number(text);
   if (!/^-?\d{1,15}$/.test(text) || quotaBytes > QUOTA_BYTES_MAX) {
-    throw refusal(`--${name} "${text}": expected bytes, at most ${QUOTA_BYTES_MAX}`);
+    throw flagError(`--${name} "${text}": expected bytes, at most ${QUOTA_BYTES_MAX}`);
   }
   if (quotaBytes < 0) return QUOTA_BYTES_MAX;
   return quotaBytes === 0 ? QUOTA_BYTES : quotaBytes;
@@ -55,12 +55,12 @@ export function readQuota(name: string, text: string): number {
 /** Parses the auto-compaction flags. Returns undefined if it is off. @throws CommandError */
 export function readAutoCompaction(mode: string, retention: string): AutoCompaction | undefined {
   if (mode !== 'periodic' && mode !== 'revision') {
-    throw refusal(`--auto-compaction-mode "${mode}": expected periodic or revision`);
+    throw flagError(`--auto-compaction-mode "${mode}": expected periodic or revision`);
   }
   const isCount = /^\d{1,15}$/.test(retention);
   const what = `--auto-compaction-retention "${retention}"`;
   if (mode === 'revision') {
-    if (!isCount) throw refusal(`${what}: expected how many revisions are left`);
+    if (!isCount) throw flagError(`${what}: expected how many revisions are left`);
     return Number(retention) === 0 ? undefined : { mode, retention: Number(retention) };
   }
   const retentionMs = isCount ? Number(retention) * HOUR_MS : readDuration(what, retention);
@@ -79,9 +79,9 @@ function readDuration(what: string, text: string): number {
   } catch {
     // Reported below.
   }
-  throw refusal(`${what}: expected a time such as 5m`);
+  throw flagError(`${what}: expected a time such as 5m`);
 }
 
-function refusal(text: string): CommandError {
+function flagError(text: string): CommandError {
   return new CommandError(ExitCode.Error, text);
 }

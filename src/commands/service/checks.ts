@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
-import { refuseArguments } from '../line/errors.ts';
+import { rejectArguments } from '../line/errors.ts';
 
 /**
  * Runs one health check. Resolves with the failure reason, or undefined if the service is healthy.
@@ -32,7 +32,7 @@ export function checksOf({ http, tcp, line }: CheckFlags, port: number): Check[]
 /** Passes if a GET returns a 2xx status. `url` may be just a path on the service's port. */
 function httpCheck(url: string, port: number): Check {
   const whole = url.startsWith('/') ? `http://127.0.0.1:${port}${url}` : url;
-  if (!URL.canParse(whole)) refuseArguments(`--check-http "${url}": expected a URL, or a path`);
+  if (!URL.canParse(whole)) rejectArguments(`--check-http "${url}": expected a URL, or a path`);
   const { href } = new URL(whole);
   return async (signal) => {
     const response = await fetch(href, { signal });
@@ -62,23 +62,23 @@ function tcpCheck(place: string): Check {
 function commandCheck(line: string): Check {
   return async (signal) => {
     const child = spawn('sh', ['-c', line], { stdio: 'ignore', signal });
-    const [code, killer] = await once(child, 'exit');
-    return code === 0 ? undefined : `"${line}" ends with ${code ?? killer}`;
+    const [code, signalName] = await once(child, 'exit');
+    return code === 0 ? undefined : `"${line}" ends with ${code ?? signalName}`;
   };
 }
 
 /** Runs the checks concurrently. Returns the first failure reason, or undefined if all pass. */
-export async function findTrouble(
+export async function runChecks(
   checks: readonly Check[],
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const found = await Promise.all(
     checks.map((check) =>
       check(signal).catch((cause: Error) => {
-        const why = cause.cause instanceof Error ? cause.cause.message : cause.message;
-        return signal.aborted ? 'a check takes too long' : why;
+        const reason = cause.cause instanceof Error ? cause.cause.message : cause.message;
+        return signal.aborted ? 'a check takes too long' : reason;
       }),
     ),
   );
-  return found.find((trouble) => trouble !== undefined);
+  return found.find((failure) => failure !== undefined);
 }

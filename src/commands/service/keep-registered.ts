@@ -9,13 +9,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../../include/client.ts';
 import type { Registration, ServiceEndpoint } from '../../../include/recipes.ts';
 import { registerService } from '../../client/recipes/services.ts';
-import { type Check, findTrouble } from './checks.ts';
+import { type Check, runChecks } from './checks.ts';
 
 /** Check interval while a starting service has not been healthy yet, in milliseconds. */
 const STARTING_MS = 200;
 
 /** Maximum wait for deregistration, in milliseconds. The lease expires on its own anyway. */
-const FAREWELL_MS = 2_000;
+const DEREGISTER_TIMEOUT_MS = 2_000;
 
 /** The service to register and its health checks. */
 export type KeepOptions = {
@@ -39,39 +39,39 @@ export type KeepOptions = {
 export async function keepRegistered(options: KeepOptions, signal: AbortSignal): Promise<void> {
   const { title, endpoint, checks, intervalMs, deregisterAfterMs, tell } = options;
   let registration: Registration | undefined;
-  let wasWell = false;
+  let wasHealthy = false;
   let failedMs: number | undefined;
-  let complaint = '';
+  let lastError = '';
   while (!signal.aborted) {
     const timeout = AbortSignal.timeout(Math.max(intervalMs, STARTING_MS));
-    const trouble = await findTrouble(checks, AbortSignal.any([signal, timeout]));
+    const failure = await runChecks(checks, AbortSignal.any([signal, timeout]));
     if (signal.aborted) break;
     if (registration?.lost.aborted === true) registration = undefined;
-    if (trouble === undefined) {
-      wasWell = true;
+    if (failure === undefined) {
+      wasHealthy = true;
       failedMs = undefined;
       if (registration === undefined) {
-        const made = await register(options);
-        if (typeof made !== 'string') {
-          registration = made;
+        const result = await register(options);
+        if (typeof result !== 'string') {
+          registration = result;
           tell(`${title} is registered at ${endpoint.address}`);
-        } else if (made !== complaint) tell(`${title} cannot be registered: ${made}`);
-        complaint = typeof made === 'string' ? made : '';
+        } else if (result !== lastError) tell(`${title} cannot be registered: ${result}`);
+        lastError = typeof result === 'string' ? result : '';
       }
     } else {
       failedMs ??= performance.now();
       if (registration !== undefined && performance.now() - failedMs >= deregisterAfterMs) {
-        await takeOut(registration);
+        await deregister(registration);
         registration = undefined;
-        tell(`${title} is taken out: ${trouble}`);
+        tell(`${title} is taken out: ${failure}`);
       }
     }
     const isOver =
       registration === undefined ? signal : AbortSignal.any([signal, registration.lost]);
-    const pauseMs = wasWell ? intervalMs : Math.min(intervalMs, STARTING_MS);
+    const pauseMs = wasHealthy ? intervalMs : Math.min(intervalMs, STARTING_MS);
     await pause(pauseMs, undefined, { signal: isOver }).catch(() => undefined);
   }
-  if (registration !== undefined) await takeOut(registration);
+  if (registration !== undefined) await deregister(registration);
 }
 
 /** Registers the service. Returns the registration, or the error message on failure. */
@@ -84,9 +84,11 @@ async function register(options: KeepOptions): Promise<Registration | string> {
   }
 }
 
-async function takeOut(registration: Registration): Promise<void> {
+async function deregister(registration: Registration): Promise<void> {
   const waiting = new AbortController();
-  const late = pause(FAREWELL_MS, undefined, { signal: waiting.signal }).catch(() => undefined);
+  const late = pause(DEREGISTER_TIMEOUT_MS, undefined, { signal: waiting.signal }).catch(
+    () => undefined,
+  );
   await Promise.race([registration.deregister().catch(() => undefined), late]);
   waiting.abort();
 }

@@ -2,10 +2,10 @@
 
 import { Writable } from 'node:stream';
 
-/** A stream that readline treats as a TTY. It discards output while `isDrawn` is set. */
-export class Curtain extends Writable {
+/** A stream that readline treats as a TTY. It discards output while `isMuted` is set. */
+export class MutedOutput extends Writable {
   readonly #output: Writable;
-  isDrawn = false;
+  isMuted = false;
 
   constructor(output: Writable) {
     super();
@@ -19,17 +19,17 @@ export class Curtain extends Writable {
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: () => void): void {
-    if (!this.isDrawn) this.#output.write(chunk);
+    if (!this.isMuted) this.#output.write(chunk);
     done();
   }
 
   /** Runs a task with the output muted. */
-  async hide<T>(run: () => Promise<T>): Promise<T> {
-    this.isDrawn = true;
+  async whileMuted<T>(run: () => Promise<T>): Promise<T> {
+    this.isMuted = true;
     try {
       return await run();
     } finally {
-      this.isDrawn = false;
+      this.isMuted = false;
     }
   }
 }

@@ -4,8 +4,13 @@ import { isUtf8 } from 'node:buffer';
 import type { Client } from '../../../include/client.ts';
 import { textToBytes } from '../line/byte-text.ts';
 import { CommandError } from '../line/errors.ts';
-import { type CommandWords, completeWords, plainWords, takesValue } from '../line/next-words.ts';
-import { cutWords } from '../line/shell-words.ts';
+import {
+  type CommandTable,
+  completeWords,
+  positionalWords,
+  takesValue,
+} from '../line/next-words.ts';
+import { tokenizeShellLine } from '../line/shell-words.ts';
 
 /** Maximum number of keys offered per Tab: about one screenful. */
 export const COMPLETED_KEYS_MAX = 100;
@@ -33,10 +38,10 @@ export type Completion = [candidates: string[], replaced: string];
 export async function completeLine(
   line: string,
   client: Client,
-  commands: CommandWords,
+  commands: CommandTable,
 ): Promise<Completion> {
   try {
-    const { words, endsWithBlank } = cutWords(line);
+    const { words, endsWithBlank } = tokenizeShellLine(line);
     const last = endsWithBlank ? '' : (words.at(-1) ?? '');
     const before = endsWithBlank ? words : words.slice(0, -1);
     if (!isKeyNext(before, last, commands)) {
@@ -52,15 +57,15 @@ export async function completeLine(
   }
 }
 
-function isKeyNext(before: readonly string[], last: string, commands: CommandWords): boolean {
+function isKeyNext(before: readonly string[], last: string, commands: CommandTable): boolean {
   if (last.startsWith('-') || before.includes('--')) return false;
-  const [command = ''] = plainWords(before, commands);
+  const [command = ''] = positionalWords(before, commands);
   const keysMax = KEY_ARGUMENTS.get(command);
   if (keysMax === undefined) return false;
   // Use only this command's flags: --prefix takes a value in export but not in get.
   const own = new Map([[command, commands.get(command) ?? {}]]);
   if (takesValue(before.at(-1), own)) return false;
-  return plainWords(before, own).length <= keysMax;
+  return positionalWords(before, own).length <= keysMax;
 }
 
 /** Returns the keys that start with `start`, escaped for the command line. */
@@ -94,7 +99,7 @@ function isTypeable(key: Buffer): boolean {
   return isUtf8(key) && key[0] !== 0x2d && !/\p{Cc}/u.test(key.toString());
 }
 
-/** Escapes a word for use outside quotes. `cutWords` reverses it. */
+/** Escapes a word for use outside quotes. `tokenizeShellLine` reverses it. */
 function escapeWord(word: string): string {
   return word.replace(/[\s'"\\]|^#/gu, '\\$&');
 }

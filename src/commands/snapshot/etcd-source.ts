@@ -5,11 +5,11 @@ import { createReadStream } from 'node:fs';
 import type { ByteSource, EtcdHash } from '../../../include/etcd-files.ts';
 import type { SnapshotStatus } from '../../client/terminal/printer.ts';
 import { BoltReader } from '../../etcd-files/bbolt/reader.ts';
-import { damaged } from '../../etcd-files/damaged.ts';
+import { corruptFileError } from '../../etcd-files/damaged.ts';
 import { withFile } from '../../etcd-files/file-source.ts';
 import { hashKv } from '../../etcd-files/schema/hash-kv.ts';
-import { surveyDatabase } from '../../etcd-files/schema/survey.ts';
-import { adoptFile } from '../../etcd-files/store/adopt.ts';
+import { computeSnapshotStatus } from '../../etcd-files/schema/survey.ts';
+import { importEtcdFile } from '../../etcd-files/store/adopt.ts';
 import type { OnRead, SnapshotSource } from './snapshot-source.ts';
 
 /** Bytes read at once. */
@@ -27,7 +27,9 @@ export async function openEtcdSnapshot(
 ): Promise<SnapshotSource> {
   const { sizeBytes, expected } = await withFile(path, readHash);
   if (expected === undefined && !skipsHash) {
-    throw damaged('it has no checksum: give --skip-hash-check if it is a copy of member/snap/db');
+    throw corruptFileError(
+      'it has no checksum: give --skip-hash-check if it is a copy of member/snap/db',
+    );
   }
   const hash = createHash('sha256');
   let doneBytes = 0;
@@ -39,13 +41,17 @@ export async function openEtcdSnapshot(
     onRead(doneBytes, sizeBytes);
   }
   const sha256 = hash.digest();
-  if (!skipsHash && expected?.equals(sha256) === false) throw damaged('its checksum is wrong');
-  return { sha256, fill: (tell) => (map, directory) => adoptFile(map, path, directory, tell) };
+  if (!skipsHash && expected?.equals(sha256) === false)
+    throw corruptFileError('its checksum is wrong');
+  return {
+    sha256,
+    fill: (onProgress) => (map, directory) => importEtcdFile(map, path, directory, onProgress),
+  };
 }
 
 /** Returns the status of an etcd snapshot, as `etcdctl snapshot status` reports it. */
-export function surveyEtcdFile(path: string): Promise<SnapshotStatus> {
-  return withFile(path, (file) => surveyDatabase(new BoltReader(file)));
+export function readEtcdFileStatus(path: string): Promise<SnapshotStatus> {
+  return withFile(path, (file) => computeSnapshotStatus(new BoltReader(file)));
 }
 
 /** Computes etcd's HashKV of a snapshot's key history up to a revision. */

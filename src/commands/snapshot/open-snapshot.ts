@@ -4,14 +4,14 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { EtcdHash } from '../../../include/etcd-files.ts';
-import type { SnapshotFacts } from '../../../include/kvstore.ts';
+import type { SnapshotInfo } from '../../../include/kvstore.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import {
-  decodeSnapshotHead,
-  decodeSnapshotTail,
-  SNAPSHOT_HEAD_BYTES,
-  SNAPSHOT_TAIL_BYTES,
-  wrong,
+  decodeSnapshotHeader,
+  decodeSnapshotTrailer,
+  invalidSnapshot,
+  SNAPSHOT_HEADER_BYTES,
+  SNAPSHOT_TRAILER_BYTES,
 } from '../../client/operations/snapshot-file.ts';
 import type { SnapshotStatus } from '../../client/terminal/printer.ts';
 import { type FillStore, fillFromSnapshot } from '../../kvstore/snapshots/restore.ts';
@@ -37,17 +37,20 @@ export function openSnapshot(
   onRead: OnRead = () => {},
   skipsHash = false,
 ): Promise<SnapshotSource> {
-  return naming(path, async () => {
+  return withPathInErrors(path, async () => {
     if (await isEtcdFile(path)) {
       const { openEtcdSnapshot } = await import('./etcd-source.ts');
       const { sha256, fill } = await openEtcdSnapshot(path, onRead, skipsHash);
-      return { sha256, fill: (tell) => (map, to) => naming(path, () => fill(tell)(map, to)) };
+      return {
+        sha256,
+        fill: (onProgress) => (map, to) => withPathInErrors(path, () => fill(onProgress)(map, to)),
+      };
     }
     const { streamEnd, sizeBytes, sha256, facts } = await checkSnapshot(path, onRead);
-    const fill = (tell: OnRead): FillStore => {
-      const chunks = readPart(path, SNAPSHOT_HEAD_BYTES, streamEnd);
-      const told = counted(chunks, (doneBytes) => tell(doneBytes, sizeBytes));
-      return fillFromSnapshot(told, facts.hash);
+    const fill = (onProgress: OnRead): FillStore => {
+      const chunks = readPart(path, SNAPSHOT_HEADER_BYTES, streamEnd);
+      const countedChunks = counted(chunks, (doneBytes) => onProgress(doneBytes, sizeBytes));
+      return fillFromSnapshot(countedChunks, facts.hash);
     };
     return { sha256, fill };
   });
@@ -55,10 +58,10 @@ export function openSnapshot(
 
 /** Reads a whole snapshot and returns its status. @throws CommandError if the file is invalid */
 export function readSnapshotStatus(path: string): Promise<SnapshotStatus> {
-  return naming(path, async () => {
+  return withPathInErrors(path, async () => {
     if (await isEtcdFile(path)) {
-      const { surveyEtcdFile } = await import('./etcd-source.ts');
-      return surveyEtcdFile(path);
+      const { readEtcdFileStatus } = await import('./etcd-source.ts');
+      return readEtcdFileStatus(path);
     }
     const { sizeBytes, facts } = await checkSnapshot(path, () => {});
     const { hash, revision, keyCount } = facts;
@@ -68,9 +71,11 @@ export function readSnapshotStatus(path: string): Promise<SnapshotStatus> {
 
 /** Hashes the key history of an etcd snapshot. @throws CommandError if the file is invalid */
 export function readSnapshotHash(path: string, revision: number): Promise<EtcdHash> {
-  return naming(path, async () => {
+  return withPathInErrors(path, async () => {
     if (!(await isEtcdFile(path))) {
-      throw wrong('it is none of etcd: `kvorum snapshot status` has the hash of what kvorum saved');
+      throw invalidSnapshot(
+        'it is none of etcd: `kvorum snapshot status` has the hash of what kvorum saved',
+      );
     }
     const { hashEtcdFile } = await import('./etcd-source.ts');
     return hashEtcdFile(path, revision);
@@ -78,7 +83,7 @@ export function readSnapshotHash(path: string, revision: number): Promise<EtcdHa
 }
 
 /** Runs `read` and rethrows file and format errors as a CommandError that names the file. */
-async function naming<T>(path: string, read: () => Promise<T>): Promise<T> {
+async function withPathInErrors<T>(path: string, read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (cause) {
@@ -102,17 +107,17 @@ async function checkSnapshot(path: string, onRead: OnRead) {
   const { sizeBytes, streamBytes, sha256 } = await readEnds(path);
   const summary = new SnapshotSummary();
   const hash = createHash('sha256');
-  const streamEnd = SNAPSHOT_HEAD_BYTES + streamBytes;
+  const streamEnd = SNAPSHOT_HEADER_BYTES + streamBytes;
   let offset = 0;
   for await (const piece of readPart(path, 0, sizeBytes - sha256.length)) {
     hash.update(piece);
-    const from = Math.max(0, SNAPSHOT_HEAD_BYTES - offset);
+    const from = Math.max(0, SNAPSHOT_HEADER_BYTES - offset);
     summary.write(piece.subarray(from, Math.max(from, streamEnd - offset)));
     offset += piece.length;
     onRead(offset, sizeBytes);
   }
-  if (!hash.digest().equals(sha256)) throw wrong('its checksum is wrong: it is damaged');
-  const facts: SnapshotFacts = summary.finish();
+  if (!hash.digest().equals(sha256)) throw invalidSnapshot('its checksum is wrong: it is damaged');
+  const facts: SnapshotInfo = summary.finish();
   return { sizeBytes, sha256, streamEnd, facts };
 }
 
@@ -121,9 +126,9 @@ async function readEnds(path: string) {
   const file = await open(path, 'r');
   try {
     const { size: sizeBytes } = await file.stat();
-    decodeSnapshotHead(await readAt(file, 0, SNAPSHOT_HEAD_BYTES));
-    const tail = await readAt(file, sizeBytes - SNAPSHOT_TAIL_BYTES, SNAPSHOT_TAIL_BYTES);
-    return { sizeBytes, ...decodeSnapshotTail(tail, sizeBytes) };
+    decodeSnapshotHeader(await readAt(file, 0, SNAPSHOT_HEADER_BYTES));
+    const tail = await readAt(file, sizeBytes - SNAPSHOT_TRAILER_BYTES, SNAPSHOT_TRAILER_BYTES);
+    return { sizeBytes, ...decodeSnapshotTrailer(tail, sizeBytes) };
   } finally {
     await file.close();
   }
@@ -146,12 +151,12 @@ function readPart(path: string, start: number, end: number): AsyncIterable<Buffe
 
 async function* counted(
   chunks: AsyncIterable<Buffer>,
-  tell: (doneBytes: number) => void,
+  onProgress: (doneBytes: number) => void,
 ): AsyncIterable<Buffer> {
   let doneBytes = 0;
   for await (const chunk of chunks) {
     yield chunk;
     doneBytes += chunk.length;
-    tell(doneBytes);
+    onProgress(doneBytes);
   }
 }

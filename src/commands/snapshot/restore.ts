@@ -6,7 +6,7 @@ import { firstConfiguration } from '../../node/peers/roster.ts';
 import { restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
 import { checkBump } from '../line/check-bump.ts';
 import type { CommandContext } from '../line/context.ts';
-import { refuseArguments } from '../line/errors.ts';
+import { rejectArguments } from '../line/errors.ts';
 import { readCluster, singleNode } from '../server/conf-file.ts';
 import { type FlagReader, flagReader, readDataDir, readNodeId } from '../server/flags.ts';
 import { ProgressLine, progressBar } from '../terminal/progress-line.ts';
@@ -32,14 +32,14 @@ export async function restoreSnapshot(
 ): Promise<void> {
   checkBump(bumpRevision, marksCompacted);
   const flag = flagReader(argv, terminal.environment);
-  const { cluster: born, self } = await readMembers(argv, flag, isEtcdctl);
-  const { nodes, clusterId: bornId } = born;
+  const { cluster: initial, self } = await readMembers(argv, flag, isEtcdctl);
+  const { nodes, clusterId: bornId } = initial;
   const nodeId = self.id;
   const dataDir = readDataDir(flag);
 
   const line = new ProgressLine(terminal);
   const show = (what: string, doneBytes: number, sizeBytes: number): void => {
-    if (line.isOnScreen) line.show(`${what} ${progressBar(doneBytes, sizeBytes)}`);
+    if (line.isTty) line.show(`${what} ${progressBar(doneBytes, sizeBytes)}`);
   };
   const { sha256, fill } = await openSnapshot(
     path,
@@ -69,12 +69,12 @@ async function readMembers(
     const single = namesEtcdMember ? undefined : singleNode(flag);
     if (single !== undefined) return single;
     if (argv.listen !== undefined)
-      refuseArguments('--listen applies only to a single node without a nodes.conf');
+      rejectArguments('--listen applies only to a single node without a nodes.conf');
     const cluster = readCluster(flag);
     return { cluster, self: nodeOf(cluster, readNodeId(flag('id'))) };
   }
   if (argv.id !== undefined || argv.conf !== undefined) {
-    refuseArguments('--id and --conf name a member of nodes.conf: leave out --initial-cluster');
+    rejectArguments('--id and --conf name a member of nodes.conf: leave out --initial-cluster');
   }
   const { initialCluster, readInitialPlan } = await import('../etcd/plan.ts');
   const { optionOf } = await import('../etcd/options.ts');

@@ -12,7 +12,7 @@ import { formatByteSize } from '../../client/terminal/byte-size.ts';
 import { createSystemClock } from '../../clock.ts';
 import type { CommandContext } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { releasingWhenInterrupted } from '../line/interrupts.ts';
+import { withInterruptCleanup } from '../line/interrupts.ts';
 import { Progress, ProgressLine, progressBar } from '../terminal/progress-line.ts';
 
 /** Owner-only access, because a snapshot holds every value. */
@@ -39,7 +39,7 @@ export async function saveSnapshot(
     );
   };
   try {
-    await releasingWhenInterrupted(context, save);
+    await withInterruptCleanup(context, save);
     await rename(draft, path);
     await syncDirectory(dirname(path));
   } catch (cause) {

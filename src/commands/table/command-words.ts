@@ -15,8 +15,8 @@ import { EXPORT_FLAGS } from '../export.ts';
 import { GET_COMMAND_FLAGS } from '../get.ts';
 import { INIT_FLAGS } from '../init.ts';
 import { LEASE_KEEP_ALIVE_FLAGS, LEASE_TIMETOLIVE_FLAGS } from '../lease.ts';
-import type { CommandWords, KnownWords } from '../line/next-words.ts';
-import { ETCD_WORD } from '../line/program-words.ts';
+import type { CommandTable, CommandTables } from '../line/next-words.ts';
+import { ETCD_COMMAND } from '../line/program-words.ts';
 import type { Flags } from '../line/settings.ts';
 import { LOCK_FLAGS } from '../lock.ts';
 import { MAKE_MIRROR_FLAGS } from '../make-mirror.ts';
@@ -37,13 +37,13 @@ import { SNAPSHOT_HASHKV_FLAGS, SNAPSHOT_RESTORE_FLAGS, SNAPSHOT_SAVE_FLAGS } fr
 import { TOP_FLAGS } from '../top.ts';
 import { TXN_FLAGS } from '../txn.ts';
 import { USER_ADD_FLAGS, USER_GET_FLAGS, USER_PASSWD_FLAGS } from '../user.ts';
-import { V2_FLAGS, V2_WORDS } from '../v2/words.ts';
+import { V2_FLAGS, V2_SUBCOMMANDS } from '../v2/words.ts';
 import { WATCH_FLAGS } from '../watch.ts';
 
 const NO_FLAGS: Flags = {};
 
 /** The commands available in `kvorum shell`, including its built-ins. */
-export const SHELL_COMMANDS: CommandWords = new Map<string, Flags>([
+export const SHELL_COMMANDS: CommandTable = new Map<string, Flags>([
   ['help', NO_FLAGS],
   ['exit', NO_FLAGS],
   ['put', PUT_FLAGS],
@@ -131,23 +131,23 @@ export const SHELL_COMMANDS: CommandWords = new Map<string, Flags>([
   ['cert renew', CERT_RENEW_FLAGS],
   ['cert show', CERT_SHOW_FLAGS],
   ['v2', V2_FLAGS],
-  ...Object.entries(V2_WORDS).map(([word, { flags }]) => {
+  ...Object.entries(V2_SUBCOMMANDS).map(([word, { flags }]) => {
     return [`v2 ${word}`, { ...flags, ...V2_FLAGS }] as const;
   }),
   ['version', NO_FLAGS],
 ]);
 
 /** The commands of the `kvorum` program. */
-export const PROGRAM_COMMANDS: CommandWords = new Map([
+export const PROGRAM_COMMANDS: CommandTable = new Map([
   ...[...SHELL_COMMANDS].filter(([word]) => word !== 'exit'),
   ['shell', NO_FLAGS],
   ['init', INIT_FLAGS],
   ['serve', SERVE_FLAGS],
   ['dev', DEV_FLAGS],
-  [ETCD_WORD, ETCD_COMMAND_FLAGS],
+  [ETCD_COMMAND, ETCD_COMMAND_FLAGS],
   ['completion', NO_FLAGS],
   ...[...COMPLETION_SCRIPTS.keys()].map((shell) => [`completion ${shell}`, NO_FLAGS] as const),
 ]);
 
 /** Both tables, for modules that this file imports and that therefore cannot import it. */
-export const KNOWN_WORDS: KnownWords = { shell: SHELL_COMMANDS, program: PROGRAM_COMMANDS };
+export const COMMAND_TABLES: CommandTables = { shell: SHELL_COMMANDS, program: PROGRAM_COMMANDS };

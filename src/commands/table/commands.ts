@@ -5,7 +5,7 @@
 
 import type { Argv } from 'yargs';
 import type { CommandContext } from '../line/context.ts';
-import { ETCD_WORD } from '../line/program-words.ts';
+import { ETCD_COMMAND } from '../line/program-words.ts';
 
 /** Loads a command and adds it to a parser. */
 type AddCommand = (parser: Argv, context: CommandContext) => Promise<Argv>;
@@ -102,8 +102,8 @@ const COMMANDS: ReadonlyMap<string, AddCommand> = new Map([
   [
     'shell',
     async (to, context) => {
-      const { KNOWN_WORDS } = await import('./command-words.ts');
-      return to.command((await import('../shell.ts')).shellCommand(context, KNOWN_WORDS));
+      const { COMMAND_TABLES } = await import('./command-words.ts');
+      return to.command((await import('../shell.ts')).shellCommand(context, COMMAND_TABLES));
     },
   ],
   ['cert', async (to, context) => to.command((await import('../cert.ts')).certCommand(context))],
@@ -120,10 +120,10 @@ const COMMANDS: ReadonlyMap<string, AddCommand> = new Map([
     async (to, context) => to.command((await import('../version.ts')).versionCommand(context)),
   ],
   [
-    ETCD_WORD,
+    ETCD_COMMAND,
     async (to) =>
       to.command({
-        command: ETCD_WORD,
+        command: ETCD_COMMAND,
         describe: "run one node by etcd's flags",
         handler: () => {},
       }),

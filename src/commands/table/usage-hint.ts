@@ -1,14 +1,14 @@
 /** Explains an invalid command line with a "did you mean" suggestion and a pointer to the help. */
 
 import type { UsageError } from '../line/errors.ts';
-import { nearWord } from '../line/near-word.ts';
-import { commandsBehind, flagsBehind, plainWords } from '../line/next-words.ts';
+import { closestMatch } from '../line/near-word.ts';
+import { commandsAfter, flagsAfter, positionalWords } from '../line/next-words.ts';
 import { unknownCommand } from '../line/subcommands.ts';
 import { PROGRAM_COMMANDS } from './command-words.ts';
 
 /** Returns the text for stderr, including the final line feed. */
 export function explainUsage(failure: UsageError, line: readonly string[]): string {
-  const plain = plainWords(line, PROGRAM_COMMANDS);
+  const plain = positionalWords(line, PROGRAM_COMMANDS);
   const start = plain.findIndex((word) => PROGRAM_COMMANDS.has(word));
   const [first] = plain;
   // If the command is unknown, report that instead of its unknown flags.
@@ -19,13 +19,13 @@ export function explainUsage(failure: UsageError, line: readonly string[]): stri
   let command = PROGRAM_COMMANDS.has(`${word} ${next}`) ? `${word} ${next}` : word;
   let near: string | undefined;
   if (unknown?.kind === 'command') {
-    command = unknown.behind;
-    const behind = command === '' ? [] : [command];
-    near = nearWord(unknown.word, commandsBehind(behind, PROGRAM_COMMANDS));
+    command = unknown.parent;
+    const parents = command === '' ? [] : [command];
+    near = closestMatch(unknown.word, commandsAfter(parents, PROGRAM_COMMANDS));
   } else if (unknown?.kind === 'flag') {
-    near = nearWord(`--${unknown.word}`, flagsBehind(command.split(' '), PROGRAM_COMMANDS));
+    near = closestMatch(`--${unknown.word}`, flagsAfter(command.split(' '), PROGRAM_COMMANDS));
   }
-  const meant = near === undefined ? '' : `Did you mean ${near}? `;
+  const suggestion = near === undefined ? '' : `Did you mean ${near}? `;
   const help = command === '' ? 'kvorum --help' : `kvorum ${command} --help`;
-  return `Error: ${message}\n${meant}Run '${help}' for usage.\n`;
+  return `Error: ${message}\n${suggestion}Run '${help}' for usage.\n`;
 }

@@ -30,20 +30,20 @@ export async function runChild(options: ChildOptions): Promise<ChildFailure | un
   const { words, terminal, signal, passedOn = [] } = options;
   await terminal.drained();
   let child: ChildProcess | undefined;
-  const passOn = (name: NodeJS.Signals): void => {
+  const forward = (name: NodeJS.Signals): void => {
     child?.kill(name);
   };
-  const end = (): void => passOn('SIGTERM');
+  const end = (): void => forward('SIGTERM');
   // Listen before the command starts: a signal sent once it runs must not end this process.
-  for (const name of passedOn) process.on(name, passOn);
+  for (const name of passedOn) process.on(name, forward);
   signal?.addEventListener('abort', end);
   try {
     child = start(options);
     if (signal?.aborted === true) end();
-    return await ending(child, words[0] ?? '');
+    return await waitForExit(child, words[0] ?? '');
   } finally {
     signal?.removeEventListener('abort', end);
-    for (const name of passedOn) process.off(name, passOn);
+    for (const name of passedOn) process.off(name, forward);
   }
 }
 
@@ -63,7 +63,7 @@ function start({ words, terminal, environment, input }: ChildOptions): ChildProc
   return child;
 }
 
-function ending(child: ChildProcess, program: string): Promise<ChildFailure | undefined> {
+function waitForExit(child: ChildProcess, program: string): Promise<ChildFailure | undefined> {
   return new Promise((resolve) => {
     child.once('error', (error) => {
       resolve({ text: notRunText(program, error), exitCode: EXIT_NOT_RUN });

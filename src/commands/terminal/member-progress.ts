@@ -9,7 +9,7 @@ import { hexId } from '../../client/terminal/printer.ts';
 import { ProgressLine, progressBar } from './progress-line.ts';
 import type { Terminal } from './terminal.ts';
 
-const LOOK_MS = 200;
+const POLL_MS = 200;
 
 /** Waits until the members in `ids` that are to become voters are promoted or removed. */
 export async function awaitVoters(
@@ -31,7 +31,7 @@ export async function showOwnJoining(
   stopped: AbortSignal,
 ): Promise<void> {
   const line = new ProgressLine(terminal);
-  if (!line.isOnScreen) return;
+  if (!line.isTty) return;
   try {
     await showJoining(client, line, [id], stopped);
   } catch (failure) {
@@ -54,20 +54,20 @@ async function showJoining(
     if (joining.length === 0) return;
     const leader = await leaderStatus(client, members);
     line.show(joining.map((member) => describe(member, leader)).join('; '));
-    await pause(LOOK_MS);
+    await pause(POLL_MS);
   }
 }
 
 /** Describes a member's catch-up progress as the leader sees it. */
 export function describe({ id }: Member, leader: StatusReply | undefined): string {
-  const who = `member ${hexId(id)}`;
+  const label = `member ${hexId(id)}`;
   const peer = leader?.peers.find((one) => one.id === id);
-  if (leader === undefined || peer === undefined) return `${who}: no leader`;
-  if (!peer.isOnline) return `${who}: not started`;
+  if (leader === undefined || peer === undefined) return `${label}: no leader`;
+  if (!peer.isOnline) return `${label}: not started`;
   if (peer.snapshotSizeBytes > 0) {
-    return `${who}: snapshot ${progressBar(peer.snapshotSentBytes, peer.snapshotSizeBytes)}`;
+    return `${label}: snapshot ${progressBar(peer.snapshotSentBytes, peer.snapshotSizeBytes)}`;
   }
-  return `${who}: ${Math.max(0, leader.lastIndex - peer.matchIndex)} entries behind`;
+  return `${label}: ${Math.max(0, leader.lastIndex - peer.matchIndex)} entries behind`;
 }
 
 /** Returns the leader's status, or undefined if there is no reachable leader. */

@@ -1,7 +1,7 @@
 /** Progress display for long operations: one line that is redrawn in place. */
 
 import { formatByteSize } from '../../client/terminal/byte-size.ts';
-import { isScreen, type Terminal } from './terminal.ts';
+import { isTtyStream, type Terminal } from './terminal.ts';
 
 /** Width of the bar. With the rate and the time left, the line fits in 80 columns. */
 const BAR_COLUMNS = 20;
@@ -23,7 +23,7 @@ export function progressBar(done: number, size: number, unit: Unit = formatByteS
 }
 
 /** Formats the average rate, `27 MB/s`, followed by `, 8 s left` if `size` is known. */
-export function paceText(done: number, elapsedMs: number, unit: Unit, size?: number): string {
+export function rateText(done: number, elapsedMs: number, unit: Unit, size?: number): string {
   const perSecond = (done * 1_000) / Math.max(1, elapsedMs);
   const rate = `${unit(Math.round(perSecond))}/s`;
   if (size === undefined || done === 0) return rate;
@@ -40,30 +40,30 @@ function timeText(seconds: number): string {
 export class ProgressLine {
   readonly #terminal: Terminal;
   /** Whether the line is redrawn in place. In a pipe, each change becomes a new line. */
-  readonly isOnScreen: boolean;
+  readonly isTty: boolean;
   #shown = '';
 
   constructor(terminal: Terminal) {
     this.#terminal = terminal;
-    this.isOnScreen = isScreen(terminal.errorOutput);
+    this.isTty = isTtyStream(terminal.errorOutput);
   }
 
   /** Replaces the previous text. On a TTY, other output overwrites the line. */
   show(text: string): void {
     if (text === this.#shown) return;
     const blank = ' '.repeat(Math.max(0, this.#shown.length - text.length));
-    this.#terminal.writeError(this.isOnScreen ? `${text}${blank}\r` : `${text}\n`);
+    this.#terminal.writeError(this.isTty ? `${text}${blank}\r` : `${text}\n`);
     this.#shown = text;
   }
 
   /** Erases the line before other output is written. */
   clear(): void {
-    if (this.isOnScreen) this.show('');
+    if (this.isTty) this.show('');
   }
 
   /** Ends the line and leaves its text visible. */
   end(): void {
-    if (this.isOnScreen && this.#shown !== '') this.#terminal.writeError('\n');
+    if (this.isTty && this.#shown !== '') this.#terminal.writeError('\n');
   }
 }
 
@@ -81,9 +81,9 @@ export class Progress {
   show(done: number, size: number | undefined, unit: Unit): void {
     const nowMs = performance.now();
     const isDone = done === size;
-    if (!this.#line.isOnScreen || (!isDone && nowMs - this.#drawnMs < DRAW_MS)) return;
+    if (!this.#line.isTty || (!isDone && nowMs - this.#drawnMs < DRAW_MS)) return;
     this.#drawnMs = nowMs;
     const start = size === undefined ? unit(done) : progressBar(done, size, unit);
-    this.#line.show(`${start}, ${paceText(done, nowMs - this.#startMs, unit, size)}`);
+    this.#line.show(`${start}, ${rateText(done, nowMs - this.#startMs, unit, size)}`);
   }
 }

@@ -35,7 +35,7 @@ export type Terminal = {
 };
 
 /** Returns true if a stream is a TTY. Only the main thread can tell. */
-export function isScreen(stream: Readable | Writable): boolean {
+export function isTtyStream(stream: Readable | Writable): boolean {
   return 'isTTY' in stream && stream.isTTY === true;
 }
 
@@ -44,8 +44,8 @@ export function hasColours(
   stream: Writable,
   environment: Readonly<Record<string, string | undefined>>,
 ): boolean {
-  const { NO_COLOR: refusal = '', TERM: name } = environment;
-  return isScreen(stream) && refusal === '' && name !== 'dumb';
+  const { NO_COLOR: noColor = '', TERM: name } = environment;
+  return isTtyStream(stream) && noColor === '' && name !== 'dumb';
 }
 
 /** The format of log lines. */
@@ -53,7 +53,7 @@ export type LogStyle = 'json' | 'plain' | 'coloured';
 
 /** Chooses the log format for a stream of the main thread. */
 export function logStyleOf(output: Writable, { environment }: Terminal): LogStyle {
-  if (!isScreen(output)) return 'json';
+  if (!isTtyStream(output)) return 'json';
   return hasColours(output, environment) ? 'coloured' : 'plain';
 }
 
@@ -61,27 +61,27 @@ export function logStyleOf(output: Writable, { environment }: Terminal): LogStyl
 export const COLUMNS_DEFAULT = 80;
 
 /** Buffered output is flushed when it reaches this size. */
-const GATHER_BYTES = 64 * 1024;
+const FLUSH_BYTES = 64 * 1024;
 
 /** Creates a terminal from stdin, stdout and stderr streams. */
 export function createTerminal(
   streams: { input: Readable | undefined; output: Writable; errorOutput: Writable },
   environment: Readonly<Record<string, string | undefined>>,
 ): Terminal {
-  let gathered: Buffer[] = [];
-  let gatheredBytes = 0;
+  let buffered: Buffer[] = [];
+  let bufferedBytes = 0;
   let lines: Promise<LineQueue> | undefined;
   const flush = (): void => {
-    if (gatheredBytes > 0) streams.output.write(Buffer.concat(gathered));
-    gathered = [];
-    gatheredBytes = 0;
+    if (bufferedBytes > 0) streams.output.write(Buffer.concat(buffered));
+    buffered = [];
+    bufferedBytes = 0;
   };
   return {
     write: (chunk) => {
       const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
-      gathered.push(bytes);
-      gatheredBytes += bytes.length;
-      if (gatheredBytes >= GATHER_BYTES) flush();
+      buffered.push(bytes);
+      bufferedBytes += bytes.length;
+      if (bufferedBytes >= FLUSH_BYTES) flush();
     },
     writeError: (chunk) => {
       flush();

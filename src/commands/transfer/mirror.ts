@@ -9,7 +9,7 @@
 import type { Client, Operation } from '../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
 import { whenAborted } from '../line/interrupts.ts';
-import { persist } from './persist.ts';
+import { retryTransient } from './persist.ts';
 import { BATCH_BYTES, WriteBatch } from './write-batch.ts';
 
 /** The clusters and settings of a mirror. */
@@ -25,7 +25,7 @@ export type MirrorOptions = {
   /** Maximum number of writes per transaction. */
   readonly operationsMax: number;
   /** Called once when a transient failure starts, and once when it ends. */
-  readonly onTrouble: (text: string) => void;
+  readonly onWarning: (text: string) => void;
 };
 
 /** A write operation and its size. */
@@ -53,7 +53,7 @@ export class Mirror {
     const start =
       startRevision > 0
         ? startRevision
-        : (await this.#persist('source', signal, () => this.#copy(signal))) + 1;
+        : (await this.#retry('source', signal, () => this.#copy(signal))) + 1;
     await this.#follow(start, signal);
   }
 
@@ -75,7 +75,7 @@ export class Mirror {
     const watcher = source.watch(prefix, { prefix: true, startRevision });
     void whenAborted(signal).then(() => watcher.close());
     for await (const { events } of watcher) {
-      for (const revision of wholeRevisions(events)) {
+      for (const revision of groupByRevision(events)) {
         await this.#add(
           revision.map((event) => this.#writeOf(event)),
           signal,
@@ -99,17 +99,17 @@ export class Mirror {
     const batch = this.#batch;
     if (batch.count === 0) return;
     this.#batch = this.#newBatch();
-    await this.#persist('destination', signal, () => batch.write(this.#options.destination));
+    await this.#retry('destination', signal, () => batch.write(this.#options.destination));
     this.writtenCount += batch.count;
   }
 
-  #persist<T>(
-    who: 'source' | 'destination',
+  #retry<T>(
+    serverName: 'source' | 'destination',
     signal: AbortSignal,
     attempt: () => Promise<T>,
   ): Promise<T> {
-    const { onTrouble } = this.#options;
-    return persist({ who: `the ${who}`, signal, onTrouble }, attempt);
+    const { onWarning } = this.#options;
+    return retryTransient({ serverName: `the ${serverName}`, signal, onWarning }, attempt);
   }
 
   #newBatch(): WriteBatch {
@@ -135,7 +135,7 @@ export class Mirror {
 }
 
 /** Groups events by revision. */
-export function wholeRevisions(events: readonly WatchEvent[]): WatchEvent[][] {
+export function groupByRevision(events: readonly WatchEvent[]): WatchEvent[][] {
   const revisions: WatchEvent[][] = [];
   let last = 0;
   for (const event of events) {

@@ -2,40 +2,40 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { KvorumError, Retry } from '../../../include/errors.ts';
-import { RegistryTrouble } from '../discovery/registry.ts';
+import { UnavailableError } from '../discovery/registry.ts';
 
 /** Delay between retries, in milliseconds. */
 const RETRY_PAUSE_MS = 500;
 
 /** Options for `persist`. */
-export type Patience = {
+export type RetryOptions = {
   /** The cluster's name in messages. */
-  readonly who: string;
+  readonly serverName: string;
   readonly signal: AbortSignal;
   /** Called once when a transient failure starts, and once when it ends. */
-  readonly onTrouble: (text: string) => void;
+  readonly onWarning: (text: string) => void;
 };
 
 /** Returns true if an error from kvorum's client or from an HTTP API is transient. */
-export function mayPass(error: unknown): error is Error {
-  if (error instanceof RegistryTrouble) return true;
+export function isTransient(error: unknown): error is Error {
+  if (error instanceof UnavailableError) return true;
   return error instanceof KvorumError && error.retry !== Retry.Never;
 }
 
 /** Runs `attempt`, retrying transient failures until it succeeds or `signal` aborts. */
-export async function persist<T>(
-  { who, signal, onTrouble }: Patience,
+export async function retryTransient<T>(
+  { serverName, signal, onWarning }: RetryOptions,
   attempt: () => Promise<T>,
 ): Promise<T> {
   for (let failedCount = 0; ; failedCount += 1) {
     signal.throwIfAborted();
     try {
       const result = await attempt();
-      if (failedCount > 0) onTrouble(`${who} serves again`);
+      if (failedCount > 0) onWarning(`${serverName} serves again`);
       return result;
     } catch (error) {
-      if (!mayPass(error)) throw error;
-      if (failedCount === 0) onTrouble(`${who} does not serve: ${error.message}`);
+      if (!isTransient(error)) throw error;
+      if (failedCount === 0) onWarning(`${serverName} does not serve: ${error.message}`);
       await wait(RETRY_PAUSE_MS, undefined, { signal }).catch(() => {}); // the loop handles abort
     }
   }

@@ -26,10 +26,10 @@ const TARGETS: ReadonlyMap<string, Target> = new Map([
 const OPERATORS: readonly CompareOperator[] = ['=', '!=', '<', '>'];
 
 /** A parsed comparison or a syntax error. */
-export type ReadCompare = { readonly condition: Condition } | Complaint;
+export type ReadCompare = { readonly condition: Condition } | ScriptError;
 
 /** A syntax error in a line of a txn script. */
-export type Complaint = {
+export type ScriptError = {
   /** etcdctl's error message. */
   readonly text: string;
   readonly expected: string;
@@ -37,7 +37,7 @@ export type Complaint = {
 
 /** Parses one comparison line. */
 export function readCompare(line: string): ReadCompare {
-  const malformed = (expected: string): Complaint => ({
+  const malformed = (expected: string): ScriptError => ({
     text: `malformed comparison: ${line}`,
     expected,
   });
@@ -55,10 +55,10 @@ export function readCompare(line: string): ReadCompare {
   if (typeof key === 'string') return malformed(`${key}, in the key`);
   if (line[key.end] !== ')') return malformed('a ) right behind the key');
 
-  const [behind = '', sign = ''] = /^\)\s+(\S+)\s+/.exec(line.slice(key.end)) ?? [];
+  const [matched = '', sign = ''] = /^\)\s+(\S+)\s+/.exec(line.slice(key.end)) ?? [];
   const operator = OPERATORS.find((each) => each === sign);
   if (operator === undefined) return malformed('one of = != < > behind the ), blanks around it');
-  const start = key.end + behind.length;
+  const start = key.end + matched.length;
   if (line[start] !== '"') return malformed(`a value in double quotes behind ${operator}`);
   const operand = goUnquote(line, start);
   if (typeof operand === 'string') return malformed(`${operand}, in the value`);

@@ -6,14 +6,14 @@
 
 import type { Operation } from '../../../include/client.ts';
 import { commandArguments } from '../line/arguments.ts';
-import { CommandError, ExitCode, refuseArguments } from '../line/errors.ts';
-import { cutLineWords } from '../line/etcdctl-words.ts';
+import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
+import { tokenizeEtcdctlLine } from '../line/etcdctl-words.ts';
 import { parseInnerCommand } from '../line/inner-command.ts';
 import type { Flags } from '../line/settings.ts';
 import { DEL_FLAGS, readDeletion } from '../operations/deletion.ts';
 import { PUT_FLAGS, readPut, VALUE_NEEDED } from '../operations/put.ts';
 import { GET_FLAGS, readRange } from '../operations/range.ts';
-import type { Complaint } from './compare.ts';
+import type { ScriptError } from './compare.ts';
 
 /**
  * Parses one operation line.
@@ -23,14 +23,14 @@ import type { Complaint } from './compare.ts';
 export function readOperation(
   line: string,
   isEtcdctl: boolean,
-): { readonly operation: Operation } | Complaint {
-  const invalid = (expected: string): Complaint => ({
+): { readonly operation: Operation } | ScriptError {
+  const invalid = (expected: string): ScriptError => ({
     text: `invalid txn request: ${line}`,
     expected,
   });
-  const cut = cutLineWords(line);
-  if ('expected' in cut) return invalid(cut.expected);
-  const [command = '', ...rest] = cut.words;
+  const tokens = tokenizeEtcdctlLine(line);
+  if ('expected' in tokens) return invalid(tokens.expected);
+  const [command = '', ...rest] = tokens.words;
   if (rest.length === 0) {
     return {
       text: `invalid txn compare request: ${line}`,
@@ -38,7 +38,7 @@ export function readOperation(
     };
   }
   try {
-    const operation = operationOf(command, cut.words, isEtcdctl);
+    const operation = operationOf(command, tokens.words, isEtcdctl);
     return operation === undefined ? invalid('get, put or del') : { operation };
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
@@ -60,7 +60,7 @@ function operationOf(
     case 'put': {
       const argv = readFlags(words, PUT_FLAGS, isEtcdctl);
       const { key, value, options } = readPut(commandArguments(argv), argv);
-      return { put: key, value: value ?? refuseArguments(VALUE_NEEDED), ...options };
+      return { put: key, value: value ?? rejectArguments(VALUE_NEEDED), ...options };
     }
     case 'del': {
       const argv = readFlags(words, DEL_FLAGS, isEtcdctl);

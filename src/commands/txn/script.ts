@@ -7,7 +7,7 @@
 
 import type { Condition, Operation, Transaction } from '../../../include/client.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { type Complaint, readCompare } from './compare.ts';
+import { readCompare, type ScriptError } from './compare.ts';
 import { readOperation } from './operation.ts';
 
 /** The input of a txn script and how to read it. */
@@ -45,7 +45,7 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
   /** Reads lines up to a blank one. */
   const readPart = async <T>(
     name: keyof typeof PROMPTS,
-    read: (line: string) => T | Complaint,
+    read: (line: string) => T | ScriptError,
   ): Promise<T[]> => {
     prompt?.(PROMPTS[name]);
     const found: T[] = [];
@@ -53,8 +53,8 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
       const line = (await nextLine())?.trim();
       lineNumber += 1;
       if (line === undefined) {
-        const why = `EOF; line ${lineNumber}: expected a blank line behind the ${name}`;
-        throw new CommandError(ExitCode.BadInput, why);
+        const reason = `EOF; line ${lineNumber}: expected a blank line behind the ${name}`;
+        throw new CommandError(ExitCode.BadInput, reason);
       }
       if (line === '') {
         partCount += 1;
@@ -62,9 +62,9 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
       }
       try {
         found.push(acceptLine(line, lineNumber, read));
-      } catch (refusal) {
+      } catch (error) {
         if (rest === 'skip') await skipParts(nextLine, PART_COUNT - partCount);
-        throw refusal;
+        throw error;
       }
     }
   };
@@ -89,15 +89,19 @@ async function skipParts(nextLine: ScriptSource['nextLine'], count: number): Pro
   }
 }
 
-function acceptLine<T>(line: string, lineNumber: number, read: (line: string) => T | Complaint): T {
-  const found = explainRefusal(line, lineNumber, () => read(line));
-  if (!isComplaint(found)) return found;
-  const why = `${found.text}; line ${lineNumber}: expected ${found.expected}`;
-  throw new CommandError(ExitCode.BadInput, why);
+function acceptLine<T>(
+  line: string,
+  lineNumber: number,
+  read: (line: string) => T | ScriptError,
+): T {
+  const found = withLineContext(line, lineNumber, () => read(line));
+  if (!isScriptError(found)) return found;
+  const reason = `${found.text}; line ${lineNumber}: expected ${found.expected}`;
+  throw new CommandError(ExitCode.BadInput, reason);
 }
 
 /** Runs `read` and appends the line to a CommandError's message, keeping its exit code. */
-function explainRefusal<T>(line: string, lineNumber: number, read: () => T): T {
+function withLineContext<T>(line: string, lineNumber: number, read: () => T): T {
   try {
     return read();
   } catch (error) {
@@ -106,6 +110,6 @@ function explainRefusal<T>(line: string, lineNumber: number, read: () => T): T {
   }
 }
 
-function isComplaint(found: unknown): found is Complaint {
+function isScriptError(found: unknown): found is ScriptError {
   return typeof found === 'object' && found !== null && 'expected' in found;
 }

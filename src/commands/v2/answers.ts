@@ -2,7 +2,7 @@
 
 import type { V2Event, V2Node } from '../../../include/kvstore.ts';
 import type { V2Reply } from '../../../include/rpc.ts';
-import { type Json, printJson, showTime, unlessEmpty } from '../../client/terminal/json.ts';
+import { type Json, omitEmpty, printJson, showTime } from '../../client/terminal/json.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -12,13 +12,13 @@ export const V2_FORMATS = ['simple', 'extended', 'json'] as const;
 export type V2Format = (typeof V2_FORMATS)[number];
 
 /** A v2 event with the index from its response. */
-export type V2Told = V2Event & { readonly index: number };
+export type V2Result = V2Event & { readonly index: number };
 
 /** Exit code for a request that the cluster rejected, as in etcdctl v2. */
-export const EXIT_REFUSED = 4;
+export const EXIT_REJECTED = 4;
 
 /** etcd's messages for the v2 error codes. */
-const REFUSALS: ReadonlyMap<number, string> = new Map([
+const ERROR_MESSAGES: ReadonlyMap<number, string> = new Map([
   [100, 'Key not found'],
   [101, 'Compare failed'],
   [102, 'Not a file'],
@@ -38,24 +38,27 @@ export function readFormat(text: string): V2Format {
 }
 
 /** Builds an error in the style of etcdctl v2, which has an extra leading space. */
-export function complaint(text: string, exitCode: ExitCode = ExitCode.Error): CommandError {
+export function v2Error(text: string, exitCode: ExitCode = ExitCode.Error): CommandError {
   return new CommandError(exitCode, ` ${text}`);
 }
 
 /** Returns the event of a response. @throws CommandError if the response is an error */
-export function eventOf({ refusal, index, events }: V2Reply): V2Told {
+export function eventOf({ refusal, index, events }: V2Reply): V2Result {
   if (refusal !== undefined) {
     const { errorCode, cause } = refusal;
-    throw complaint(`${errorCode}: ${REFUSALS.get(errorCode)} (${cause}) [${index}]`, EXIT_REFUSED);
+    throw v2Error(
+      `${errorCode}: ${ERROR_MESSAGES.get(errorCode)} (${cause}) [${index}]`,
+      EXIT_REJECTED,
+    );
   }
   const [event] = events;
   if (event !== undefined) return { ...event, index };
-  throw complaint('the node has answered with nothing', EXIT_REFUSED);
+  throw v2Error('the node has answered with nothing', EXIT_REJECTED);
 }
 
 /** Prints the response for a key. */
-export function printTold(write: Terminal['write'], format: V2Format, told: V2Told): void {
-  const { action, node, prevNode, index, timeMs } = told;
+export function printResult(write: Terminal['write'], format: V2Format, result: V2Result): void {
+  const { action, node, prevNode, index, timeMs } = result;
   const isGone = action === 'delete';
   const print = (name: string, value: string | number | Buffer = ''): void => {
     write(name);
@@ -108,7 +111,7 @@ function nodeJson(node: V2Node, timeMs: number): Json {
     createdIndex,
     modifiedIndex,
     expiration: node.expirationMs === undefined ? undefined : showTime(node.expirationMs),
-    ttl: unlessEmpty(secondsLeft(node, timeMs)),
+    ttl: omitEmpty(secondsLeft(node, timeMs)),
   };
 }
 

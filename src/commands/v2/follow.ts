@@ -3,17 +3,17 @@
 import type { CommandContext } from '../line/context.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import { runChild } from '../terminal/child-command.ts';
-import { complaint, eventOf, printTold, type V2Told } from './answers.ts';
+import { eventOf, printResult, type V2Result, v2Error } from './answers.ts';
 import { numberOf, readKey, type V2Line } from './requests.ts';
 
 /** Prints the next change of a key or, with --forever, every change. @throws CommandError */
 export async function watchKey(line: V2Line, context: CommandContext): Promise<void> {
   const { terminal, argv, format } = line;
   await untilInterrupted(context, async (signal) => {
-    for await (const told of follow(line, signal)) {
-      if (told.node.isDirectory) continue;
-      if (argv.recursive === true) terminal.write(`[${told.action}] ${told.node.key}\n`);
-      printTold(terminal.write, format, told);
+    for await (const result of follow(line, signal)) {
+      if (result.node.isDirectory) continue;
+      if (argv.recursive === true) terminal.write(`[${result.action}] ${result.node.key}\n`);
+      printResult(terminal.write, format, result);
       await terminal.drained();
       if (argv.forever !== true) return;
     }
@@ -24,7 +24,7 @@ export async function watchKey(line: V2Line, context: CommandContext): Promise<v
 export async function runForChanges(line: V2Line, context: CommandContext): Promise<void> {
   const { terminal, args } = line;
   const [, ...words] = args;
-  if (words.length === 0) throw complaint('key and command to exec required');
+  if (words.length === 0) throw v2Error('key and command to exec required');
   await untilInterrupted(context, async (signal) => {
     for await (const { action, node } of follow(line, signal)) {
       if (node.isDirectory) {
@@ -44,15 +44,15 @@ export async function runForChanges(line: V2Line, context: CommandContext): Prom
 }
 
 /** Yields a key's events in order, each with the index from its response. */
-async function* follow(line: V2Line, signal: AbortSignal): AsyncGenerator<V2Told> {
+async function* follow(line: V2Line, signal: AbortSignal): AsyncGenerator<V2Result> {
   const { client, argv } = line;
   const key = readKey(line);
   const recursive = argv.recursive === true;
   const after = numberOf(argv, 'after-index');
   for (let next = after === undefined ? undefined : after + 1; ; ) {
     const from = next === undefined ? {} : { fromIndex: next };
-    const told = eventOf(await client.v2.wait(key, { ...from, recursive, signal }));
-    next = told.node.modifiedIndex + 1;
-    yield told;
+    const result = eventOf(await client.v2.wait(key, { ...from, recursive, signal }));
+    next = result.node.modifiedIndex + 1;
+    yield result;
   }
 }

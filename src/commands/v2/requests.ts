@@ -6,7 +6,7 @@ import { textToBytes } from '../line/byte-text.ts';
 import { ExitCode, ReportedFailure } from '../line/errors.ts';
 import { integerFlag } from '../line/flag-values.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { complaint, eventOf, printNames, printTold, type V2Format } from './answers.ts';
+import { eventOf, printNames, printResult, type V2Format, v2Error } from './answers.ts';
 import type { V2Command } from './words.ts';
 
 /** A parsed v2 command line with its client and terminal. */
@@ -24,8 +24,8 @@ export type V2Request = Exclude<V2Command, 'watch' | 'exec-watch'>;
 /** Runs a single-request v2 command. @throws CommandError */
 export async function runRequest(command: V2Request, line: V2Line): Promise<void> {
   const { terminal, format, argv } = line;
-  const told = eventOf(await ask(command, line));
-  const { node } = told;
+  const result = eventOf(await send(command, line));
+  const { node } = result;
   if (command === 'ls' && format === 'simple') {
     return printNames(terminal.write, node, argv.p === true);
   }
@@ -35,10 +35,10 @@ export async function runRequest(command: V2Request, line: V2Line): Promise<void
   }
   // In the simple format, directory changes print nothing, which suits scripts.
   if (node.isDirectory && format === 'simple') return;
-  printTold(terminal.write, format, told);
+  printResult(terminal.write, format, result);
 }
 
-async function ask(command: V2Request, line: V2Line): Promise<V2Reply> {
+async function send(command: V2Request, line: V2Line): Promise<V2Reply> {
   const { v2 } = line.client;
   const flags = line.argv;
   const options = { ...timeToLive(flags) };
@@ -77,7 +77,7 @@ async function ask(command: V2Request, line: V2Line): Promise<V2Reply> {
 export function readKey({ args }: Pick<V2Line, 'args'>): string {
   const [key = ''] = args;
   if (key !== '') return key;
-  throw complaint('key required');
+  throw v2Error('key required');
 }
 
 /** Returns the value argument or, if there is none, reads it from stdin. */
@@ -87,7 +87,7 @@ async function readValue({ args, terminal }: V2Line): Promise<Buffer> {
   const chunks: Buffer[] = [];
   for await (const chunk of terminal.input ?? []) chunks.push(Buffer.from(chunk));
   const read = Buffer.concat(chunks);
-  if (read.length === 0) throw complaint('value required');
+  if (read.length === 0) throw v2Error('value required');
   return read;
 }
 

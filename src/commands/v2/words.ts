@@ -37,10 +37,14 @@ const WATCH = {
 } as const satisfies Flags;
 
 /** A v2 subcommand's usage, description and flags. */
-export type V2Word = { readonly usage: string; readonly describe: string; readonly flags: Flags };
+export type V2Subcommand = {
+  readonly usage: string;
+  readonly describe: string;
+  readonly flags: Flags;
+};
 
 /** The v2 subcommands by name, in the order of the help text. */
-export const V2_WORDS = {
+export const V2_SUBCOMMANDS = {
   get: { usage: '<key>', describe: 'print the value of a key', flags: READ },
   set: {
     usage: '<key> <value>',
@@ -111,6 +115,6 @@ export const V2_WORDS = {
     describe: 'run a command for each change, until Ctrl-C',
     flags: WATCH,
   },
-} as const satisfies Readonly<Record<string, V2Word>>;
+} as const satisfies Readonly<Record<string, V2Subcommand>>;
 /** The name of a v2 subcommand. */
-export type V2Command = keyof typeof V2_WORDS;
+export type V2Command = keyof typeof V2_SUBCOMMANDS;

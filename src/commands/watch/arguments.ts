@@ -6,9 +6,9 @@
 
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { WatchOptions } from '../../../include/client.ts';
-import { argumentsBefore, argumentsBehind } from '../line/arguments.ts';
+import { argumentsAfterDashes, argumentsBeforeDashes } from '../line/arguments.ts';
 import { textToBytes } from '../line/byte-text.ts';
-import { refuseArguments } from '../line/errors.ts';
+import { rejectArguments } from '../line/errors.ts';
 import { integerFlag } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
 
@@ -21,7 +21,7 @@ export const WATCH_LINE_FLAGS = {
 } as const satisfies Flags;
 
 /** A parsed watch request. */
-export type WatchWanted = {
+export type WatchSpec = {
   readonly key: Buffer;
   readonly options: WatchOptions;
   /** The command to run for each event; empty for none. */
@@ -40,21 +40,21 @@ type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof WATCH_LINE_FLAGS>>;
 export function readWatch(
   argv: Argv,
   environment: Readonly<Record<string, string | undefined>>,
-): WatchWanted {
-  const given = argumentsBefore(argv);
+): WatchSpec {
+  const given = argumentsBeforeDashes(argv);
   const key = variable(environment, 'WATCH_KEY');
   if (key !== undefined && given.length > 0) {
-    refuseArguments('bad number of arguments (found conflicting environment key)');
+    rejectArguments('bad number of arguments (found conflicting environment key)');
   }
   const rangeEnd = variable(environment, 'WATCH_RANGE_END');
   const fromEnvironment = [key, rangeEnd].filter((each) => each !== undefined);
   const words = key === undefined ? given : fromEnvironment;
   const [first, end] = words;
-  if (first === undefined || words.length > 2) refuseArguments('bad number of arguments');
+  if (first === undefined || words.length > 2) rejectArguments('bad number of arguments');
 
   const prefix = argv.prefix ?? false;
   if (prefix && end !== undefined) {
-    refuseArguments('`range_end` and `--prefix` are mutually exclusive');
+    rejectArguments('`range_end` and `--prefix` are mutually exclusive');
   }
   const rev = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
   const options: WatchOptions = {
@@ -63,7 +63,7 @@ export function readWatch(
     progressNotify: argv['progress-notify'] ?? false,
     ...(end === undefined ? { prefix } : { rangeEnd: textToBytes(end) }),
   };
-  return { key: textToBytes(first), options, command: argumentsBehind(argv) ?? [] };
+  return { key: textToBytes(first), options, command: argumentsAfterDashes(argv) ?? [] };
 }
 
 function variable(

@@ -8,16 +8,16 @@
 import type { Watcher } from '../../../include/client.ts';
 import type { CommandContext, Invocation } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { cutLineWords } from '../line/etcdctl-words.ts';
+import { tokenizeEtcdctlLine } from '../line/etcdctl-words.ts';
 import { parseInnerCommand } from '../line/inner-command.ts';
-import { readWatch, WATCH_LINE_FLAGS, type WatchWanted } from './arguments.ts';
+import { readWatch, WATCH_LINE_FLAGS, type WatchSpec } from './arguments.ts';
 import { printWatch } from './print.ts';
 
 /** A parsed input line. */
 type LineRequest =
-  | { readonly kind: 'watch'; readonly wanted: WatchWanted }
+  | { readonly kind: 'watch'; readonly wanted: WatchSpec }
   | { readonly kind: 'progress' }
-  | { readonly kind: 'invalid'; readonly why: string };
+  | { readonly kind: 'invalid'; readonly reason: string };
 
 /** Reads and runs lines until the input ends, a watch's command fails or `signal` aborts. */
 export async function watchLines(
@@ -28,7 +28,7 @@ export async function watchLines(
   const { terminal } = context;
   const watchers: Watcher[] = [];
   const failed = new AbortController();
-  const startWatch = async ({ key, options, command }: WatchWanted): Promise<void> => {
+  const startWatch = async ({ key, options, command }: WatchSpec): Promise<void> => {
     const watcher = invocation.client.watch(key, { ...options, progressNotify: true });
     watchers.push(watcher);
     const printed = printWatch(context, invocation, watcher, command);
@@ -40,13 +40,13 @@ export async function watchLines(
     for (;;) {
       const line = await terminal.nextLine(AbortSignal.any([signal, failed.signal]));
       if (line === undefined) {
-        const why = 'Error reading watch request line: EOF';
-        throw new CommandError(ExitCode.BadInput, why);
+        const reason = 'Error reading watch request line: EOF';
+        throw new CommandError(ExitCode.BadInput, reason);
       }
       const request = readLine(line.trim(), context);
       if (request.kind === 'watch') await startWatch(request.wanted);
-      else if (request.kind === 'progress') askProgress(watchers);
-      else terminal.writeError(`Invalid command ${line.trim()} (${request.why})\n`);
+      else if (request.kind === 'progress') requestProgress(watchers);
+      else terminal.writeError(`Invalid command ${line.trim()} (${request.reason})\n`);
     }
   } finally {
     await Promise.all(watchers.map((watcher) => watcher.close()));
@@ -54,20 +54,20 @@ export async function watchLines(
 }
 
 /** Requests progress notifications, which arrive in each watcher's event stream. */
-function askProgress(watchers: readonly Watcher[]): void {
+function requestProgress(watchers: readonly Watcher[]): void {
   for (const watcher of watchers) watcher.progress().catch(() => {}); // reported by its iterator
 }
 
 function readLine(line: string, { terminal, isEtcdctl = false }: CommandContext): LineRequest {
-  const cut = cutLineWords(line);
-  if ('expected' in cut) return { kind: 'invalid', why: `expected ${cut.expected}` };
-  const [first] = cut.words;
-  if (first === 'progress' && cut.words.length === 1) return { kind: 'progress' };
-  if (first !== 'watch') return { kind: 'invalid', why: 'only support watch' };
+  const tokens = tokenizeEtcdctlLine(line);
+  if ('expected' in tokens) return { kind: 'invalid', reason: `expected ${tokens.expected}` };
+  const [first] = tokens.words;
+  if (first === 'progress' && tokens.words.length === 1) return { kind: 'progress' };
+  if (first !== 'watch') return { kind: 'invalid', reason: 'only support watch' };
   try {
-    const argv = parseInnerCommand(cut.words, WATCH_LINE_FLAGS, isEtcdctl);
+    const argv = parseInnerCommand(tokens.words, WATCH_LINE_FLAGS, isEtcdctl);
     return { kind: 'watch', wanted: readWatch(argv, terminal.environment) };
   } catch (error) {
-    return { kind: 'invalid', why: error instanceof Error ? error.message : String(error) };
+    return { kind: 'invalid', reason: error instanceof Error ? error.message : String(error) };
   }
 }

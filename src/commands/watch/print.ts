@@ -25,12 +25,12 @@ export async function printWatch(
   command: readonly string[],
 ): Promise<WatchEnding> {
   try {
-    for await (const told of watcher) {
-      if (told.events.length === 0) terminal.write(`progress notify: ${told.revision}\n`);
-      printer.watch(told, style);
+    for await (const response of watcher) {
+      if (response.events.length === 0) terminal.write(`progress notify: ${response.revision}\n`);
+      printer.watch(response, style);
       await terminal.drained();
       if (command.length === 0) continue;
-      for (const event of told.events) await runForEvent(terminal, command, event);
+      for (const event of response.events) await runForEvent(terminal, command, event);
     }
     return 'closed';
   } catch (error) {

@@ -28,7 +28,7 @@ export const BUCKET_FLAG = 1;
 export const BUCKET_HEADER_BYTES = 16;
 
 /** Count in a freelist's page header which means that the first element holds the real count. */
-export const COUNT_IS_FIRST = 0xffff;
+export const FREELIST_COUNT_OVERFLOW = 0xffff;
 
 /** Freelist page ID which means that no freelist is stored, so a writer scans for free pages. */
 export const NO_FREELIST: number = 2 ** 64;
@@ -66,12 +66,12 @@ export function writeU64(bytes: Buffer, offset: number, value: number): void {
 export function writePageHeader(
   bytes: Buffer,
   page: { readonly id: number; readonly kind: number; readonly count: number },
-  furtherPages: number,
+  overflowPages: number,
 ): void {
   writeU64(bytes, 0, page.id);
   bytes.writeUInt16LE(page.kind, 8);
   bytes.writeUInt16LE(page.count, 10);
-  bytes.writeUInt32LE(furtherPages, 12);
+  bytes.writeUInt32LE(overflowPages, 12);
 }
 
 /** Decodes a meta page. Returns undefined if the page is corrupt or is not a meta page. */

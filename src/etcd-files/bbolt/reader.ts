@@ -13,13 +13,13 @@ import {
   type ByteSource,
 } from '../../../include/etcd-files.ts';
 import { compareBytes } from '../../kvstore/map/slabs.ts';
-import { damaged } from '../damaged.ts';
+import { corruptFileError } from '../damaged.ts';
 import {
   BUCKET_FLAG,
   BUCKET_HEADER_BYTES,
-  COUNT_IS_FIRST,
   decodeMeta,
   ELEMENT_BYTES,
+  FREELIST_COUNT_OVERFLOW,
   type Meta,
   NO_FREELIST,
   PAGE_HEADER_BYTES,
@@ -31,7 +31,7 @@ import {
 const PAGE_BYTES = [4_096, 8_192, 16_384, 32_768, 65_536, 1_024, 2_048];
 
 /** Number of freelist IDs read per batch. */
-const FREE_IDS_AT_ONCE = 65_536;
+const FREE_IDS_PER_BATCH = 65_536;
 
 /** Number of meta pages at the start of the file. */
 const META_PAGES = 2;
@@ -84,7 +84,7 @@ export class BoltReader {
   readonly #source: ByteSource;
   readonly #meta: Meta;
   /** One bit per page, set if the page has been read or is free. */
-  readonly #seen: Uint8Array;
+  readonly #visited: Uint8Array;
   /** Each bucket's value by name; undefined once the bucket has been read. */
   readonly #buckets = new Map<string, Buffer | undefined>();
 
@@ -93,9 +93,9 @@ export class BoltReader {
     this.#source = source;
     this.#meta = findMeta(source);
     this.sizeBytes = this.#meta.pageCount * this.#meta.pageBytes;
-    this.#seen = new Uint8Array(Math.ceil(this.#meta.pageCount / 8));
-    for (let id = 0; id < META_PAGES; id += 1) this.#see(id);
-    if (this.#meta.freelistPage !== NO_FREELIST) this.#seeFree(this.#meta.freelistPage);
+    this.#visited = new Uint8Array(Math.ceil(this.#meta.pageCount / 8));
+    for (let id = 0; id < META_PAGES; id += 1) this.#markVisited(id);
+    if (this.#meta.freelistPage !== NO_FREELIST) this.#markFreePages(this.#meta.freelistPage);
     for (const leaf of this.#leavesOf(this.#page(this.#meta.rootPage), 'root', true)) {
       for (let slot = 0; slot < leaf.count; slot += 1) {
         this.#buckets.set(leaf.key(slot).toString('latin1'), leaf.value(slot));
@@ -118,7 +118,7 @@ export class BoltReader {
     const value = this.#buckets.get(name);
     if (value === undefined) return;
     this.#buckets.set(name, undefined);
-    if (value.length < BUCKET_HEADER_BYTES) throw damaged(`bucket ${name} has no root`);
+    if (value.length < BUCKET_HEADER_BYTES) throw corruptFileError(`bucket ${name} has no root`);
     const rootPage = readU64(value, 0);
     const root =
       rootPage === 0 ? { id: 0, bytes: value.subarray(BUCKET_HEADER_BYTES) } : this.#page(rootPage);
@@ -130,7 +130,7 @@ export class BoltReader {
     for (const page of this.#leafPages(root, 1)) {
       const leaf = readLeaf(page, name, hasBuckets);
       if (leaf.count === 0) continue;
-      if (last !== undefined && last.compare(leaf.key(0)) >= 0) throw disorder(page, name);
+      if (last !== undefined && last.compare(leaf.key(0)) >= 0) throw keyOrderError(page, name);
       last = leaf.key(leaf.count - 1);
       yield leaf;
     }
@@ -138,7 +138,7 @@ export class BoltReader {
 
   *#leafPages(page: Page, level: number): Generator<Page, void> {
     const { id, bytes } = page;
-    if (bytes.length < PAGE_HEADER_BYTES) throw damaged(`page ${id} is cut short`);
+    if (bytes.length < PAGE_HEADER_BYTES) throw corruptFileError(`page ${id} is cut short`);
     const kind = bytes.readUInt16LE(8);
     if (kind === PageKind.Leaf) {
       yield page;
@@ -147,9 +147,10 @@ export class BoltReader {
     const count = bytes.readUInt16LE(10);
     const isBranch = kind === PageKind.Branch && count > 0;
     if (!isBranch || PAGE_HEADER_BYTES + count * ELEMENT_BYTES > bytes.length) {
-      throw damaged(`page ${id} is neither leaf nor branch`);
+      throw corruptFileError(`page ${id} is neither leaf nor branch`);
     }
-    if (level >= BBOLT_LEVELS_MAX) throw damaged(`it has more than ${BBOLT_LEVELS_MAX} levels`);
+    if (level >= BBOLT_LEVELS_MAX)
+      throw corruptFileError(`it has more than ${BBOLT_LEVELS_MAX} levels`);
     for (let slot = 0; slot < count; slot += 1) {
       const child = readU64(bytes, PAGE_HEADER_BYTES + slot * ELEMENT_BYTES + 8);
       yield* this.#leafPages(this.#page(child), level + 1);
@@ -159,49 +160,56 @@ export class BoltReader {
   /** Reads an unvisited page and its overflow pages. */
   #page(id: number): Page {
     const { pageBytes } = this.#meta;
-    this.#see(id);
+    this.#markVisited(id);
     const bytes = this.#source.read(id * pageBytes, pageBytes);
-    const furtherPages = this.#headOf(id, bytes);
-    if (furtherPages === 0) return { id, bytes };
-    const runBytes = (furtherPages + 1) * pageBytes;
-    if (runBytes > BBOLT_PAGE_RUN_BYTES_MAX) throw damaged(`page ${id} has ${runBytes} bytes`);
-    for (let further = 1; further <= furtherPages; further += 1) this.#see(id + further);
+    const overflowPages = this.#checkHeader(id, bytes);
+    if (overflowPages === 0) return { id, bytes };
+    const runBytes = (overflowPages + 1) * pageBytes;
+    if (runBytes > BBOLT_PAGE_RUN_BYTES_MAX)
+      throw corruptFileError(`page ${id} has ${runBytes} bytes`);
+    for (let overflow = 1; overflow <= overflowPages; overflow += 1)
+      this.#markVisited(id + overflow);
     return { id, bytes: this.#source.read(id * pageBytes, runBytes) };
   }
 
   /** Validates a page's ID and extent. @returns its number of overflow pages */
-  #headOf(id: number, bytes: Buffer): number {
-    if (readU64(bytes, 0) !== id) throw damaged(`page ${id} is another one`);
-    const furtherPages = bytes.readUInt32LE(12);
-    if (id + furtherPages >= this.#meta.pageCount) throw damaged(`page ${id} is cut short`);
-    return furtherPages;
+  #checkHeader(id: number, bytes: Buffer): number {
+    if (readU64(bytes, 0) !== id) throw corruptFileError(`page ${id} is another one`);
+    const overflowPages = bytes.readUInt32LE(12);
+    if (id + overflowPages >= this.#meta.pageCount)
+      throw corruptFileError(`page ${id} is cut short`);
+    return overflowPages;
   }
 
-  #see(id: number): void {
-    if (id >= this.#meta.pageCount) throw damaged(`there is no page ${id}`);
+  #markVisited(id: number): void {
+    if (id >= this.#meta.pageCount) throw corruptFileError(`there is no page ${id}`);
     const slot = Math.floor(id / 8);
     const bit = 1 << (id % 8);
-    if ((this.#seen[slot]! & bit) !== 0) throw damaged(`page ${id} is in use twice, or free`);
-    this.#seen[slot]! |= bit;
+    if ((this.#visited[slot]! & bit) !== 0)
+      throw corruptFileError(`page ${id} is in use twice, or free`);
+    this.#visited[slot]! |= bit;
   }
 
   /** Marks the pages on the freelist as visited. */
-  #seeFree(id: number): void {
+  #markFreePages(id: number): void {
     const { pageBytes } = this.#meta;
-    this.#see(id);
+    this.#markVisited(id);
     const head = this.#source.read(id * pageBytes, pageBytes);
-    const furtherPages = this.#headOf(id, head);
-    if (head.readUInt16LE(8) !== PageKind.Freelist) throw damaged(`page ${id} is no freelist`);
-    for (let further = 1; further <= furtherPages; further += 1) this.#see(id + further);
-    const isLong = head.readUInt16LE(10) === COUNT_IS_FIRST;
+    const overflowPages = this.#checkHeader(id, head);
+    if (head.readUInt16LE(8) !== PageKind.Freelist)
+      throw corruptFileError(`page ${id} is no freelist`);
+    for (let overflow = 1; overflow <= overflowPages; overflow += 1)
+      this.#markVisited(id + overflow);
+    const isLong = head.readUInt16LE(10) === FREELIST_COUNT_OVERFLOW;
     const countInHead = head.readUInt16LE(10);
     let rest = isLong ? readU64(head, PAGE_HEADER_BYTES) : countInHead;
     let offset = PAGE_HEADER_BYTES + (isLong ? 8 : 0);
-    if (offset + rest * 8 > (furtherPages + 1) * pageBytes) throw damaged('its freelist is cut');
+    if (offset + rest * 8 > (overflowPages + 1) * pageBytes)
+      throw corruptFileError('its freelist is cut');
     while (rest > 0) {
-      const count = Math.min(rest, FREE_IDS_AT_ONCE);
+      const count = Math.min(rest, FREE_IDS_PER_BATCH);
       const ids = this.#source.read(id * pageBytes + offset, count * 8);
-      for (let at = 0; at < count; at += 1) this.#see(readU64(ids, at * 8));
+      for (let at = 0; at < count; at += 1) this.#markVisited(readU64(ids, at * 8));
       rest -= count;
       offset += count * 8;
     }
@@ -221,37 +229,38 @@ function findMeta(source: ByteSource): Meta {
     if (newest === undefined) continue;
     if (newest.pageCount * pageBytes > source.sizeBytes) {
       const sizeBytes = newest.pageCount * pageBytes;
-      throw damaged(`it has ${source.sizeBytes} bytes of ${sizeBytes}`);
+      throw corruptFileError(`it has ${source.sizeBytes} bytes of ${sizeBytes}`);
     }
     return newest;
   }
-  throw damaged('its first pages are not those of a database');
+  throw corruptFileError('its first pages are not those of a database');
 }
 
-function disorder({ id }: Page, name: string): Error {
-  return damaged(`the keys of bucket ${name} are out of order in page ${id}`);
+function keyOrderError({ id }: Page, name: string): Error {
+  return corruptFileError(`the keys of bucket ${name} are out of order in page ${id}`);
 }
 
 /** Validates the bounds and order of a leaf's pairs, so that callers do not have to. */
 function readLeaf({ id, bytes }: Page, name: string, hasBuckets: boolean): Leaf {
   const count = bytes.readUInt16LE(10);
   const dataOffset = PAGE_HEADER_BYTES + count * ELEMENT_BYTES;
-  if (dataOffset > bytes.length) throw damaged(`page ${id} is cut short`);
+  if (dataOffset > bytes.length) throw corruptFileError(`page ${id} is cut short`);
   let end = dataOffset;
   let lastStart = 0;
   let lastKeyBytes = 0;
   for (let slot = 0; slot < count; slot += 1) {
     const element = PAGE_HEADER_BYTES + slot * ELEMENT_BYTES;
     const isBucket = (bytes.readUInt32LE(element) & BUCKET_FLAG) !== 0;
-    if (isBucket !== hasBuckets) throw damaged(`bucket ${name} has what etcd does not put there`);
+    if (isBucket !== hasBuckets)
+      throw corruptFileError(`bucket ${name} has what etcd does not put there`);
     const start = element + bytes.readUInt32LE(element + 4);
-    if (start < end) throw damaged(`pairs of page ${id} overlap`);
+    if (start < end) throw corruptFileError(`pairs of page ${id} overlap`);
     const keyEnd = start + bytes.readUInt32LE(element + 8);
     end = keyEnd + bytes.readUInt32LE(element + 12);
-    if (end > bytes.length) throw damaged(`a pair of page ${id} is cut short`);
+    if (end > bytes.length) throw corruptFileError(`a pair of page ${id} is cut short`);
     const keyBytes = keyEnd - start;
     if (slot > 0 && compareBytes(bytes, lastStart, lastKeyBytes, bytes, start, keyBytes) >= 0) {
-      throw disorder({ id, bytes }, name);
+      throw keyOrderError({ id, bytes }, name);
     }
     lastStart = start;
     lastKeyBytes = keyBytes;

@@ -16,9 +16,9 @@ import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import {
   BUCKET_FLAG,
   BUCKET_HEADER_BYTES,
-  COUNT_IS_FIRST,
   ELEMENT_BYTES,
   encodeMeta,
+  FREELIST_COUNT_OVERFLOW,
   PAGE_HEADER_BYTES,
   PageKind,
   writePageHeader,
@@ -47,10 +47,10 @@ const ZEROS = Buffer.alloc(256 * PAGE_BYTES);
 type Child = { readonly key: Buffer; readonly id: number };
 
 /** Receives a piece of the file and takes ownership of it. */
-type Take = (piece: Buffer) => void;
+type PieceSink = (piece: Buffer) => void;
 
 /** The amount of data to write. */
-export type Amount = {
+export type DataSize = {
   readonly bucketCount: number;
   readonly pairCount: number;
   /** Total size of all keys and values. */
@@ -62,7 +62,7 @@ export type Amount = {
  * PAGE_BYTES and needs a key and an element in a branch, so one extra page is allowed for each of
  * the two. Each bucket also gets one last leaf and one last branch.
  */
-export function pagesFor({ bucketCount, pairCount, dataBytes }: Amount): number {
+export function pagesFor({ bucketCount, pairCount, dataBytes }: DataSize): number {
   const leafBytes = dataBytes + pairCount * ELEMENT_BYTES;
   const closedPages = Math.ceil(leafBytes / PAGE_FILL_BYTES) + bucketCount;
   const pages = Math.ceil(leafBytes / PAGE_BYTES) + 2 * closedPages + 2 * bucketCount;
@@ -77,7 +77,7 @@ function freelistPagesFor(pageCount: number): number {
 /** Writes a bbolt database. */
 export class BoltWriter {
   readonly sizeBytes: number;
-  readonly #take: Take;
+  readonly #sink: PieceSink;
   readonly #pageCount: number;
   readonly #freelistPage: number;
   #nextPage = FIRST_PAGE;
@@ -92,20 +92,20 @@ export class BoltWriter {
   #leaves: Child[] = [];
 
   /** @param pageCount at least `pagesFor` of the data to be written */
-  constructor(pageCount: number, take: Take) {
-    this.#take = take;
+  constructor(pageCount: number, sink: PieceSink) {
+    this.#sink = sink;
     this.#pageCount = pageCount;
     this.sizeBytes = pageCount * PAGE_BYTES;
     this.#freelistPage = pageCount - 1 - freelistPagesFor(pageCount);
     const meta = { pageBytes: PAGE_BYTES, rootPage: pageCount - 1, pageCount };
     for (const transaction of [0, 1]) {
-      take(encodeMeta(transaction, { ...meta, transaction, freelistPage: this.#freelistPage }));
+      sink(encodeMeta(transaction, { ...meta, transaction, freelistPage: this.#freelistPage }));
     }
   }
 
   /** Appends a pair, whose key must sort after the bucket's last. Both buffers are borrowed. */
   put(key: Buffer, value: Buffer): void {
-    const offset = this.place(key.length, value.length);
+    const offset = this.reserve(key.length, value.length);
     key.copy(this.bytes, offset);
     value.copy(this.bytes, offset + key.length);
   }
@@ -115,7 +115,7 @@ export class BoltWriter {
    *
    * @returns the offset in `bytes` for the key, which the value directly follows
    */
-  place(keyBytes: number, valueBytes: number): number {
+  reserve(keyBytes: number, valueBytes: number): number {
     if (this.#used + this.#count * ELEMENT_BYTES >= PAGE_FILL_BYTES) this.#closeLeaf();
     const offset = this.#used;
     this.#used += keyBytes + valueBytes;
@@ -160,9 +160,9 @@ export class BoltWriter {
   #freelist({ from, count }: { readonly from: number; readonly count: number }): Buffer {
     const pages = this.#pageCount - 1 - this.#freelistPage;
     const bytes = Buffer.alloc(pages * PAGE_BYTES);
-    const isLong = count >= COUNT_IS_FIRST;
+    const isLong = count >= FREELIST_COUNT_OVERFLOW;
     const id = this.#freelistPage;
-    const head = { id, kind: PageKind.Freelist, count: isLong ? COUNT_IS_FIRST : count };
+    const head = { id, kind: PageKind.Freelist, count: isLong ? FREELIST_COUNT_OVERFLOW : count };
     writePageHeader(bytes, head, pages - 1);
     if (isLong) writeU64(bytes, PAGE_HEADER_BYTES, count);
     const offset = PAGE_HEADER_BYTES + (isLong ? 8 : 0);
@@ -230,10 +230,10 @@ export class BoltWriter {
   #emit(page: Buffer): void {
     this.#nextPage += page.length / PAGE_BYTES;
     if (this.#nextPage > this.#freelistPage) {
-      const why = `kvorum: the snapshot does not fit into the ${this.sizeBytes} bytes announced`;
-      throw new KvorumError(ErrorCode.SnapshotFailed, why);
+      const reason = `kvorum: the snapshot does not fit into the ${this.sizeBytes} bytes announced`;
+      throw new KvorumError(ErrorCode.SnapshotFailed, reason);
     }
-    this.#take(page);
+    this.#sink(page);
   }
 }
 

@@ -18,7 +18,7 @@
 import type { EtcdAlarm, EtcdLease, EtcdMeta } from '../../../include/etcd-files.ts';
 import type { Permission, PermissionType } from '../../../include/kvstore.ts';
 import type { BoltReader } from '../bbolt/reader.ts';
-import { damaged } from '../damaged.ts';
+import { corruptFileError } from '../damaged.ts';
 import { FieldReader } from './fields.ts';
 
 /** Names of buckets. */
@@ -37,11 +37,11 @@ export const Bucket = {
 
 /** Size of a revision key, and of a tombstone's revision key. */
 export const REVISION_BYTES = 17;
-export const DELETION_BYTES = 18;
+export const TOMBSTONE_BYTES = 18;
 
 /** The separator in a revision key ('_'), and the suffix of a tombstone ('t'). */
 export const REVISION_MARK = 0x5f;
-export const DELETION_MARK = 0x74;
+export const TOMBSTONE_MARK = 0x74;
 
 const fields = new FieldReader();
 const inner = new FieldReader();
@@ -56,9 +56,9 @@ export function mainOf(revision: Buffer): number {
 export function checkRevisionKey(bytes: Buffer, start: number, end: number): boolean {
   const sizeBytes = end - start;
   const isDeletion =
-    sizeBytes === DELETION_BYTES && bytes[start + REVISION_BYTES] === DELETION_MARK;
+    sizeBytes === TOMBSTONE_BYTES && bytes[start + REVISION_BYTES] === TOMBSTONE_MARK;
   if (!isDeletion && sizeBytes !== REVISION_BYTES) {
-    throw damaged(`a revision has ${sizeBytes} bytes`);
+    throw corruptFileError(`a revision has ${sizeBytes} bytes`);
   }
   return isDeletion;
 }
@@ -160,7 +160,7 @@ function decodePermission(bytes: Buffer): Permission {
     else if (inner.field === 2) key = Buffer.from(inner.bytes);
     else if (inner.field === 3) rangeEnd = Buffer.from(inner.bytes);
   }
-  if (type > 2) throw damaged(`a permission has type ${type}`);
+  if (type > 2) throw corruptFileError(`a permission has type ${type}`);
   return { type: type as PermissionType, key, rangeEnd, isDenial: false };
 }
 
@@ -178,6 +178,6 @@ function readPairs(database: BoltReader, name: string): ReadonlyMap<string, Buff
 /** Reads a big-endian u64. @throws KvorumError FrameMalformed if it is not a safe integer */
 export function readCounter(bytes: Buffer, offset: number, what: string): number {
   const value = bytes.readUInt32BE(offset) * 0x1_0000_0000 + bytes.readUInt32BE(offset + 4);
-  if (value > Number.MAX_SAFE_INTEGER) throw damaged(`${what} is ${value}`);
+  if (value > Number.MAX_SAFE_INTEGER) throw corruptFileError(`${what} is ${value}`);
   return value;
 }

@@ -3,7 +3,7 @@
 import type { EtcdLease, EtcdMember } from '../../../include/etcd-files.ts';
 import type { KeyValue, Permission } from '../../../include/kvstore.ts';
 import type { BoltWriter } from '../bbolt/writer.ts';
-import { DELETION_BYTES, DELETION_MARK, REVISION_BYTES, REVISION_MARK } from './database.ts';
+import { REVISION_BYTES, REVISION_MARK, TOMBSTONE_BYTES, TOMBSTONE_MARK } from './database.ts';
 import { Wire } from './fields.ts';
 
 /** Encodes a revision key as the meta bucket stores it. */
@@ -27,18 +27,18 @@ export function putRevision(
   isDeletion: boolean,
 ): void {
   const { key, value, createRevision, version } = kv;
-  const lease = isDeletion || kv.lease === 0n ? 0 : splitLease(kv.lease);
+  const lease = isDeletion || kv.lease === 0n ? 0 : splitInt64(kv.lease);
   let messageBytes = 1 + varintBytes(key.length) + key.length;
   if (!isDeletion) {
     messageBytes += 3 + varintBytes(createRevision) + varintBytes(main) + varintBytes(version);
     if (value.length > 0) messageBytes += 1 + varintBytes(value.length) + value.length;
     if (lease !== 0) messageBytes += 1 + varintBytes(lease.low, lease.high);
   }
-  const keyBytes = isDeletion ? DELETION_BYTES : REVISION_BYTES;
-  let offset = writer.place(keyBytes, messageBytes);
+  const keyBytes = isDeletion ? TOMBSTONE_BYTES : REVISION_BYTES;
+  let offset = writer.reserve(keyBytes, messageBytes);
   const { bytes } = writer;
   putRevisionKey(bytes, offset, main, sub);
-  if (isDeletion) bytes[offset + REVISION_BYTES] = DELETION_MARK;
+  if (isDeletion) bytes[offset + REVISION_BYTES] = TOMBSTONE_MARK;
   offset = putBytes(bytes, offset + keyBytes, 1, key);
   if (isDeletion) return;
   offset = putNumber(bytes, offset, 2, createRevision);
@@ -50,7 +50,7 @@ export function putRevision(
 
 /** Encodes a leasepb.Lease. */
 export function encodeLease({ id, ttlSeconds, remainingSeconds }: EtcdLease): Buffer {
-  const { low, high } = splitLease(id);
+  const { low, high } = splitInt64(id);
   const parts = [numberField(1, low, high), numberField(2, ttlSeconds)];
   if (remainingSeconds > 0) parts.push(numberField(3, remainingSeconds));
   return Buffer.concat(parts);
@@ -58,12 +58,12 @@ export function encodeLease({ id, ttlSeconds, remainingSeconds }: EtcdLease): Bu
 
 /** Encodes an authpb.User. An empty hash sets the no-password option. */
 export function encodeUser(name: string, passwordHash: string, roles: readonly string[]): Buffer {
-  const isWithout = passwordHash === '';
+  const hasNoPassword = passwordHash === '';
   return Buffer.concat([
     bytesField(1, Buffer.from(name)),
-    ...(isWithout ? [] : [bytesField(2, Buffer.from(passwordHash))]),
+    ...(hasNoPassword ? [] : [bytesField(2, Buffer.from(passwordHash))]),
     ...roles.map((role) => bytesField(3, Buffer.from(role))),
-    bytesField(4, isWithout ? numberField(1, 1) : Buffer.alloc(0)),
+    bytesField(4, hasNoPassword ? numberField(1, 1) : Buffer.alloc(0)),
   ]);
 }
 
@@ -84,7 +84,7 @@ export function encodeRole(name: string, permissions: readonly Permission[]): Bu
 
 /** Encodes an AlarmMember: the member's ID and the alarm type. */
 export function encodeAlarm(memberId: bigint, kind: number): Buffer {
-  const { low, high } = splitLease(memberId);
+  const { low, high } = splitInt64(memberId);
   return Buffer.concat([numberField(1, low, high), numberField(2, kind)]);
 }
 
@@ -108,7 +108,7 @@ function putRevisionKey(bytes: Buffer, offset: number, main: number, sub: number
   bytes.writeUInt32BE(sub, offset + 13);
 }
 
-function splitLease(id: bigint): { readonly low: number; readonly high: number } {
+function splitInt64(id: bigint): { readonly low: number; readonly high: number } {
   const low = Number(BigInt.asUintN(32, id));
   return { low, high: Number(BigInt.asUintN(32, id >> 32n)) };
 }

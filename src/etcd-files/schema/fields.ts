@@ -3,7 +3,7 @@
  * it allocates nothing for a field unless the caller requests the value.
  */
 
-import { damaged } from '../damaged.ts';
+import { corruptFileError } from '../damaged.ts';
 
 /** Protobuf wire types. */
 export const Wire = { Varint: 0, Fixed64: 1, Bytes: 2, Fixed32: 5 } as const;
@@ -55,7 +55,7 @@ export class FieldReader {
       this.#skip(this.number);
     } else if (this.wire === Wire.Fixed64) this.#skip(8);
     else if (this.wire === Wire.Fixed32) this.#skip(4);
-    else throw damaged(`a field travels in way ${this.wire}`);
+    else throw corruptFileError(`a field travels in way ${this.wire}`);
     return true;
   }
 
@@ -73,14 +73,14 @@ export class FieldReader {
 
   /** The field's bytes, as a view. */
   get bytes(): Buffer {
-    if (this.wire !== Wire.Bytes) throw damaged(`field ${this.field} has no bytes`);
+    if (this.wire !== Wire.Bytes) throw corruptFileError(`field ${this.field} has no bytes`);
     return this.#bytes.subarray(this.#start, this.#offset);
   }
 
   #skip(sizeBytes: number): void {
     this.#start = this.#offset;
     this.#offset += sizeBytes;
-    if (this.#offset > this.#messageEnd) throw damaged(`field ${this.field} is cut short`);
+    if (this.#offset > this.#messageEnd) throw corruptFileError(`field ${this.field} is cut short`);
   }
 
   #varint(): void {
@@ -88,7 +88,7 @@ export class FieldReader {
     let low = 0;
     let high = 0;
     for (let shift = 0; shift < 70; shift += 7) {
-      if (this.#offset === this.#messageEnd) throw damaged('a message is cut short');
+      if (this.#offset === this.#messageEnd) throw corruptFileError('a message is cut short');
       const byte = bytes[this.#offset]!;
       this.#offset += 1;
       const bits = byte & 0x7f;
@@ -103,6 +103,6 @@ export class FieldReader {
         return;
       }
     }
-    throw damaged('a number has more than 10 bytes');
+    throw corruptFileError('a number has more than 10 bytes');
   }
 }

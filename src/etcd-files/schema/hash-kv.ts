@@ -23,13 +23,14 @@ const NEVER_COMPACTED = -1;
  * @param asked 0 for the latest revision
  * @throws KvorumError Compacted, FutureRevision
  */
-export function hashKv(open: () => BoltReader, asked: number): EtcdHash {
+export function hashKv(open: () => BoltReader, requestedRevision: number): EtcdHash {
   const { scheduledCompaction, finishedCompaction } = readMeta(open());
   const compacted = Math.max(scheduledCompaction, finishedCompaction);
   const newest = Math.max(newestRevision(open()), compacted);
-  if (asked > 0 && asked < compacted) throw new KvorumError(ErrorCode.Compacted);
-  if (asked > newest) throw new KvorumError(ErrorCode.FutureRevision);
-  const revision = asked > 0 ? asked : newest;
+  if (requestedRevision > 0 && requestedRevision < compacted)
+    throw new KvorumError(ErrorCode.Compacted);
+  if (requestedRevision > newest) throw new KvorumError(ErrorCode.FutureRevision);
+  const revision = requestedRevision > 0 ? requestedRevision : newest;
 
   const kept = compacted > 0 ? keptRevisions(open(), revision) : undefined;
   let hash = crc32c(Buffer.from(Bucket.Key));

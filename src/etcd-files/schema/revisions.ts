@@ -4,7 +4,7 @@
  */
 
 import type { BoltReader, Leaf } from '../bbolt/reader.ts';
-import { damaged } from '../damaged.ts';
+import { corruptFileError } from '../damaged.ts';
 import { Bucket, checkRevisionKey, readCounter } from './database.ts';
 import { FieldReader, Wire } from './fields.ts';
 
@@ -42,8 +42,8 @@ export class RevisionReader {
     const { main, sub } = this;
     this.#read(this.#leaf, this.#slot);
     const isLater = this.main > main || (this.main === main && this.sub > sub);
-    if (!isLater || this.main === 0) throw damaged(`revision ${this.main} is there twice`);
-    if (this.keyStart === this.keyEnd) throw damaged(`revision ${this.main} names no key`);
+    if (!isLater || this.main === 0) throw corruptFileError(`revision ${this.main} is there twice`);
+    if (this.keyStart === this.keyEnd) throw corruptFileError(`revision ${this.main} names no key`);
     return true;
   }
 

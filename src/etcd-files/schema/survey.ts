@@ -5,7 +5,7 @@ import { crc32c } from '../castagnoli.ts';
 import { Bucket, mainOf } from './database.ts';
 
 /** Scans a whole database and returns its hash, revision, key count and size. */
-export function surveyDatabase(database: BoltReader) {
+export function computeSnapshotStatus(database: BoltReader) {
   let hash = 0;
   let revision = 0;
   let keyCount = 0;

@@ -12,10 +12,10 @@ import { join } from 'node:path';
 import type { EtcdMeta } from '../../../include/etcd-files.ts';
 import {
   AUTH_NAME_BYTES_MAX,
+  type BulkLoad,
   type ByteMap,
   KEY_BYTES_MAX,
   LONG_KEYS_VERSION,
-  type MapFill,
   NEVER_COMPACTED,
   PASSWORD_HASH_BYTES_MAX,
   ROLE_BYTES_MAX,
@@ -38,16 +38,16 @@ import {
 import { attachKey, putLease } from '../../kvstore/state/lease-table.ts';
 import { loadState, SUB_MAX, saveState } from '../../kvstore/state/store-state.ts';
 import { BoltReader } from '../bbolt/reader.ts';
-import { damaged } from '../damaged.ts';
+import { corruptFileError } from '../damaged.ts';
 import { withFile } from '../file-source.ts';
 import { readLeases, readMeta, readRoles, readUsers } from '../schema/database.ts';
 import { RevisionReader } from '../schema/revisions.ts';
-import { encodeLeaseId, KeyChains, type KeySinks, sortStep } from './key-chains.ts';
-import { OutsizedFound } from './outsized-found.ts';
+import { addStep, encodeLeaseId, KeyChains, type KeySinks } from './key-chains.ts';
+import { OversizedTracker } from './outsized-found.ts';
 import { PairSorter } from './pair-sorter.ts';
 
 /** Bytes processed per event-loop iteration. A pair counts as its value plus PAIR_BYTES. */
-const TURN_BYTES = 512 * 1024;
+const YIELD_INTERVAL_BYTES = 512 * 1024;
 const PAIR_BYTES = 256;
 
 /**
@@ -56,8 +56,8 @@ const PAIR_BYTES = 256;
  * @param directory for temporary files
  * @param onRead receives the bytes read so far and the total
  */
-export function adoptFile(
-  fill: MapFill,
+export function importEtcdFile(
+  fill: BulkLoad,
   path: string,
   directory: string,
   onRead: (doneBytes: number, sizeBytes: number) => void,
@@ -70,7 +70,7 @@ export function adoptFile(
       onRead(Math.min(doneBytes, sizeBytes), sizeBytes);
       return read(offset, readBytes);
     };
-    return adoptDatabase(fill, () => new BoltReader({ sizeBytes, read: reading }), directory);
+    return importEtcdDatabase(fill, () => new BoltReader({ sizeBytes, read: reading }), directory);
   });
 }
 
@@ -81,17 +81,18 @@ export function adoptFile(
  * @param directory for temporary files
  * @throws KvorumError FrameMalformed if the database is corrupt or exceeds kvorum's limits
  */
-export async function adoptDatabase(
-  fill: MapFill,
+export async function importEtcdDatabase(
+  fill: BulkLoad,
   open: () => BoltReader,
   directory: string,
 ): Promise<ByteMap> {
   const database = open();
   const meta = readMeta(database);
   const { scheduledCompaction, finishedCompaction } = meta;
-  if (finishedCompaction > scheduledCompaction) throw damaged('it removed more than it compacted');
+  if (finishedCompaction > scheduledCompaction)
+    throw corruptFileError('it removed more than it compacted');
   const auth = readAuth(database, meta);
-  const counts = await new Adoption(fill, meta, directory).run(open);
+  const counts = await new Importer(fill, meta, directory).run(open);
 
   const map = await fill.end();
   const state = loadState(map, 'of a database');
@@ -128,10 +129,12 @@ function readAuth(database: BoltReader, meta: EtcdMeta): AuthTable {
   auth.status = { isEnabled: meta.isAuthEnabled, revision: Math.max(1, meta.authRevision) };
   for (const { name, permissions } of readRoles(database)) {
     if (name === '' || Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX) {
-      throw damaged(`role ${JSON.stringify(name)} has a name that kvorum does not take`);
+      throw corruptFileError(`role ${JSON.stringify(name)} has a name that kvorum does not take`);
     }
     if (isRoleTooLarge(permissions)) {
-      throw damaged(`role ${JSON.stringify(name)} names more than ${ROLE_BYTES_MAX} bytes of keys`);
+      throw corruptFileError(
+        `role ${JSON.stringify(name)} names more than ${ROLE_BYTES_MAX} bytes of keys`,
+      );
     }
     auth.roles.set(name, { name, permissions, filtersRanges: false });
   }
@@ -139,9 +142,10 @@ function readAuth(database: BoltReader, meta: EtcdMeta): AuthTable {
     const isLong =
       Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX ||
       Buffer.byteLength(passwordHash) > PASSWORD_HASH_BYTES_MAX;
-    if (name === '' || isLong) throw damaged(`user ${JSON.stringify(name)} cannot be taken over`);
+    if (name === '' || isLong)
+      throw corruptFileError(`user ${JSON.stringify(name)} cannot be taken over`);
     const known = roles.filter((role) => role === ROOT || auth.roles.has(role));
-    auth.users.set(name, { name, passwordHash, roles: known, provenSince: 1 });
+    auth.users.set(name, { name, passwordHash, roles: known, passwordRevision: 1 });
   }
   return auth;
 }
@@ -155,16 +159,16 @@ function checkRevision(revision: RevisionReader): void {
   const keyBytes = revision.keyEnd - revision.keyStart;
   if (keyBytes > KEY_BYTES_MAX) {
     const what = `revision ${main} has a key of ${keyBytes} bytes`;
-    throw damaged(`${what}, kvorum takes 1 to ${KEY_BYTES_MAX}`);
+    throw corruptFileError(`${what}, kvorum takes 1 to ${KEY_BYTES_MAX}`);
   }
   const valueBytes = revision.valueEnd - revision.valueStart;
   if (valueBytes > REQUEST_BYTES_CEILING) {
     const what = `revision ${main} has a value of ${valueBytes} bytes`;
-    throw damaged(`${what}, kvorum takes ${REQUEST_BYTES_CEILING}`);
+    throw corruptFileError(`${what}, kvorum takes ${REQUEST_BYTES_CEILING}`);
   }
-  if (sub > SUB_MAX) throw damaged(`revision ${main} has more than ${SUB_MAX} changes`);
+  if (sub > SUB_MAX) throw corruptFileError(`revision ${main} has more than ${SUB_MAX} changes`);
   if (!isDeletion && (version < 1 || createRevision < 1 || createRevision > main)) {
-    throw damaged(`revision ${main} was made by revision ${createRevision}`);
+    throw corruptFileError(`revision ${main} was made by revision ${createRevision}`);
   }
 }
 
@@ -172,16 +176,16 @@ function checkRevision(revision: RevisionReader): void {
  * Bulk-loads the tables that grow with the store, each in key order: keys and tombstones, leases,
  * and revisions. Data that etcd stores in a different order is sorted on disk.
  */
-class Adoption {
-  readonly #fill: MapFill;
+class Importer {
+  readonly #fill: BulkLoad;
   readonly #meta: EtcdMeta;
   readonly #arena = new Arena();
   /** The changes ("steps") that revisions make, sorted by key. */
   readonly #steps: PairSorter;
   readonly #sinks: KeySinks;
-  readonly #outsized = new OutsizedFound();
+  readonly #oversized = new OversizedTracker();
 
-  constructor(fill: MapFill, meta: EtcdMeta, directory: string) {
+  constructor(fill: BulkLoad, meta: EtcdMeta, directory: string) {
     this.#fill = fill;
     this.#meta = meta;
     this.#steps = new PairSorter(join(directory, 'sorted-keys'));
@@ -195,11 +199,11 @@ class Adoption {
   async run(open: () => BoltReader) {
     try {
       const revision = await this.#sortSteps(open());
-      const { keyCount, tombstoneCount } = await this.#adoptKeys();
+      const { keyCount, tombstoneCount } = await this.#importKeys();
       const database = open();
-      await this.#adoptLeases(database);
-      await this.#adoptRevisions(database);
-      return { revision, keyCount, tombstoneCount, outsized: this.#outsized };
+      await this.#importLeases(database);
+      await this.#importRevisions(database);
+      return { revision, keyCount, tombstoneCount, outsized: this.#oversized };
     } finally {
       for (const sorter of [this.#steps, this.#sinks.before, this.#sinks.leased]) sorter.close();
     }
@@ -207,23 +211,23 @@ class Adoption {
 
   /** Adds every revision to the step sorter. @returns the latest revision */
   async #sortSteps(database: BoltReader): Promise<number> {
-    const turns = new Turns(this.#fill);
+    const yielder = new EventLoopYielder(this.#fill);
     const revision = new RevisionReader(database);
     while (revision.next()) {
       checkRevision(revision);
-      this.#outsized.takeRevision(revision);
-      sortStep(this.#steps, revision);
-      if (turns.isDue(revision.valueEnd - revision.valueStart)) await turns.next();
+      this.#oversized.trackRevision(revision);
+      addStep(this.#steps, revision);
+      if (yielder.isDue(revision.valueEnd - revision.valueStart)) await yielder.next();
     }
     return revision.main;
   }
 
-  async #adoptKeys(): Promise<KeyChains> {
+  async #importKeys(): Promise<KeyChains> {
     const chains = new KeyChains(this.#sinks, this.#arena, compactRevisionOf(this.#meta));
-    const turns = new Turns(this.#fill);
+    const yielder = new EventLoopYielder(this.#fill);
     for (const step of this.#steps.pairs()) {
-      chains.take(step);
-      if (turns.isDue(0)) await turns.next();
+      chains.add(step);
+      if (yielder.isDue(0)) await yielder.next();
     }
     chains.end();
     this.#steps.close();
@@ -231,27 +235,28 @@ class Adoption {
   }
 
   /** Imports the leases, and attaches keys to those that exist. */
-  async #adoptLeases(database: BoltReader): Promise<void> {
+  async #importLeases(database: BoltReader): Promise<void> {
     const target = { map: { put: this.#sinks.put }, arena: this.#arena };
     const grantIndex = indexOf(this.#meta);
     const leased = this.#sinks.leased.pairs();
-    const turns = new Turns(this.#fill);
+    const yielder = new EventLoopYielder(this.#fill);
     let next = leased.next().value;
     for (const lease of readLeases(database)) {
-      if (lease.id === 0n || lease.ttlSeconds <= 0) throw damaged(`lease ${lease.id} has no time`);
+      if (lease.id === 0n || lease.ttlSeconds <= 0)
+        throw corruptFileError(`lease ${lease.id} has no time`);
       putLease(target, { ...lease, grantIndex });
       const id = encodeLeaseId(lease.id);
       for (; next !== undefined && next.key.compare(id) <= 0; next = leased.next().value) {
         if (next.key.equals(id)) attachKey(target, lease.id, next.rest);
-        if (turns.isDue(0)) await turns.next();
+        if (yielder.isDue(0)) await yielder.next();
       }
-      if (turns.isDue(0)) await turns.next();
+      if (yielder.isDue(0)) await yielder.next();
     }
   }
 
-  async #adoptRevisions(database: BoltReader): Promise<void> {
+  async #importRevisions(database: BoltReader): Promise<void> {
     const chains = this.#sinks.before.pairs();
-    const turns = new Turns(this.#fill);
+    const yielder = new EventLoopYielder(this.#fill);
     const revision = new RevisionReader(database);
     let next = chains.next().value;
     while (revision.next()) {
@@ -260,7 +265,7 @@ class Adoption {
       const hasChain = next?.key.equals(key) === true;
       this.#put(Table.Revisions, key, this.#encode(revision, hasChain ? next?.rest : undefined));
       if (hasChain) next = chains.next().value;
-      if (turns.isDue(revision.valueEnd - revision.valueStart)) await turns.next();
+      if (yielder.isDue(revision.valueEnd - revision.valueStart)) await yielder.next();
     }
   }
 
@@ -268,29 +273,30 @@ class Adoption {
   #encode(revision: RevisionReader, chain: Buffer | undefined): Buffer {
     const { isDeletion, key, value } = revision;
     const kind = isDeletion ? RevisionKind.Deletion : RevisionKind.Put;
-    const startsAnew = chain !== undefined && headMain(chain) <= compactRevisionOf(this.#meta);
-    return encodeRevision(this.#arena, kind, chain, startsAnew, revision, key, value);
+    const startsNewChain = chain !== undefined && headMain(chain) <= compactRevisionOf(this.#meta);
+    return encodeRevision(this.#arena, kind, chain, startsNewChain, revision, key, value);
   }
 
   #put(table: Table, key: Buffer, value: Buffer): void {
-    this.#outsized.takePair(table, key);
-    if (!this.#fill.put(table, key, value)) throw damaged(`table ${table} is out of order`);
+    this.#oversized.trackPair(table, key);
+    if (!this.#fill.put(table, key, value))
+      throw corruptFileError(`table ${table} is out of order`);
   }
 }
 
 /** Yields to the event loop periodically, so that signals are handled and the disk keeps up. */
-class Turns {
-  readonly #fill: MapFill;
+class EventLoopYielder {
+  readonly #fill: BulkLoad;
   #sizeBytes = 0;
 
-  constructor(fill: MapFill) {
+  constructor(fill: BulkLoad) {
     this.#fill = fill;
   }
 
   /** Counts a pair and its value's size. Returns true when it is time to yield. */
   isDue(valueBytes: number): boolean {
     this.#sizeBytes += PAIR_BYTES + valueBytes;
-    return this.#sizeBytes >= TURN_BYTES;
+    return this.#sizeBytes >= YIELD_INTERVAL_BYTES;
   }
 
   async next(): Promise<void> {

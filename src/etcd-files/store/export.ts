@@ -19,7 +19,7 @@ import {
 import { MemberGoal, type MemberRecord, type NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
-import { type Intervals, mergeRights, partsWithin } from '../../kvstore/auth/key-rights.ts';
+import { type Intervals, mergePermissions, partsWithin } from '../../kvstore/auth/key-rights.ts';
 import { decodeAlarms, isAlarmsKey } from '../../kvstore/records/alarms.ts';
 import { readCounter, readLease } from '../../kvstore/records/key.ts';
 import { isDeletion, storedValue, toKeyValue } from '../../kvstore/records/revision.ts';
@@ -95,7 +95,7 @@ class DatabaseFormat implements SnapshotFormat {
   readonly #memberIdOf: MemberIdOf;
   #clusterId = 0n;
   readonly #hash: Hash = createHash('sha256');
-  readonly #pairs = new SnapshotPairs((table, key, value) => this.#takePair(table, key, value));
+  readonly #pairs = new SnapshotPairs((table, key, value) => this.#handlePair(table, key, value));
   #writer: BoltWriter | undefined;
   #pieces: Buffer[] = [];
   /** The bucket being written. */
@@ -112,7 +112,7 @@ class DatabaseFormat implements SnapshotFormat {
   /** @throws KvorumError SnapshotFailed if the node's release is too old */
   begin(clusterId: bigint, sizes: readonly TableSize[]): Buffer[] {
     this.#clusterId = clusterId;
-    this.#writer = new BoltWriter(pagesFor(amountOf(sizes)), (piece) => this.#pieces.push(piece));
+    this.#writer = new BoltWriter(pagesFor(dataSizeOf(sizes)), (piece) => this.#pieces.push(piece));
     this.databaseBytes = this.#writer.sizeBytes;
     return [];
   }
@@ -120,19 +120,19 @@ class DatabaseFormat implements SnapshotFormat {
   /** @throws KvorumError if the stream is corrupt; SnapshotFailed while keys are being deleted */
   chunk(bytes: Buffer): Buffer[] {
     this.#pairs.write(bytes);
-    return this.#given();
+    return this.#drainPieces();
   }
 
   *end(): Generator<Buffer, void> {
     this.#pairs.finish();
     this.#putRest();
-    for (const piece of this.#given()) yield piece;
+    for (const piece of this.#drainPieces()) yield piece;
     for (const piece of this.#writer!.end()) yield this.#add(piece);
     this.sizeBytes += 32;
     yield this.#hash.digest();
   }
 
-  #given(): Buffer[] {
+  #drainPieces(): Buffer[] {
     const pieces = this.#pieces.map((piece) => this.#add(piece));
     this.#pieces = [];
     return pieces;
@@ -144,29 +144,29 @@ class DatabaseFormat implements SnapshotFormat {
     return piece;
   }
 
-  #takePair(table: Table, key: Buffer, value: Buffer): void {
+  #handlePair(table: Table, key: Buffer, value: Buffer): void {
     if (table === Table.Revisions) {
       const main = readCounter(key, 0);
       const kv = toKeyValue(value, main, storedValue(value));
-      putRevision(this.#into(Bucket.Key), main, key.readUInt32BE(8), kv, isDeletion(value));
+      putRevision(this.#writerFor(Bucket.Key), main, key.readUInt32BE(8), kv, isDeletion(value));
     } else if (table === Table.Leases) {
       const lease = decodeLease(readLease(key, 0), value);
-      this.#into(Bucket.Lease).put(key, encodeLease(lease));
+      this.#writerFor(Bucket.Lease).put(key, encodeLease(lease));
     } else if (table === Table.Auth) addAuthPair(this.#auth, key, value);
-    else if (table === Table.Meta && isStateKey(key)) this.#takeState(value);
+    else if (table === Table.Meta && isStateKey(key)) this.#handleState(value);
     else if (table === Table.Meta && isAlarmsKey(key)) this.#alarms = decodeAlarms(value) ?? [];
   }
 
-  #takeState(record: Buffer): void {
+  #handleState(record: Buffer): void {
     this.#state = decodeState(record, 'snapshot');
     this.isDeleting = this.#state.deletions.length > 0;
     if (!this.isDeleting) return;
-    const why = 'kvorum: many keys are being deleted: ask again when that has ended';
-    throw new KvorumError(ErrorCode.SnapshotFailed, why);
+    const reason = 'kvorum: many keys are being deleted: ask again when that has ended';
+    throw new KvorumError(ErrorCode.SnapshotFailed, reason);
   }
 
   /** Returns the writer for a bucket, ending the previous bucket if it is a different one. */
-  #into(name: string): BoltWriter {
+  #writerFor(name: string): BoltWriter {
     const writer = this.#writer!;
     if (this.#bucket === name) return writer;
     if (this.#bucket !== undefined) writer.endBucket(this.#bucket);
@@ -179,13 +179,13 @@ class DatabaseFormat implements SnapshotFormat {
     this.#putUsers();
     this.#putMembers();
     this.#putMeta();
-    for (const name of Object.values(Bucket)) if (!this.#written.has(name)) this.#into(name);
+    for (const name of Object.values(Bucket)) if (!this.#written.has(name)) this.#writerFor(name);
     this.#writer!.endBucket(this.#bucket!);
   }
 
   #putUsers(): void {
     const { status, roles, users } = this.#auth;
-    const auth = this.#into(Bucket.Auth);
+    const auth = this.#writerFor(Bucket.Auth);
     auth.put(Buffer.from('authEnabled'), Buffer.of(status.isEnabled ? 1 : 0));
     auth.put(Buffer.from('authRevision'), counter(status.revision));
     const denials = [...roles.values()].filter(({ permissions }) =>
@@ -193,31 +193,38 @@ class DatabaseFormat implements SnapshotFormat {
     );
     for (const [name, role] of sorted(roles)) {
       const permissions = denials.length === 0 ? role.permissions : permittedBy(role, denials);
-      this.#into(Bucket.AuthRoles).put(Buffer.from(name), encodeRole(name, permissions));
+      this.#writerFor(Bucket.AuthRoles).put(Buffer.from(name), encodeRole(name, permissions));
     }
     for (const [name, { passwordHash, roles: names }] of sorted(users)) {
-      this.#into(Bucket.AuthUsers).put(Buffer.from(name), encodeUser(name, passwordHash, names));
+      this.#writerFor(Bucket.AuthUsers).put(
+        Buffer.from(name),
+        encodeUser(name, passwordHash, names),
+      );
     }
   }
 
   #putMembers(): void {
     const alarms = this.#alarms.map(({ nodeId, kind }) => encodeAlarm(this.#idOf(nodeId), kind));
     for (const alarm of alarms.sort(Buffer.compare)) {
-      this.#into(Bucket.Alarm).put(alarm, Buffer.alloc(0));
+      this.#writerFor(Bucket.Alarm).put(alarm, Buffer.alloc(0));
     }
     const members = this.#state?.applied.configuration.roster?.members ?? [];
     const encoded = members.map((member): [string, Buffer] => {
       const id = this.#idOf(member.id);
       return [id.toString(16), encodeMember({ id, ...describe(member) })];
     });
-    for (const [id, text] of encoded.sort()) this.#into(Bucket.Members).put(Buffer.from(id), text);
-    this.#into(Bucket.Cluster).put(Buffer.from('clusterVersion'), Buffer.from(CLUSTER_VERSION));
+    for (const [id, text] of encoded.sort())
+      this.#writerFor(Bucket.Members).put(Buffer.from(id), text);
+    this.#writerFor(Bucket.Cluster).put(
+      Buffer.from('clusterVersion'),
+      Buffer.from(CLUSTER_VERSION),
+    );
   }
 
   #putMeta(): void {
     if (this.#state === undefined) throw new KvorumError(ErrorCode.FrameMalformed, NO_STATE);
     const { applied, compactRevision } = this.#state;
-    const meta = this.#into(Bucket.Meta);
+    const meta = this.#writerFor(Bucket.Meta);
     const voters = applied.configuration.voters.map((id) => this.#idOf(id)).join();
     meta.put(Buffer.from('confState'), Buffer.from(`{"voters":[${voters}],"auto_leave":false}`));
     meta.put(Buffer.from('consistent_index'), counter(applied.index));
@@ -237,13 +244,14 @@ class DatabaseFormat implements SnapshotFormat {
 const NO_STATE = 'kvorum: a snapshot is damaged: it says nothing of its state';
 
 /** Returns an upper bound on the amount of data to write. */
-function amountOf(sizes: readonly TableSize[]) {
+function dataSizeOf(sizes: readonly TableSize[]) {
   const [revisions, leases, auth] = [Table.Revisions, Table.Leases, Table.Auth].map(
     (table) => sizes[table],
   );
   if (revisions === undefined || leases === undefined || auth === undefined) {
-    const why = 'kvorum: the node is of an older release, which cannot be saved as etcd saves it';
-    throw new KvorumError(ErrorCode.SnapshotFailed, why);
+    const reason =
+      'kvorum: the node is of an older release, which cannot be saved as etcd saves it';
+    throw new KvorumError(ErrorCode.SnapshotFailed, reason);
   }
   const pairCount = revisions.pairCount + leases.pairCount;
   const authBytes = AUTH_GROWTH * auth.sizeBytes + AUTH_PAIR_GROWTH_BYTES * auth.pairCount;
@@ -266,7 +274,7 @@ function permittedBy(role: Role, denials: readonly Role[]): Permission[] {
     permissions: permissions.filter(({ isDenial }) => isDenial),
     filtersRanges: false,
   }));
-  const { read, write } = mergeRights([role, ...denied]);
+  const { read, write } = mergePermissions([role, ...denied]);
   const permissionsOf = (intervals: Intervals, type: PermissionType): Permission[] =>
     partsWithin(intervals, EVERYTHING).map((keys) => ({ ...keys, type, isDenial: false }));
   const permissions = [

@@ -18,7 +18,7 @@ import {
   readCounter,
   readLease,
 } from '../../kvstore/records/key.ts';
-import { damaged } from '../damaged.ts';
+import { corruptFileError } from '../damaged.ts';
 import type { RevisionReader } from '../schema/revisions.ts';
 import type { PairSorter, SortedPair } from './pair-sorter.ts';
 
@@ -34,9 +34,9 @@ export type PutPair = (table: Table, key: Buffer, value: Buffer) => void;
 const STEP_BYTES = REVISION_KEY_BYTES + 1 + 8 + 8 + 8;
 
 /** Adds a revision to the sorter as a step of its key. */
-export function sortStep(steps: PairSorter, revision: RevisionReader): void {
+export function addStep(steps: PairSorter, revision: RevisionReader): void {
   const { bytes: from, keyStart, keyEnd } = revision;
-  const offset = steps.place(keyEnd - keyStart, STEP_BYTES);
+  const offset = steps.reserve(keyEnd - keyStart, STEP_BYTES);
   const { bytes } = steps;
   const step = offset + keyEnd - keyStart;
   for (let at = keyStart; at < keyEnd; at += 1) bytes[offset + at - keyStart] = from[at]!;
@@ -91,7 +91,7 @@ export class KeyChains {
   readonly #compactRevision: number;
   #key: Buffer = Buffer.alloc(0);
   /** The current key's record, while the key exists. */
-  #known: Buffer | undefined;
+  #liveRecord: Buffer | undefined;
   /** The current key's record, while the key is deleted. */
   #tombstone: Buffer | undefined;
 
@@ -102,7 +102,7 @@ export class KeyChains {
   }
 
   /** Processes the next step of the current key, or the first step of the next key. */
-  take(pair: SortedPair): void {
+  add(pair: SortedPair): void {
     const { bytes, keyStart, keyEnd } = pair;
     const isNext =
       compareBytes(bytes, keyStart, keyEnd - keyStart, this.#key, 0, this.#key.length) !== 0;
@@ -112,33 +112,33 @@ export class KeyChains {
     }
     const step = readStep(bytes, keyEnd);
     const compactRevision = this.#compactRevision;
-    if (!step.isDeletion && step.version === 1 && this.#known !== undefined) {
-      throw damaged(`revision ${step.main} creates a key that is there`);
+    if (!step.isDeletion && step.version === 1 && this.#liveRecord !== undefined) {
+      throw corruptFileError(`revision ${step.main} creates a key that is there`);
     }
-    const chain = this.#known ?? this.#lastDeletion(compactRevision);
+    const chain = this.#liveRecord ?? this.#lastDeletion(compactRevision);
     if (chain !== undefined) {
       this.#sinks.before.put(bytes.subarray(keyEnd, keyEnd + REVISION_KEY_BYTES), chain);
     }
-    const startsAnew = chain !== undefined && headMain(chain) <= compactRevision;
+    const startsNewChain = chain !== undefined && headMain(chain) <= compactRevision;
     // An arena slice, which stays valid long after the key's next record is built from it.
-    const record = encodeKeyRecord(this.#arena, chain, startsAnew, step);
-    this.#known = step.isDeletion ? undefined : record;
+    const record = encodeKeyRecord(this.#arena, chain, startsNewChain, step);
+    this.#liveRecord = step.isDeletion ? undefined : record;
     this.#tombstone = step.isDeletion ? record : undefined;
   }
 
   /** Writes the current key's final record. */
   end(): void {
     const { put, leased } = this.#sinks;
-    if (this.#known !== undefined) {
-      put(Table.Keys, this.#key, this.#known);
+    if (this.#liveRecord !== undefined) {
+      put(Table.Keys, this.#key, this.#liveRecord);
       this.keyCount += 1;
-      const lease = leaseOf(this.#known);
+      const lease = leaseOf(this.#liveRecord);
       if (lease !== 0n) leased.put(encodeLeaseId(lease), this.#key);
     } else if (this.#tombstone !== undefined) {
       put(Table.Tombstones, this.#key, this.#tombstone);
       this.tombstoneCount += 1;
     }
-    this.#known = undefined;
+    this.#liveRecord = undefined;
     this.#tombstone = undefined;
   }
 

@@ -17,7 +17,7 @@ const RUN_BYTES = 64 * 1024 * 1024;
 /** Size of each read from a run. */
 const READ_BYTES = 1024 * 1024;
 
-const HEAD_BYTES = 8;
+const HEADER_BYTES = 8;
 
 /** Collects pairs and yields them in sorted order. */
 export class PairSorter {
@@ -37,27 +37,27 @@ export class PairSorter {
 
   /** Adds a pair. Both buffers are copied. */
   put(key: Buffer, rest: Buffer): void {
-    const offset = this.place(key.length, rest.length);
+    const offset = this.reserve(key.length, rest.length);
     this.bytes.set(key, offset);
     this.bytes.set(rest, offset + key.length);
   }
 
   /** Reserves space for a pair. @returns the offset for the key, which `rest` directly follows */
-  place(keyBytes: number, restBytes: number): number {
-    const pairBytes = HEAD_BYTES + keyBytes + restBytes;
+  reserve(keyBytes: number, restBytes: number): number {
+    const pairBytes = HEADER_BYTES + keyBytes + restBytes;
     const isFull = this.#offsets.length === SORTED_ENTRIES_MAX;
-    if (isFull || this.#used + pairBytes > this.bytes.length) this.#makeRoom(pairBytes, isFull);
+    if (isFull || this.#used + pairBytes > this.bytes.length) this.#growOrSpill(pairBytes, isFull);
     const offset = this.#used;
     this.bytes.writeUInt32LE(pairBytes, offset);
     this.bytes.writeUInt32LE(keyBytes, offset + 4);
     this.#offsets.push(offset);
     this.#used = offset + pairBytes;
-    return offset + HEAD_BYTES;
+    return offset + HEADER_BYTES;
   }
 
   /** Yields all pairs in order. Call it once, after the last `put`. */
   *pairs(): Generator<SortedPair, void> {
-    const cursors = [readRoom(this.bytes, this.#sorted()), ...this.#runs.map(readRun)]
+    const cursors = [readBuffered(this.bytes, this.#sorted()), ...this.#runs.map(readRun)]
       .map((next) => new SortedPair(next))
       .filter((pair) => pair.advance());
     cursors.sort(compare);
@@ -79,7 +79,7 @@ export class PairSorter {
   }
 
   /** Grows the buffer while it is below the run size, and otherwise writes it out as a run. */
-  #makeRoom(pairBytes: number, isFull: boolean): void {
+  #growOrSpill(pairBytes: number, isFull: boolean): void {
     const wanted = Math.max(this.bytes.length * 4, this.#used + pairBytes);
     const larger = Math.max(pairBytes, Math.min(this.#runBytes, wanted), 64 * 1024);
     if (this.bytes.length < larger && !isFull) {
@@ -90,7 +90,7 @@ export class PairSorter {
     }
     const run = openSync(`${this.#path}-${this.#runs.length}`, 'wx+', 0o600);
     this.#runs.push(run);
-    const next = readRoom(this.bytes, this.#sorted());
+    const next = readBuffered(this.bytes, this.#sorted());
     const out = Buffer.allocUnsafe(Math.max(READ_BYTES, pairBytes));
     let used = 0;
     for (let offset = next.offset(); offset >= 0; offset = next.offset()) {
@@ -117,13 +117,13 @@ export class PairSorter {
       compare: (pair, other) => comparePairs(bytes, pair, bytes, other),
       commonBytes: (pair, other) => {
         const most = Math.min(keyBytes(pair), keyBytes(other));
-        const [from, otherFrom] = [pair + HEAD_BYTES, other + HEAD_BYTES];
+        const [from, otherFrom] = [pair + HEADER_BYTES, other + HEADER_BYTES];
         let common = 0;
         while (common < most && bytes[from + common] === bytes[otherFrom + common]) common += 1;
         return common;
       },
       wordAt: (pair, offset) =>
-        readWord(bytes, pair + HEAD_BYTES + offset, keyBytes(pair) - offset),
+        readWord(bytes, pair + HEADER_BYTES + offset, keyBytes(pair) - offset),
       keyBytes,
     });
   }
@@ -147,12 +147,12 @@ export class SortedPair {
   }
 
   get keyStart(): number {
-    return this.offset + HEAD_BYTES;
+    return this.offset + HEADER_BYTES;
   }
 
   /** The offset where the key ends and the rest begins. */
   get keyEnd(): number {
-    return this.offset + HEAD_BYTES + this.bytes.readUInt32LE(this.offset + 4);
+    return this.offset + HEADER_BYTES + this.bytes.readUInt32LE(this.offset + 4);
   }
 
   /** The key, as a view. */
@@ -174,7 +174,7 @@ export class SortedPair {
 }
 
 /** Returns a source for the pairs in memory. */
-function readRoom(bytes: Buffer, offsets: Int32Array): PairSource {
+function readBuffered(bytes: Buffer, offsets: Int32Array): PairSource {
   let slot = 0;
   const offset = (): number => {
     slot += 1;
@@ -205,7 +205,7 @@ function readRun(run: number): PairSource {
   const source: PairSource = {
     bytes: Buffer.alloc(0),
     offset: () => {
-      if (!fill(HEAD_BYTES)) return -1;
+      if (!fill(HEADER_BYTES)) return -1;
       const pairBytes = source.bytes.readUInt32LE(offset);
       fill(pairBytes);
       offset += pairBytes;
@@ -234,9 +234,9 @@ function compare(a: SortedPair, b: SortedPair): number {
 }
 
 function comparePairs(bytes: Buffer, pair: number, otherBytes: Buffer, other: number): number {
-  const key = pair + HEAD_BYTES;
+  const key = pair + HEADER_BYTES;
   const keyBytes = bytes.readUInt32LE(pair + 4);
-  const otherKey = other + HEAD_BYTES;
+  const otherKey = other + HEADER_BYTES;
   const otherKeyBytes = otherBytes.readUInt32LE(other + 4);
   const byKey = compareBytes(bytes, key, keyBytes, otherBytes, otherKey, otherKeyBytes);
   if (byKey !== 0) return byKey;

@@ -11,7 +11,7 @@
 
 import { type ByteSource, WAL_RECORD_BYTES_MAX } from '../../../include/etcd-files.ts';
 import { crc32c } from '../castagnoli.ts';
-import { damaged } from '../damaged.ts';
+import { corruptFileError } from '../damaged.ts';
 import { FieldReader } from '../schema/fields.ts';
 
 /** The WAL record types. */
@@ -57,21 +57,22 @@ export function createLog(): EtcdLog {
 export function readSegment(log: EtcdLog, source: ByteSource, name: string, after: number): void {
   const records = new Records(source, name);
   const first = records.next();
-  if (first?.kind !== Kind.Checksum) throw damaged(`${name} does not begin as a log does`);
+  if (first?.kind !== Kind.Checksum) throw corruptFileError(`${name} does not begin as a log does`);
   let checksum = first.crc;
   for (let record = records.next(); record !== undefined; record = records.next()) {
     const { kind, crc, data } = record;
     checksum = crc32c(data, checksum);
-    if (checksum !== crc) throw damaged(`${name} has a wrong checksum at ${records.offset}`);
-    if (kind === Kind.Entry) takeEntry(log, data, after);
-    else if (kind === Kind.State) takeState(log, data);
+    if (checksum !== crc)
+      throw corruptFileError(`${name} has a wrong checksum at ${records.offset}`);
+    if (kind === Kind.Entry) applyEntryRecord(log, data, after);
+    else if (kind === Kind.State) applyStateRecord(log, data);
     else if (kind !== Kind.Metadata && kind !== Kind.Snapshot) {
-      throw damaged(`${name} has a record of kind ${kind}`);
+      throw corruptFileError(`${name} has a record of kind ${kind}`);
     }
   }
 }
 
-function takeEntry(log: EtcdLog, bytes: Buffer, after: number): void {
+function applyEntryRecord(log: EtcdLog, bytes: Buffer, after: number): void {
   let type = 0;
   let term = 0;
   let index = 0;
@@ -89,7 +90,7 @@ function takeEntry(log: EtcdLog, bytes: Buffer, after: number): void {
   if (index > after) log.entries.set(index, { index, term, type, data });
 }
 
-function takeState(log: EtcdLog, bytes: Buffer): void {
+function applyStateRecord(log: EtcdLog, bytes: Buffer): void {
   fields.open(bytes);
   while (fields.next()) {
     if (fields.field === 1) log.term = fields.number;
@@ -119,7 +120,7 @@ class Records {
     if (recordBytes === 0) return undefined;
     const end = this.offset + FRAME_BYTES + recordBytes + paddingBytes;
     if (recordBytes > WAL_RECORD_BYTES_MAX || end > this.#source.sizeBytes) {
-      throw damaged(`${this.#name} is torn at ${this.offset}`);
+      throw corruptFileError(`${this.#name} is torn at ${this.offset}`);
     }
     const record = this.#at(this.offset + FRAME_BYTES, recordBytes);
     this.offset = end;

@@ -6,42 +6,42 @@
  */
 
 import { CLUSTER } from '../../../include/kvstore.ts';
-import { type SpokenFor, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
-import type { Asks } from './asks.ts';
+import { type ForwardedPrincipal, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
+import type { PendingRequests } from './asks.ts';
 
 /** Optional prefix of a token in `authorization`, as recent etcd releases accept. */
 const BEARER = 'Bearer ';
 
 /** The caller on whose behalf the gateway sends a request to the node. */
-export type Behalf = {
+export type Caller = {
   /** The principal; undefined for an anonymous caller. */
-  readonly asker: SpokenFor | undefined;
+  readonly principal: ForwardedPrincipal | undefined;
   /** The client's IP address. Omitted for the gateway's own requests. */
   readonly origin?: string;
   /** The call's pending requests, cancelled when it ends. Omit to prevent cancellation. */
-  readonly asks?: Asks;
+  readonly pendingRequests?: PendingRequests;
 };
 
 /** The identity of a connection, independent of the credentials in its requests. */
-export type Visitor = {
+export type ConnectionIdentity = {
   /** The client's IP address. */
   readonly origin: string;
   /** The user named by the client certificate; undefined if certificates are not required. */
-  readonly asker: SpokenFor | undefined;
+  readonly principal: ForwardedPrincipal | undefined;
 };
 
 /** The gateway's own identity, used to query the state of its node. */
-export const GATEWAY: Behalf = { asker: CLUSTER };
+export const GATEWAY_CALLER: Caller = { principal: CLUSTER };
 
 /**
  * Returns the identity of a connection.
  * @param commonName of the client certificate, if one was required
  */
-export function visitorOf(origin = '', commonName?: string): Visitor {
-  if (commonName === undefined || commonName === '') return { origin, asker: undefined };
+export function connectionIdentityOf(origin = '', commonName?: string): ConnectionIdentity {
+  if (commonName === undefined || commonName === '') return { origin, principal: undefined };
   // The user is checked per request, since users can be added or deleted during a connection.
-  const asker = { user: commonName, authRevision: 0, isVouchedFor: true };
-  return { origin, asker };
+  const principal = { user: commonName, authRevision: 0, isVouchedFor: true };
+  return { origin, principal };
 }
 
 /**
@@ -50,14 +50,14 @@ export function visitorOf(origin = '', commonName?: string): Visitor {
  * @param token the `token` header, which takes precedence
  * @param authorization the `authorization` header, which JSON gateway clients use
  */
-export function bearerOf(
+export function principalFromToken(
   token: string | undefined,
   authorization: string | undefined,
-): SpokenFor | undefined {
+): ForwardedPrincipal | undefined {
   const text = token ?? authorization;
   if (text === undefined) return undefined;
-  const isMarked = token === undefined && text.startsWith(BEARER);
-  const bare = isMarked ? text.slice(BEARER.length) : text;
+  const hasBearerPrefix = token === undefined && text.startsWith(BEARER);
+  const bare = hasBearerPrefix ? text.slice(BEARER.length) : text;
   // No valid token is this long. Substitute the empty token, which is also invalid.
   return { token: Buffer.byteLength(bare) > TOKEN_BYTES_MAX ? '' : bare };
 }

@@ -3,7 +3,7 @@
 import { assert } from '../../assert.ts';
 
 /** The pending node requests of one call, held as their cancel functions. */
-export class Asks {
+export class PendingRequests {
   /** Avoids a Set for most calls, which have one request pending at a time. */
   #first: (() => void) | undefined;
   #more: Set<() => void> | undefined;
@@ -15,19 +15,19 @@ export class Asks {
   }
 
   /** Adds a request. @param takeBack cancels it when the call ends, unless it was deleted */
-  add(takeBack: () => void): void {
+  add(abort: () => void): void {
     assert(!this.#isEnded, 'nothing is asked for a call that has ended');
-    if (this.#first === undefined) this.#first = takeBack;
+    if (this.#first === undefined) this.#first = abort;
     else {
       this.#more ??= new Set();
-      this.#more.add(takeBack);
+      this.#more.add(abort);
     }
   }
 
   /** Removes a request that has completed. */
-  delete(takeBack: () => void): void {
-    if (this.#first === takeBack) this.#first = undefined;
-    else this.#more?.delete(takeBack);
+  delete(abort: () => void): void {
+    if (this.#first === abort) this.#first = undefined;
+    else this.#more?.delete(abort);
   }
 
   /** Marks the call as ended and cancels all pending requests. */
@@ -39,6 +39,6 @@ export class Asks {
     if (this.#more === undefined) return;
     const more = [...this.#more];
     this.#more.clear();
-    for (const takeBack of more) takeBack();
+    for (const abort of more) abort();
   }
 }

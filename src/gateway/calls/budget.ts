@@ -16,7 +16,7 @@ export type Budget = {
 };
 
 /** One call's share of the budget. */
-export class Share {
+export class BudgetShare {
   readonly #budget: Budget;
   #heldBytes = 0;
 
@@ -31,11 +31,11 @@ export class Share {
 
   /** Sets the bytes that this call holds. @throws RpcError if growth exceeds the budget */
   hold(bytes: number): void {
-    const more = bytes - this.#heldBytes;
+    const deltaBytes = bytes - this.#heldBytes;
     this.#heldBytes = bytes;
-    this.#budget.heldBytes += more;
+    this.#budget.heldBytes += deltaBytes;
     const { heldBytes, heldBytesMax = UNFINISHED_BYTES_MAX } = this.#budget;
-    if (more <= 0 || heldBytes <= heldBytesMax) return;
+    if (deltaBytes <= 0 || heldBytes <= heldBytesMax) return;
     throw new RpcError(GrpcCode.ResourceExhausted, 'kvorum: too many unfinished requests');
   }
 }

@@ -8,8 +8,8 @@ import { type MetricFamily, REQUEST_SECONDS_BOUNDS } from '../../../include/metr
 import type { Clock } from '../../clock.ts';
 import { counter, Histogram, histogram } from '../../metrics.ts';
 import type { Method } from '../protobuf/schema.ts';
-import { CommonCounts, placeAlone } from '../threads/common-counts.ts';
-import { Callers } from './callers.ts';
+import { SharedCounters, singleThreadSlot } from '../threads/common-counts.ts';
+import { CallerSampler } from './callers.ts';
 import { ClientVersions } from './client-versions.ts';
 
 /** Status code names by number, as grpc-go spells them. */
@@ -61,12 +61,12 @@ export class CallMeter {
 export class CallMeters {
   readonly clock: Pick<Clock, 'nowMs'>;
   /** Counts unary calls in flight across threads. */
-  readonly counts: CommonCounts;
-  readonly callers = new Callers();
+  readonly counts: SharedCounters;
+  readonly callers = new CallerSampler();
   readonly clients = new ClientVersions();
   readonly #meters: CallMeter[] = [];
 
-  constructor(clock: Pick<Clock, 'nowMs'>, counts = new CommonCounts(placeAlone())) {
+  constructor(clock: Pick<Clock, 'nowMs'>, counts = new SharedCounters(singleThreadSlot())) {
     this.clock = clock;
     this.counts = counts;
   }

@@ -7,8 +7,8 @@ import type { Call } from './call.ts';
 /** The trace span of one sampled call. */
 export type CallSpan = {
   /** Records the decoded request. For a streaming call, only the first counts. */
-  readonly asked: (request: unknown) => void;
-  readonly ended: (code: RpcStatus['code']) => void;
+  readonly onRequest: (request: unknown) => void;
+  readonly onEnd: (code: RpcStatus['code']) => void;
 };
 
 /** Starts a span for a call. Returns undefined if the call is not sampled. */

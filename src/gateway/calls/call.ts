@@ -4,8 +4,8 @@
  */
 
 import { GrpcCode, type RpcStatus, statusOf } from '../../../include/gateway.ts';
-import { KvorumError, type SpokenFor } from '../../../include/rpc.ts';
-import type { Asks } from './asks.ts';
+import { type ForwardedPrincipal, KvorumError } from '../../../include/rpc.ts';
+import type { PendingRequests } from './asks.ts';
 import type { Outbox } from './outbox.ts';
 
 /** A call as its service sees it. */
@@ -13,7 +13,7 @@ export type Call<Response = unknown> = {
   /** Returns a request header or metadata value, or undefined if it is absent. */
   readonly metadata: (name: string) => string | undefined;
   /** The principal that the caller claims to be. The node verifies it. */
-  readonly asker: SpokenFor | undefined;
+  readonly principal: ForwardedPrincipal | undefined;
   /** The client's IP address. */
   readonly origin: string;
   /** Whether the call has completed, been cancelled, timed out or lost its connection. */
@@ -23,9 +23,9 @@ export type Call<Response = unknown> = {
   /** Tracks the unread responses of all calls on this connection. */
   readonly outbox: Outbox;
   /** The node requests pending for this call. */
-  readonly asks: Asks;
+  readonly pendingRequests: PendingRequests;
   /** Sends a response and ends the call with OK. */
-  readonly answer: (response: Response) => void;
+  readonly respond: (response: Response) => void;
   /** Sends one response of a stream. */
   readonly send: (response: Response) => void;
   /**

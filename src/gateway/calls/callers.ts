@@ -1,25 +1,25 @@
 /**
- * Estimates which client addresses make the most calls. It samples one call in CALLS_A_SAMPLE, so
+ * Estimates which client addresses make the most calls. It samples one call in CALLS_PER_SAMPLE, so
  * the others cost only a decrement. Old samples decay exponentially.
  */
 
 /** Number of calls per sample. */
-export const CALLS_A_SAMPLE = 64;
+export const CALLS_PER_SAMPLE = 64;
 
 /** Sample total at which all counts are halved. Also bounds the number of addresses stored. */
 const SAMPLES_MAX = 4_096;
 
 /** Counts sampled calls by client IP address. */
-export class Callers {
+export class CallerSampler {
   readonly #counts: Map<string, number> = new Map();
-  #callsLeft = CALLS_A_SAMPLE;
+  #callsLeft = CALLS_PER_SAMPLE;
   #sampleCount = 0;
 
   /** Counts a call, and records its address if it is sampled. */
-  note(call: { readonly origin: string }): void {
+  record(call: { readonly origin: string }): void {
     this.#callsLeft -= 1;
     if (this.#callsLeft > 0) return;
-    this.#callsLeft = CALLS_A_SAMPLE;
+    this.#callsLeft = CALLS_PER_SAMPLE;
     this.#counts.set(call.origin, (this.#counts.get(call.origin) ?? 0) + 1);
     this.#sampleCount += 1;
     if (this.#sampleCount >= SAMPLES_MAX) this.#halve();

@@ -2,7 +2,7 @@
  * Implements etcd's `hasleader` metadata (require leader). If the node has had no leader for a
  * while, such calls are rejected and such streams end, so that clients switch to another member.
  *
- *   has leader --poll finds none--> possible election --PATIENCE_ELECTIONS--> leaderless
+ *   has leader --poll finds none--> possible election --LEADERLESS_ELECTIONS_MAX--> leaderless
  *       ^------------------------- poll finds one -------------------------------'
  *
  * During a possible election, calls wait and streams continue, because an etcd client that receives
@@ -19,28 +19,28 @@ import type { Call } from './call.ts';
 const FRESH_MS = 200;
 
 /** Polling interval while there is no leader. */
-const SEARCH_MS = 200;
+const LEADERLESS_POLL_MS = 200;
 
 /** Election timeouts without a leader after which calls are rejected, as in etcd. */
-const PATIENCE_ELECTIONS = 3;
+const LEADERLESS_ELECTIONS_MAX = 3;
 
 /** Metadata key with which a client requires a leader. */
 const HAS_LEADER = 'hasleader';
 
-/** The part of the node client that LeaderSight uses. */
-export type Sighted = {
+/** The part of the node client that LeaderMonitor uses. */
+export type MonitoredNode = {
   readonly clock: Pick<Clock, 'nowMs' | 'after'>;
   readonly status: () => Promise<{ readonly leader: NodeId }>;
 };
 
 /** Tracks whether the node has a leader. */
-export class LeaderSight {
-  readonly #node: Sighted;
+export class LeaderMonitor {
+  readonly #node: MonitoredNode;
   readonly #electionMs: number;
   /** When a poll first found no leader; undefined while there is one. */
   #leaderlessMs: number | undefined = undefined;
-  #lookedMs = Number.NEGATIVE_INFINITY;
-  #isLooking = false;
+  #polledMs = Number.NEGATIVE_INFINITY;
+  #isPolling = false;
   readonly #streams: Set<Call<never>> = new Set();
   /** Calls waiting for a leader, with their continuations. */
   readonly #waiting: Map<Call<never>, () => void> = new Map();
@@ -48,7 +48,7 @@ export class LeaderSight {
   #isClosed = false;
 
   /** @param electionMs the node's election timeout */
-  constructor(node: Sighted, electionMs: number = ELECTION_MS) {
+  constructor(node: MonitoredNode, electionMs: number = ELECTION_MS) {
     this.#node = node;
     this.#electionMs = electionMs;
   }
@@ -59,11 +59,11 @@ export class LeaderSight {
       proceed();
       return;
     }
-    const isFresh = this.#node.clock.nowMs() - this.#lookedMs < FRESH_MS;
+    const isFresh = this.#node.clock.nowMs() - this.#polledMs < FRESH_MS;
     if (isFresh && this.#leaderlessMs === undefined) proceed();
     else {
       this.#waiting.set(call, proceed);
-      void this.#look();
+      void this.#poll();
     }
   }
 
@@ -71,7 +71,7 @@ export class LeaderSight {
   follow(call: Call<never>): void {
     if (call.metadata(HAS_LEADER) !== 'true') return;
     this.#streams.add(call);
-    void this.#look();
+    void this.#poll();
   }
 
   /** Stops polling. */
@@ -80,49 +80,49 @@ export class LeaderSight {
     this.#timer?.cancel();
   }
 
-  async #look(): Promise<void> {
-    if (this.#isLooking || this.#isClosed) return;
-    this.#isLooking = true;
+  async #poll(): Promise<void> {
+    if (this.#isPolling || this.#isClosed) return;
+    this.#isPolling = true;
     this.#timer?.cancel();
-    const isLed = await this.#node.status().then(
+    const hasLeader = await this.#node.status().then(
       ({ leader }) => leader !== NO_NODE,
       () => false,
     );
-    this.#isLooking = false;
+    this.#isPolling = false;
     const nowMs = this.#node.clock.nowMs();
-    this.#lookedMs = nowMs;
-    if (isLed) this.#proceed();
-    else this.#search(nowMs);
-    this.#lookLater();
+    this.#polledMs = nowMs;
+    if (hasLeader) this.#onLeader();
+    else this.#onNoLeader(nowMs);
+    this.#schedulePoll();
   }
 
-  #proceed(): void {
+  #onLeader(): void {
     this.#leaderlessMs = undefined;
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const [call, proceed] of waiting) if (!call.isEnded) proceed();
   }
 
-  #search(nowMs: number): void {
+  #onNoLeader(nowMs: number): void {
     this.#leaderlessMs ??= nowMs;
-    if (nowMs - this.#leaderlessMs < PATIENCE_ELECTIONS * this.#electionMs) return;
-    const refused = [...this.#waiting.keys(), ...this.#streams];
+    if (nowMs - this.#leaderlessMs < LEADERLESS_ELECTIONS_MAX * this.#electionMs) return;
+    const rejected = [...this.#waiting.keys(), ...this.#streams];
     this.#waiting.clear();
     this.#streams.clear();
-    for (const call of refused) refuse(call);
+    for (const call of rejected) rejectCall(call);
   }
 
   /** Schedules a poll if streams are open, or if there is no leader, to time the outage. */
-  #lookLater(): void {
+  #schedulePoll(): void {
     for (const call of this.#streams) if (call.isEnded) this.#streams.delete(call);
-    const isLed = this.#leaderlessMs === undefined;
-    if (this.#isClosed || (isLed && this.#streams.size === 0)) return;
-    const delayMs = isLed ? this.#electionMs : SEARCH_MS;
-    this.#timer = this.#node.clock.after(delayMs, () => void this.#look());
+    const hasLeader = this.#leaderlessMs === undefined;
+    if (this.#isClosed || (hasLeader && this.#streams.size === 0)) return;
+    const delayMs = hasLeader ? this.#electionMs : LEADERLESS_POLL_MS;
+    this.#timer = this.#node.clock.after(delayMs, () => void this.#poll());
   }
 }
 
-function refuse(call: Call<never>): void {
+function rejectCall(call: Call<never>): void {
   if (call.isEnded) return;
   call.end(statusOf(ErrorCode.NoLeader, ''));
   call.onEnded?.();

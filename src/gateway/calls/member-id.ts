@@ -3,15 +3,15 @@
 import { createHash } from 'node:crypto';
 import { NO_NODE, type NodeId } from '../../../include/node.ts';
 
-const made: Map<string, bigint> = new Map();
+const cache: Map<string, bigint> = new Map();
 
 /** Returns the etcd member ID of a node, or 0n for NO_NODE. */
 export function memberIdOf(clusterId: bigint, nodeId: NodeId): bigint {
   if (nodeId === NO_NODE) return 0n;
   const name = `${clusterId} ${nodeId}`;
-  const known = made.get(name);
+  const known = cache.get(name);
   if (known !== undefined) return known;
   const id = createHash('sha1').update(name).digest().readBigUInt64BE(0) || 1n;
-  made.set(name, id);
+  cache.set(name, id);
   return id;
 }

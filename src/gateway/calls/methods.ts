@@ -6,10 +6,10 @@ import type { Method } from '../protobuf/schema.ts';
 import { type Call, failCall, type Receiver } from './call.ts';
 import type { CallMeter, CallMeters } from './call-meters.ts';
 import type { CallSpan, TraceCall } from './call-span.ts';
-import type { LeaderSight } from './leader-sight.ts';
+import type { LeaderMonitor } from './leader-sight.ts';
 
 /** A method and its handler. Types are erased here; `unary` and `stream` check them. */
-export type Entry = {
+export type MethodEntry = {
   readonly method: Method;
   readonly meter: CallMeter;
   /** Starts a span for a call; undefined if tracing is off. */
@@ -23,15 +23,15 @@ export type Entry = {
 const TOO_MANY = statusOf(ErrorCode.TooManyRequests, '');
 
 /** Decides whether a call may proceed. */
-export type Admission = Pick<LeaderSight, 'admit' | 'follow'>;
+export type Admission = Pick<LeaderMonitor, 'admit' | 'follow'>;
 
 /** The methods of the gateway. */
 export class Methods {
   readonly #admission: Admission;
   readonly #meters: CallMeters;
   readonly #traceCall: TraceCall | undefined;
-  readonly #byPath: Map<string, Entry> = new Map();
-  readonly #byHttpPath: Map<string, Entry> = new Map();
+  readonly #byPath: Map<string, MethodEntry> = new Map();
+  readonly #byHttpPath: Map<string, MethodEntry> = new Map();
   readonly #services: Set<string> = new Set();
 
   constructor(admission: Admission, meters: CallMeters, traceCall?: TraceCall) {
@@ -51,12 +51,12 @@ export class Methods {
   }
 
   /** Returns the method at `/service/name`. */
-  find(path: string): Entry | undefined {
+  find(path: string): MethodEntry | undefined {
     return this.#byPath.get(path);
   }
 
   /** Returns the method at a JSON gateway path. */
-  findHttp(path: string): Entry | undefined {
+  findHttp(path: string): MethodEntry | undefined {
     return this.#byHttpPath.get(path);
   }
 
@@ -67,13 +67,13 @@ export class Methods {
   ): void {
     const meters = this.#meters;
     const admitted = (request: Request, call: Call<Response>): void => {
-      meters.callers.note(call);
+      meters.callers.record(call);
       if (meters.counts.hasTooManyCalls) return call.end(TOO_MANY);
       this.#admission.admit(call, () => {
         if (!call.isEnded) handle(request, call);
       });
     };
-    this.#add(method as Method, { handle: admitted as Entry['handle'], open: undefined });
+    this.#add(method as Method, { handle: admitted as MethodEntry['handle'], open: undefined });
   }
 
   /**
@@ -90,13 +90,13 @@ export class Methods {
   }
 
   /** Adds a unary method with an asynchronous handler. */
-  answering<Request, Response>(
+  unaryAsync<Request, Response>(
     method: Method<Request, Response>,
-    answer: (request: Request, call: Call<Response>) => Promise<Response>,
+    handler: (request: Request, call: Call<Response>) => Promise<Response>,
   ): void {
     this.unary(method, (request, call) => {
-      answer(request, call).then(
-        (response) => call.answer(response),
+      handler(request, call).then(
+        (response) => call.respond(response),
         (error) => failCall(call, error),
       );
     });
@@ -111,14 +111,14 @@ export class Methods {
       this.#admission.follow(call);
       return open(call);
     };
-    this.#add(method as Method, { handle: undefined, open: followed as Entry['open'] });
+    this.#add(method as Method, { handle: undefined, open: followed as MethodEntry['open'] });
   }
 
-  #add(method: Method, answering: Pick<Entry, 'handle' | 'open'>): void {
+  #add(method: Method, unaryAsync: Pick<MethodEntry, 'handle' | 'open'>): void {
     const { service, name, httpPaths } = method;
     const traceCall = this.#traceCall;
     const trace = traceCall && ((call: Call) => traceCall(method, call));
-    const entry = { method, meter: this.#meters.add(method), trace, ...answering };
+    const entry = { method, meter: this.#meters.add(method), trace, ...unaryAsync };
     this.#services.add(service);
     this.#byPath.set(`/${service}/${name}`, entry);
     for (const path of httpPaths) this.#byHttpPath.set(path, entry);

@@ -16,29 +16,29 @@ import type { MemoryBudget } from '../../../include/memory.ts';
 import type { NodeId, NodeStatus } from '../../../include/node.ts';
 import {
   ErrorCode,
+  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   type OwnRequest,
   type Reply,
   type ReplyHeader,
   type Request,
-  type SpokenFor,
 } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import { assert } from '../../assert.ts';
-import { NOWHERE } from '../../bag.ts';
-import { gatewayCredentials, madeFor } from '../../client/routing/credentials.ts';
+import { NOT_IN_BAG } from '../../bag.ts';
+import { gatewayCredentials, withPrincipal } from '../../client/routing/credentials.ts';
 import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
-import { openMemberWay } from '../../client/routing/member-way.ts';
+import { openMemberTransport } from '../../client/routing/member-way.ts';
 import { Router } from '../../client/routing/router.ts';
-import type { Way } from '../../client/routing/way.ts';
+import type { ClientTransport } from '../../client/routing/way.ts';
 import type { Clock } from '../../clock.ts';
 import { memoryBudget } from '../../memory.ts';
 import type { Random } from '../../random.ts';
 import type { OpenStream } from '../../rpc/connections/dial.ts';
-import { type MarkMemory, StateMark } from '../../rpc/connections/state-mark.ts';
+import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-mark.ts';
 import type { ResponseHeader } from '../schema/header.ts';
-import { type Behalf, GATEWAY } from './asker.ts';
+import { type Caller, GATEWAY_CALLER } from './asker.ts';
 import type { Call } from './call.ts';
 import { memberIdOf } from './member-id.ts';
 
@@ -59,9 +59,9 @@ export type NodeClientOptions = {
   /** Secret that authenticates the gateway to its node. The gateway is anonymous if omitted. */
   readonly secret?: string | undefined;
   /** Whether to forward client addresses to nodes, for their audit log. */
-  readonly tellsOrigins?: boolean | undefined;
+  readonly forwardsOrigins?: boolean | undefined;
   /** Shared memory in which the node signals state changes. Responses are not cached if omitted. */
-  readonly mark?: MarkMemory | undefined;
+  readonly mark?: StateVersionMemory | undefined;
   /** Defaults to LIMITS. */
   readonly limits?: Limits | undefined;
   /** Opens an in-process connection to the node. If omitted, the node's port is used. */
@@ -77,7 +77,7 @@ type Replies = { readonly [Each in Reply as Each['type']]: Each['body'] };
 type Requests = { readonly [Each in Request as Each['type']]: Each };
 
 /** Request types whose reply has the same frame type. */
-type Answered = keyof Replies & keyof Requests;
+type RequestType = keyof Replies & keyof Requests;
 
 /** A client for one node. */
 export class NodeClient {
@@ -98,14 +98,14 @@ export class NodeClient {
   readonly limits: Limits;
   readonly memory: MemoryBudget;
   /** Indicates whether a cached response is still valid; undefined if caching is off. */
-  readonly mark: StateMark | undefined;
+  readonly mark: StateVersion | undefined;
   /** The highest revision seen in a reply. */
   revision = 0;
-  readonly #way: Way;
+  readonly #dialer: ClientTransport;
   #term = 0;
   #watchId = 0;
 
-  readonly #tellsOrigins: boolean;
+  readonly #forwardsOrigins: boolean;
 
   constructor(options: NodeClientOptions) {
     this.clock = options.clock;
@@ -118,13 +118,13 @@ export class NodeClient {
     this.peerScheme = tls?.peer === undefined ? 'http' : 'https';
     this.clientScheme = tls?.client === undefined ? 'http' : 'https';
     this.endpoint = parseEndpoint(options.endpoint);
-    this.#way = openMemberWay(this.endpoint, options);
-    this.openStream = this.#way.open;
+    this.#dialer = openMemberTransport(this.endpoint, options);
+    this.openStream = this.#dialer.open;
     const { secret } = options;
-    this.#tellsOrigins = options.tellsOrigins ?? false;
+    this.#forwardsOrigins = options.forwardsOrigins ?? false;
     // Auditing disables caching, because the audit log needs a line per response.
-    const isKept = options.mark !== undefined && !this.#tellsOrigins;
-    this.mark = isKept ? new StateMark(options.mark) : undefined;
+    const isCached = options.mark !== undefined && !this.#forwardsOrigins;
+    this.mark = isCached ? new StateVersion(options.mark) : undefined;
     this.router = new Router({
       endpoints: [this.endpoint],
       dialTimeoutMs: DIAL_TIMEOUT_MS,
@@ -144,40 +144,40 @@ export class NodeClient {
    *
    * @param by the caller; if its call ends, the request is cancelled and `reject` is called
    */
-  ask<Type extends Answered>(
+  send<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
     resolve: (reply: Replies[Type]) => void,
     reject: (error: KvorumError) => void,
-    by: Behalf,
+    caller: Caller,
     timeoutMs = GATEWAY_TIMEOUT_MS,
   ): void {
-    const { asks } = by;
+    const { pendingRequests } = caller;
     const settle = (reply: Replies[Type]): void => {
-      asks?.delete(takeBack);
+      pendingRequests?.delete(abort);
       resolve(reply);
     };
     const fail = (error: KvorumError): void => {
-      asks?.delete(takeBack);
+      pendingRequests?.delete(abort);
       reject(error);
     };
-    if (asks?.isEnded === true) return reject(new KvorumError(ErrorCode.Cancelled));
+    if (pendingRequests?.isEnded === true) return reject(new KvorumError(ErrorCode.Cancelled));
     let cancel = (): void => {};
-    const takeBack = (): void => {
+    const abort = (): void => {
       cancel();
       reject(new KvorumError(ErrorCode.Cancelled));
     };
-    asks?.add(takeBack);
-    cancel = this.#start<Type>(request, by, settle, fail, timeoutMs);
+    pendingRequests?.add(abort);
+    cancel = this.#start<Type>(request, caller, settle, fail, timeoutMs);
   }
 
   /** Like `ask`, but returns a promise. */
-  request<Type extends Answered>(
+  request<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
-    by: Behalf,
+    caller: Caller,
     timeoutMs = GATEWAY_TIMEOUT_MS,
   ): Promise<Replies[Type]> {
     return new Promise((resolve, reject) => {
-      this.ask<Type>(request, resolve, reject, by, timeoutMs);
+      this.send<Type>(request, resolve, reject, caller, timeoutMs);
     });
   }
 
@@ -186,54 +186,54 @@ export class NodeClient {
    * has consumed earlier responses, and restarts if too many unread bytes accumulate meanwhile. If
    * the call ends, neither callback is called.
    */
-  read<Type extends Answered>(
+  read<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
     resolve: (reply: Replies[Type]) => void,
     reject: (error: KvorumError) => void,
-    by: Pick<Call, 'outbox' | 'asks' | 'asker' | 'origin'>,
+    caller: Pick<Call, 'outbox' | 'pendingRequests' | 'principal' | 'origin'>,
   ): void {
-    const { outbox, asks } = by;
-    if (asks.isEnded) return;
-    const settled = (tell: () => void): void => {
-      asks.delete(drop);
-      outbox.settled(read, tell);
+    const { outbox, pendingRequests } = caller;
+    if (pendingRequests.isEnded) return;
+    const settled = (deliver: () => void): void => {
+      pendingRequests.delete(drop);
+      outbox.settled(read, deliver);
     };
     const begin = (): (() => void) =>
       this.#start<Type>(
         request,
-        by,
+        caller,
         (reply) => settled(() => resolve(reply)),
         (error) => settled(() => reject(error)),
         GATEWAY_TIMEOUT_MS,
       );
-    const read = { place: NOWHERE, begin, takeBack: () => {} };
+    const read = { place: NOT_IN_BAG, begin, abort: () => {} };
     const drop = (): void => outbox.drop(read);
-    asks.add(drop);
+    pendingRequests.add(drop);
     outbox.add(read);
   }
 
   /** Starts a request. Returns a function that cancels it without calling either callback. */
-  #start<Type extends Answered>(
+  #start<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
-    by: Behalf,
+    caller: Caller,
     resolve: (reply: Replies[Type]) => void,
     reject: (error: KvorumError) => void,
     timeoutMs: number,
   ): () => void {
     const settle = (reply: Reply): void => {
       assert(reply.type === request.type, 'an answer is that of its request', reply.type);
-      this.note(reply.body);
+      this.recordHeader(reply.body);
       resolve(reply.body as Replies[Type]);
     };
-    const asked = this.router.start(
-      madeBy(by, request, this.#tellsOrigins),
+    const pending = this.router.start(
+      withCaller(caller, request, this.#forwardsOrigins),
       undefined,
       timeoutMs,
       settle,
       reject,
     );
     return () => {
-      if (asked !== undefined) this.router.cancel(asked);
+      if (pending !== undefined) this.router.cancel(pending);
     };
   }
 
@@ -241,20 +241,20 @@ export class NodeClient {
    * Sends a request to the local node without following redirects. Rejects on timeout.
    * @param by defaults to the gateway's own identity
    */
-  askOwn<Type extends Answered>(
+  requestLocal<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
     timeoutMs: number = GATEWAY_TIMEOUT_MS,
-    by: Behalf = GATEWAY,
+    caller: Caller = GATEWAY_CALLER,
   ): Promise<Replies[Type]> {
-    return this.askAt<Type>(this.endpoint, request, timeoutMs, by);
+    return this.requestAt<Type>(this.endpoint, request, timeoutMs, caller);
   }
 
   /** Sends a request to one member without following redirects. Rejects on timeout. */
-  askAt<Type extends Answered>(
+  requestAt<Type extends RequestType>(
     endpoint: Endpoint,
     request: { readonly type: Type } & Requests[Type],
     timeoutMs: number,
-    by: Behalf = GATEWAY,
+    caller: Caller = GATEWAY_CALLER,
   ): Promise<Replies[Type]> {
     return new Promise((resolve, reject) => {
       const settle = (reply: Reply): void => {
@@ -262,7 +262,7 @@ export class NodeClient {
         resolve(reply.body as Replies[Type]);
       };
       this.router.start(
-        madeBy(by, request, this.#tellsOrigins),
+        withCaller(caller, request, this.#forwardsOrigins),
         endpoint,
         timeoutMs,
         settle,
@@ -272,8 +272,8 @@ export class NodeClient {
   }
 
   /** Returns the local node's status. @param by defaults to the gateway's own identity */
-  status(by: Behalf = GATEWAY): Promise<NodeStatus> {
-    return this.request({ type: FrameType.Status }, by);
+  status(caller: Caller = GATEWAY_CALLER): Promise<NodeStatus> {
+    return this.request({ type: FrameType.Status }, caller);
   }
 
   /**
@@ -288,7 +288,7 @@ export class NodeClient {
   ): void {
     const type = hasWatches ? FrameType.WatchProgress : FrameType.Status;
     this.router.start(
-      madeBy(GATEWAY, { type }, false),
+      withCaller(GATEWAY_CALLER, { type }, false),
       this.endpoint,
       hasWatches ? Number.POSITIVE_INFINITY : GATEWAY_TIMEOUT_MS,
       ({ body }) => resolve(body.revision),
@@ -297,13 +297,13 @@ export class NodeClient {
   }
 
   /** Records the highest revision and term seen. */
-  note({ revision, term }: Pick<ReplyHeader, 'revision' | 'term'>): void {
+  recordHeader({ revision, term }: Pick<ReplyHeader, 'revision' | 'term'>): void {
     this.revision = Math.max(this.revision, revision);
     this.#term = Math.max(this.#term, term);
   }
 
   /** Returns a watch ID unique in this gateway. Bound, so that watches can share the function. */
-  readonly drawWatchId = (): number => {
+  readonly nextWatchId = (): number => {
     this.#watchId = (this.#watchId % WATCH_ID_MAX) + 1;
     return this.#watchId;
   };
@@ -321,19 +321,19 @@ export class NodeClient {
   /** Fails in-flight requests and closes the connections. */
   close(): void {
     this.router.close();
-    this.#way.close();
+    this.#dialer.close();
   }
 }
 
-const NOBODY: SpokenFor = { user: '', authRevision: 0, isVouchedFor: true };
+const ANONYMOUS: ForwardedPrincipal = { user: '', authRevision: 0, isVouchedFor: true };
 
 /** Wraps a request with its principal and origin. A login carries its own identity. */
-function madeBy(by: Behalf, request: OwnRequest, tellsOrigins: boolean): Request {
-  const { asker } = by;
+function withCaller(caller: Caller, request: OwnRequest, forwardsOrigins: boolean): Request {
+  const { principal } = caller;
   if (request.type === FrameType.Login) return request;
-  const origin = tellsOrigins ? by.origin : undefined;
+  const origin = forwardsOrigins ? caller.origin : undefined;
   if (origin !== undefined) {
-    return { type: FrameType.As, asker: asker ?? NOBODY, origin, request };
+    return { type: FrameType.As, asker: principal ?? ANONYMOUS, origin, request };
   }
-  return madeFor(asker, request);
+  return withPrincipal(principal, request);
 }

@@ -14,22 +14,22 @@
  */
 
 import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
-import { Bag, type Bagged } from '../../bag.ts';
+import { Bag, type BagItem } from '../../bag.ts';
 import type { Clock } from '../../clock.ts';
 
 /** A read request that is subject to backpressure. */
-export type Read = Bagged & {
+export type Read = BagItem & {
   /** Starts the read. Returns a function that cancels it silently. */
   readonly begin: () => () => void;
   /** The cancel function, while the read is in flight. */
-  takeBack: () => void;
+  abort: () => void;
 };
 
 /** The response backlog and pending reads of one client connection. */
 export class Outbox {
   readonly #all: Outboxes;
-  readonly #cut: () => void;
-  readonly #underWay: Bag<Read> = new Bag();
+  readonly #disconnect: () => void;
+  readonly #inFlight: Bag<Read> = new Bag();
   #waiting: Set<Read> = new Set();
   #window = Number.POSITIVE_INFINITY;
   #queuedBytes = 0;
@@ -38,9 +38,9 @@ export class Outbox {
   readMs = 0;
 
   /** @param cut closes the connection */
-  constructor(all: Outboxes, cut: () => void) {
+  constructor(all: Outboxes, disconnect: () => void) {
     this.#all = all;
-    this.#cut = cut;
+    this.#disconnect = disconnect;
   }
 
   /** Response bytes waiting for the client. */
@@ -49,14 +49,14 @@ export class Outbox {
   }
 
   /** Sets the size of the backlog, and pauses or resumes reads accordingly. */
-  queued(bytes: number): void {
+  setQueuedBytes(bytes: number): void {
     if (this.#isClosed || bytes === this.#queuedBytes) return;
-    const more = bytes - this.#queuedBytes;
-    if (more < 0 || this.#queuedBytes === 0) this.readMs = this.#all.clock.nowMs();
+    const deltaBytes = bytes - this.#queuedBytes;
+    if (deltaBytes < 0 || this.#queuedBytes === 0) this.readMs = this.#all.clock.nowMs();
     this.#queuedBytes = bytes;
-    this.#all.changed(this, more);
-    if (this.#isFull) this.#holdBack();
-    else if (more < 0) this.#goOn();
+    this.#all.changed(this, deltaBytes);
+    if (this.#isFull) this.#pause();
+    else if (deltaBytes < 0) this.#resume();
   }
 
   /** Adds a read. It starts immediately unless backpressure applies. */
@@ -66,31 +66,31 @@ export class Outbox {
   }
 
   /** Completes a read. @param tell delivers its result to the client */
-  settled(read: Read, tell: () => void): void {
-    this.#underWay.delete(read);
+  settled(read: Read, deliver: () => void): void {
+    this.#inFlight.delete(read);
     this.#window += 1;
-    tell(); // may fill the outbox, which resets the window
-    this.#goOn();
+    deliver(); // may fill the outbox, which resets the window
+    this.#resume();
   }
 
   /** Cancels a read whose call has ended. */
   drop(read: Read): void {
-    if (this.#underWay.delete(read)) read.takeBack();
+    if (this.#inFlight.delete(read)) read.abort();
     else this.#waiting.delete(read);
-    this.#goOn();
+    this.#resume();
   }
 
   /** Releases the backlog after the connection has closed. */
   close(): void {
     this.#waiting.clear();
-    this.queued(0);
+    this.setQueuedBytes(0);
     this.#isClosed = true;
   }
 
   /** Closes the connection to free memory for others. */
-  cut(): void {
+  disconnect(): void {
     this.close();
-    this.#cut();
+    this.#disconnect();
   }
 
   get #isFull(): boolean {
@@ -98,15 +98,15 @@ export class Outbox {
   }
 
   get #mayBegin(): boolean {
-    return !this.#isClosed && !this.#isFull && this.#underWay.size < this.#window;
+    return !this.#isClosed && !this.#isFull && this.#inFlight.size < this.#window;
   }
 
   #begin(read: Read): void {
-    this.#underWay.add(read);
-    read.takeBack = read.begin();
+    this.#inFlight.add(read);
+    read.abort = read.begin();
   }
 
-  #goOn(): void {
+  #resume(): void {
     if (this.#waiting.size === 0) return;
     for (const read of this.#waiting) {
       if (!this.#mayBegin) return;
@@ -115,22 +115,22 @@ export class Outbox {
     }
   }
 
-  #holdBack(): void {
+  #pause(): void {
     this.#window = 1;
-    if (this.#underWay.size === 0) return;
-    const underWay = this.#underWay.all();
-    for (const read of underWay) {
-      this.#underWay.delete(read);
-      read.takeBack();
+    if (this.#inFlight.size === 0) return;
+    const inFlight = this.#inFlight.all();
+    for (const read of inFlight) {
+      this.#inFlight.delete(read);
+      read.abort();
     }
-    this.#waiting = new Set([...underWay, ...this.#waiting]);
+    this.#waiting = new Set([...inFlight, ...this.#waiting]);
   }
 }
 
 /** Enforces the limit on unread bytes across a gateway's connections. */
 export class Outboxes {
   readonly clock: Pick<Clock, 'nowMs'>;
-  readonly #filled: Set<Outbox> = new Set();
+  readonly #nonEmpty: Set<Outbox> = new Set();
   readonly #unreadBytesMax: number;
   #queuedBytes = 0;
 
@@ -145,20 +145,20 @@ export class Outboxes {
   }
 
   /** Records that an outbox's backlog changed by `more` bytes, which may be negative. */
-  changed(outbox: Outbox, more: number): void {
-    this.#queuedBytes += more;
-    if (outbox.queuedBytes === 0) this.#filled.delete(outbox);
-    else this.#filled.add(outbox);
-    if (more > 0 && this.#queuedBytes > this.#unreadBytesMax) this.#judge();
+  changed(outbox: Outbox, deltaBytes: number): void {
+    this.#queuedBytes += deltaBytes;
+    if (outbox.queuedBytes === 0) this.#nonEmpty.delete(outbox);
+    else this.#nonEmpty.add(outbox);
+    if (deltaBytes > 0 && this.#queuedBytes > this.#unreadBytesMax) this.#disconnectSlowest();
   }
 
-  #judge(): void {
+  #disconnectSlowest(): void {
     let mostBytes = 0;
     let slowest: Outbox | undefined;
-    for (const each of this.#filled) {
+    for (const each of this.#nonEmpty) {
       mostBytes = Math.max(mostBytes, each.queuedBytes);
       if (slowest === undefined || each.readMs < slowest.readMs) slowest = each;
     }
-    if (this.#queuedBytes - mostBytes > this.#unreadBytesMax) slowest?.cut();
+    if (this.#queuedBytes - mostBytes > this.#unreadBytesMax) slowest?.disconnect();
   }
 }

@@ -21,7 +21,7 @@ export const UNREAD: RpcStatus = {
 };
 
 /** Counts the requests of one stream that arrive while it has a backlog. */
-export class Pace {
+export class BacklogGuard {
   #count = 0;
   /** The smallest backlog seen during those requests. */
   #backlogBytesMin = 0;

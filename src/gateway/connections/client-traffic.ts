@@ -19,7 +19,7 @@ export class ClientTraffic {
   readonly sockets: Set<Socket> = new Set();
   /** Number of connections refused. */
   refusedCount = 0;
-  readonly #gone = createTraffic();
+  readonly #closedTraffic = createTraffic();
   readonly #quota: ConnectionQuota;
 
   /** Number of open connections. */
@@ -41,23 +41,23 @@ export class ClientTraffic {
   /** Tracks a connection until it closes. @returns an error if it exceeds a connection limit */
   add(socket: Socket): KvorumError | undefined {
     const address = socket.remoteAddress ?? 'unknown';
-    const refusal = this.#quota.take(address);
-    if (refusal !== undefined) {
+    const rejection = this.#quota.acquire(address);
+    if (rejection !== undefined) {
       this.refusedCount += 1;
-      return refusal;
+      return rejection;
     }
     this.sockets.add(socket);
     socket.once('close', () => {
-      this.#quota.give(address);
+      this.#quota.release(address);
       this.sockets.delete(socket);
-      addTraffic(this.#gone, trafficOf(socket));
+      addTraffic(this.#closedTraffic, trafficOf(socket));
     });
     return undefined;
   }
 
   /** Returns the bytes transferred on all connections since start-up. */
   total(): Traffic {
-    const total = { ...this.#gone };
+    const total = { ...this.#closedTraffic };
     for (const socket of this.sockets) addTraffic(total, trafficOf(socket));
     return total;
   }

@@ -5,7 +5,7 @@ import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { listenOptions } from '../../rpc/connections/unix-path.ts';
 
 /** An address on which a gateway listens. */
-export type ListenPlace = {
+export type ListenAddress = {
   /** A host name, an IP address, or `unix:PATH` for a Unix domain socket. */
   readonly host: string;
   /** 1 to 65535, or 0 for any free port. */
@@ -19,17 +19,17 @@ export type ListenPlace = {
 };
 
 /** Opens a port and resolves with its number. Rejects with the address and the cause. */
-export function listen(server: Server, place: ListenPlace): Promise<number> {
-  const { host, port, isShared: reusePort = false } = place;
+export function listen(server: Server, listenAddress: ListenAddress): Promise<number> {
+  const { host, port, isShared: reusePort = false } = listenAddress;
   return new Promise((resolve, reject) => {
-    const refuse = (cause: Error): void => {
+    const onError = (cause: Error): void => {
       const where = formatEndpoint(host, port);
-      const why = `the client port ${where} cannot be opened: ${cause.message}`;
-      reject(new Error(why, { cause }));
+      const reason = `the client port ${where} cannot be opened: ${cause.message}`;
+      reject(new Error(reason, { cause }));
     };
-    server.once('error', refuse);
+    server.once('error', onError);
     server.listen({ ...listenOptions(host, port), reusePort }, () => {
-      server.off('error', refuse);
+      server.off('error', onError);
       const address = server.address();
       resolve(typeof address === 'object' && address !== null ? address.port : port);
     });
@@ -37,8 +37,8 @@ export function listen(server: Server, place: ListenPlace): Promise<number> {
 }
 
 /** Checks that a port can be opened now, then closes it. Rejects as `listen` does. */
-export async function checkPlace(place: ListenPlace): Promise<void> {
+export async function checkListenAddress(listenAddress: ListenAddress): Promise<void> {
   const server = createServer();
-  await listen(server, place);
+  await listen(server, listenAddress);
   await new Promise((resolve) => server.close(resolve));
 }

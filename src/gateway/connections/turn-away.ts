@@ -14,19 +14,19 @@ const LINGER_MS = 1_000;
 const NO_TLS = 'Client sent an HTTP request to an HTTPS server.';
 
 /** Responds to the client's first bytes with the error, then closes the connection. */
-export function turnAway(socket: Socket, error: KvorumError, clock: Clock): void {
+export function rejectConnection(socket: Socket, error: KvorumError, clock: Clock): void {
   const timer = clock.after(LINGER_MS, () => socket.destroy());
   socket.on('error', () => undefined); // 'close' follows
   socket.once('close', () => timer.cancel());
   socket.once('data', (head: Buffer) => {
     socket.on('data', () => undefined);
-    if (head.toString('latin1', 0, 3) === 'PRI') sayGoodbye(socket, error.message);
-    else socket.write(answerOf(error));
+    if (head.toString('latin1', 0, 3) === 'PRI') sendGoAway(socket, error.message);
+    else socket.write(httpResponseOf(error));
     socket.end();
   });
 }
 
-function answerOf({ code, message }: KvorumError): string {
+function httpResponseOf({ code, message }: KvorumError): string {
   const isPlain = code === ErrorCode.TlsExpected;
   const text = `${isPlain ? NO_TLS : message}\n`;
   const status = isPlain ? '400 Bad Request' : '403 Forbidden';
@@ -36,7 +36,7 @@ function answerOf({ code, message }: KvorumError): string {
 }
 
 /** Sends the HTTP/2 server preface, then a GOAWAY whose text gRPC clients display. */
-function sayGoodbye(socket: Socket, text: string): void {
+function sendGoAway(socket: Socket, text: string): void {
   const output = new Output(socket, new SegmentPool());
   output.frame(H2Frame.Settings, 0, 0, 0);
   const bytes = Buffer.from(text);

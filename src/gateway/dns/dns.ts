@@ -12,9 +12,9 @@ import { FrameType } from '../../../include/rpc.ts';
 import { membersOf } from '../../client/operations/members.ts';
 import { NodeClient, type NodeClientOptions } from '../calls/node-client.ts';
 import { readMember, readService, readSkydns } from './entries.ts';
-import { Follower } from './follower.ts';
+import { PrefixMirror } from './follower.ts';
 import { NameTable } from './name-table.ts';
-import { type DnsPlace, openPort } from './ports.ts';
+import { type DnsAddress, openPort } from './ports.ts';
 import { Responder } from './responder.ts';
 
 /** Prefix of the members' keys in the name table. It cannot collide with a watched key. */
@@ -25,7 +25,7 @@ const CONFIRM_TIMEOUT_MS = 2_000;
 
 /** Options for starting the DNS server. */
 export type DnsOptions = NodeClientOptions & {
-  readonly place: DnsPlace;
+  readonly place: DnsAddress;
   /** Zones served from SkyDNS keys. If omitted or empty, they are derived from the keys. */
   readonly zones?: readonly string[] | undefined;
   /** How long to keep answering without a quorum. Defaults to DNS_STALE_MS. */
@@ -42,11 +42,11 @@ export type Dns = {
 export async function startDns(options: DnsOptions): Promise<Dns> {
   const { clock, log, zones = [], staleMs = DNS_STALE_MS } = options;
   const node = new NodeClient(options);
-  const table = new NameTable(() => responder.forget());
+  const table = new NameTable(() => responder.clearCache());
   const follow = { node, table, log };
   const followers = [
-    new Follower({ ...follow, prefix: SERVICES_PREFIX, read: readService }),
-    new Follower({ ...follow, prefix: SKYDNS_PREFIX, read: readSkydns }),
+    new PrefixMirror({ ...follow, prefix: SERVICES_PREFIX, read: readService }),
+    new PrefixMirror({ ...follow, prefix: SKYDNS_PREFIX, read: readSkydns }),
   ];
   let confirmedMs = Number.NEGATIVE_INFINITY;
   let known: ReadonlySet<string> = new Set();
@@ -62,12 +62,12 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
     clock,
   });
   const confirm = async (): Promise<void> => {
-    for (const follower of followers) follower.look();
-    const askedMs = clock.nowMs();
+    for (const follower of followers) follower.reloadIfSpace();
+    const requestedMs = clock.nowMs();
     const body = { serializable: false };
-    const reply = await node.askOwn({ type: FrameType.MemberList, body }, CONFIRM_TIMEOUT_MS);
-    known = takeMembers(table, membersOf(reply.configuration), known);
-    confirmedMs = askedMs;
+    const reply = await node.requestLocal({ type: FrameType.MemberList, body }, CONFIRM_TIMEOUT_MS);
+    known = updateMembers(table, membersOf(reply.configuration), known);
+    confirmedMs = requestedMs;
   };
   const confirming = clock.every(DNS_CONFIRM_MS, () => void confirm().catch(() => undefined));
   void confirm().catch(() => undefined);
@@ -97,15 +97,15 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
  * @param known the keys returned by the previous call
  * @returns the keys of the current members
  */
-function takeMembers(
+function updateMembers(
   table: NameTable,
   members: readonly Member[],
   known: ReadonlySet<string>,
 ): Set<string> {
-  const there = new Map(members.map((member) => [`${MEMBER}${JSON.stringify(member)}`, member]));
-  for (const key of known) if (!there.has(key)) table.set(key, [], 0);
-  for (const [key, member] of there) {
+  const current = new Map(members.map((member) => [`${MEMBER}${JSON.stringify(member)}`, member]));
+  for (const key of known) if (!current.has(key)) table.set(key, [], 0);
+  for (const [key, member] of current) {
     if (!known.has(key)) table.set(key, readMember(member), key.length);
   }
-  return new Set(there.keys());
+  return new Set(current.keys());
 }

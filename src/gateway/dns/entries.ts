@@ -42,28 +42,28 @@ export type Entry = {
 };
 
 /** An entry and its DNS name, in lower case and without the trailing dot. */
-export type Placed = { readonly name: string; readonly entry: Entry };
+export type NamedEntry = { readonly name: string; readonly entry: Entry };
 
 /** A key-value pair from the store. */
 export type Pair = { readonly key: string; readonly value: string; readonly isLeased: boolean };
 
 /** Returns the entries that a key under SKYDNS_PREFIX registers. */
-export function readSkydns({ key, value, isLeased }: Pair): Placed[] {
+export function readSkydns({ key, value, isLeased }: Pair): NamedEntry[] {
   const name = key.slice(SKYDNS_PREFIX.length).split('/').reverse().join('.').toLowerCase();
-  const said = parseObject(value);
+  const parsed = parseObject(value);
   // Write access to this prefix must not allow registering names in the cluster's own domain.
-  if (said === undefined || !isName(name) || isWithin(name, DNS_DOMAIN)) return [];
-  const host = stringOf(said.host);
-  const text = stringOf(said.text);
+  if (parsed === undefined || !isName(name) || isWithin(name, DNS_DOMAIN)) return [];
+  const host = stringOf(parsed.host);
+  const text = stringOf(parsed.text);
   if (host === '' ? text === '' : !isHost(host)) return [];
-  const strip = Math.min(numberOf(said.targetstrip, U16_MAX), name.split('.').length - 1);
-  const entry = entryOf(host, numberOf(said.port, U16_MAX), {
-    priority: numberOf(said.priority, U16_MAX),
-    weight: numberOf(said.weight, U16_MAX),
-    ttlSeconds: numberOf(said.ttl, TTL_SECONDS_MAX) || (isLeased ? 0 : SKYDNS_TTL_SECONDS),
+  const strip = Math.min(numberOf(parsed.targetstrip, U16_MAX), name.split('.').length - 1);
+  const entry = entryOf(host, numberOf(parsed.port, U16_MAX), {
+    priority: numberOf(parsed.priority, U16_MAX),
+    weight: numberOf(parsed.weight, U16_MAX),
+    ttlSeconds: numberOf(parsed.ttl, TTL_SECONDS_MAX) || (isLeased ? 0 : SKYDNS_TTL_SECONDS),
     text,
-    isMail: said.mail === true,
-    group: stringOf(said.group),
+    isMail: parsed.mail === true,
+    group: stringOf(parsed.group),
   });
   const isAddress = entry.family !== 0;
   const stripped = (isAddress ? name : entry.host).split('.').slice(strip).join('.');
@@ -71,41 +71,41 @@ export function readSkydns({ key, value, isLeased }: Pair): Placed[] {
 }
 
 /** Returns the entries of a service instance, from its key under SERVICES_PREFIX. */
-export function readService({ key, value }: Pair): Placed[] {
-  const said = parseObject(value);
+export function readService({ key, value }: Pair): NamedEntry[] {
+  const parsed = parseObject(value);
   const rest = key.slice(SERVICES_PREFIX.length);
-  const address = stringOf(said?.Addr) || rest.slice(rest.lastIndexOf('/') + 1);
+  const address = stringOf(parsed?.Addr) || rest.slice(rest.lastIndexOf('/') + 1);
   const service = rest.slice(0, -address.length - 1).toLowerCase();
-  const place = parsePlace(address);
+  const hostPort = parseHostPort(address);
   const name = `${service}.service.${DNS_DOMAIN}`;
-  if (place === undefined || !rest.endsWith(`/${address}`) || !isName(name)) return [];
-  const about = objectOf(said?.Metadata);
-  const entry = entryOf(place.host, place.port, {
-    priority: numberOf(about.priority, U16_MAX),
-    weight: numberOf(about.weight, U16_MAX),
-    ttlSeconds: numberOf(about.ttl, TTL_SECONDS_MAX),
-    text: stringOf(about.text),
+  if (hostPort === undefined || !rest.endsWith(`/${address}`) || !isName(name)) return [];
+  const metadata = objectOf(parsed?.Metadata);
+  const entry = entryOf(hostPort.host, hostPort.port, {
+    priority: numberOf(metadata.priority, U16_MAX),
+    weight: numberOf(metadata.weight, U16_MAX),
+    ttlSeconds: numberOf(metadata.ttl, TTL_SECONDS_MAX),
+    text: stringOf(metadata.text),
   });
-  const tags = Array.isArray(about.tags) ? about.tags.map(stringOf) : [];
+  const tags = Array.isArray(metadata.tags) ? metadata.tags.map(stringOf) : [];
   const tagged = tags.map((tag) => `${tag.toLowerCase()}.${name}`).filter(isName);
   const names = [name, ...new Set(tagged)];
-  return [...names.map((each) => ({ name: each, entry })), ...placesBack(name, entry)];
+  return [...names.map((each) => ({ name: each, entry })), ...reverseEntries(name, entry)];
 }
 
 /** Returns a member's entries: by node ID, by name, and for SRV and reverse lookups. */
-export function readMember({ id, name, address, port, clientPort }: Member): Placed[] {
+export function readMember({ id, name, address, port, clientPort }: Member): NamedEntry[] {
   const entry = entryOf(address, port, {});
   const domain = `node.${DNS_DOMAIN}`;
   const numbered = `${id}.${domain}`;
   const named = `${name.toLowerCase()}.${domain}`;
   const names = [numbered, `_${DNS_DOMAIN}._tcp.${DNS_DOMAIN}`];
   if (/^[a-z]/.test(named) && isName(named)) names.push(named);
-  const places = names.map((each) => ({ name: each, entry }));
+  const entries = names.map((each) => ({ name: each, entry }));
   if (clientPort !== undefined) {
     const forClients = { ...entry, port: clientPort };
-    places.push({ name: `_etcd-client._tcp.${DNS_DOMAIN}`, entry: forClients });
+    entries.push({ name: `_etcd-client._tcp.${DNS_DOMAIN}`, entry: forClients });
   }
-  return [...places, ...placesBack(numbered, entry)];
+  return [...entries, ...reverseEntries(numbered, entry)];
 }
 
 /** Returns true if a name is `domain` or one of its subdomains. */
@@ -125,20 +125,20 @@ export function reverseName(address: string): string {
 }
 
 /** Builds an entry with defaults. The target of an IP address is a name that encodes it. */
-function entryOf(host: string, port: number, about: Partial<Entry>): Entry {
+function entryOf(host: string, port: number, metadata: Partial<Entry>): Entry {
   const family = isIP(host);
   const bare = family === 0 ? trimDot(host) : host;
   const target = family === 0 ? bare : `${hexOf(host)}.addr.${DNS_DOMAIN}`;
   return {
-    ...{ host: bare, family, port, target, text: '', isMail: false, group: '', ...about },
-    priority: about.priority || PRIORITY,
-    weight: about.weight || WEIGHT,
-    ttlSeconds: about.ttlSeconds || DNS_TTL_SECONDS,
+    ...{ host: bare, family, port, target, text: '', isMail: false, group: '', ...metadata },
+    priority: metadata.priority || PRIORITY,
+    weight: metadata.weight || WEIGHT,
+    ttlSeconds: metadata.ttlSeconds || DNS_TTL_SECONDS,
   };
 }
 
 /** Returns the entries for an IP address's SRV target name and for its reverse lookup. */
-function placesBack(name: string, entry: Entry): Placed[] {
+function reverseEntries(name: string, entry: Entry): NamedEntry[] {
   if (entry.family === 0) return [];
   const back = { ...entryOf(name, 0, {}), ttlSeconds: entry.ttlSeconds };
   return [
@@ -159,13 +159,15 @@ function hexOf(address: string): string {
   const [head = '', tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split('::');
   const groups = (part = ''): string[] => part.split(':').filter((group) => group !== '');
   const before = groups(head);
-  const behind = groups(tail);
-  const gap = Array<string>(8 - before.length - behind.length).fill('0');
-  return [...before, ...gap, ...behind].map((group) => group.padStart(4, '0')).join('');
+  const after = groups(tail);
+  const gap = Array<string>(8 - before.length - after.length).fill('0');
+  return [...before, ...gap, ...after].map((group) => group.padStart(4, '0')).join('');
 }
 
 /** Parses `host:port` with an optional scheme, as a service's clients do. */
-function parsePlace(address: string): { readonly host: string; readonly port: number } | undefined {
+function parseHostPort(
+  address: string,
+): { readonly host: string; readonly port: number } | undefined {
   const form = /^(?:[a-z][a-z0-9+.-]*:\/\/)?(?:\[([^\]]+)\]|([^:/[\]]+))(?::(\d{1,5}))?\/?$/i;
   const [, inBrackets, plain, digits = '0'] = form.exec(address) ?? [];
   const host = inBrackets ?? plain ?? '';

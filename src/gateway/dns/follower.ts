@@ -9,46 +9,46 @@ import { DNS_KEY_BYTES_MAX } from '../../../include/dns.ts';
 import { CLUSTER, EventKind, type KeyValue } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
-import { WatchFlow, type WatchSink } from '../../client/operations/watch-flow.ts';
+import { ResumableWatch, type WatchSink } from '../../client/operations/watch-flow.ts';
 import { rangeRequest, watchRequest } from '../../client/requests/key-requests.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import type { Pair, Placed } from './entries.ts';
+import type { NamedEntry, Pair } from './entries.ts';
 import type { NameTable } from './name-table.ts';
 
 /** Delay before retrying a failed read. */
-const AGAIN_MS = 500;
+const RETRY_MS = 500;
 
 const ONE_ZERO: Buffer = Buffer.from([0]);
 
 /** Options for following a prefix. */
-export type FollowerOptions = {
+export type PrefixMirrorOptions = {
   readonly node: NodeClient;
   readonly table: NameTable;
   readonly prefix: string;
   /** Returns the entries that a key registers. */
-  readonly read: (pair: Pair) => Placed[];
+  readonly read: (pair: Pair) => NamedEntry[];
   readonly log: Log;
 };
 
 /** Mirrors one key prefix into the name table. */
-export class Follower implements WatchSink {
+export class PrefixMirror implements WatchSink {
   /** Whether the initial read has completed. */
   isLoaded = false;
   /** The latest revision received. */
   revision = 0;
-  readonly #options: FollowerOptions;
-  #flow: WatchFlow | undefined = undefined;
-  #hasLeftOut = false;
+  readonly #options: PrefixMirrorOptions;
+  #flow: ResumableWatch | undefined = undefined;
+  #hasDroppedKeys = false;
   #isClosed = false;
 
-  constructor(options: FollowerOptions) {
+  constructor(options: PrefixMirrorOptions) {
     this.#options = options;
     void this.#load();
   }
 
   /** Reloads the prefix if keys were dropped earlier and the table now has free space. */
-  look(): void {
-    if (this.#hasLeftOut && this.isLoaded && this.#options.table.isRoomy) this.onFailed();
+  reloadIfSpace(): void {
+    if (this.#hasDroppedKeys && this.isLoaded && this.#options.table.hasSpace) this.onFailed();
   }
 
   /** Stops following the prefix. */
@@ -66,7 +66,7 @@ export class Follower implements WatchSink {
   onBatch({ revision, events }: WatchEvents): void {
     this.revision = revision;
     for (const { kind, kv } of events) {
-      if (kind === EventKind.Put) this.#take(kv);
+      if (kind === EventKind.Put) this.#store(kv);
       else this.#options.table.set(kv.key.toString(), [], 0);
     }
   }
@@ -74,7 +74,7 @@ export class Follower implements WatchSink {
   /** Ends the watch and reloads the prefix, for example after a compaction. */
   onFailed(): void {
     this.#flow?.end(new KvorumError(ErrorCode.Stopped));
-    this.#hasLeftOut = false;
+    this.#hasDroppedKeys = false;
     if (!this.#isClosed) void this.#load();
   }
 
@@ -85,17 +85,17 @@ export class Follower implements WatchSink {
       table.keepOnly(prefix, await this.#read());
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
-      log.debug('names cannot be read', { prefix, reason, againMs: AGAIN_MS });
-      node.clock.after(AGAIN_MS, () => this.onFailed());
+      log.debug('names cannot be read', { prefix, reason, againMs: RETRY_MS });
+      node.clock.after(RETRY_MS, () => this.onFailed());
       return;
     }
     if (this.#isClosed) return;
     this.isLoaded = true;
-    this.#flow = new WatchFlow({
+    this.#flow = new ResumableWatch({
       router: node.router,
-      asker: CLUSTER,
+      principal: CLUSTER,
       only: node.endpoint,
-      drawWatchId: node.drawWatchId,
+      nextWatchId: node.nextWatchId,
       request: watchRequest(prefix, { prefix: true, startRevision: this.revision + 1 }),
       sink: this,
     });
@@ -109,10 +109,10 @@ export class Follower implements WatchSink {
     const paging = { prefix: true, pageBytes: PAGE_BYTES, uncounted: true };
     let body = rangeRequest(prefix, paging);
     for (;;) {
-      const { kvs, more, revision } = await node.askOwn({ type: FrameType.Range, body });
+      const { kvs, more, revision } = await node.requestLocal({ type: FrameType.Range, body });
       for (const kv of kvs) {
         keys.add(kv.key.toString());
-        this.#take(kv);
+        this.#store(kv);
       }
       if (body.revision === 0) this.revision = revision;
       const last = kvs.at(-1);
@@ -121,14 +121,15 @@ export class Follower implements WatchSink {
     }
   }
 
-  #take({ key, value, lease }: KeyValue): void {
+  #store({ key, value, lease }: KeyValue): void {
     const { table, read, log, prefix } = this.#options;
     const name = key.toString();
     const sizeBytes = key.length + value.length;
     const pair = { key: name, value: value.toString(), isLeased: lease !== 0n };
-    const places = sizeBytes > DNS_KEY_BYTES_MAX ? [] : read(pair);
-    if (table.set(name, places, sizeBytes)) return;
-    if (!this.#hasLeftOut) log.warn('names left out: too many', { prefix, keyCount: table.count });
-    this.#hasLeftOut = true;
+    const entries = sizeBytes > DNS_KEY_BYTES_MAX ? [] : read(pair);
+    if (table.set(name, entries, sizeBytes)) return;
+    if (!this.#hasDroppedKeys)
+      log.warn('names left out: too many', { prefix, keyCount: table.count });
+    this.#hasDroppedKeys = true;
   }
 }

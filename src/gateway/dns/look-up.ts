@@ -11,8 +11,8 @@ import {
   DNS_CHAIN_MAX,
   DNS_DOMAIN,
   DNS_ENTRIES_MAX,
+  DNS_ROTATIONS_MAX,
   DNS_TTL_SECONDS,
-  DNS_TURNS_MAX,
 } from '../../../include/dns.ts';
 import { type Entry, isWithin } from './entries.ts';
 import { entriesOf, labelsOf, type NameTable } from './name-table.ts';
@@ -32,13 +32,13 @@ export const Rcode = {
 export type Rcode = (typeof Rcode)[keyof typeof Rcode];
 
 /** The result of a lookup. */
-export type Found = {
+export type LookupResult = {
   readonly rcode: Rcode;
   readonly answers: readonly Answer[];
   readonly authorities: readonly Answer[];
   readonly additionals: readonly Answer[];
   /** Number of round-robin orderings of the records. */
-  readonly turnCount: number;
+  readonly rotationCount: number;
 };
 
 /** The data that lookups use. */
@@ -58,12 +58,12 @@ const STRING_BYTES_MAX = 255;
 /** SOA timers, in seconds. They apply only to secondary servers, of which there are none. */
 const SOA_TIMES = { refresh: 7_200, retry: 1_800, expire: 86_400 } as const;
 
-const NOTHING: Found = {
+const EMPTY_RESULT: LookupResult = {
   rcode: Rcode.Ok,
   answers: [],
   authorities: [],
   additionals: [],
-  turnCount: 1,
+  rotationCount: 1,
 };
 
 /**
@@ -71,21 +71,21 @@ const NOTHING: Found = {
  *
  * @param name in lower case, without the trailing dot; empty for the root
  * @param type the record type, as dns-packet names it
- * @param turn the round-robin ordering, from 0 to turnCount - 1
+ * @param turn the round-robin ordering, from 0 to rotationCount - 1
  */
-export function lookUp(names: Names, name: string, type: string, turn: number): Found {
+export function lookUp(names: Names, name: string, type: string, rotation: number): LookupResult {
   const zone = zoneOf(names, name);
   if (zone === undefined || type === 'AXFR' || type === 'IXFR') {
-    return { ...NOTHING, rcode: Rcode.Refused };
+    return { ...EMPTY_RESULT, rcode: Rcode.Refused };
   }
-  const search = new Search(names, zone, turn);
+  const search = new Search(names, zone, rotation);
   const found = search.answer(name, type);
-  const { turnCount } = search;
+  const { rotationCount } = search;
   if (found.length > 0) {
-    return { ...NOTHING, answers: found, additionals: search.additionals, turnCount };
+    return { ...EMPTY_RESULT, answers: found, additionals: search.additionals, rotationCount };
   }
-  const rcode = search.isThere(name) ? Rcode.Ok : Rcode.NoName;
-  return { ...NOTHING, rcode, authorities: [soaOf(names, zone)] };
+  const rcode = search.exists(name) ? Rcode.Ok : Rcode.NoName;
+  return { ...EMPTY_RESULT, rcode, authorities: [soaOf(names, zone)] };
 }
 
 /** Returns the served zone that contains a name, or undefined if there is none. */
@@ -120,21 +120,21 @@ function soaOf({ self, serial }: Names, zone: string): Answer {
 /** The state of one lookup. */
 class Search {
   readonly additionals: Answer[] = [];
-  turnCount = 1;
+  rotationCount = 1;
   readonly #names: Names;
   readonly #zone: string;
-  readonly #turn: number;
+  readonly #rotation: number;
   /** Names whose addresses are already in the additional section. */
-  readonly #explained: Set<string> = new Set();
+  readonly #glued: Set<string> = new Set();
 
-  constructor(names: Names, zone: string, turn: number) {
+  constructor(names: Names, zone: string, rotation: number) {
     this.#names = names;
     this.#zone = zone;
-    this.#turn = turn;
+    this.#rotation = rotation;
   }
 
   /** Returns true if a name exists: it has entries or descendants, or is the zone's apex. */
-  isThere(name: string): boolean {
+  exists(name: string): boolean {
     return name === this.#zone || this.#nodes(name).length > 0;
   }
 
@@ -161,7 +161,7 @@ class Search {
       case 'NS':
         return name === this.#zone ? this.#servers() : [];
       case 'ANY':
-        return this.isThere(name) ? [anyRecord(name)] : [];
+        return this.exists(name) ? [anyRecord(name)] : [];
       default:
         return [];
     }
@@ -184,9 +184,11 @@ class Search {
     if (alias === undefined || known.length > DNS_CHAIN_MAX) return [];
     const target = alias.host.toLowerCase();
     const isOurs = zoneOf(this.#names, target) !== undefined;
-    const behind = isOurs ? this.#addresses(target, family, known) : [];
+    const targetRecords = isOurs ? this.#addresses(target, family, known) : [];
     // Omit a CNAME whose target is in a served zone but has no address.
-    return isOurs && behind.length === 0 ? [] : [nameRecord('CNAME', name, alias), ...behind];
+    return isOurs && targetRecords.length === 0
+      ? []
+      : [nameRecord('CNAME', name, alias), ...targetRecords];
   }
 
   #services(name: string): Answer[] {
@@ -194,7 +196,7 @@ class Search {
       .filter(({ host }) => host !== '')
       .map((entry) => {
         const { port, priority, weight, target, ttlSeconds: ttl } = entry;
-        this.#explain(entry);
+        this.#addGlue(entry);
         return { type: 'SRV', name, ttl, data: { port, priority, weight, target } };
       });
   }
@@ -204,7 +206,7 @@ class Search {
       .filter(({ host, isMail }) => isMail && host !== '')
       .map((entry) => {
         const { priority: preference, target: exchange, ttlSeconds: ttl } = entry;
-        this.#explain(entry);
+        this.#addGlue(entry);
         return { type: 'MX', name, ttl, data: { preference, exchange } };
       });
   }
@@ -226,7 +228,7 @@ class Search {
   #servers(): Answer[] {
     const { self } = this.#names;
     const given = this.#entries(`ns.dns.${this.#zone}`).filter(({ family }) => family !== 0);
-    for (const entry of given) this.#explain(entry);
+    for (const entry of given) this.#addGlue(entry);
     if (given.length === 0) {
       this.additionals.push(...this.#addresses(self, 4, []), ...this.#addresses(self, 6, []));
     }
@@ -238,10 +240,10 @@ class Search {
   }
 
   /** Adds the addresses of a record's target to the additional section. */
-  #explain({ host, family, target, ttlSeconds: ttl }: Entry): void {
+  #addGlue({ host, family, target, ttlSeconds: ttl }: Entry): void {
     const what = family === 0 ? target : `${target} ${host}`;
-    if (this.#explained.has(what)) return;
-    this.#explained.add(what);
+    if (this.#glued.has(what)) return;
+    this.#glued.add(what);
     if (family !== 0) {
       this.additionals.push({ type: family === 4 ? 'A' : 'AAAA', name: target, ttl, data: host });
       return;
@@ -265,10 +267,10 @@ class Search {
     const apex = isDeep && name === this.#zone ? this.#nodes(`apex.dns.${name}`) : [];
     const nodes = apex.length > 0 ? apex : this.#nodes(name);
     const entries = groupOf(entriesOf(nodes, isDeep, DNS_ENTRIES_MAX));
-    this.turnCount = Math.max(this.turnCount, Math.min(entries.length, DNS_TURNS_MAX));
+    this.rotationCount = Math.max(this.rotationCount, Math.min(entries.length, DNS_ROTATIONS_MAX));
     if (entries.length < 2) return entries;
-    const turns = Math.min(entries.length, DNS_TURNS_MAX);
-    const first = Math.floor(((this.#turn % turns) * entries.length) / turns);
+    const rotations = Math.min(entries.length, DNS_ROTATIONS_MAX);
+    const first = Math.floor(((this.#rotation % rotations) * entries.length) / rotations);
     return [...entries.slice(first), ...entries.slice(0, first)];
   }
 

@@ -9,7 +9,7 @@
 
 import { type Answer, encode } from 'dns-packet';
 import { DNS_TCP_BYTES_MAX, DNS_UDP_BYTES_MAX, DNS_UDP_BYTES_PLAIN } from '../../../include/dns.ts';
-import { type Found, Rcode } from './look-up.ts';
+import { type LookupResult, Rcode } from './look-up.ts';
 
 const HEADER_BYTES = 12;
 
@@ -31,7 +31,7 @@ const Flag = {
   Authoritative: 0x0400,
   Truncated: 0x0200,
   /** Flags copied from the query to the response: recursion desired and checking disabled. */
-  Kept: 0x0110,
+  Echoed: 0x0110,
 } as const;
 
 /** Size of the fields between a record's name and its data: type, class, TTL and length. */
@@ -102,10 +102,10 @@ export function readQuery(bytes: Buffer, isTcp: boolean): Query | undefined {
   const isWhole = nameEnd !== 0 && questionEnd <= bytes.length;
   const edns = isWhole ? readEdns(bytes, questionEnd) : 'malformed';
   if (edns === 'malformed') return { ...unread, rcode: Rcode.FormatError };
-  const isForeign = bytes.readUInt16BE(questionEnd - 2) !== CLASS_IN;
-  const isOdd = edns !== undefined && edns.version !== 0;
+  const isOtherClass = bytes.readUInt16BE(questionEnd - 2) !== CLASS_IN;
+  const isBadVersion = edns !== undefined && edns.version !== 0;
   return {
-    rcode: isOdd ? Rcode.BadVersion : isForeign ? Rcode.Refused : Rcode.Ok,
+    rcode: isBadVersion ? Rcode.BadVersion : isOtherClass ? Rcode.Refused : Rcode.Ok,
     questionEnd,
     edns,
     sizeMax: !isTcp && edns?.isLarge === true ? DNS_UDP_BYTES_MAX : sizeMax,
@@ -164,8 +164,8 @@ export function keyOf(bytes: Buffer, { questionEnd, edns, sizeMax }: Query): str
     size += 1;
   }
   const dnssec = edns === undefined ? 0 : edns.isDnssec ? 2 : 1;
-  const room = sizeMax === DNS_UDP_BYTES_PLAIN ? 0 : sizeMax === DNS_UDP_BYTES_MAX ? 4 : 8;
-  keyBytes[size] = dnssec | room;
+  const capacity = sizeMax === DNS_UDP_BYTES_PLAIN ? 0 : sizeMax === DNS_UDP_BYTES_MAX ? 4 : 8;
+  keyBytes[size] = dnssec | capacity;
   return keyBytes.toString('latin1', 0, size + 1);
 }
 
@@ -188,18 +188,23 @@ export function readQuestion(bytes: Buffer, { questionEnd }: Query): Question {
  *
  * @param name the question's name, for compression pointers
  */
-export function writeAnswer(bytes: Buffer, query: Query, name: string, found: Found): Buffer {
+export function writeResponse(
+  bytes: Buffer,
+  query: Query,
+  name: string,
+  found: LookupResult,
+): Buffer {
   const { questionEnd, edns, sizeMax } = query;
   const parts: Buffer[] = [Buffer.from(bytes.subarray(0, questionEnd))];
   const option = edns && optionOf(edns, found.rcode);
-  const room = sizeMax - (option?.length ?? 0);
+  const capacity = sizeMax - (option?.length ?? 0);
   const offsets = new Map([[name, HEADER_BYTES]]);
   let sizeBytes = questionEnd;
   const add = (records: readonly Answer[]): number => {
     let count = 0;
     for (const record of records) {
       const written = writeRecord(record, offsets, sizeBytes);
-      if (sizeBytes + written.length > room) break;
+      if (sizeBytes + written.length > capacity) break;
       parts.push(written);
       sizeBytes += written.length;
       count += 1;
@@ -214,39 +219,41 @@ export function writeAnswer(bytes: Buffer, query: Query, name: string, found: Fo
     parts.push(option);
     additionalCount += 1;
   }
-  const answer = Buffer.concat(parts);
-  const isOurs = found.rcode === Rcode.Ok || found.rcode === Rcode.NoName;
+  const response = Buffer.concat(parts);
+  const isAuthoritative = found.rcode === Rcode.Ok || found.rcode === Rcode.NoName;
   const flags =
-    (isOurs ? Flag.Authoritative : 0) | (isWhole ? 0 : Flag.Truncated) | (found.rcode & 0xf);
-  writeHead(answer, bytes, flags);
-  answer.writeUInt16BE(questionEnd > HEADER_BYTES ? 1 : 0, 4);
-  answer.writeUInt16BE(answerCount, 6);
-  answer.writeUInt16BE(authorityCount, 8);
-  answer.writeUInt16BE(additionalCount, 10);
-  return answer;
+    (isAuthoritative ? Flag.Authoritative : 0) |
+    (isWhole ? 0 : Flag.Truncated) |
+    (found.rcode & 0xf);
+  writeHead(response, bytes, flags);
+  response.writeUInt16BE(questionEnd > HEADER_BYTES ? 1 : 0, 4);
+  response.writeUInt16BE(answerCount, 6);
+  response.writeUInt16BE(authorityCount, 8);
+  response.writeUInt16BE(additionalCount, 10);
+  return response;
 }
 
 /** Adapts a cached response to another query with the same cache key. */
-export function answerAgain(answer: Buffer, bytes: Buffer, questionEnd: number): Buffer {
-  const again = Buffer.allocUnsafe(answer.length);
-  answer.copy(again, questionEnd, questionEnd);
-  bytes.copy(again, 0, 0, questionEnd);
-  writeHead(again, bytes, answer.readUInt16BE(2) & ~Flag.Kept);
-  answer.copy(again, 4, 4, HEADER_BYTES);
-  return again;
+export function adaptCachedResponse(response: Buffer, bytes: Buffer, questionEnd: number): Buffer {
+  const copy = Buffer.allocUnsafe(response.length);
+  response.copy(copy, questionEnd, questionEnd);
+  bytes.copy(copy, 0, 0, questionEnd);
+  writeHead(copy, bytes, response.readUInt16BE(2) & ~Flag.Echoed);
+  response.copy(copy, 4, 4, HEADER_BYTES);
+  return copy;
 }
 
 /** Returns an empty truncated response, which makes the client retry over TCP. */
-export function comeByTcp(bytes: Buffer, questionEnd: number): Buffer {
-  const answer = Buffer.from(bytes.subarray(0, questionEnd));
-  writeHead(answer, bytes, Flag.Truncated | Flag.Authoritative);
-  answer.fill(0, 6, HEADER_BYTES);
-  return answer;
+export function truncatedResponse(bytes: Buffer, questionEnd: number): Buffer {
+  const response = Buffer.from(bytes.subarray(0, questionEnd));
+  writeHead(response, bytes, Flag.Truncated | Flag.Authoritative);
+  response.fill(0, 6, HEADER_BYTES);
+  return response;
 }
 
-function writeHead(answer: Buffer, query: Buffer, flags: number): void {
-  query.copy(answer, 0, 0, 2);
-  answer.writeUInt16BE(Flag.Response | flags | (query.readUInt16BE(2) & Flag.Kept), 2);
+function writeHead(response: Buffer, query: Buffer, flags: number): void {
+  query.copy(response, 0, 0, 2);
+  response.writeUInt16BE(Flag.Response | flags | (query.readUInt16BE(2) & Flag.Echoed), 2);
 }
 
 /**

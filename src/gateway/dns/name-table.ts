@@ -6,22 +6,22 @@
  */
 
 import { DNS_KEYS_MAX, DNS_TABLE_BYTES_MAX, DNS_VISITS_MAX } from '../../../include/dns.ts';
-import type { Entry, Placed } from './entries.ts';
+import type { Entry, NamedEntry } from './entries.ts';
 
 /** Query labels that match any label, as in SkyDNS. */
 const ANY_LABELS = ['*', 'any'];
 
 /** Fraction of the limits at or below which the table has space to reload dropped keys. */
-const ROOMY_PART = 7 / 8;
+const RELOAD_FILL_MAX = 7 / 8;
 
 /** A name in the tree. */
 export type NameNode = {
-  below: Map<string, NameNode> | undefined;
+  children: Map<string, NameNode> | undefined;
   /** The name's entries, by the store key that registered each. */
   entries: Map<string, Entry> | undefined;
 };
 
-type Source = { readonly places: readonly Placed[]; readonly sizeBytes: number };
+type Source = { readonly namedEntries: readonly NamedEntry[]; readonly sizeBytes: number };
 
 /** The table of DNS names. */
 export class NameTable {
@@ -41,9 +41,9 @@ export class NameTable {
   }
 
   /** Whether the table has enough free space to reload dropped keys. */
-  get isRoomy(): boolean {
-    const isFew = this.#sources.size <= DNS_KEYS_MAX * ROOMY_PART;
-    return isFew && this.#sizeBytes <= DNS_TABLE_BYTES_MAX * ROOMY_PART;
+  get hasSpace(): boolean {
+    const isFew = this.#sources.size <= DNS_KEYS_MAX * RELOAD_FILL_MAX;
+    return isFew && this.#sizeBytes <= DNS_TABLE_BYTES_MAX * RELOAD_FILL_MAX;
   }
 
   /**
@@ -51,22 +51,22 @@ export class NameTable {
    *
    * @returns false if the key is dropped because the table is full
    */
-  set(key: string, places: readonly Placed[], sizeBytes: number): boolean {
+  set(key: string, namedEntries: readonly NamedEntry[], sizeBytes: number): boolean {
     const before = this.#sources.get(key);
-    if (before === undefined && places.length === 0) return true;
-    if (before !== undefined) this.#take(key, before);
+    if (before === undefined && namedEntries.length === 0) return true;
+    if (before !== undefined) this.#remove(key, before);
     const isFull =
       this.#sources.size >= DNS_KEYS_MAX || this.#sizeBytes + sizeBytes > DNS_TABLE_BYTES_MAX;
-    const isLeftOut = isFull && places.length > 0;
-    if (!isLeftOut && places.length > 0) this.#put(key, { places, sizeBytes });
+    const isDropped = isFull && namedEntries.length > 0;
+    if (!isDropped && namedEntries.length > 0) this.#put(key, { namedEntries, sizeBytes });
     this.#onChange();
-    return !isLeftOut;
+    return !isDropped;
   }
 
   /** Removes the keys under `prefix` that are not in `there`. */
-  keepOnly(prefix: string, there: ReadonlySet<string>): void {
+  keepOnly(prefix: string, present: ReadonlySet<string>): void {
     for (const key of this.#sources.keys()) {
-      if (key.startsWith(prefix) && !there.has(key)) this.set(key, [], 0);
+      if (key.startsWith(prefix) && !present.has(key)) this.set(key, [], 0);
     }
   }
 
@@ -79,8 +79,8 @@ export class NameTable {
   find(labels: readonly string[]): NameNode | undefined {
     let node = this.#root;
     for (const label of labels) {
-      const next = node.below?.get(label);
-      if (next === undefined) return node === this.#root ? undefined : node.below?.get('*');
+      const next = node.children?.get(label);
+      if (next === undefined) return node === this.#root ? undefined : node.children?.get('*');
       node = next;
     }
     return node;
@@ -95,9 +95,9 @@ export class NameTable {
     let nodes = [this.#root];
     for (const label of labels) {
       const next: NameNode[] = [];
-      for (const { below } of nodes) {
-        const named = below?.get(label);
-        if (isAnyLabel(label)) pushSome(next, below, DNS_VISITS_MAX);
+      for (const { children } of nodes) {
+        const named = children?.get(label);
+        if (isAnyLabel(label)) pushSome(next, children, DNS_VISITS_MAX);
         else if (named !== undefined) next.push(named);
       }
       nodes = next;
@@ -108,12 +108,12 @@ export class NameTable {
   #put(key: string, source: Source): void {
     this.#sources.set(key, source);
     this.#sizeBytes += source.sizeBytes;
-    for (const { name, entry } of source.places) {
+    for (const { name, entry } of source.namedEntries) {
       let node = this.#root;
       for (const label of labelsOf(name)) {
-        node.below ??= new Map();
-        const next = node.below.get(label) ?? emptyNode();
-        node.below.set(label, next);
+        node.children ??= new Map();
+        const next = node.children.get(label) ?? emptyNode();
+        node.children.set(label, next);
         node = next;
       }
       node.entries ??= new Map();
@@ -122,21 +122,21 @@ export class NameTable {
   }
 
   /** Removes a key and prunes the names that become empty. */
-  #take(key: string, source: Source): void {
+  #remove(key: string, source: Source): void {
     this.#sources.delete(key);
     this.#sizeBytes -= source.sizeBytes;
-    for (const { name } of source.places) {
+    for (const { name } of source.namedEntries) {
       const path = [this.#root];
       const labels = labelsOf(name);
       for (const label of labels) {
-        const next = path.at(-1)?.below?.get(label);
+        const next = path.at(-1)?.children?.get(label);
         if (next === undefined) break;
         path.push(next);
       }
       if (path.length <= labels.length) continue; // the key listed this name twice
       path.at(-1)?.entries?.delete(key);
       for (let depth = labels.length; depth > 0 && isEmpty(path[depth]!); depth -= 1) {
-        path[depth - 1]!.below?.delete(labels[depth - 1]!);
+        path[depth - 1]!.children?.delete(labels[depth - 1]!);
       }
     }
   }
@@ -147,11 +147,11 @@ export function entriesOf(nodes: readonly NameNode[], isDeep: boolean, countMax:
   const found = new Set<Entry>();
   const waiting = [...nodes];
   for (let next = 0; next < waiting.length && found.size < countMax; next += 1) {
-    const { entries, below } = waiting[next]!;
+    const { entries, children } = waiting[next]!;
     for (const entry of entries?.values() ?? []) {
       if (found.size < countMax) found.add(entry);
     }
-    if (isDeep) pushSome(waiting, below, DNS_VISITS_MAX);
+    if (isDeep) pushSome(waiting, children, DNS_VISITS_MAX);
   }
   return [...found];
 }
@@ -164,10 +164,10 @@ export function labelsOf(name: string): string[] {
 /** Appends child nodes to `nodes` until it has `countMax` elements. */
 function pushSome(
   nodes: NameNode[],
-  below: ReadonlyMap<string, NameNode> | undefined,
+  children: ReadonlyMap<string, NameNode> | undefined,
   countMax: number,
 ): void {
-  for (const node of below?.values() ?? []) {
+  for (const node of children?.values() ?? []) {
     if (nodes.length >= countMax) return;
     nodes.push(node);
   }
@@ -178,9 +178,9 @@ function isAnyLabel(label: string): boolean {
 }
 
 function emptyNode(): NameNode {
-  return { below: undefined, entries: undefined };
+  return { children: undefined, entries: undefined };
 }
 
-function isEmpty({ below, entries }: NameNode): boolean {
-  return (below?.size ?? 0) === 0 && (entries?.size ?? 0) === 0;
+function isEmpty({ children, entries }: NameNode): boolean {
+  return (children?.size ?? 0) === 0 && (entries?.size ?? 0) === 0;
 }

@@ -30,10 +30,10 @@ const RECEIVE_BUFFER_BYTES = 1024 * 1024;
 const UNSENT_MAX = 1_000;
 
 /** Attempts to find an ephemeral port that is free for both TCP and UDP. */
-const TRIES = 20;
+const BIND_ATTEMPTS_MAX = 20;
 
 /** The address on which the DNS server listens. */
-export type DnsPlace = {
+export type DnsAddress = {
   /** A host name or an IP address. */
   readonly host: string;
   /** 0 for any free port. */
@@ -45,13 +45,13 @@ export type DnsPort = { readonly port: number; readonly close: () => Promise<voi
 
 /** Dependencies of the DNS listener. */
 export type PortOptions = {
-  readonly responder: Pick<Responder, 'answerDatagram' | 'answerStream'>;
+  readonly responder: Pick<Responder, 'respondUdp' | 'respondTcp'>;
   readonly clock: Clock;
   readonly log: Log;
 };
 
 /** Opens the port for TCP and UDP. Rejects with the cause if it cannot be opened. */
-export async function openPort(place: DnsPlace, options: PortOptions): Promise<DnsPort> {
+export async function openPort(place: DnsAddress, options: PortOptions): Promise<DnsPort> {
   const connections = new Connections(options);
   for (let tries = 1; ; tries += 1) {
     const server = createServer({ noDelay: true }, (socket) => connections.add(socket));
@@ -68,11 +68,11 @@ export async function openPort(place: DnsPlace, options: PortOptions): Promise<D
       return { port: bound.port, close };
     } catch (cause) {
       server.close();
-      if (place.port === 0 && tries < TRIES) continue;
+      if (place.port === 0 && tries < BIND_ATTEMPTS_MAX) continue;
       connections.close();
       const where = formatEndpoint(place.host, place.port);
-      const why = cause instanceof Error ? cause.message : String(cause);
-      throw new Error(`the DNS port ${where} cannot be opened: ${why}`, { cause });
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      throw new Error(`the DNS port ${where} cannot be opened: ${reason}`, { cause });
     }
   }
 }
@@ -82,7 +82,7 @@ export async function openPort(place: DnsPlace, options: PortOptions): Promise<D
  * UDP and TCP.
  */
 async function openDatagrams(
-  { host, port }: DnsPlace,
+  { host, port }: DnsAddress,
   { responder, log }: PortOptions,
 ): Promise<DatagramSocket> {
   const family = isIPv6(host) ? 6 : 4;
@@ -102,13 +102,13 @@ async function openDatagrams(
   socket.on('message', (query, { address, port }) => {
     // Source port 0 is spoofed, and nothing can be sent to it.
     if (port === 0 || socket.getSendQueueCount() > UNSENT_MAX) return;
-    const answer = responder.answerDatagram(query, address);
-    if (answer !== undefined) socket.send(answer, port, address);
+    const response = responder.respondUdp(query, address);
+    if (response !== undefined) socket.send(response, port, address);
   });
   return socket;
 }
 
-function boundTo(server: Server): DnsPlace {
+function boundTo(server: Server): DnsAddress {
   const bound = server.address();
   assert(typeof bound === 'object', 'a TCP server has no path');
   assert(bound !== null, 'a server that listens has an address');
@@ -121,7 +121,7 @@ type Connection = {
   /** Received bytes that have not been processed yet. */
   rest: Buffer;
   /** When the last complete query arrived. */
-  askedMs: number;
+  lastQueryMs: number;
 };
 
 /** Manages the DNS server's TCP connections. */
@@ -142,15 +142,15 @@ class Connections {
   add(socket: Socket): void {
     const address = socket.remoteAddress ?? 'unknown';
     socket.on('error', () => undefined); // 'close' follows
-    if (this.#quota.take(address) !== undefined) {
+    if (this.#quota.acquire(address) !== undefined) {
       socket.destroy();
       return;
     }
-    const askedMs = this.#options.clock.nowMs();
-    const connection: Connection = { socket, rest: Buffer.alloc(0), askedMs };
+    const lastQueryMs = this.#options.clock.nowMs();
+    const connection: Connection = { socket, rest: Buffer.alloc(0), lastQueryMs };
     this.#open.add(connection);
     socket.once('close', () => {
-      this.#quota.give(address);
+      this.#quota.release(address);
       this.#open.delete(connection);
     });
     socket.on('data', (chunk: Buffer) => this.#read(connection, chunk));
@@ -178,13 +178,13 @@ class Connections {
       }
       const end = at + LENGTH_BYTES + bytes.readUInt16BE(at);
       if (end > bytes.length) break;
-      connection.askedMs = clock.nowMs();
-      const answer = responder.answerStream(bytes.subarray(at + LENGTH_BYTES, end));
-      if (answer === undefined) {
+      connection.lastQueryMs = clock.nowMs();
+      const response = responder.respondTcp(bytes.subarray(at + LENGTH_BYTES, end));
+      if (response === undefined) {
         socket.destroy();
         return;
       }
-      socket.write(withLength(answer));
+      socket.write(withLength(response));
       at = end;
     }
     // Copy the remainder, since a view would pin the whole chunk.
@@ -193,15 +193,15 @@ class Connections {
 
   #closeIdle(): void {
     const nowMs = this.#options.clock.nowMs();
-    for (const { socket, askedMs } of this.#open) {
-      if (nowMs - askedMs > DNS_IDLE_MS) socket.destroy();
+    for (const { socket, lastQueryMs } of this.#open) {
+      if (nowMs - lastQueryMs > DNS_IDLE_MS) socket.destroy();
     }
   }
 }
 
-function withLength(answer: Buffer): Buffer {
-  const message = Buffer.allocUnsafe(LENGTH_BYTES + answer.length);
-  message.writeUInt16BE(answer.length, 0);
-  answer.copy(message, LENGTH_BYTES);
+function withLength(response: Buffer): Buffer {
+  const message = Buffer.allocUnsafe(LENGTH_BYTES + response.length);
+  message.writeUInt16BE(response.length, 0);
+  response.copy(message, LENGTH_BYTES);
   return message;
 }

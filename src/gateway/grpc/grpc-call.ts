@@ -6,17 +6,17 @@
  */
 
 import { GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
-import type { SpokenFor } from '../../../include/rpc.ts';
+import type { ForwardedPrincipal } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../clock.ts';
-import type { Visitor } from '../calls/asker.ts';
-import { Asks } from '../calls/asks.ts';
+import type { ConnectionIdentity } from '../calls/asker.ts';
+import { PendingRequests } from '../calls/asks.ts';
 import type { Budget } from '../calls/budget.ts';
 import { type Call, OK, type Receiver, RpcError } from '../calls/call.ts';
 import type { CallSpan } from '../calls/call-span.ts';
 import { CLIENT_VERSION_HEADER } from '../calls/client-versions.ts';
-import type { Entry } from '../calls/methods.ts';
+import type { MethodEntry } from '../calls/methods.ts';
 import type { Outbox } from '../calls/outbox.ts';
-import { Pace, UNREAD } from '../calls/pace.ts';
+import { BacklogGuard, UNREAD } from '../calls/pace.ts';
 import { type Header, writeHeaderBlock } from '../http2/hpack.ts';
 import type { Http2Stream, StreamListener } from '../http2/stream.ts';
 import { decode, ProtobufError } from '../protobuf/decode.ts';
@@ -38,7 +38,7 @@ const TRAILER_OK: Buffer = writeHeaderBlock([
 const PREFIX_BYTES = 5;
 
 /** Pre-encoded fields of at least this size are written separately. Smaller ones are copied. */
-const APART_BYTES_MIN = 512;
+const SEPARATE_WRITE_BYTES_MIN = 512;
 
 /** Data derived from a call's headers. Most calls on a connection share one instance. */
 export type CallHead = {
@@ -51,17 +51,17 @@ export type CallHead = {
 export class GrpcCall implements Call, StreamListener {
   onEnded: (() => void) | undefined = undefined;
   onDrain: () => void = () => {};
-  readonly asks: Asks = new Asks();
-  readonly asker: SpokenFor | undefined;
+  readonly pendingRequests: PendingRequests = new PendingRequests();
+  readonly principal: ForwardedPrincipal | undefined;
   readonly origin: string;
 
   readonly #stream: Http2Stream;
   readonly #head: CallHead;
-  readonly #entry: Entry;
+  readonly #entry: MethodEntry;
   readonly #reader: MessageReader;
   #receiver: Receiver | undefined = undefined;
   #timer: Timer | undefined = undefined;
-  readonly #pace: Pace = new Pace();
+  readonly #backlogGuard: BacklogGuard = new BacklogGuard();
   #hasRequest = false;
   #hasHead = false;
   #isEnded = false;
@@ -71,12 +71,12 @@ export class GrpcCall implements Call, StreamListener {
   constructor(
     stream: Http2Stream,
     head: CallHead,
-    entry: Entry,
-    { asker, origin }: Visitor,
+    entry: MethodEntry,
+    { principal, origin }: ConnectionIdentity,
     budget: Budget,
     clock: Pick<Clock, 'after'>,
   ) {
-    this.asker = asker;
+    this.principal = principal;
     this.origin = origin;
     this.#stream = stream;
     this.#head = head;
@@ -105,7 +105,7 @@ export class GrpcCall implements Call, StreamListener {
     return this.#head.metadata.get(name);
   }
 
-  answer(response: unknown): void {
+  respond(response: unknown): void {
     this.send(response);
     this.end(OK);
   }
@@ -121,7 +121,8 @@ export class GrpcCall implements Call, StreamListener {
     this.#begin();
     const bytes = encode(this.#entry.method.response, response, PREFIX_BYTES);
     const head = framed(bytes, fields.length);
-    if (fields.length < APART_BYTES_MIN) return this.#stream.write(Buffer.concat([head, fields]));
+    if (fields.length < SEPARATE_WRITE_BYTES_MIN)
+      return this.#stream.write(Buffer.concat([head, fields]));
     this.#stream.write(head);
     this.#stream.write(fields);
   }
@@ -140,7 +141,7 @@ export class GrpcCall implements Call, StreamListener {
     const { code } = status;
     this.#settle(code);
     if (!this.#hasHead) {
-      refuseStream(this.#stream, status);
+      rejectStream(this.#stream, status);
     } else if (code === GrpcCode.Ok) this.#stream.end(TRAILER_OK);
     else this.#stream.end(writeHeaderBlock(statusHeaders(status)));
   }
@@ -186,9 +187,9 @@ export class GrpcCall implements Call, StreamListener {
       this.#fail({ code: GrpcCode.Internal, message });
       return;
     }
-    this.#span?.asked(request);
+    this.#span?.onRequest(request);
     if (this.#receiver !== undefined) {
-      if (this.#pace.isTooFast(this.queuedBytes)) this.#fail(UNREAD);
+      if (this.#backlogGuard.isTooFast(this.queuedBytes)) this.#fail(UNREAD);
       else this.#receiver.onMessage(request);
     } else {
       this.#hasRequest = true;
@@ -209,9 +210,9 @@ export class GrpcCall implements Call, StreamListener {
 
   #settle(code: GrpcCode): void {
     this.#isEnded = true;
-    this.asks.end();
+    this.pendingRequests.end();
     this.#entry.meter.handled(code, this.#startedMs);
-    this.#span?.ended(code);
+    this.#span?.onEnd(code);
     this.#timer?.cancel();
     this.#reader.clear();
   }
@@ -247,7 +248,7 @@ function framed(bytes: Buffer, moreBytes = 0): Buffer {
 }
 
 /** Ends a stream with a trailers-only response. */
-export function refuseStream(stream: Http2Stream, status: RpcStatus): void {
+export function rejectStream(stream: Http2Stream, status: RpcStatus): void {
   const headers = [...responseHeaders(contentTypeOf(stream)), ...statusHeaders(status)];
   stream.respond(writeHeaderBlock(headers), true);
 }

@@ -1,15 +1,15 @@
 /** Routes HTTP/2 streams to gRPC methods. */
 
 import { GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
-import type { SpokenFor } from '../../../include/rpc.ts';
+import type { ForwardedPrincipal } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
-import { bearerOf, type Visitor } from '../calls/asker.ts';
+import { type ConnectionIdentity, principalFromToken } from '../calls/asker.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { Methods } from '../calls/methods.ts';
 import { H2Error } from '../http2/frames.ts';
 import { type Header, writeHeaderBlock } from '../http2/hpack.ts';
 import type { Http2Stream } from '../http2/stream.ts';
-import { type CallHead, GrpcCall, isGrpc, refuseStream, responseHeadOf } from './grpc-call.ts';
+import { type CallHead, GrpcCall, isGrpc, rejectStream, responseHeadOf } from './grpc-call.ts';
 import { isTimeout } from './timeout.ts';
 
 const NOT_ALLOWED: Buffer = writeHeaderBlock([[':status', '405']]);
@@ -19,10 +19,10 @@ type Route = CallHead & {
   readonly path: string;
   readonly isPost: boolean;
   /** Whether the content type is gRPC. */
-  readonly isMeant: boolean;
+  readonly hasGrpcType: boolean;
   /** Whether the content type and `grpc-timeout` are valid. */
-  readonly isSound: boolean;
-  readonly asker: SpokenFor | undefined;
+  readonly isValid: boolean;
+  readonly principal: ForwardedPrincipal | undefined;
 };
 
 const routes: WeakMap<readonly Header[], Route> = new WeakMap();
@@ -42,14 +42,20 @@ export type GrpcServerOptions = {
 export function serveGrpc(
   options: GrpcServerOptions,
   stream: Http2Stream,
-  visitor: Visitor,
+  identity: ConnectionIdentity,
 ): boolean {
   const route = routeOf(stream.headers);
-  const { path, isPost, isMeant, isSound, asker } = route;
-  if (!isMeant && options.methods.find(path) === undefined) return false;
+  const { path, isPost, hasGrpcType, isValid, principal } = route;
+  if (!hasGrpcType && options.methods.find(path) === undefined) return false;
   if (!isPost) stream.respond(NOT_ALLOWED, true);
-  else if (!isSound) stream.reset(H2Error.Protocol);
-  else serveCall(options, stream, route, asker === undefined ? visitor : { ...visitor, asker });
+  else if (!isValid) stream.reset(H2Error.Protocol);
+  else
+    serveCall(
+      options,
+      stream,
+      route,
+      principal === undefined ? identity : { ...identity, principal },
+    );
   return true;
 }
 
@@ -58,15 +64,15 @@ function routeOf(headers: readonly Header[]): Route {
   const known = routes.get(headers);
   if (known !== undefined) return known;
   const byName = new Map([...headers].reverse()); // the first duplicate wins
-  const isMeant = isGrpc(byName.get('content-type') ?? '');
+  const hasGrpcType = isGrpc(byName.get('content-type') ?? '');
   const route = {
     metadata: byName,
     responseHead: responseHeadOf(byName.get('content-type')),
     path: byName.get(':path') ?? '',
     isPost: byName.get(':method') === 'POST',
-    isMeant,
-    isSound: isMeant && isTimeout(byName.get('grpc-timeout') ?? '0S'),
-    asker: bearerOf(byName.get('token'), byName.get('authorization')),
+    hasGrpcType,
+    isValid: hasGrpcType && isTimeout(byName.get('grpc-timeout') ?? '0S'),
+    principal: principalFromToken(byName.get('token'), byName.get('authorization')),
   };
   routes.set(headers, route);
   return route;
@@ -76,11 +82,11 @@ function serveCall(
   { methods, budget, clock }: GrpcServerOptions,
   stream: Http2Stream,
   route: Route,
-  from: Visitor,
+  from: ConnectionIdentity,
 ): void {
   const entry = methods.find(route.path);
   if (entry === undefined) {
-    refuseStream(stream, unknownMethod(methods, route.path));
+    rejectStream(stream, unknownMethod(methods, route.path));
     return;
   }
   stream.listener = new GrpcCall(stream, route, entry, from, budget, clock);

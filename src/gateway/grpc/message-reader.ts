@@ -7,21 +7,21 @@
  */
 
 import { GrpcCode } from '../../../include/gateway.ts';
-import { type Budget, Share } from '../calls/budget.ts';
+import { type Budget, BudgetShare } from '../calls/budget.ts';
 import { RpcError } from '../calls/call.ts';
 
 const HEAD_BYTES = 5;
 
 /** Reads the messages of one request. */
 export class MessageReader {
-  readonly #share: Share;
+  readonly #share: BudgetShare;
   readonly #encoding: string;
   #parts: Buffer[] = [];
   #partBytes = 0;
 
   /** @param encoding the `grpc-encoding` header, which names the compression algorithm */
   constructor(budget: Budget, encoding: string | undefined) {
-    this.#share = new Share(budget);
+    this.#share = new BudgetShare(budget);
     this.#encoding = encoding ?? 'identity';
   }
 
@@ -81,17 +81,17 @@ export class MessageReader {
     const length = buffer.readUInt32BE(at + 1);
     const { messageBytesMax } = this.#share;
     if (length <= messageBytesMax) return length;
-    const why = `grpc: received message larger than max (${length} vs. ${messageBytesMax})`;
-    throw new RpcError(GrpcCode.ResourceExhausted, why);
+    const reason = `grpc: received message larger than max (${length} vs. ${messageBytesMax})`;
+    throw new RpcError(GrpcCode.ResourceExhausted, reason);
   }
 }
 
 /** Returns the error for a compressed message. Compression is not supported. */
 function compressedError(encoding: string): RpcError {
   if (encoding === 'identity') {
-    const why = 'grpc: compressed flag set with identity or empty encoding';
-    return new RpcError(GrpcCode.Internal, why);
+    const reason = 'grpc: compressed flag set with identity or empty encoding';
+    return new RpcError(GrpcCode.Internal, reason);
   }
-  const why = `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`;
-  return new RpcError(GrpcCode.Unimplemented, why);
+  const reason = `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`;
+  return new RpcError(GrpcCode.Unimplemented, reason);
 }

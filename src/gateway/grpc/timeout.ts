@@ -10,10 +10,10 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 };
 
 /** Deadlines are rounded up to a multiple of this. The client enforces the exact deadline. */
-const GRAIN_MS = 50;
+const GRANULARITY_MS = 50;
 
 /** The longest delay that a Node.js timer supports. */
-const FOREVER_MS = 2 ** 31 - 1;
+const TIMER_MS_MAX = 2 ** 31 - 1;
 
 const TIMEOUT = /^(\d{1,8})([HMSmun])$/;
 
@@ -28,5 +28,5 @@ export function deadlineMs(timeout: string | undefined): number | undefined {
   const match = TIMEOUT.exec(timeout);
   if (match === null) return undefined;
   const ms = Number(match[1]) * UNIT_MS[match[2]!]!;
-  return Math.min(Math.ceil(ms / GRAIN_MS) * GRAIN_MS, FOREVER_MS);
+  return Math.min(Math.ceil(ms / GRANULARITY_MS) * GRANULARITY_MS, TIMER_MS_MAX);
 }

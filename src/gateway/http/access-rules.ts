@@ -4,7 +4,7 @@
  */
 
 import type { AccessRules } from '../../../include/gateway.ts';
-import { answerText, type Exchange, type HttpHeaders } from './exchange.ts';
+import { type Exchange, type HttpHeaders, respondText } from './exchange.ts';
 
 const ORIGIN = 'access-control-allow-origin';
 
@@ -15,7 +15,7 @@ export function admit(rules: AccessRules, isSecure: boolean, exchange: Exchange)
   const host = hostOf(exchange);
   if (rules.hosts.includes(host)) return true;
   const remedy = `give it with --host-whitelist, or have TLS`;
-  answerText(
+  respondText(
     exchange,
     421,
     `${JSON.stringify(host)} is no name that this node goes by: ${remedy}\n`,
@@ -27,13 +27,13 @@ export function admit(rules: AccessRules, isSecure: boolean, exchange: Exchange)
 function restrict({ origins }: AccessRules, exchange: Exchange): void {
   const origin = exchange.header('origin') ?? '';
   const respond = exchange.respond.bind(exchange);
-  const told = (headers: HttpHeaders): HttpHeaders => {
+  const withCors = (headers: HttpHeaders): HttpHeaders => {
     if (origins.includes(origin)) return { ...headers, [ORIGIN]: origin, vary: 'origin' };
     const others = Object.entries(headers).filter(([name]) => !name.startsWith('access-control-'));
     return Object.fromEntries(others);
   };
   Object.assign(exchange, {
-    respond: (status: number, headers: HttpHeaders) => respond(status, told(headers)),
+    respond: (status: number, headers: HttpHeaders) => respond(status, withCors(headers)),
   });
 }
 

@@ -6,7 +6,7 @@ import { type MetricFamily, MetricKind, type MetricLabel } from '../../../includ
 type Labelled = { readonly labels: readonly MetricLabel[] };
 
 /** Returns the sums. @param all each thread's families; the same ones in the same order */
-export function addFamilies(all: readonly (readonly MetricFamily[])[]): readonly MetricFamily[] {
+export function sumFamilies(all: readonly (readonly MetricFamily[])[]): readonly MetricFamily[] {
   const [first = [], ...others] = all;
   return first.map((family, slot) =>
     others.reduce((sum, families) => addFamily(sum, families[slot]), family),

@@ -6,9 +6,9 @@
  * The web UI obtains a token with Authenticate, like any client, and submits it here once.
  */
 
-import { type SpokenFor, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
-import { bearerOf } from '../calls/asker.ts';
-import { answerText, answerWith, type Exchange } from './exchange.ts';
+import { type ForwardedPrincipal, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
+import { principalFromToken } from '../calls/asker.ts';
+import { type Exchange, respondText, respondWith } from './exchange.ts';
 
 const NAME = 'kvorum';
 
@@ -17,13 +17,13 @@ const TOKEN = /^[\w.=+/-]*$/;
 
 /** Returns the token in the session cookie, but only for a same-origin request under `/ui/`. */
 export function cookieToken(exchange: Pick<Exchange, 'header' | 'path'>): string | undefined {
-  if (!exchange.path.startsWith('/ui/') || isFromElsewhere(exchange)) return undefined;
+  if (!exchange.path.startsWith('/ui/') || isCrossOrigin(exchange)) return undefined;
   const pairs = (exchange.header('cookie') ?? '').split(/; */);
   return pairs.find((pair) => pair.startsWith(`${NAME}=`))?.slice(NAME.length + 1);
 }
 
 /** Returns true if the browser's headers show a cross-origin request. */
-function isFromElsewhere(exchange: Pick<Exchange, 'header'>): boolean {
+function isCrossOrigin(exchange: Pick<Exchange, 'header'>): boolean {
   const site = exchange.header('sec-fetch-site');
   if (site !== undefined) return site !== 'same-origin' && site !== 'none';
   const origin = exchange.header('origin');
@@ -32,17 +32,17 @@ function isFromElsewhere(exchange: Pick<Exchange, 'header'>): boolean {
 }
 
 /** Returns the principal named by the cookie, or else by the `authorization` header. */
-export function cookieAsker(exchange: Exchange): SpokenFor | undefined {
-  return bearerOf(cookieToken(exchange), exchange.header('authorization'));
+export function cookiePrincipal(exchange: Exchange): ForwardedPrincipal | undefined {
+  return principalFromToken(cookieToken(exchange), exchange.header('authorization'));
 }
 
 /** Handles `PUT /ui/session`: sets the cookie to the `authorization` token, or clears it. */
-export function answerSession(exchange: Exchange, isSecure: boolean): void {
+export function handleSession(exchange: Exchange, isSecure: boolean): void {
   const token = exchange.header('authorization') ?? '';
   if (token.length > TOKEN_BYTES_MAX || !TOKEN.test(token)) {
-    return answerText(exchange, 400, 'authorization: not a token\n');
+    return respondText(exchange, 400, 'authorization: not a token\n');
   }
   const age = token === '' ? '; Max-Age=0' : '';
   const rules = `Path=/ui/; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}${age}`;
-  answerWith(exchange, 204, { 'set-cookie': `${NAME}=${token}; ${rules}` }, '');
+  respondWith(exchange, 204, { 'set-cookie': `${NAME}=${token}; ${rules}` }, '');
 }

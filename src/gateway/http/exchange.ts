@@ -43,7 +43,7 @@ export type Exchange = {
    * @param asOf the mark's value before the request was sent to the node
    * @param onAgain called on each cache hit
    */
-  readonly keep?: (asOf: number, onAgain: () => void) => void;
+  readonly cacheResponse?: (asOf: number, onHit: () => void) => void;
   /** Starts the response. */
   readonly respond: (status: number, headers: HttpHeaders) => void;
   readonly write: (text: string) => void;
@@ -63,7 +63,7 @@ export const CORS_HEADERS: HttpHeaders = {
 };
 
 /** Sends a complete response. */
-export function answerWith(
+export function respondWith(
   exchange: Exchange,
   status: number,
   headers: HttpHeaders,
@@ -86,7 +86,7 @@ export function answerWith(
 }
 
 /** Sends a plain-text response. */
-export function answerText(
+export function respondText(
   exchange: Exchange,
   status: number,
   text: string,
@@ -96,7 +96,7 @@ export function answerText(
     'content-type': TEXT_TYPE,
     'x-content-type-options': 'nosniff',
   };
-  answerWith(exchange, status, { ...headers, ...more }, text);
+  respondWith(exchange, status, { ...headers, ...more }, text);
 }
 
 /** Splits a request target into its path and query string. */

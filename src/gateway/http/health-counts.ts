@@ -17,7 +17,7 @@ type Check = {
 };
 
 /** One thread's health check counts. */
-export type HealthFacts = {
+export type HealthSnapshot = {
   /** `passed` and `failed` count requests to /health. */
   readonly passed: number;
   readonly failed: number;
@@ -49,12 +49,12 @@ export class HealthCounts {
   }
 
   /** Returns the counts. */
-  facts(): HealthFacts {
+  snapshot(): HealthSnapshot {
     return { passed: this.#passed, failed: this.#failed, checks: [...this.#checks.values()] };
   }
 
   /** Adds another thread's counts. */
-  add({ passed, failed, checks }: HealthFacts): void {
+  add({ passed, failed, checks }: HealthSnapshot): void {
     this.#passed += passed;
     this.#failed += failed;
     for (const check of checks) this.#add({ ...check });
@@ -86,10 +86,10 @@ export class HealthCounts {
   }
 
   #add(more: Check): void {
-    const place = `${more.type} ${more.name}`;
-    const check = this.#checks.get(place);
+    const key = `${more.type} ${more.name}`;
+    const check = this.#checks.get(key);
     if (check === undefined) {
-      this.#checks.set(place, more);
+      this.#checks.set(key, more);
       return;
     }
     check.passed += more.passed;

@@ -17,8 +17,8 @@ import { NO_NODE } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { listAlarms } from '../../alarms.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { isReadable, isStalled } from '../v3/probe.ts';
-import { answerText, answerWith, type Exchange, TEXT_TYPE } from './exchange.ts';
+import { isStalled, probeRead } from '../v3/probe.ts';
+import { type Exchange, respondText, respondWith, TEXT_TYPE } from './exchange.ts';
 import type { HealthCounts } from './health-counts.ts';
 
 /** Runs one health check. Rejects with the reason if it fails. */
@@ -26,19 +26,19 @@ type Check = (node: NodeClient) => Promise<void>;
 
 const CHECKS: Readonly<Record<string, Check>> = {
   data_corruption: async (node) => {
-    const { alarms } = await node.askOwn({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
+    const { alarms } = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
     if (alarms.some(({ kind }) => kind === AlarmKind.Corrupt)) {
       throw new Error('alarm activated: CORRUPT');
     }
   },
-  serializable_read: (node) => isReadable(node, 'serializable', LIVE_TIMEOUT_MS),
-  linearizable_read: (node) => isReadable(node, 'linearizable', READY_TIMEOUT_MS),
+  serializable_read: (node) => probeRead(node, 'serializable', LIVE_TIMEOUT_MS),
+  linearizable_read: (node) => probeRead(node, 'linearizable', READY_TIMEOUT_MS),
   non_learner: async (node) => {
-    const { isLearner } = await node.askOwn({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
+    const { isLearner } = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
     if (isLearner) throw new Error('the member is a learner');
   },
   disk_writable: async (node) => {
-    const status = await node.askOwn({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
+    const status = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
     if (isStalled(status)) throw new Error('alarm activated: STALLED');
   },
 };
@@ -61,19 +61,19 @@ export function healthPages(
   counts: HealthCounts,
 ): [path: string, page: (exchange: Exchange) => void][] {
   const pages: [string, (exchange: Exchange) => void][] = [
-    ['/health', (exchange) => void answerHealth(node, counts, exchange)],
+    ['/health', (exchange) => void handleHealth(node, counts, exchange)],
   ];
   for (const [path, names] of Object.entries(PAGES)) {
     const type = path.slice(1);
-    const answer = (some: readonly string[]) => (exchange: Exchange) =>
-      void answerChecks(node, some, exchange, (...check) => counts.checked(type, ...check));
-    pages.push([path, answer(names)]);
-    for (const name of names) pages.push([`${path}/${name}`, answer([name])]);
+    const handlerFor = (some: readonly string[]) => (exchange: Exchange) =>
+      void handleChecks(node, some, exchange, (...check) => counts.checked(type, ...check));
+    pages.push([path, handlerFor(names)]);
+    for (const name of names) pages.push([`${path}/${name}`, handlerFor([name])]);
   }
   return pages;
 }
 
-async function answerChecks(
+async function handleChecks(
   node: NodeClient,
   names: readonly string[],
   exchange: Exchange,
@@ -81,56 +81,56 @@ async function answerChecks(
 ): Promise<void> {
   const query = new URLSearchParams(exchange.search);
   const excluded = query.getAll('exclude');
-  const asked = names.filter((name) => !excluded.includes(name));
+  const selected = names.filter((name) => !excluded.includes(name));
   const results = await Promise.all(
-    asked.map((name) =>
+    selected.map((name) =>
       CHECKS[name]!(node).then(
         () => '',
         (error: unknown) => (error instanceof Error ? error.message : String(error)),
       ),
     ),
   );
-  const lines = asked.map((name, slot) => {
-    const why = results[slot]!;
-    onChecked(name, why === '');
-    if (why === '' && name === 'disk_writable' && names.length > 1) return '';
-    return why === '' ? `[+]${name} ok\n` : `[-]${name} failed: ${why}\n`;
+  const lines = selected.map((name, slot) => {
+    const reason = results[slot]!;
+    onChecked(name, reason === '');
+    if (reason === '' && name === 'disk_writable' && names.length > 1) return '';
+    return reason === '' ? `[+]${name} ok\n` : `[-]${name} failed: ${reason}\n`;
   });
-  const isPassed = results.every((why) => why === '');
+  const isPassed = results.every((reason) => reason === '');
   // A failure always gets the verbose output.
-  if (!isPassed) answerText(exchange, 503, `${lines.join('')}\n`);
-  else answerText(exchange, 200, `${query.has('verbose') ? lines.join('') : ''}ok\n`);
+  if (!isPassed) respondText(exchange, 503, `${lines.join('')}\n`);
+  else respondText(exchange, 200, `${query.has('verbose') ? lines.join('') : ''}ok\n`);
 }
 
-async function answerHealth(
+async function handleHealth(
   node: NodeClient,
   counts: HealthCounts,
   exchange: Exchange,
 ): Promise<void> {
   const query = new URLSearchParams(exchange.search);
   const isSerializable = query.get('serializable') === 'true';
-  const reason = await whyUnhealthy(node, isSerializable, query.getAll('exclude'));
+  const reason = await unhealthyReason(node, isSerializable, query.getAll('exclude'));
   counts.count(reason === '');
   const text = JSON.stringify({ health: reason === '' ? 'true' : 'false', reason });
   // As in etcd, a healthy response has no `nosniff` header.
-  if (reason === '') answerWith(exchange, 200, { 'content-type': TEXT_TYPE }, text);
-  else answerText(exchange, 503, `${text}\n`);
+  if (reason === '') respondWith(exchange, 200, { 'content-type': TEXT_TYPE }, text);
+  else respondText(exchange, 503, `${text}\n`);
 }
 
 /** Returns why the node is unhealthy, or an empty string if it is healthy. */
-async function whyUnhealthy(
+async function unhealthyReason(
   node: NodeClient,
   isSerializable: boolean,
   excluded: readonly string[],
 ): Promise<string> {
   try {
-    const status = await node.askOwn({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
+    const status = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
     const names = listAlarms(status).map(({ kind }) => ALARM_KIND_NAMES[kind]);
     const alarm = names.find((name) => !excluded.includes(name));
     if (alarm !== undefined) return `ALARM ${alarm}`;
     if (status.leader === NO_NODE && !isSerializable) return 'RAFT NO LEADER';
-    if (isSerializable) await isReadable(node, 'serializable', LIVE_TIMEOUT_MS);
-    else await isReadable(node, 'linearizable', READY_TIMEOUT_MS);
+    if (isSerializable) await probeRead(node, 'serializable', LIVE_TIMEOUT_MS);
+    else await probeRead(node, 'linearizable', READY_TIMEOUT_MS);
     return '';
   } catch (error) {
     return `RANGE ERROR:${error instanceof Error ? error.message : String(error)}`;

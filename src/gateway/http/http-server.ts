@@ -4,9 +4,9 @@ import type { EtcdRelease } from '../../../include/gateway.ts';
 import type { Clock } from '../../clock.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { Methods } from '../calls/methods.ts';
-import { answerText, answerWith, type Exchange } from './exchange.ts';
+import { type Exchange, respondText, respondWith } from './exchange.ts';
 import { JsonCall } from './json-call.ts';
-import { answerNotAllowed, answerNotFound } from './json-errors.ts';
+import { respondNotAllowed, respondNotFound } from './json-errors.ts';
 import type { Pages } from './pages.ts';
 import { cleanPath, decodePath, encodePath } from './paths.ts';
 
@@ -34,12 +34,12 @@ const PREFIXES = /^\/(v3beta|ui\/v3)\//;
 export function serveHttp(options: HttpServerOptions, exchange: Exchange): void {
   const { method } = exchange;
   if (method === 'OPTIONS') {
-    answerWith(exchange, 200, {}, '');
+    respondWith(exchange, 200, {}, '');
     return;
   }
   const path = decodePath(exchange.path);
   if (path === undefined) {
-    answerText(exchange, 400, '400 Bad Request', { connection: 'close' });
+    respondText(exchange, 400, '400 Bad Request', { connection: 'close' });
     return;
   }
   const clean = cleanPath(path);
@@ -49,8 +49,8 @@ export function serveHttp(options: HttpServerOptions, exchange: Exchange): void 
   }
   const page = options.pages.get(path);
   if (page !== undefined) {
-    if (page.methods.some((each) => each === method)) page.answer(exchange);
-    else answerText(exchange, 405, 'Method Not Allowed\n', { allow: page.methods[0]! });
+    if (page.methods.some((each) => each === method)) page.handle(exchange);
+    else respondText(exchange, 405, 'Method Not Allowed\n', { allow: page.methods[0]! });
     return;
   }
   const v2Path = path.startsWith('/ui/v2/') ? path.slice('/ui'.length) : path;
@@ -58,8 +58,8 @@ export function serveHttp(options: HttpServerOptions, exchange: Exchange): void 
 
   const isServed = options.hasJson || path.startsWith('/ui/');
   const entry = isServed ? options.methods.findHttp(path.replace(PREFIXES, '/v3/')) : undefined;
-  if (entry === undefined) answerNotFound(exchange, options.release, path);
-  else if (method !== 'POST') answerNotAllowed(exchange, options.release);
+  if (entry === undefined) respondNotFound(exchange, options.release, path);
+  else if (method !== 'POST') respondNotAllowed(exchange, options.release);
   else exchange.listener = new JsonCall(exchange, entry, options);
 }
 
@@ -68,8 +68,8 @@ function redirect(exchange: Exchange, path: string): void {
   const { search } = exchange;
   const location = search === '' ? encodePath(path) : `${encodePath(path)}?${search}`;
   const isShown = exchange.method === 'GET' || exchange.method === 'HEAD';
-  if (!isShown) return answerWith(exchange, 301, { location }, '');
+  if (!isShown) return respondWith(exchange, 301, { location }, '');
   const headers = { location, 'content-type': 'text/html; charset=utf-8' };
   const href = location.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
-  answerWith(exchange, 301, headers, `<a href="${href}">Moved Permanently</a>.\n\n`);
+  respondWith(exchange, 301, headers, `<a href="${href}">Moved Permanently</a>.\n\n`);
 }

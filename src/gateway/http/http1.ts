@@ -93,7 +93,7 @@ export class Http1Server {
     for (const pipeline of this.#pipelines.values()) {
       if (pipeline.awaited() === 'headers') pipeline.socket.destroy();
     }
-    for (const webSocket of this.#webSockets) webSocket.leave();
+    for (const webSocket of this.#webSockets) webSocket.shutdown();
   }
 }
 
@@ -136,7 +136,7 @@ class Pipeline implements TimedConnection {
   changed(): void {
     let bytes = 0;
     for (const { writableLength } of this.#responses) bytes += writableLength;
-    this.outbox.queued(bytes);
+    this.outbox.setQueuedBytes(bytes);
   }
 }
 

@@ -5,36 +5,36 @@
  */
 
 import { type EtcdRelease, GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
-import type { SpokenFor } from '../../../include/rpc.ts';
+import type { ForwardedPrincipal } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../clock.ts';
-import { bearerOf } from '../calls/asker.ts';
-import { Asks } from '../calls/asks.ts';
-import { type Budget, Share } from '../calls/budget.ts';
+import { principalFromToken } from '../calls/asker.ts';
+import { PendingRequests } from '../calls/asks.ts';
+import { type Budget, BudgetShare } from '../calls/budget.ts';
 import { type Call, type Receiver, RpcError } from '../calls/call.ts';
 import type { CallSpan } from '../calls/call-span.ts';
 import { CLIENT_VERSION_HEADER } from '../calls/client-versions.ts';
-import type { Entry } from '../calls/methods.ts';
+import type { MethodEntry } from '../calls/methods.ts';
 import type { Outbox } from '../calls/outbox.ts';
-import { Pace, UNREAD } from '../calls/pace.ts';
+import { BacklogGuard, UNREAD } from '../calls/pace.ts';
 import { deadlineMs } from '../grpc/timeout.ts';
 import { encodeBorrowed } from '../protobuf/encode.ts';
 import { fromJson, JsonError, toJson, toJsonPieces } from '../protobuf/json.ts';
 import { cookieToken } from './cookie.ts';
 import {
-  answerText,
-  answerWith,
   CORS_HEADERS,
   type Exchange,
   type ExchangeListener,
+  respondText,
+  respondWith,
 } from './exchange.ts';
-import { answerError, errorLine, httpStatusOf } from './json-errors.ts';
+import { errorLine, httpStatusOf, respondError } from './json-errors.ts';
 import { JsonSplitter } from './json-splitter.ts';
 
 /**
  * Maximum size of a body, or of one object in it, as a multiple of the maximum message size. The
  * factor allows for base64, plus headroom.
  */
-export const BODY_SHARE_MAX = 4;
+export const BODY_FACTOR_MAX = 4;
 
 const JSON_HEADERS = {
   'content-type': 'application/json',
@@ -53,35 +53,35 @@ export type JsonCallOptions = {
 export class JsonCall implements Call, ExchangeListener {
   onEnded: (() => void) | undefined = undefined;
   onDrain: () => void = () => {};
-  readonly asks: Asks = new Asks();
-  readonly asker: SpokenFor | undefined;
+  readonly pendingRequests: PendingRequests = new PendingRequests();
+  readonly principal: ForwardedPrincipal | undefined;
 
   readonly #exchange: Exchange;
-  readonly #entry: Entry;
+  readonly #entry: MethodEntry;
   readonly #splitter: JsonSplitter = new JsonSplitter();
   readonly #receiver: Receiver | undefined;
   readonly #release: EtcdRelease;
-  readonly #share: Share;
-  readonly #pace: Pace = new Pace();
+  readonly #share: BudgetShare;
+  readonly #backlogGuard: BacklogGuard = new BacklogGuard();
   /** Body bytes received so far. Counted only for single-request methods. */
   #bodyBytes = 0;
   #timer: Timer | undefined = undefined;
   #hasRequest = false;
   /** Set after a malformed request in a stream. All further input is ignored. */
-  #isDeaf = false;
+  #ignoresInput = false;
   #hasHead = false;
   #isEnded = false;
   readonly #startedMs: number;
   readonly #span: CallSpan | undefined;
 
-  constructor(exchange: Exchange, entry: Entry, { budget, clock, release }: JsonCallOptions) {
+  constructor(exchange: Exchange, entry: MethodEntry, { budget, clock, release }: JsonCallOptions) {
     this.#exchange = exchange;
     this.#release = release;
     // Unlike `authorization`, `token` counts as metadata only with the `grpc-metadata-` prefix.
     const token = exchange.header('grpc-metadata-token') ?? cookieToken(exchange);
-    this.asker = bearerOf(token, this.metadata('authorization'));
+    this.principal = principalFromToken(token, this.metadata('authorization'));
     this.#entry = entry;
-    this.#share = new Share(budget);
+    this.#share = new BudgetShare(budget);
     this.#startedMs = entry.meter.started(this.metadata(CLIENT_VERSION_HEADER));
     this.#span = entry.trace?.(this);
     const timeoutMs = deadlineMs(exchange.header('grpc-timeout'));
@@ -112,12 +112,12 @@ export class JsonCall implements Call, ExchangeListener {
     return this.#exchange.header(`grpc-metadata-${name}`) ?? this.#exchange.header(name);
   }
 
-  answer(response: unknown): void {
+  respond(response: unknown): void {
     if (this.#isEnded) return;
     this.#entry.meter.sentCount += 1;
     this.#settle(GrpcCode.Ok);
     const body = toJsonPieces(this.#entry.method.response, response);
-    answerWith(this.#exchange, 200, JSON_HEADERS, body);
+    respondWith(this.#exchange, 200, JSON_HEADERS, body);
   }
 
   send(response: unknown): void {
@@ -138,7 +138,7 @@ export class JsonCall implements Call, ExchangeListener {
       this.#begin(httpStatusOf(code, this.#release));
       this.#exchange.write(errorLine(status, this.#release));
       this.#exchange.end();
-    } else answerError(this.#exchange, this.#release, status);
+    } else respondError(this.#exchange, this.#release, status);
   }
 
   // ---- exchange events ----
@@ -147,29 +147,31 @@ export class JsonCall implements Call, ExchangeListener {
     if (this.#isDone()) return;
     if (this.#receiver === undefined) this.#bodyBytes += chunk.length;
     for (const text of this.#splitter.push(chunk)) {
-      if (!this.#isDone()) this.#take(text);
+      if (!this.#isDone()) this.#dispatch(text);
     }
     if (this.#isDone()) this.#share.hold(0);
-    else this.#keep();
+    else this.#checkBuffered();
   }
 
   onEnd(): void {
     if (this.#isDone()) return;
     const rest = this.#splitter.rest();
     // An empty body is an empty request, except for a stream, which may have no requests.
-    if (rest !== undefined || this.#receiver === undefined) this.#take(rest ?? '');
+    if (rest !== undefined || this.#receiver === undefined) this.#dispatch(rest ?? '');
     if (!this.#isDone()) this.#receiver?.onHalfClose();
   }
 
   /** A call in progress needs no more input, and a stream may wait before its first message. */
   mayBodyPause(): boolean {
     if (this.#isEnded) return false;
-    return this.#hasRequest || (this.#receiver !== undefined && this.#splitter.keptBytes === 0);
+    return this.#hasRequest || (this.#receiver !== undefined && this.#splitter.bufferedBytes === 0);
   }
 
   /** Returns true if further input is ignored, as after the end or a method's only request. */
   #isDone(): boolean {
-    return this.#isEnded || this.#isDeaf || (this.#receiver === undefined && this.#hasRequest);
+    return (
+      this.#isEnded || this.#ignoresInput || (this.#receiver === undefined && this.#hasRequest)
+    );
   }
 
   onClosed(): void {
@@ -179,14 +181,14 @@ export class JsonCall implements Call, ExchangeListener {
   }
 
   /** Checks a partial body against the size limit and the memory budget. */
-  #keep(): void {
-    const { keptBytes } = this.#splitter;
-    if (Math.max(keptBytes, this.#bodyBytes) > BODY_SHARE_MAX * this.#share.messageBytesMax) {
-      this.#refuseBody();
+  #checkBuffered(): void {
+    const { bufferedBytes } = this.#splitter;
+    if (Math.max(bufferedBytes, this.#bodyBytes) > BODY_FACTOR_MAX * this.#share.messageBytesMax) {
+      this.#rejectTooLarge();
       return;
     }
     try {
-      this.#share.hold(keptBytes);
+      this.#share.hold(bufferedBytes);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       this.#fail(error.status);
@@ -194,7 +196,7 @@ export class JsonCall implements Call, ExchangeListener {
   }
 
   /** Parses and dispatches one request. */
-  #take(text: string): void {
+  #dispatch(text: string): void {
     if (this.#isEnded) return;
     const { method, handle } = this.#entry;
     let request: unknown;
@@ -202,24 +204,24 @@ export class JsonCall implements Call, ExchangeListener {
       request = fromJson(method.request, text);
     } catch (error) {
       if (!(error instanceof JsonError)) throw error;
-      this.#refuseText(error.message);
+      this.#rejectMalformed(error.message);
       return;
     }
     const { messageBytesMax } = this.#share;
     if (text.length > messageBytesMax) {
       const { length } = encodeBorrowed(method.request, request);
       if (length > messageBytesMax) {
-        const why = `larger than max (${length} vs. ${messageBytesMax})`;
-        const message = `trying to send message ${why}`;
+        const reason = `larger than max (${length} vs. ${messageBytesMax})`;
+        const message = `trying to send message ${reason}`;
         this.#fail({ code: GrpcCode.ResourceExhausted, message });
         return;
       }
     }
     this.#hasRequest = true;
     this.#entry.meter.receivedCount += 1;
-    this.#span?.asked(request);
+    this.#span?.onRequest(request);
     if (this.#receiver === undefined) handle?.(request, this);
-    else if (this.#pace.isTooFast(this.queuedBytes)) this.#fail(UNREAD);
+    else if (this.#backlogGuard.isTooFast(this.queuedBytes)) this.#fail(UNREAD);
     else this.#receiver.onMessage(request);
   }
 
@@ -227,26 +229,26 @@ export class JsonCall implements Call, ExchangeListener {
    * Handles a malformed request. As in etcd, a stream's first request fails with Unknown (a server
    * error), and a later one ends the request stream.
    */
-  #refuseText(message: string): void {
+  #rejectMalformed(message: string): void {
     if (this.#receiver === undefined) {
       this.#fail({ code: GrpcCode.InvalidArgument, message });
       return;
     }
     if (this.#hasRequest || this.#hasHead) {
-      this.#isDeaf = true;
+      this.#ignoresInput = true;
       this.#share.hold(0);
       this.#receiver.onHalfClose();
       return;
     }
     this.#settle(GrpcCode.Unknown);
     this.onEnded?.();
-    answerError(this.#exchange, this.#release, { code: GrpcCode.Unknown, message });
+    respondError(this.#exchange, this.#release, { code: GrpcCode.Unknown, message });
   }
 
-  #refuseBody(): void {
+  #rejectTooLarge(): void {
     this.#settle(GrpcCode.ResourceExhausted);
     this.onEnded?.();
-    answerText(this.#exchange, 413, 'Request Entity Too Large\n');
+    respondText(this.#exchange, 413, 'Request Entity Too Large\n');
   }
 
   #fail(status: RpcStatus): void {
@@ -263,9 +265,9 @@ export class JsonCall implements Call, ExchangeListener {
 
   #settle(code: GrpcCode): void {
     this.#isEnded = true;
-    this.asks.end();
+    this.pendingRequests.end();
     this.#entry.meter.handled(code, this.#startedMs);
-    this.#span?.ended(code);
+    this.#span?.onEnd(code);
     this.#share.hold(0);
     this.#timer?.cancel();
   }

@@ -10,7 +10,7 @@ import {
   HTTP_STATUS,
   type RpcStatus,
 } from '../../../include/gateway.ts';
-import { answerText, answerWith, type Exchange } from './exchange.ts';
+import { type Exchange, respondText, respondWith } from './exchange.ts';
 
 /** The HTTP status that etcd 3.6 uses for a call cancelled by its client. */
 const CLIENT_CLOSED = 499;
@@ -24,11 +24,11 @@ export function httpStatusOf(code: GrpcCode, { isBefore36 }: EtcdRelease): numbe
 }
 
 /** Sends an error response. */
-export function answerError(exchange: Exchange, release: EtcdRelease, status: RpcStatus): void {
+export function respondError(exchange: Exchange, release: EtcdRelease, status: RpcStatus): void {
   const { code, message } = status;
   // etcd 3.6 dropped `error`, but callers written for kvorum 0.1 or etcd 3.5 test for it.
   const body = { error: message, message, code };
-  answerWith(exchange, httpStatusOf(code, release), JSON_TYPE, JSON.stringify(body));
+  respondWith(exchange, httpStatusOf(code, release), JSON_TYPE, JSON.stringify(body));
 }
 
 /** Returns the last line of a stream that ends with an error. */
@@ -41,15 +41,15 @@ export function errorLine({ code, message }: RpcStatus, release: EtcdRelease): s
 }
 
 /** Sends a 404 in the format of grpc-gateway, or of Go's HTTP server outside `/v3/`. */
-export function answerNotFound(exchange: Exchange, release: EtcdRelease, path: string): void {
-  if (!path.startsWith('/v3/')) answerText(exchange, 404, '404 page not found\n');
-  else if (release.isBefore36) answerText(exchange, 404, 'Not Found\n');
-  else answerError(exchange, release, { code: GrpcCode.NotFound, message: 'Not Found' });
+export function respondNotFound(exchange: Exchange, release: EtcdRelease, path: string): void {
+  if (!path.startsWith('/v3/')) respondText(exchange, 404, '404 page not found\n');
+  else if (release.isBefore36) respondText(exchange, 404, 'Not Found\n');
+  else respondError(exchange, release, { code: GrpcCode.NotFound, message: 'Not Found' });
 }
 
 /** Rejects a JSON gateway request whose method is not POST. */
-export function answerNotAllowed(exchange: Exchange, release: EtcdRelease): void {
+export function respondNotAllowed(exchange: Exchange, release: EtcdRelease): void {
   const message = 'Method Not Allowed';
-  if (release.isBefore36) answerText(exchange, 405, `${message}\n`);
-  else answerError(exchange, release, { code: GrpcCode.Unimplemented, message });
+  if (release.isBefore36) respondText(exchange, 405, `${message}\n`);
+  else respondError(exchange, release, { code: GrpcCode.Unimplemented, message });
 }

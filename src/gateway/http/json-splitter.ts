@@ -15,14 +15,14 @@ const CLOSE = 0x7d;
 export class JsonSplitter {
   /** Chunks of the incomplete value. */
   #parts: Buffer[] = [];
-  #keptBytes = 0;
+  #bufferedBytes = 0;
   #depth = 0;
-  #isText = false;
+  #isInString = false;
   #isEscaped = false;
 
   /** Size of the incomplete value. */
-  get keptBytes(): number {
-    return this.#keptBytes;
+  get bufferedBytes(): number {
+    return this.#bufferedBytes;
   }
 
   /** Consumes the next chunk and returns the text of each value that it completes. */
@@ -33,10 +33,10 @@ export class JsonSplitter {
       const byte = chunk[at]!;
       if (this.#depth > 0) {
         if (!this.#endsAt(byte)) continue;
-        texts.push(this.#taken(chunk.subarray(start, at + 1)));
+        texts.push(this.#takeText(chunk.subarray(start, at + 1)));
         start = at + 1;
       } else if (isSpace(byte) || byte === OPEN) {
-        const text = this.#taken(chunk.subarray(start, at));
+        const text = this.#takeText(chunk.subarray(start, at));
         if (text !== '') texts.push(text);
         start = byte === OPEN ? at : at + 1;
         this.#depth = byte === OPEN ? 1 : 0;
@@ -48,32 +48,32 @@ export class JsonSplitter {
 
   /** Returns the text left at the end of the body, or undefined if there is only whitespace. */
   rest(): string | undefined {
-    return this.#keptBytes === 0 ? undefined : this.#taken(Buffer.alloc(0));
+    return this.#bufferedBytes === 0 ? undefined : this.#takeText(Buffer.alloc(0));
   }
 
   #keep(bytes: Buffer): void {
     this.#parts.push(bytes);
-    this.#keptBytes += bytes.length;
+    this.#bufferedBytes += bytes.length;
   }
 
   /** Returns the buffered bytes plus `last` as text, and clears the buffer. */
-  #taken(last: Buffer): string {
-    if (this.#keptBytes === 0) return last.toString();
+  #takeText(last: Buffer): string {
+    if (this.#bufferedBytes === 0) return last.toString();
     const bytes = Buffer.concat([...this.#parts, last]);
     this.#parts = [];
-    this.#keptBytes = 0;
+    this.#bufferedBytes = 0;
     return bytes.toString();
   }
 
   /** Scans the next byte of an object. Returns true if it closes the object. */
   #endsAt(byte: number): boolean {
-    if (this.#isText) {
+    if (this.#isInString) {
       if (this.#isEscaped) this.#isEscaped = false;
       else if (byte === BACKSLASH) this.#isEscaped = true;
-      else if (byte === QUOTE) this.#isText = false;
+      else if (byte === QUOTE) this.#isInString = false;
       return false;
     }
-    if (byte === QUOTE) this.#isText = true;
+    if (byte === QUOTE) this.#isInString = true;
     else if (byte === OPEN) this.#depth += 1;
     else if (byte === CLOSE) this.#depth -= 1;
     return this.#depth === 0;

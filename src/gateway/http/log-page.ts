@@ -3,16 +3,16 @@
 import { GATEWAY_TIMEOUT_MS, HTTP_STATUS } from '../../../include/gateway.ts';
 import { LOG_LEVELS, type LogLevel } from '../../../include/log.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { bearerOf } from '../calls/asker.ts';
+import { principalFromToken } from '../calls/asker.ts';
 import { statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { answerText, answerWith, type Exchange } from './exchange.ts';
+import { type Exchange, respondText, respondWith } from './exchange.ts';
 
 /** Maximum size of the request body. */
 const BODY_BYTES_MAX = 1_024;
 
 /** Reads the level from the request body and sets it on the local node. */
-export function answerLogLevel(node: NodeClient, exchange: Exchange): void {
+export function handleLogLevel(node: NodeClient, exchange: Exchange): void {
   const parts: Buffer[] = [];
   let sizeBytes = 0;
   exchange.listener = {
@@ -28,20 +28,22 @@ export function answerLogLevel(node: NodeClient, exchange: Exchange): void {
 
 async function setLevel(node: NodeClient, exchange: Exchange, text: string): Promise<void> {
   const named = readLevel(text);
-  if (named === undefined) return refuse(exchange, 'Invalid json body');
+  if (named === undefined) return respondBadRequest(exchange, 'Invalid json body');
   const level = LOG_LEVELS.find((each) => each === named.toLowerCase());
-  if (level === undefined) return refuse(exchange, `Invalid log level ${named}`);
-  await tell(node, exchange, level);
+  if (level === undefined) return respondBadRequest(exchange, `Invalid log level ${named}`);
+  await applyLevel(node, exchange, level);
 }
 
-async function tell(node: NodeClient, exchange: Exchange, level: LogLevel): Promise<void> {
+async function applyLevel(node: NodeClient, exchange: Exchange, level: LogLevel): Promise<void> {
   try {
-    const asker = bearerOf(undefined, exchange.header('authorization'));
-    await node.askOwn({ type: FrameType.LogLevel, body: { level } }, GATEWAY_TIMEOUT_MS, { asker });
-    answerWith(exchange, 204, {}, '');
+    const principal = principalFromToken(undefined, exchange.header('authorization'));
+    await node.requestLocal({ type: FrameType.LogLevel, body: { level } }, GATEWAY_TIMEOUT_MS, {
+      principal,
+    });
+    respondWith(exchange, 204, {}, '');
   } catch (error) {
     const { code, message } = statusOfError(error);
-    answerText(exchange, HTTP_STATUS[code] ?? 500, `${message}\n`);
+    respondText(exchange, HTTP_STATUS[code] ?? 500, `${message}\n`);
   }
 }
 
@@ -55,7 +57,7 @@ function readLevel(text: string): string | undefined {
   }
 }
 
-function refuse(exchange: Exchange, message: string): void {
+function respondBadRequest(exchange: Exchange, message: string): void {
   const type = { 'content-type': 'application/json' };
-  answerWith(exchange, 400, type, JSON.stringify({ message }));
+  respondWith(exchange, 400, type, JSON.stringify({ message }));
 }

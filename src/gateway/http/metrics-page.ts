@@ -14,8 +14,8 @@ import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { ClientTraffic } from '../connections/client-traffic.ts';
 import type { Siblings } from '../threads/siblings.ts';
-import { addFamilies } from './add-families.ts';
-import { answerText, answerWith, type Exchange } from './exchange.ts';
+import { sumFamilies } from './add-families.ts';
+import { type Exchange, respondText, respondWith } from './exchange.ts';
 import { HealthCounts } from './health-counts.ts';
 import { METRICS_TEXT_TYPE, metricsText } from './metrics-text.ts';
 import { processFamilies } from './process-families.ts';
@@ -34,33 +34,33 @@ export type MetricsSources = {
 /** Creates the /metrics handler. */
 export function createMetricsPage(sources: MetricsSources): (exchange: Exchange) => void {
   const { node, siblings, healthCounts } = sources;
-  const askCounts = siblings.share('counts', () => countedFamilies(sources));
-  const askHealth = siblings.share('health', () => healthCounts.facts());
+  const collectCounts = siblings.share('counts', () => countedFamilies(sources));
+  const collectHealth = siblings.share('health', () => healthCounts.snapshot());
   const gather = async (): Promise<readonly MetricFamily[]> => {
-    const [counts, health] = await Promise.all([askCounts(), askHealth()]);
+    const [counts, health] = await Promise.all([collectCounts(), collectHealth()]);
     const all = new HealthCounts(node.clock);
     for (const facts of health) all.add(facts);
-    return [...constantFamilies(sources), ...all.families(), ...addFamilies(counts)];
+    return [...constantFamilies(sources), ...all.families(), ...sumFamilies(counts)];
   };
-  return (exchange) => void answerMetrics(node, gather, exchange);
+  return (exchange) => void handleMetrics(node, gather, exchange);
 }
 
-async function answerMetrics(
+async function handleMetrics(
   node: NodeClient,
   gather: () => Promise<readonly MetricFamily[]>,
   exchange: Exchange,
 ): Promise<void> {
   const reply = await node
-    .askOwn({ type: FrameType.Metrics }, METRICS_TIMEOUT_MS)
+    .requestLocal({ type: FrameType.Metrics }, METRICS_TIMEOUT_MS)
     .catch(() => undefined);
   if (reply === undefined) {
-    answerText(exchange, 503, `the node did not answer within ${METRICS_TIMEOUT_MS} ms\n`);
+    respondText(exchange, 503, `the node did not answer within ${METRICS_TIMEOUT_MS} ms\n`);
     return;
   }
   const own = reply.families.map((family) => withMemberIds(family, node.clusterId));
   const families = [...own, ...(await gather()), ...processFamilies(node.clock)];
   const type = { 'content-type': METRICS_TEXT_TYPE };
-  answerWith(exchange, 200, type, metricsText(families));
+  respondWith(exchange, 200, type, metricsText(families));
 }
 
 /** etcd's metric labels that identify a member. */

@@ -57,9 +57,9 @@ export function openApiText(methods: Methods, release: EtcdRelease): string {
 /** Returns an OpenAPI operation. @param at the position of the path in the method's `httpPaths` */
 function operation(method: Method, at: number, schemas: Map<string, Part>): Part {
   const service = method.service.replace(/^.*\./, '');
-  const answer = refer(method.response, schemas);
+  const response = refer(method.response, schemas);
   const error = refer(ERROR);
-  const lines = { type: 'object', properties: { result: answer, error } };
+  const lines = { type: 'object', properties: { result: response, error } };
   return {
     tags: [service],
     operationId: `${service}_${method.name}${at === 0 ? '' : at + 1}`,
@@ -67,7 +67,7 @@ function operation(method: Method, at: number, schemas: Map<string, Part>): Part
     responses: {
       200: {
         description: method.streamsResponses ? 'lines, one an answer' : 'the answer',
-        content: json(method.streamsResponses ? lines : answer),
+        content: json(method.streamsResponses ? lines : response),
       },
       default: { description: 'what was wrong', content: json(error) },
     },

@@ -5,9 +5,9 @@
 
 import type { EtcdRelease } from '../../../include/gateway.ts';
 import type { Methods } from '../calls/methods.ts';
-import { answerWith, type Exchange } from './exchange.ts';
+import { type Exchange, respondWith } from './exchange.ts';
 import { healthPages } from './health-pages.ts';
-import { answerLogLevel } from './log-page.ts';
+import { handleLogLevel } from './log-page.ts';
 import { createMetricsPage, type MetricsSources } from './metrics-page.ts';
 import { openApiText } from './openapi.ts';
 
@@ -15,7 +15,7 @@ import { openApiText } from './openapi.ts';
 export type Page = {
   /** The first is the primary method, which a 405 reports in `allow`. */
   readonly methods: readonly ('GET' | 'HEAD' | 'PUT')[];
-  readonly answer: (exchange: Exchange) => void;
+  readonly handle: (exchange: Exchange) => void;
 };
 
 /** HTTP endpoints by path. */
@@ -32,38 +32,38 @@ const JSON_TYPE = { 'content-type': 'application/json' };
 export function createPages(sources: PageSources): Pages {
   const { node, healthCounts, methods, release } = sources;
   const pages = new Map<string, Page>();
-  const get = (path: string, answer: (exchange: Exchange) => void): void => {
-    pages.set(path, { methods: ['GET'], answer });
+  const get = (path: string, handle: (exchange: Exchange) => void): void => {
+    pages.set(path, { methods: ['GET'], handle });
   };
-  get('/version', (exchange) => answerVersion(release, exchange));
+  get('/version', (exchange) => handleVersion(release, exchange));
   get('/openapi.json', (exchange) => {
-    answerWith(exchange, 200, JSON_TYPE, openApiText(methods, release));
+    respondWith(exchange, 200, JSON_TYPE, openApiText(methods, release));
   });
   // This is the only endpoint for which etcd allows HEAD.
   pages.set('/metrics', {
     methods: ['GET', 'HEAD'],
-    answer: createMetricsPage(sources),
+    handle: createMetricsPage(sources),
   });
-  for (const [path, answer] of healthPages(node, healthCounts)) get(path, answer);
+  for (const [path, handle] of healthPages(node, healthCounts)) get(path, handle);
   pages.set('/config/local/log', {
     methods: ['PUT'],
-    answer: (exchange) => answerLogLevel(node, exchange),
+    handle: (exchange) => handleLogLevel(node, exchange),
   });
   return pages;
 }
 
 /** Returns the subset of endpoints that a metrics-only port serves. */
 export function metricsPages(pages: Pages): Pages {
-  const isOne = (path: string): boolean => /^\/(metrics|health|livez|readyz)\b/.test(path);
-  return new Map([...pages].filter(([path]) => isOne(path)));
+  const isMetricsPath = (path: string): boolean => /^\/(metrics|health|livez|readyz)\b/.test(path);
+  return new Map([...pages].filter(([path]) => isMetricsPath(path)));
 }
 
-function answerVersion(release: EtcdRelease, exchange: Exchange): void {
+function handleVersion(release: EtcdRelease, exchange: Exchange): void {
   const { version, clusterVersion, isBefore36 } = release;
   const text = JSON.stringify({
     etcdserver: version,
     etcdcluster: clusterVersion,
     ...(isBefore36 ? {} : { storage: clusterVersion }),
   });
-  answerWith(exchange, 200, JSON_TYPE, text);
+  respondWith(exchange, 200, JSON_TYPE, text);
 }

@@ -11,7 +11,7 @@ import type { HttpHeaders } from './exchange.ts';
 const date = { second: Number.NaN, line: '' };
 
 /** A response being written. */
-export class PlainAnswer {
+export class Http1Response {
   /** Whether the connection closes after this response. */
   isLast = false;
   /** Whether the response uses chunked encoding. */
@@ -70,7 +70,7 @@ export class PlainAnswer {
   }
 
   /** The unsent text without the Date header, for caching. */
-  get timeless(): { readonly before: string; readonly after: string } {
+  get withoutDate(): { readonly before: string; readonly after: string } {
     return { before: this.#before, after: this.#after };
   }
 

@@ -20,8 +20,8 @@ import { readSocket } from '../../rpc/connections/read-socket.ts';
 import { writeWholeText } from '../../rpc/connections/write-socket.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { type Exchange, type ExchangeListener, type HttpHeaders, splitTarget } from './exchange.ts';
-import type { KeptAnswers } from './kept-answers.ts';
-import { dateHeader, PlainAnswer } from './plain-answer.ts';
+import type { ResponseCache } from './kept-answers.ts';
+import { dateHeader, Http1Response } from './plain-answer.ts';
 import { HEAD_BYTES_MAX, type RequestHead, readHead } from './request-head.ts';
 import {
   type Awaited,
@@ -40,7 +40,7 @@ const HEAD_END = Buffer.from('\r\n\r\n');
 const NOTHING: Buffer = Buffer.alloc(0);
 
 /** Options for the HTTP/1.1 fast path. */
-export type PlainHttp1Options = {
+export type FastHttp1Options = {
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly outboxes: Outboxes;
   readonly timeouts: RequestTimeouts;
@@ -48,17 +48,17 @@ export type PlainHttp1Options = {
   readonly target: string;
   readonly onExchange: (exchange: Exchange) => void;
   /** The response cache. Caching is off if omitted. */
-  readonly kept?: KeptAnswers | undefined;
+  readonly cache?: ResponseCache | undefined;
   /** Hands a socket over to node:http, with the bytes that were read but not handled. */
-  readonly giveAway: (socket: Socket, head: Buffer) => void;
+  readonly handOver: (socket: Socket, head: Buffer) => void;
 };
 
 /** Serves connections until they send a request that the fast path does not handle. */
-export class PlainHttp1 {
-  readonly #options: PlainHttp1Options;
-  readonly #connections: Set<PlainConnection> = new Set();
+export class FastHttp1 {
+  readonly #options: FastHttp1Options;
+  readonly #connections: Set<FastConnection> = new Set();
 
-  constructor(options: PlainHttp1Options) {
+  constructor(options: FastHttp1Options) {
     this.#options = options;
   }
 
@@ -71,7 +71,7 @@ export class PlainHttp1 {
   /** Serves a socket. @param head bytes already read from it */
   accept(socket: Socket, head: Buffer): void {
     const { timeouts } = this.#options;
-    const connection: PlainConnection = new PlainConnection(socket, this.#options, () => {
+    const connection: FastConnection = new FastConnection(socket, this.#options, () => {
       this.#connections.delete(connection);
       timeouts.delete(connection);
     });
@@ -82,31 +82,31 @@ export class PlainHttp1 {
 
   /** Closes idle connections and ends streaming responses, which might never end. */
   closeIdle(): void {
-    for (const connection of this.#connections) connection.leave();
+    for (const connection of this.#connections) connection.shutdown();
   }
 }
 
 /** One connection on the fast path. */
-class PlainConnection implements TimedConnection {
+class FastConnection implements TimedConnection {
   readonly socket: Socket;
   requestCount = 0;
-  readonly #options: PlainHttp1Options;
-  readonly #onGone: () => void;
+  readonly #options: FastHttp1Options;
+  readonly #onRelease: () => void;
   readonly #stopReading: () => void;
   #outbox: Outbox | undefined;
-  #exchange: PlainExchange | undefined;
+  #exchange: FastExchange | undefined;
   /** Bytes of the current request's body that have not arrived yet. */
   #bodyBytesLeft = 0;
   /** Pipelined bytes that have not been parsed yet. */
-  #ahead: Buffer = NOTHING;
-  #isLeaving = false;
+  #pipelined: Buffer = NOTHING;
+  #isShuttingDown = false;
   /** Whether anything was sent since the last socket timeout, which does not see these writes. */
   #hasSent = false;
 
-  constructor(socket: Socket, options: PlainHttp1Options, onGone: () => void) {
+  constructor(socket: Socket, options: FastHttp1Options, onRelease: () => void) {
     this.socket = socket;
     this.#options = options;
-    this.#onGone = onGone;
+    this.#onRelease = onRelease;
     this.#stopReading = readSocket(socket, this.read);
     socket.on('close', this.#onClose);
     socket.on('drain', this.#onDrain);
@@ -125,12 +125,12 @@ class PlainConnection implements TimedConnection {
   }
 
   readonly read = (chunk: Buffer): void => {
-    let rest = this.#ahead.length === 0 ? chunk : Buffer.concat([this.#ahead, chunk]);
-    this.#ahead = NOTHING;
+    let rest = this.#pipelined.length === 0 ? chunk : Buffer.concat([this.#pipelined, chunk]);
+    this.#pipelined = NOTHING;
     while (rest.length > 0) {
       if (this.#bodyBytesLeft > 0) rest = this.#takeBody(rest);
       else if (this.#exchange !== undefined) {
-        this.#ahead = rest;
+        this.#pipelined = rest;
         if (rest.length > HEAD_BYTES_MAX) this.socket.pause();
         return;
       } else {
@@ -152,20 +152,20 @@ class PlainConnection implements TimedConnection {
   /** Completes a request and starts the next. @param isLast whether to close instead */
   ended(isLast: boolean): void {
     this.#exchange = undefined;
-    if (isLast || this.#bodyBytesLeft > DROPPED_BYTES_MAX || this.#isLeaving) {
+    if (isLast || this.#bodyBytesLeft > DROPPED_BYTES_MAX || this.#isShuttingDown) {
       this.socket.destroySoon();
       return;
     }
     if (this.socket.isPaused()) this.socket.resume();
-    if (this.#ahead.length === 0) return;
-    const ahead = this.#ahead;
-    this.#ahead = NOTHING;
-    this.read(ahead);
+    if (this.#pipelined.length === 0) return;
+    const pipelined = this.#pipelined;
+    this.#pipelined = NOTHING;
+    this.read(pipelined);
   }
 
   /** Closes the connection now if it is idle, otherwise after the current response. */
-  leave(): void {
-    this.#isLeaving = true;
+  shutdown(): void {
+    this.#isShuttingDown = true;
     if (this.#exchange === undefined) this.socket.destroy();
     else this.#exchange.endStream();
   }
@@ -175,15 +175,15 @@ class PlainConnection implements TimedConnection {
     const end = bytes.indexOf(HEAD_END);
     const isWhole = end >= 0 && end <= HEAD_BYTES_MAX;
     const text = isWhole ? bytes.toString('latin1', 0, end) : '';
-    if (this.#answerAgain(text)) return bytes.subarray(end + HEAD_END.length);
+    if (this.#sendCached(text)) return bytes.subarray(end + HEAD_END.length);
     const head = readHead(text);
     if (head === undefined || !head.target.startsWith(this.#options.target)) {
-      this.#giveAway(bytes);
+      this.#handOver(bytes);
       return undefined;
     }
     this.requestCount += 1;
     this.#bodyBytesLeft = head.bodyBytes;
-    this.#exchange = new PlainExchange(this, text, head, this.#options);
+    this.#exchange = new FastExchange(this, text, head, this.#options);
     const exchange = this.#exchange;
     this.#options.onExchange(exchange);
     if (head.bodyBytes === 0) exchange.listener?.onEnd();
@@ -191,12 +191,12 @@ class PlainConnection implements TimedConnection {
   }
 
   /** Sends a cached response, if there is one and the socket has no backlog. */
-  #answerAgain(head: string): boolean {
-    const { kept, clock } = this.#options;
-    if (kept === undefined || this.socket.writableLength > 0) return false;
-    const answer = kept.find(head, dateHeader(clock.wallMs()));
-    if (answer === undefined) return false;
-    this.send(answer);
+  #sendCached(head: string): boolean {
+    const { cache, clock } = this.#options;
+    if (cache === undefined || this.socket.writableLength > 0) return false;
+    const response = cache.find(head, dateHeader(clock.wallMs()));
+    if (response === undefined) return false;
+    this.send(response);
     return true;
   }
 
@@ -210,7 +210,7 @@ class PlainConnection implements TimedConnection {
     return bytes.subarray(part.length);
   }
 
-  #giveAway(bytes: Buffer): void {
+  #handOver(bytes: Buffer): void {
     const { socket } = this;
     this.#stopReading();
     socket.off('close', this.#onClose);
@@ -218,13 +218,14 @@ class PlainConnection implements TimedConnection {
     socket.off('timeout', this.#onTimeout);
     socket.setTimeout(0);
     this.#outbox?.close();
-    this.#onGone();
-    this.#options.giveAway(socket, bytes);
+    this.#onRelease();
+    this.#options.handOver(socket, bytes);
   }
 
   #noteQueued(): void {
     const { writableLength } = this.socket;
-    if (writableLength > 0 || this.#outbox !== undefined) this.outbox.queued(writableLength);
+    if (writableLength > 0 || this.#outbox !== undefined)
+      this.outbox.setQueuedBytes(writableLength);
   }
 
   readonly #onDrain = (): void => {
@@ -240,7 +241,7 @@ class PlainConnection implements TimedConnection {
   };
 
   readonly #onClose = (): void => {
-    this.#onGone();
+    this.#onRelease();
     this.#outbox?.close();
     const exchange = this.#exchange;
     this.#exchange = undefined;
@@ -249,25 +250,25 @@ class PlainConnection implements TimedConnection {
 }
 
 /** One request and its response. */
-class PlainExchange implements Exchange {
+class FastExchange implements Exchange {
   readonly method: string;
   readonly path: string;
   readonly search: string;
   listener: ExchangeListener | undefined = undefined;
-  readonly #connection: PlainConnection;
+  readonly #connection: FastConnection;
   readonly #text: string;
   readonly #head: RequestHead;
-  readonly #answer: PlainAnswer;
-  readonly #kept: KeptAnswers | undefined;
-  #keepAnswer: (() => void) | undefined;
+  readonly #response: Http1Response;
+  readonly #cache: ResponseCache | undefined;
+  #storeInCache: (() => void) | undefined;
   #isEnded = false;
 
   /** @param text the raw request head */
   constructor(
-    connection: PlainConnection,
+    connection: FastConnection,
     text: string,
     head: RequestHead,
-    { clock, kept }: PlainHttp1Options,
+    { clock, cache }: FastHttp1Options,
   ) {
     const { path, search } = splitTarget(head.target);
     this.method = head.method;
@@ -276,8 +277,8 @@ class PlainExchange implements Exchange {
     this.#connection = connection;
     this.#text = text;
     this.#head = head;
-    this.#kept = kept;
-    this.#answer = new PlainAnswer(head.method === 'HEAD', clock);
+    this.#cache = cache;
+    this.#response = new Http1Response(head.method === 'HEAD', clock);
   }
 
   get origin(): string {
@@ -300,28 +301,28 @@ class PlainExchange implements Exchange {
     return undefined;
   }
 
-  keep(asOf: number, onAgain: () => void): void {
+  cacheResponse(asOf: number, onHit: () => void): void {
     if (this.#head.bodyBytes > 0) return; // the cache key does not include the body
-    this.#keepAnswer = () => {
-      const { isStream, isLast, timeless } = this.#answer;
-      if (!isStream && !isLast) this.#kept?.add(this.#text, asOf, { ...timeless, onAgain });
+    this.#storeInCache = () => {
+      const { isStream, isLast, withoutDate } = this.#response;
+      if (!isStream && !isLast) this.#cache?.add(this.#text, asOf, { ...withoutDate, onHit });
     };
   }
 
   respond(status: number, headers: HttpHeaders): void {
-    this.#answer.begin(status, headers);
+    this.#response.begin(status, headers);
   }
 
   write(text: string): void {
     if (this.#isEnded) return;
-    const sent = this.#answer.add(text);
+    const sent = this.#response.add(text);
     if (sent !== '') this.#connection.send(sent);
   }
 
   writeBytes(bytes: Buffer): void {
     if (this.#isEnded || this.method === 'HEAD') return;
-    this.#keepAnswer = undefined;
-    const head = this.#answer.take();
+    this.#storeInCache = undefined;
+    const head = this.#response.take();
     if (head !== '') this.#connection.send(head);
     this.#connection.send(bytes);
   }
@@ -329,13 +330,13 @@ class PlainExchange implements Exchange {
   end(): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
-    this.#keepAnswer?.();
-    this.#connection.send(this.#answer.end());
-    this.#connection.ended(this.#answer.isLast);
+    this.#storeInCache?.();
+    this.#connection.send(this.#response.end());
+    this.#connection.ended(this.#response.isLast);
   }
 
   /** Ends a streaming response, which would otherwise last until the client disconnects. */
   endStream(): void {
-    if (this.#answer.isStream) this.end();
+    if (this.#response.isStream) this.end();
   }
 }

@@ -93,7 +93,7 @@ export class WebSocketReader {
   #readHead(): void {
     const head = this.#head;
     const first = head[0]!;
-    if (this.#headBytes === 1) return this.#judge(first);
+    if (this.#headBytes === 1) return this.#readFirstByte(first);
     const second = head[1]!;
     const short = second & ~MASKED;
     const isControl = this.#op >= WebSocketOp.Close;
@@ -109,7 +109,7 @@ export class WebSocketReader {
   }
 
   /** Parses and validates the first byte of a frame. */
-  #judge(first: number): void {
+  #readFirstByte(first: number): void {
     const op = first & 0x0f;
     this.#isLast = (first & FIN) !== 0;
     if ((first & RESERVED) !== 0) throw new WebSocketError('a reserved bit is set');

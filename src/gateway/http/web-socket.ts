@@ -32,8 +32,10 @@ const LINE_END: Buffer = Buffer.from('\n');
 
 /** Returns true for a WebSocket upgrade on a JSON gateway path. No other path supports one. */
 export function wantsWebSocket({ method, url = '', headers }: IncomingMessage): boolean {
-  const isAsked = headers.upgrade?.toLowerCase() === 'websocket' && method === 'GET';
-  return isAsked && /^\/v3(beta)?\//.test(url) && !/\/\/|\/\.\.?(\/|$)/.test(splitTarget(url).path);
+  const isRequested = headers.upgrade?.toLowerCase() === 'websocket' && method === 'GET';
+  return (
+    isRequested && /^\/v3(beta)?\//.test(url) && !/\/\/|\/\.\.?(\/|$)/.test(splitTarget(url).path)
+  );
 }
 
 /**
@@ -86,7 +88,7 @@ export class WebSocket implements Exchange {
     this.#socket = socket;
     this.outbox = new Outbox(outboxes, () => socket.destroy());
     socket.on('drain', () => {
-      this.outbox.queued(this.queuedBytes);
+      this.outbox.setQueuedBytes(this.queuedBytes);
       this.listener?.onDrain();
     });
     socket.once('close', () => {
@@ -142,7 +144,7 @@ export class WebSocket implements Exchange {
   write(text: string): void {
     if (this.#isClosing) return;
     this.#socket.write(webSocketFrame(WebSocketOp.Text, Buffer.from(text.replace(/\n$/, ''))));
-    this.outbox.queued(this.queuedBytes);
+    this.outbox.setQueuedBytes(this.queuedBytes);
   }
 
   end(): void {
@@ -150,7 +152,7 @@ export class WebSocket implements Exchange {
   }
 
   /** Closes the WebSocket because the gateway is stopping. */
-  leave(): void {
+  shutdown(): void {
     this.#close(WebSocketClose.GoingAway, '');
     this.listener?.onClosed();
   }

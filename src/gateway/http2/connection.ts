@@ -36,7 +36,7 @@ import { HeaderBlock } from './header-block.ts';
 import { HEADER_LIST_BYTES_MAX, HpackError, HpackReader } from './hpack.ts';
 import { areRequestHeaders } from './request-headers.ts';
 import { Sender } from './sender.ts';
-import { Http2Stream, type StreamOwner, widen } from './stream.ts';
+import { adjustSendWindow, Http2Stream, type StreamOwner } from './stream.ts';
 
 /** Time the client has to read the GOAWAY before the socket is destroyed. */
 const LINGER_MS = 1_000;
@@ -67,7 +67,7 @@ export class Http2Connection implements StreamOwner {
   /** DATA bytes received since the last connection-level WINDOW_UPDATE. */
   #receivedBytes = 0;
   /** Whether the connection is draining and refuses new streams. */
-  #isLeaving = false;
+  #isDraining = false;
   #isClosed = false;
 
   /** @param head bytes already read from the socket */
@@ -97,9 +97,9 @@ export class Http2Connection implements StreamOwner {
   }
 
   /** Sends GOAWAY and closes the connection after the last response. */
-  leave(): void {
-    if (this.#isLeaving || this.#isClosed) return;
-    this.#isLeaving = true;
+  shutdown(): void {
+    if (this.#isDraining || this.#isClosed) return;
+    this.#isDraining = true;
     this.#sender.goAway(this.#lastStreamId, H2Error.None, '');
     this.#closeWhenDone();
   }
@@ -132,7 +132,7 @@ export class Http2Connection implements StreamOwner {
   }
 
   onQueued(bytes: number): void {
-    this.outbox.queued(this.outbox.queuedBytes + bytes);
+    this.outbox.setQueuedBytes(this.outbox.queuedBytes + bytes);
   }
 
   onEnded(stream: Http2Stream): void {
@@ -140,7 +140,7 @@ export class Http2Connection implements StreamOwner {
     if (!this.#streams.delete(stream.id)) return;
     // If the response finished before the request did, stop the client from sending.
     if (!stream.isRemoteEnded) this.#sender.reset(stream.id, H2Error.None);
-    if (this.#isLeaving) this.#closeWhenDone();
+    if (this.#isDraining) this.#closeWhenDone();
   }
 
   // ---- frames ----
@@ -169,7 +169,7 @@ export class Http2Connection implements StreamOwner {
       case H2Frame.Headers:
         return this.#onHeaders(flags, streamId, payload);
       case H2Frame.Continuation:
-        this.#block.go(streamId, payload);
+        this.#block.append(streamId, payload);
         if ((flags & H2Flag.EndHeaders) !== 0) this.#onBlock();
         return;
       case H2Frame.RstStream:
@@ -181,7 +181,7 @@ export class Http2Connection implements StreamOwner {
       case H2Frame.WindowUpdate:
         return this.#onWindowUpdate(streamId, payload);
       case H2Frame.GoAway:
-        this.#isLeaving = true;
+        this.#isDraining = true;
         return this.#closeWhenDone();
       case H2Frame.PushPromise:
         throw new ConnectionError(H2Error.Protocol, 'a client pushes nothing');
@@ -196,23 +196,23 @@ export class Http2Connection implements StreamOwner {
   #onData(flags: number, streamId: number, payload: Buffer): void {
     const stream = this.#streams.get(streamId);
     this.#receivedBytes += payload.length;
-    if (this.#receivedBytes > CONNECTION_WINDOW_BYTES / 2) this.#widenConnection();
+    if (this.#receivedBytes > CONNECTION_WINDOW_BYTES / 2) this.#refillConnectionWindow();
     if (stream === undefined || stream.isRemoteEnded) {
-      this.#refuseIdle(streamId);
+      this.#rejectIdleStream(streamId);
       // The client may have sent it before it learned that the stream has ended.
       if (payload.length < UPLOAD_FRAME_BYTES_MIN) this.#guard.countControlFrame();
       return;
     }
     stream.receiveWindow -= payload.length;
     if (stream.receiveWindow < 0) {
-      this.#cut(stream, H2Error.FlowControl);
+      this.#resetStream(stream, H2Error.FlowControl);
       return;
     }
     const bytes = (flags & H2Flag.Padded) === 0 ? payload : unpad(payload);
     const isEnd = (flags & H2Flag.EndStream) !== 0;
     if (bytes.length === 0 && !isEnd) this.#guard.countControlFrame();
     if (isEnd) stream.isRemoteEnded = true;
-    else if (stream.receiveWindow < STREAM_WINDOW_BYTES / 2) this.#widenStream(stream);
+    else if (stream.receiveWindow < STREAM_WINDOW_BYTES / 2) this.#refillStreamWindow(stream);
     if (bytes.length > 0) stream.listener?.onData(bytes);
     if (isEnd) stream.listener?.onEnd();
   }
@@ -241,7 +241,7 @@ export class Http2Connection implements StreamOwner {
       return;
     }
     this.#lastStreamId = streamId;
-    if (this.#isLeaving || this.#streams.size >= this.#options.limits.streamsMax) {
+    if (this.#isDraining || this.#streams.size >= this.#options.limits.streamsMax) {
       this.#sender.reset(streamId, H2Error.RefusedStream);
       return;
     }
@@ -273,7 +273,7 @@ export class Http2Connection implements StreamOwner {
 
   #onReset(streamId: number, payload: Buffer): void {
     if (payload.length !== 4) throw new ConnectionError(H2Error.FrameSize, 'RST_STREAM');
-    this.#refuseIdle(streamId);
+    this.#rejectIdleStream(streamId);
     const stream = this.#streams.get(streamId);
     this.#guard.countReset(stream?.openedMs);
     this.#streams.delete(streamId);
@@ -298,9 +298,9 @@ export class Http2Connection implements StreamOwner {
   #onSetting(name: number, value: number): void {
     if (name === H2Setting.InitialWindowSize) {
       if (value > WINDOW_BYTES_MAX) throw new ConnectionError(H2Error.FlowControl, 'window size');
-      const more = value - this.#sender.streamWindow;
+      const increment = value - this.#sender.streamWindow;
       this.#sender.streamWindow = value;
-      for (const stream of this.#streams.values()) widen(stream, more);
+      for (const stream of this.#streams.values()) adjustSendWindow(stream, increment);
     } else if (name === H2Setting.MaxFrameSize) {
       if (value < FRAME_BYTES_MAX || value > 0xff_ffff) {
         throw new ConnectionError(H2Error.Protocol, 'frame size');
@@ -321,44 +321,44 @@ export class Http2Connection implements StreamOwner {
 
   #onWindowUpdate(streamId: number, payload: Buffer): void {
     if (payload.length !== 4) throw new ConnectionError(H2Error.FrameSize, 'WINDOW_UPDATE');
-    const more = payload.readUInt32BE(0) & WINDOW_BYTES_MAX;
+    const increment = payload.readUInt32BE(0) & WINDOW_BYTES_MAX;
     if (streamId !== 0) {
-      this.#refuseIdle(streamId);
+      this.#rejectIdleStream(streamId);
       const stream = this.#streams.get(streamId);
       if (stream === undefined) return;
-      if (more === 0 || stream.sendWindow + more > WINDOW_BYTES_MAX) {
-        this.#cut(stream, more === 0 ? H2Error.Protocol : H2Error.FlowControl);
+      if (increment === 0 || stream.sendWindow + increment > WINDOW_BYTES_MAX) {
+        this.#resetStream(stream, increment === 0 ? H2Error.Protocol : H2Error.FlowControl);
         return;
       }
-      stream.sendWindow += more;
+      stream.sendWindow += increment;
       if (stream.queuedBytes === 0) this.#guard.countControlFrame();
       else stream.resume();
       return;
     }
-    if (more === 0) throw new ConnectionError(H2Error.Protocol, 'WINDOW_UPDATE of nothing');
+    if (increment === 0) throw new ConnectionError(H2Error.Protocol, 'WINDOW_UPDATE of nothing');
     if (!this.#sender.isBlocked) this.#guard.countControlFrame();
-    this.#sender.widen(more);
+    this.#sender.growWindow(increment);
   }
 
-  #widenStream(stream: Http2Stream): void {
+  #refillStreamWindow(stream: Http2Stream): void {
     this.#sender.windowUpdate(stream.id, STREAM_WINDOW_BYTES - stream.receiveWindow);
     stream.receiveWindow = STREAM_WINDOW_BYTES;
   }
 
-  #widenConnection(): void {
+  #refillConnectionWindow(): void {
     this.#sender.windowUpdate(0, this.#receivedBytes);
     this.#receivedBytes = 0;
   }
 
   // ---- closing ----
 
-  #refuseIdle(streamId: number): void {
+  #rejectIdleStream(streamId: number): void {
     if (streamId === 0 || streamId > this.#lastStreamId) {
       throw new ConnectionError(H2Error.Protocol, `stream ${streamId} is idle`);
     }
   }
 
-  #cut(stream: Http2Stream, code: H2Error): void {
+  #resetStream(stream: Http2Stream, code: H2Error): void {
     this.#streams.delete(stream.id);
     this.#sender.reset(stream.id, code);
     stream.abandon();
@@ -366,7 +366,7 @@ export class Http2Connection implements StreamOwner {
 
   /** Handles the client's half-close. In-flight requests still get their responses. */
   #onRemoteEnd(): void {
-    this.#isLeaving = true;
+    this.#isDraining = true;
     this.#closeWhenDone();
   }
 

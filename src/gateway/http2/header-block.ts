@@ -9,7 +9,7 @@ import {
 } from './frames.ts';
 
 /** A complete header block. */
-export type WholeBlock = {
+export type CompleteBlock = {
   readonly streamId: number;
   readonly isEndStream: boolean;
   readonly bytes: Buffer;
@@ -37,7 +37,7 @@ export class HeaderBlock {
   }
 
   /** Appends the payload of a CONTINUATION frame. @throws ConnectionError */
-  go(streamId: number, bytes: Buffer): void {
+  append(streamId: number, bytes: Buffer): void {
     if (!this.isOpen || streamId !== this.#streamId) {
       throw new ConnectionError(H2Error.Protocol, 'CONTINUATION of nothing');
     }
@@ -45,7 +45,7 @@ export class HeaderBlock {
   }
 
   /** Returns the complete block and resets for the next. */
-  take(): WholeBlock {
+  take(): CompleteBlock {
     const bytes = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
     this.#parts = [];
     return { streamId: this.#streamId, isEndStream: this.#isEndStream, bytes };

@@ -105,14 +105,14 @@ export class HpackReader {
         if (headers.length > 0) throw new HpackError('the table is resized behind a header');
         this.#resize(this.#integer(5));
       } else {
-        const isKept = first >= 0x40;
-        const index = this.#integer(isKept ? 6 : 4);
+        const isIndexed = first >= 0x40;
+        const index = this.#integer(isIndexed ? 6 : 4);
         const name = index === 0 ? this.#text() : this.#entry(index)[0];
         const header: Header = [name, this.#text()];
         listBytes += sizeOf(header);
         if (listBytes <= HEADER_LIST_BYTES_MAX) headers.push(header);
-        if (isKept) this.#add(header);
-        if (isKept) isPure = false;
+        if (isIndexed) this.#add(header);
+        if (isIndexed) isPure = false;
       }
       // A one-byte index can expand to a large header, so drop the list once it exceeds the limit.
       if (listBytes > HEADER_LIST_BYTES_MAX) headers.length = 0;

@@ -74,7 +74,7 @@ export class Output {
   bytes(source: Buffer): void {
     const count = source.length;
     if (count > COPY_BYTES_MAX) {
-      this.#seal();
+      this.#finishPart();
       this.#parts.push(source);
       this.#partBytes += count;
       return;
@@ -88,20 +88,20 @@ export class Output {
   flush(): void {
     const count = this.pendingBytes;
     if (count === 0) return;
-    this.#seal();
+    this.#finishPart();
     const parts = this.#parts;
     const taken = writeAtOnce(this.#socket, parts);
     if (taken < count)
       for (const slot of this.#pooledSlots) parts[slot] = Buffer.from(parts[slot]!);
-    while (this.#segments.length > 0) this.#pool.give(this.#segments.pop()!);
-    this.#goOnIn(NO_BYTES);
+    while (this.#segments.length > 0) this.#pool.release(this.#segments.pop()!);
+    this.#switchBuffer(NO_BYTES);
     this.#parts = [];
     this.#pooledSlots = [];
     this.#partBytes = 0;
     if (taken < count) writeRest(this.#socket, parts, taken);
   }
 
-  #seal(): void {
+  #finishPart(): void {
     if (this.#position === this.#start) return;
     this.#pooledSlots.push(this.#parts.length);
     this.#parts.push(this.#bytes.subarray(this.#start, this.#position));
@@ -111,13 +111,13 @@ export class Output {
 
   #reserve(count: number): void {
     if (this.#position + count <= this.#bytes.length) return;
-    this.#seal();
+    this.#finishPart();
     const segment = this.#segments.length === 0 ? this.#pool.takeSmall() : this.#pool.takeLarge();
     this.#segments.push(segment);
-    this.#goOnIn(segment.bytes);
+    this.#switchBuffer(segment.bytes);
   }
 
-  #goOnIn(bytes: Buffer): void {
+  #switchBuffer(bytes: Buffer): void {
     this.#bytes = bytes;
     this.#start = 0;
     this.#position = 0;

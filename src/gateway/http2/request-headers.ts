@@ -9,18 +9,18 @@ const NEEDED = [':method', ':path', ':scheme'];
 const FORBIDDEN = ['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade'];
 
 /** Cached results, since most requests on a connection share one header list. */
-const judged: WeakMap<readonly Header[], boolean> = new WeakMap();
+const validated: WeakMap<readonly Header[], boolean> = new WeakMap();
 
 /** Returns true if the headers form a valid request. */
 export function areRequestHeaders(headers: readonly Header[]): boolean {
-  const known = judged.get(headers);
+  const known = validated.get(headers);
   if (known !== undefined) return known;
-  const verdict = judge(headers);
-  judged.set(headers, verdict);
+  const verdict = validate(headers);
+  validated.set(headers, verdict);
   return verdict;
 }
 
-function judge(headers: readonly Header[]): boolean {
+function validate(headers: readonly Header[]): boolean {
   const found = new Set<string>();
   let isRegular = false;
   for (const [name, value] of headers) {

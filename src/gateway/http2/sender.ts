@@ -81,8 +81,8 @@ export class Sender {
 
   /** Sends as much as is allowed and returns the byte count. A blocked stream is resumed later. */
   data(stream: Http2Stream, bytes: Buffer): number {
-    const room = this.#isSocketFull ? 0 : Math.min(this.#window, stream.sendWindow);
-    const count = Math.max(0, Math.min(bytes.length, room));
+    const capacity = this.#isSocketFull ? 0 : Math.min(this.#window, stream.sendWindow);
+    const count = Math.max(0, Math.min(bytes.length, capacity));
     for (let at = 0; at < count; at += this.#frameBytesMax) {
       const end = Math.min(count, at + this.#frameBytesMax);
       const part = end - at === bytes.length ? bytes : bytes.subarray(at, end);
@@ -164,7 +164,7 @@ export class Sender {
   }
 
   /** Grows the connection's send window and resumes streams. @throws ConnectionError */
-  widen(bytes: number): void {
+  growWindow(bytes: number): void {
     this.#window += bytes;
     if (this.#window > WINDOW_BYTES_MAX) {
       throw new ConnectionError(H2Error.FlowControl, 'the window is too large');

@@ -169,7 +169,7 @@ export class Http2Stream {
 }
 
 /** Adjusts a stream's send window by `bytes`, which may be negative. @throws ConnectionError */
-export function widen(stream: Http2Stream, bytes: number): void {
+export function adjustSendWindow(stream: Http2Stream, bytes: number): void {
   stream.sendWindow += bytes;
   if (stream.sendWindow > WINDOW_BYTES_MAX) {
     throw new ConnectionError(H2Error.FlowControl, 'the window is too large');

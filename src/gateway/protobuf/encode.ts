@@ -12,10 +12,10 @@ import { type Field, Kind, type Message, type MessageType } from './schema.ts';
 const START_BYTES = 1024;
 
 /** For a message of at least this size, the caller gets the write buffer instead of a copy. */
-const GIVEN_BYTES_MIN = 256 * 1024;
+const ZERO_COPY_BYTES_MIN = 256 * 1024;
 
 /** Maximum size of the buffer that is kept for the next message. It still grows on demand. */
-const ROOM_BYTES_MAX = 4 * 1024 * 1024;
+const RETAINED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Up to this size, a loop copies faster than a call into the engine. */
 const COPY_LOOP_BYTES_MAX = 24;
@@ -40,24 +40,24 @@ class ReverseWriter {
 
   /** Discards the written bytes and releases an oversized buffer. */
   clear(): void {
-    if (this.#bytes.length > ROOM_BYTES_MAX) this.#bytes = Buffer.allocUnsafeSlow(START_BYTES);
+    if (this.#bytes.length > RETAINED_BYTES_MAX) this.#bytes = Buffer.allocUnsafeSlow(START_BYTES);
     this.#start = this.#bytes.length;
   }
 
   /**
-   * Returns the written bytes, preceded by `roomBytes` of free space, in a buffer that the caller
+   * Returns the written bytes, preceded by `capacityBytes` of free space, in a buffer that the caller
    * owns. Large messages tend to come in similar sizes, so the replacement buffer is as large.
    */
-  take(roomBytes: number): Buffer {
-    this.#reserve(roomBytes);
-    const bytes = this.#bytes.subarray(this.#start - roomBytes);
+  take(headroomBytes: number): Buffer {
+    this.#reserve(headroomBytes);
+    const bytes = this.#bytes.subarray(this.#start - headroomBytes);
     const { length } = bytes;
-    if (length < GIVEN_BYTES_MIN || 2 * length < this.#bytes.length) {
+    if (length < ZERO_COPY_BYTES_MIN || 2 * length < this.#bytes.length) {
       const copy = Buffer.allocUnsafe(length);
       copy.set(bytes);
       return copy;
     }
-    this.#bytes = Buffer.allocUnsafeSlow(Math.min(length + (length >> 3), ROOM_BYTES_MAX));
+    this.#bytes = Buffer.allocUnsafeSlow(Math.min(length + (length >> 3), RETAINED_BYTES_MAX));
     this.#start = this.#bytes.length;
     return bytes;
   }
@@ -146,11 +146,11 @@ export function encodeBorrowed<T>(type: MessageType<T>, message: T): Buffer {
   return writer.view();
 }
 
-/** Encodes a message. @returns a caller-owned buffer that starts with `roomBytes` of free space */
-export function encode<T>(type: MessageType<T>, message: T, roomBytes = 0): Buffer {
+/** Encodes a message. @returns a caller-owned buffer that starts with `capacityBytes` of free space */
+export function encode<T>(type: MessageType<T>, message: T, headroomBytes = 0): Buffer {
   writer.clear();
   writeMessage(type, message as Message);
-  return writer.take(roomBytes);
+  return writer.take(headroomBytes);
 }
 
 /**

@@ -176,9 +176,9 @@ function readValue(type: MessageType, field: Field, value: unknown, depth: numbe
     case Kind.Uint64:
       return readInteger(type, field, value, 0n, UINT64_MAX);
     case Kind.Int64Number:
-      return cut(readInteger(type, field, value, INT64_MIN, INT64_MAX));
+      return clampToSafe(readInteger(type, field, value, INT64_MIN, INT64_MAX));
     case Kind.Uint64Number:
-      return cut(readInteger(type, field, value, 0n, UINT64_MAX));
+      return clampToSafe(readInteger(type, field, value, 0n, UINT64_MAX));
   }
 }
 
@@ -221,7 +221,7 @@ function readInteger(
 }
 
 /** Converts a bigint to a number, clamped to the safe integer range. */
-function cut(value: bigint): number {
+function clampToSafe(value: bigint): number {
   return Math.max(Math.min(Number(value), Number.MAX_SAFE_INTEGER), Number.MIN_SAFE_INTEGER);
 }
 

@@ -25,7 +25,7 @@ const ADDRESS_COUNTS = 16_384;
 const ROW_WORDS = ADDRESSES + ADDRESS_COUNTS;
 
 /** A thread's position among the threads of its gateway. */
-export type ThreadPlace = {
+export type ThreadSlot = {
   /** Zero-based thread number. */
   readonly number: number;
   /** Total number of threads. */
@@ -37,28 +37,28 @@ export type ThreadPlace = {
 };
 
 /** Creates the places of `count` threads. @param name a secret unique to this gateway */
-export function createPlaces(count: number, name: string): readonly ThreadPlace[] {
+export function createThreadSlots(count: number, name: string): readonly ThreadSlot[] {
   const memory = new SharedArrayBuffer(count * ROW_WORDS * Int32Array.BYTES_PER_ELEMENT);
   return Array.from({ length: count }, (_, number) => ({ number, count, memory, name }));
 }
 
 /** Returns the place of a single-threaded gateway. */
-export function placeAlone(): ThreadPlace {
-  return createPlaces(1, '')[0]!;
+export function singleThreadSlot(): ThreadSlot {
+  return createThreadSlots(1, '')[0]!;
 }
 
 /** One thread's view of the shared counters. */
-export class CommonCounts implements ConnectionCounts {
+export class SharedCounters implements ConnectionCounts {
   readonly #words: Int32Array;
   readonly #row: number;
-  readonly #callsPart: number;
+  readonly #callsShare: number;
   readonly #secret: string;
   #callCount = 0;
 
-  constructor({ number, count, memory, name }: ThreadPlace) {
+  constructor({ number, count, memory, name }: ThreadSlot) {
     this.#words = new Int32Array(memory);
     this.#row = number * ROW_WORDS;
-    this.#callsPart = UNARY_CALLS_MAX / count;
+    this.#callsShare = UNARY_CALLS_MAX / count;
     this.#secret = name;
     this.#words.fill(0, this.#row, this.#row + ROW_WORDS);
   }
@@ -87,7 +87,7 @@ export class CommonCounts implements ConnectionCounts {
    * limit, so a client that floods one thread cannot lock clients out of the others.
    */
   get hasTooManyCalls(): boolean {
-    return this.#callCount > this.#callsPart && this.#sum(CALLS) > UNARY_CALLS_MAX;
+    return this.#callCount > this.#callsShare && this.#sum(CALLS) > UNARY_CALLS_MAX;
   }
 
   #sum(word: number): number {

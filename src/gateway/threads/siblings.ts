@@ -7,19 +7,19 @@
 
 import { BroadcastChannel } from 'node:worker_threads';
 import type { Clock, Timer } from '../../clock.ts';
-import type { ThreadPlace } from './common-counts.ts';
+import type { ThreadSlot } from './common-counts.ts';
 
 /** Timeout for a thread's reply: 100 times its longest event-loop iteration. */
-const ANSWER_MS = 1_000;
+const REPLY_TIMEOUT_MS = 1_000;
 
 /** A message on the broadcast channel: a query (`ask`) or a reply (`tell`). */
-type Said =
+type ChannelMessage =
   | { readonly kind: 'ask'; readonly from: number; readonly id: number; readonly what: string }
   | { readonly kind: 'tell'; readonly to: number; readonly id: number; readonly answer: unknown };
 
 /** A pending query. */
-type Asked = {
-  readonly answers: unknown[];
+type PendingQuery = {
+  readonly values: unknown[];
   readonly done: () => void;
   readonly timer: Timer;
 };
@@ -32,18 +32,18 @@ export class Siblings {
   readonly #number: number;
   /** Undefined if there is only one thread. */
   readonly #channel: BroadcastChannel | undefined;
-  readonly #tells: Map<string, () => unknown> = new Map();
-  readonly #asked: Map<number, Asked> = new Map();
+  readonly #providers: Map<string, () => unknown> = new Map();
+  readonly #pending: Map<number, PendingQuery> = new Map();
   #id = 0;
 
-  constructor({ number, count, name }: ThreadPlace, clock: Clock) {
+  constructor({ number, count, name }: ThreadSlot, clock: Clock) {
     this.#clock = clock;
     this.#number = number;
     this.threadCount = count;
     if (count === 1) return;
     this.#channel = new BroadcastChannel(`kvorum gateway ${name}`);
     this.#channel.unref(); // do not keep the thread alive
-    this.#channel.onmessage = ({ data }) => this.#hear(data as Said);
+    this.#channel.onmessage = ({ data }) => this.#onMessage(data as ChannelMessage);
   }
 
   /**
@@ -53,51 +53,51 @@ export class Siblings {
    * @param tell computes this thread's value, which is sent as a structured clone
    * @returns a function that collects all threads' values, this thread's first
    */
-  share<Answer>(what: string, tell: () => Answer): () => Promise<readonly Answer[]> {
-    this.#tells.set(what, tell);
+  share<Value>(what: string, provide: () => Value): () => Promise<readonly Value[]> {
+    this.#providers.set(what, provide);
     return async () => {
-      const answers: unknown[] = [tell()];
-      if (this.threadCount > 1) await this.#ask(what, answers);
-      return answers as Answer[];
+      const values: unknown[] = [provide()];
+      if (this.threadCount > 1) await this.#query(what, values);
+      return values as Value[];
     };
   }
 
   close(): void {
     this.#channel?.close();
-    for (const { timer, done } of this.#asked.values()) {
+    for (const { timer, done } of this.#pending.values()) {
       timer.cancel();
       done();
     }
   }
 
-  #ask(what: string, answers: unknown[]): Promise<void> {
+  #query(what: string, values: unknown[]): Promise<void> {
     return new Promise((resolve) => {
       this.#id += 1;
       const id = this.#id;
       const done = (): void => {
-        this.#asked.delete(id);
+        this.#pending.delete(id);
         resolve();
       };
-      this.#asked.set(id, { answers, done, timer: this.#clock.after(ANSWER_MS, done) });
-      this.#say({ kind: 'ask', from: this.#number, id, what });
+      this.#pending.set(id, { values, done, timer: this.#clock.after(REPLY_TIMEOUT_MS, done) });
+      this.#post({ kind: 'ask', from: this.#number, id, what });
     });
   }
 
-  #hear(said: Said): void {
-    if (said.kind === 'ask') {
-      const answer = this.#tells.get(said.what)?.();
-      this.#say({ kind: 'tell', to: said.from, id: said.id, answer });
+  #onMessage(message: ChannelMessage): void {
+    if (message.kind === 'ask') {
+      const answer = this.#providers.get(message.what)?.();
+      this.#post({ kind: 'tell', to: message.from, id: message.id, answer });
       return;
     }
-    const asked = said.to === this.#number ? this.#asked.get(said.id) : undefined;
-    if (asked === undefined) return;
-    asked.answers.push(said.answer);
-    if (asked.answers.length < this.threadCount) return;
-    asked.timer.cancel();
-    asked.done();
+    const pending = message.to === this.#number ? this.#pending.get(message.id) : undefined;
+    if (pending === undefined) return;
+    pending.values.push(message.answer);
+    if (pending.values.length < this.threadCount) return;
+    pending.timer.cancel();
+    pending.done();
   }
 
-  #say(said: Said): void {
-    this.#channel?.postMessage(said);
+  #post(message: ChannelMessage): void {
+    this.#channel?.postMessage(message);
   }
 }

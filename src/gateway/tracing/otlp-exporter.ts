@@ -36,7 +36,7 @@ export class OtlpExporter implements SpanExporter {
     this.#send(message).then(
       () => onDone({ code: ExportResultCode.SUCCESS }),
       (error: Error) => {
-        this.#tell(error, spans.length);
+        this.#logFailure(error, spans.length);
         onDone({ code: ExportResultCode.FAILED, error });
       },
     );
@@ -47,7 +47,7 @@ export class OtlpExporter implements SpanExporter {
   }
 
   #send(message: Uint8Array): Promise<void> {
-    const { promise, resolve, reject } = settled();
+    const { promise, resolve, reject } = withResolvers();
     const stream = this.#open().request({
       ':method': 'POST',
       ':path': EXPORT,
@@ -80,7 +80,7 @@ export class OtlpExporter implements SpanExporter {
     return session;
   }
 
-  #tell(error: Error, count: number): void {
+  #logFailure(error: Error, count: number): void {
     const nowMs = this.#clock.nowMs();
     if (nowMs - this.#loggedMs < COLLECTOR_LOG_MS) return;
     this.#loggedMs = nowMs;
@@ -89,7 +89,7 @@ export class OtlpExporter implements SpanExporter {
 }
 
 /** Replaces Promise.withResolvers, which Node 20 lacks. */
-function settled() {
+function withResolvers() {
   let resolve = (): void => {};
   let reject = (_error: Error): void => {};
   const promise = new Promise<void>((onDone, onFailed) => {

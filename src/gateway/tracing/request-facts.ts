@@ -13,21 +13,21 @@ import type {
 import type { LeaseGrantRequest, LeaseRevokeRequest } from '../schema/lease.ts';
 
 /** The name and attributes of a child of the call's span. */
-export type RequestFacts = { readonly name: string; readonly attributes: Attributes };
+export type RequestSpan = { readonly name: string; readonly attributes: Attributes };
 
 /** Span builders by method name. */
-const TELLERS: Readonly<Record<string, (request: never) => RequestFacts>> = {
-  Range: (request: RangeRequest) => ({ name: 'range', attributes: rangeFacts(request) }),
+const SPAN_BUILDERS: Readonly<Record<string, (request: never) => RequestSpan>> = {
+  Range: (request: RangeRequest) => ({ name: 'range', attributes: rangeAttributes(request) }),
   RangeStream: (request: RangeRequest) => ({
     name: 'range_streaming',
-    attributes: rangeFacts(request),
+    attributes: rangeAttributes(request),
   }),
   Put: ({ key }: PutRequest) => ({ name: 'put', attributes: { key: textOf(key) } }),
   DeleteRange: ({ key, range_end }: DeleteRangeRequest) => ({
     name: 'delete_range',
     attributes: { range_begin: textOf(key), range_end: textOf(range_end) },
   }),
-  Txn: (request: TxnRequest) => ({ name: 'txn', attributes: txnFacts(request) }),
+  Txn: (request: TxnRequest) => ({ name: 'txn', attributes: txnAttributes(request) }),
   Compact: ({ physical, revision }: CompactionRequest) => ({
     name: 'compact',
     attributes: { is_physical: physical, rev: revision },
@@ -46,11 +46,11 @@ const TELLERS: Readonly<Record<string, (request: never) => RequestFacts>> = {
  * Describes a request's span, or returns undefined if it has none.
  * @param method the method name without its service
  */
-export function factsOf(method: string, request: unknown): RequestFacts | undefined {
-  return TELLERS[method]?.(request as never);
+export function requestSpanOf(method: string, request: unknown): RequestSpan | undefined {
+  return SPAN_BUILDERS[method]?.(request as never);
 }
 
-function rangeFacts(request: RangeRequest): Attributes {
+function rangeAttributes(request: RangeRequest): Attributes {
   return {
     range_begin: textOf(request.key),
     range_end: textOf(request.range_end),
@@ -61,7 +61,7 @@ function rangeFacts(request: RangeRequest): Attributes {
   };
 }
 
-function txnFacts({ compare, success, failure }: TxnRequest): Attributes {
+function txnAttributes({ compare, success, failure }: TxnRequest): Attributes {
   const [first] = success;
   const isRead = [...success, ...failure].every((op) => op.request_range !== undefined);
   return {

@@ -30,7 +30,7 @@ import type { Clock } from '../../clock.ts';
 import type { Call } from '../calls/call.ts';
 import type { CallSpan, TraceCall } from '../calls/call-span.ts';
 import { OtlpExporter } from './otlp-exporter.ts';
-import { factsOf } from './request-facts.ts';
+import { requestSpanOf } from './request-facts.ts';
 
 /** Status codes that indicate a server error. */
 const FAULTS: readonly GrpcCode[] = [
@@ -87,7 +87,7 @@ export function openTracer(tracing: Tracing, clock: Pick<Clock, 'nowMs'>, log: L
   };
 
   function begin(method: string, request: unknown, within: Context): Span | undefined {
-    const facts = factsOf(method, request);
+    const facts = requestSpanOf(method, request);
     if (facts === undefined) return undefined;
     return tracer.startSpan(facts.name, { attributes: facts.attributes }, within);
   }
@@ -96,10 +96,10 @@ export function openTracer(tracing: Tracing, clock: Pick<Clock, 'nowMs'>, log: L
 function spanOf(span: Span, begin: (request: unknown) => Span | undefined): CallSpan {
   let inner: Span | undefined;
   return {
-    asked: (request) => {
+    onRequest: (request) => {
       inner ??= begin(request);
     },
-    ended: (code) => {
+    onEnd: (code) => {
       inner?.end();
       span.setAttribute('rpc.grpc.status_code', code);
       if (FAULTS.includes(code)) span.setStatus({ code: SpanStatusCode.ERROR });

@@ -1,28 +1,28 @@
 /** JSON responses for the web UI's own endpoints, which authenticate with the session cookie. */
 
 import { HTTP_STATUS } from '../../../include/gateway.ts';
-import type { Behalf } from '../calls/asker.ts';
+import type { Caller } from '../calls/asker.ts';
 import { statusOfError } from '../calls/call.ts';
-import { cookieAsker } from '../http/cookie.ts';
-import { answerWith, type Exchange } from '../http/exchange.ts';
+import { cookiePrincipal } from '../http/cookie.ts';
+import { type Exchange, respondWith } from '../http/exchange.ts';
 
 const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store' };
 
 /** Runs `find` on behalf of the caller, and responds with its result or its error. */
-export async function answerJson(
+export async function respondJson(
   exchange: Exchange,
-  find: (by: Behalf) => Promise<object>,
+  find: (caller: Caller) => Promise<object>,
 ): Promise<void> {
   try {
-    const found = await find({ asker: cookieAsker(exchange), origin: exchange.origin });
-    answerWith(exchange, 200, HEADERS, JSON.stringify(found));
+    const found = await find({ principal: cookiePrincipal(exchange), origin: exchange.origin });
+    respondWith(exchange, 200, HEADERS, JSON.stringify(found));
   } catch (error) {
-    answerRefusal(exchange, error);
+    respondJsonError(exchange, error);
   }
 }
 
 /** Responds with an error's code and message as JSON. */
-export function answerRefusal(exchange: Exchange, error: unknown): void {
+export function respondJsonError(exchange: Exchange, error: unknown): void {
   const { code, message } = statusOfError(error);
-  answerWith(exchange, HTTP_STATUS[code] ?? 500, HEADERS, JSON.stringify({ code, message }));
+  respondWith(exchange, HTTP_STATUS[code] ?? 500, HEADERS, JSON.stringify({ code, message }));
 }

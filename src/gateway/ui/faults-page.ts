@@ -9,8 +9,8 @@ import { FAULTS_MAX, type Fault, type FaultsView } from '../../../include/raft-v
 import { RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
-import { answerJson } from './answer-json.ts';
-import { isDenial, refusalToLook } from './may-look.ts';
+import { respondJson } from './answer-json.ts';
+import { checkObservePermission, isDenial } from './may-look.ts';
 
 /** Injects faults into a development cluster. */
 export type FaultSwitch = {
@@ -25,14 +25,14 @@ export type FaultSwitch = {
  * member is available to check that permission, any caller is allowed, so that faults can be
  * undone.
  */
-export function answerFaults(
+export function handleFaults(
   node: NodeClient,
   faults: FaultSwitch,
   exchange: Exchange,
 ): Promise<void> {
-  return answerJson(exchange, async (by) => {
-    const refusal = await refusalToLook(node, by);
-    if (refusal !== undefined && isDenial(refusal)) throw refusal;
+  return respondJson(exchange, async (caller) => {
+    const rejection = await checkObservePermission(node, caller);
+    if (rejection !== undefined && isDenial(rejection)) throw rejection;
     const list = readFaults(new URLSearchParams(exchange.search).get('do') ?? '');
     if (list === undefined) throw new RpcError(GrpcCode.InvalidArgument, 'do: no list of faults');
     await faults.run(list);

@@ -9,37 +9,37 @@
 import type { NodeId } from '../../../include/node.ts';
 import type { FaultsView } from '../../../include/raft-view.ts';
 import { FrameType, type ObserveReply, type StatusReply } from '../../../include/rpc.ts';
-import { surveyCluster } from '../../client/operations/survey.ts';
+import { discoverNodes } from '../../client/operations/survey.ts';
 import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import type { Timer } from '../../clock.ts';
-import type { Behalf } from '../calls/asker.ts';
+import type { Caller } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { cookieAsker } from '../http/cookie.ts';
+import { cookiePrincipal } from '../http/cookie.ts';
 import { CORS_HEADERS, type Exchange } from '../http/exchange.ts';
-import { answerRefusal } from './answer-json.ts';
-import { isDenial, refusalToLook } from './may-look.ts';
-import { RaftViews, type Seen } from './raft-views.ts';
+import { respondJsonError } from './answer-json.ts';
+import { checkObservePermission, isDenial } from './may-look.ts';
+import { type MemberObservation, RaftViews } from './raft-views.ts';
 
 /** Interval between views. */
 const STEP_MS = 200;
 
 /** Time without a response after which a member is shown as unreachable. */
-const AWAY_MS = 500;
+const UNREACHABLE_MS = 500;
 
 /** Number of views between rechecks of the membership and the viewers' permissions. */
 const CHECK_STEPS = 10;
 
 /** Timeout for a request to a member. */
-const ANSWER_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 1_000;
 
 /** Backlog at which views are skipped for a viewer. */
 const UNREAD_BYTES_MAX = 256 * 1024;
 
 /** A member that is being polled. */
-type Watched = {
+type PolledMember = {
   readonly id: NodeId;
   readonly endpoint: Endpoint;
-  isAsked: boolean;
+  isPolling: boolean;
   /** Whether a poll of it has completed, successfully or not. */
   isKnown: boolean;
   seen: ObserveReply | undefined;
@@ -47,18 +47,18 @@ type Watched = {
 };
 
 /** A connected viewer. */
-type Reader = {
-  readonly by: Behalf;
+type Viewer = {
+  readonly caller: Caller;
   /** Whether a member has confirmed the viewer's permission. */
-  isProved: boolean;
+  isAuthorized: boolean;
 };
 
 /** Streams the members' Raft activity to the web UI. */
 export class LivePage {
   readonly #node: NodeClient;
   readonly #faults: (() => FaultsView) | undefined;
-  readonly #readers: Map<Exchange, Reader> = new Map();
-  readonly #members: Map<NodeId, Watched> = new Map();
+  readonly #viewers: Map<Exchange, Viewer> = new Map();
+  readonly #members: Map<NodeId, PolledMember> = new Map();
   #views = new RaftViews();
   #timer: Timer | undefined;
   #steps = 0;
@@ -70,36 +70,37 @@ export class LivePage {
   }
 
   /** Starts streaming to a viewer, unless permission is denied. */
-  async answer(exchange: Exchange): Promise<void> {
-    const by = { asker: cookieAsker(exchange), origin: exchange.origin };
+  async handle(exchange: Exchange): Promise<void> {
+    const caller = { principal: cookiePrincipal(exchange), origin: exchange.origin };
     let isGone = false;
     const onClosed = (): void => {
       isGone = true;
-      this.#leave(exchange);
+      this.#removeViewer(exchange);
     };
     const ignore = (): void => undefined;
     exchange.listener = { onBody: ignore, onEnd: ignore, onDrain: ignore, onClosed };
-    const refusal = await refusalToLook(this.#node, by);
+    const rejection = await checkObservePermission(this.#node, caller);
     if (isGone) return;
-    if (refusal !== undefined && isDenial(refusal)) return answerRefusal(exchange, refusal);
+    if (rejection !== undefined && isDenial(rejection))
+      return respondJsonError(exchange, rejection);
     const headers = { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' };
     exchange.respond(200, { ...CORS_HEADERS, ...headers });
-    this.#readers.set(exchange, { by, isProved: refusal === undefined });
+    this.#viewers.set(exchange, { caller, isAuthorized: rejection === undefined });
     this.#timer ??= this.#node.clock.every(STEP_MS, () => this.#step());
   }
 
   close(): void {
-    for (const exchange of this.#readers.keys()) exchange.end();
-    this.#readers.clear();
-    this.#rest();
+    for (const exchange of this.#viewers.keys()) exchange.end();
+    this.#viewers.clear();
+    this.#stopPolling();
   }
 
-  #leave(exchange: Exchange): void {
-    this.#readers.delete(exchange);
-    if (this.#readers.size === 0) this.#rest();
+  #removeViewer(exchange: Exchange): void {
+    this.#viewers.delete(exchange);
+    if (this.#viewers.size === 0) this.#stopPolling();
   }
 
-  #rest(): void {
+  #stopPolling(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#steps = 0;
@@ -111,16 +112,16 @@ export class LivePage {
   #step(): void {
     if (this.#steps % CHECK_STEPS === 0) {
       void this.#findMembers();
-      for (const [exchange, reader] of this.#readers) void this.#check(exchange, reader);
+      for (const [exchange, viewer] of this.#viewers) void this.#check(exchange, viewer);
     }
     this.#steps += 1;
     const nowMs = this.#node.clock.nowMs();
     const members = [...this.#members.values()];
-    if (members.length > 0 && members.every(({ isKnown }) => isKnown)) this.#tell(nowMs);
-    for (const member of members) if (!member.isAsked) void this.#ask(member);
+    if (members.length > 0 && members.every(({ isKnown }) => isKnown)) this.#broadcast(nowMs);
+    for (const member of members) if (!member.isPolling) void this.#poll(member);
   }
 
-  #tell(nowMs: number): void {
+  #broadcast(nowMs: number): void {
     const members = [...this.#members.values()].sort((a, b) => a.id - b.id);
     const view = this.#views.next(
       this.#node.clock.wallMs(),
@@ -128,18 +129,20 @@ export class LivePage {
     );
     const faults = this.#faults?.();
     const line = `${JSON.stringify(faults === undefined ? view : { ...view, faults })}\n`;
-    const areAllAway = view.members.every(({ role }) => role === 'unreachable');
-    for (const [exchange, { isProved }] of this.#readers) {
-      const hasRoom = exchange.queuedBytes < UNREAD_BYTES_MAX;
-      if (hasRoom && (isProved || areAllAway)) exchange.write(line);
+    const areAllUnreachable = view.members.every(({ role }) => role === 'unreachable');
+    for (const [exchange, { isAuthorized }] of this.#viewers) {
+      const hasCapacity = exchange.queuedBytes < UNREAD_BYTES_MAX;
+      if (hasCapacity && (isAuthorized || areAllUnreachable)) exchange.write(line);
     }
   }
 
-  async #ask(member: Watched): Promise<void> {
-    member.isAsked = true;
+  async #poll(member: PolledMember): Promise<void> {
+    member.isPolling = true;
     const request = { type: FrameType.Observe } as const;
-    const seen = await this.#node.askAt(member.endpoint, request, ANSWER_MS).catch(() => undefined);
-    member.isAsked = false;
+    const seen = await this.#node
+      .requestAt(member.endpoint, request, REQUEST_TIMEOUT_MS)
+      .catch(() => undefined);
+    member.isPolling = false;
     member.isKnown = true;
     if (seen === undefined) return;
     member.seen = seen;
@@ -149,13 +152,13 @@ export class LivePage {
   async #findMembers(): Promise<void> {
     const { endpoint } = this.#node;
     const known = [...this.#members.values()].map((member) => member.endpoint.name);
-    const nodes = await surveyCluster({
+    const nodes = await discoverNodes({
       endpoints: [...new Set([endpoint.name, ...known])],
       status: (how) =>
-        this.#node.askAt(
+        this.#node.requestAt(
           parseEndpoint(how?.endpoint ?? endpoint.name),
           { type: FrameType.Status },
-          ANSWER_MS,
+          REQUEST_TIMEOUT_MS,
         ),
     });
     const named = new Set(nodes.flatMap(({ status }) => idsIn(status)));
@@ -170,7 +173,7 @@ export class LivePage {
       if (id === undefined || this.#members.get(id)?.endpoint.name === node.endpoint) continue;
       const place = parseEndpoint(node.endpoint);
       const unseen = {
-        isAsked: false,
+        isPolling: false,
         isKnown: false,
         seen: undefined,
         seenMs: Number.NEGATIVE_INFINITY,
@@ -180,12 +183,12 @@ export class LivePage {
   }
 
   /** Ends the stream of a viewer whose permission is denied. Unavailability is not a denial. */
-  async #check(exchange: Exchange, reader: Reader): Promise<void> {
-    const refusal = await refusalToLook(this.#node, reader.by);
-    if (refusal === undefined) reader.isProved = true;
-    else if (isDenial(refusal)) {
+  async #check(exchange: Exchange, viewer: Viewer): Promise<void> {
+    const rejection = await checkObservePermission(this.#node, viewer.caller);
+    if (rejection === undefined) viewer.isAuthorized = true;
+    else if (isDenial(rejection)) {
       exchange.end();
-      this.#leave(exchange);
+      this.#removeViewer(exchange);
     }
   }
 }
@@ -194,7 +197,7 @@ function idsIn(status: StatusReply | undefined): readonly NodeId[] {
   return status === undefined ? [] : [status.nodeId, ...status.peers.map(({ id }) => id)];
 }
 
-function seenOf({ id, seen, seenMs }: Watched, nowMs: number): Seen {
+function seenOf({ id, seen, seenMs }: PolledMember, nowMs: number): MemberObservation {
   const ageMs = nowMs - seenMs;
-  return { id, ageMs, seen: ageMs < AWAY_MS ? seen : undefined };
+  return { id, ageMs, seen: ageMs < UNREACHABLE_MS ? seen : undefined };
 }

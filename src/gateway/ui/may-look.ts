@@ -4,15 +4,18 @@
  */
 
 import { ErrorCode, FrameType, type KvorumError } from '../../../include/rpc.ts';
-import type { Behalf } from '../calls/asker.ts';
+import type { Caller } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
 /** Timeout for the permission check. */
-const ASK_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 1_000;
 
 /** Returns undefined if the caller may observe; otherwise the denial or the check's failure. */
-export function refusalToLook(node: NodeClient, by: Behalf): Promise<KvorumError | undefined> {
-  return node.request({ type: FrameType.Observe }, by, ASK_MS).then(
+export function checkObservePermission(
+  node: NodeClient,
+  caller: Caller,
+): Promise<KvorumError | undefined> {
+  return node.request({ type: FrameType.Observe }, caller, REQUEST_TIMEOUT_MS).then(
     () => undefined,
     (error: KvorumError) => error,
   );

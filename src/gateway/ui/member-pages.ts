@@ -10,19 +10,19 @@ import { GATEWAY_TIMEOUT_MS, GrpcCode } from '../../../include/gateway.ts';
 import { LOG_LEVELS } from '../../../include/log.ts';
 import { FrameType, type MemberStep, MemberStepKind } from '../../../include/rpc.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
-import type { Behalf } from '../calls/asker.ts';
+import type { Caller } from '../calls/asker.ts';
 import { RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { checkRoot } from '../v3/check-root.ts';
 import { NO_STEP, nodeIdOf } from '../v3/cluster.ts';
-import { answerJson } from './answer-json.ts';
+import { respondJson } from './answer-json.ts';
 
 /** Transfers leadership, and responds once the target is the leader. */
 export function moveLeader(node: NodeClient, exchange: Exchange): Promise<void> {
-  return answerRoot(node, exchange, async (parameters, by) => {
+  return handleAsRoot(node, exchange, async (parameters, caller) => {
     const target = await memberIn(node, parameters, 'to');
-    await node.request({ type: FrameType.MoveLeader, body: { target } }, by);
+    await node.request({ type: FrameType.MoveLeader, body: { target } }, caller);
   });
 }
 
@@ -31,7 +31,7 @@ export function moveLeader(node: NodeClient, exchange: Exchange): Promise<void> 
  * new one can vote.
  */
 export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
-  return answerRoot(node, exchange, async (parameters, { asker }) => {
+  return handleAsRoot(node, exchange, async (parameters, { principal }) => {
     const { host: address, port } = parseEndpoint(parameters.get('at') ?? '');
     const steps: MemberStep[] = [{ ...NO_STEP, kind: MemberStepKind.Add, address, port }];
     if (parameters.has('replace')) {
@@ -39,7 +39,10 @@ export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
       steps.push({ ...NO_STEP, kind: MemberStepKind.Remove, id });
     }
     // The change continues even if the client disconnects.
-    await node.request({ type: FrameType.MemberChange, body: { steps, force: false } }, { asker });
+    await node.request(
+      { type: FrameType.MemberChange, body: { steps, force: false } },
+      { principal },
+    );
   });
 }
 
@@ -47,25 +50,25 @@ export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
 export function setLevel(
   node: NodeClient,
   exchange: Exchange,
-  findPlaces: () => Promise<readonly string[]>,
+  findAddresses: () => Promise<readonly string[]>,
 ): Promise<void> {
-  return answerRoot(node, exchange, async (parameters) => {
+  return handleAsRoot(node, exchange, async (parameters) => {
     const level = LOG_LEVELS.find((each) => each === parameters.get('level'));
     if (level === undefined) throw new RpcError(GrpcCode.InvalidArgument, 'level: not a level');
     const request = { type: FrameType.LogLevel, body: { level } } as const;
-    const places = (await findPlaces()).map((place) => parseEndpoint(place));
-    await Promise.all(places.map((place) => node.askAt(place, request, GATEWAY_TIMEOUT_MS)));
+    const endpoints = (await findAddresses()).map((place) => parseEndpoint(place));
+    await Promise.all(endpoints.map((place) => node.requestAt(place, request, GATEWAY_TIMEOUT_MS)));
   });
 }
 
-function answerRoot(
+function handleAsRoot(
   node: NodeClient,
   exchange: Exchange,
-  run: (parameters: URLSearchParams, by: Behalf) => Promise<void>,
+  run: (parameters: URLSearchParams, caller: Caller) => Promise<void>,
 ): Promise<void> {
-  return answerJson(exchange, async (by) => {
-    await checkRoot(node, by);
-    await run(new URLSearchParams(exchange.search), by);
+  return respondJson(exchange, async (caller) => {
+    await checkRoot(node, caller);
+    await run(new URLSearchParams(exchange.search), caller);
     return {};
   });
 }

@@ -3,7 +3,7 @@
  * no other requests to the node. Each bundle is loaded on first use.
  */
 
-import { answerText, answerWith, type Exchange, type HttpHeaders } from '../http/exchange.ts';
+import { type Exchange, type HttpHeaders, respondText, respondWith } from '../http/exchange.ts';
 import type { Page } from '../http/pages.ts';
 
 /** Same-origin CSP: a script in a stored value cannot run, and no data can be sent elsewhere. */
@@ -33,13 +33,13 @@ export function filePages(): readonly (readonly [path: string, page: Page])[] {
   return BUNDLES.flatMap(([folder, load, names]) =>
     names.map((name): readonly [string, Page] => {
       const path = name === 'index.html' ? folder : folder + name;
-      const answer = (exchange: Exchange): void => void answerFile(exchange, load, name);
-      return [path, { methods: ['GET'], answer }];
+      const handle = (exchange: Exchange): void => void serveFile(exchange, load, name);
+      return [path, { methods: ['GET'], handle }];
     }),
   );
 }
 
-async function answerFile(
+async function serveFile(
   exchange: Exchange,
   load: () => Promise<Bundle>,
   name: string,
@@ -53,8 +53,8 @@ async function answerFile(
   };
   try {
     const { files } = await load();
-    answerWith(exchange, 200, headers, files[name] ?? '');
+    respondWith(exchange, 200, headers, files[name] ?? '');
   } catch {
-    answerText(exchange, 503, 'the pages are not built: `make build` does it\n');
+    respondText(exchange, 503, 'the pages are not built: `make build` does it\n');
   }
 }

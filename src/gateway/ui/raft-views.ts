@@ -15,7 +15,7 @@ import type {
 import type { Observation, ObservedTraffic } from '../../../include/rpc.ts';
 
 /** A member and its latest observation. */
-export type Seen = {
+export type MemberObservation = {
   readonly id: NodeId;
   /** Undefined while the member is unreachable. */
   readonly seen: (Observation & { readonly term: number }) | undefined;
@@ -31,10 +31,10 @@ export const ROLE_NAMES: Readonly<Record<Role, string>> = {
   [Role.Leader]: 'leader',
 };
 
-type Meaning = readonly [kind: RaftMessageKind, isReply: boolean];
+type Category = readonly [kind: RaftMessageKind, isReply: boolean];
 
 /** For each message type, its display category and whether it is a reply. */
-export const MEANINGS: Readonly<Record<MessageType, Meaning>> = {
+export const MESSAGE_CATEGORIES: Readonly<Record<MessageType, Category>> = {
   [MessageType.PreVote]: ['vote', false],
   [MessageType.PreVoteReply]: ['vote', true],
   [MessageType.Vote]: ['vote', false],
@@ -50,8 +50,8 @@ export const MEANINGS: Readonly<Record<MessageType, Meaning>> = {
 };
 
 /** Returns true for a rejection, which only replies can be. A marked heartbeat wants no reply. */
-export function isNo(type: MessageType, isMarked: boolean): boolean {
-  return isMarked && MEANINGS[type][1];
+export function isRejectionReply(type: MessageType, isMarked: boolean): boolean {
+  return isMarked && MESSAGE_CATEGORIES[type][1];
 }
 
 /** Builds successive views, each with the changes since the previous one. */
@@ -59,12 +59,12 @@ export class RaftViews {
   #before: ReadonlyMap<NodeId, Observation> = new Map();
 
   /** Returns the next view. @param members sorted by ID */
-  next(atMs: number, members: readonly Seen[]): RaftView {
+  next(atMs: number, members: readonly MemberObservation[]): RaftView {
     const before = this.#before;
     const now = new Map<NodeId, Observation & { readonly term: number }>();
     for (const { id, seen } of members) if (seen !== undefined) now.set(id, seen);
     this.#before = now;
-    const learners = leadingOf([...now.values()])?.learners;
+    const learners = newestLeaderOf([...now.values()])?.learners;
     const views = members.map((member) => memberView(member, before.get(member.id), learners));
     const messages = [...now].flatMap(([id, seen]) => newMessages(id, seen, before.get(id)));
     return { atMs, members: views, messages };
@@ -72,13 +72,13 @@ export class RaftViews {
 }
 
 /** The view of an unreachable member, without its ID. */
-export const AWAY = {
+export const UNREACHABLE_VIEW = {
   ...{ role: 'unreachable', term: 0, log: [], commitIndex: 0, appliedIndex: 0, readRounds: 0 },
   ...{ receivedCount: 0, unreached: [], voters: [], outgoing: [], snapshots: [] },
 } as const;
 
 /** Returns the leader with the highest term. A partitioned leader may not know it is deposed. */
-function leadingOf(
+function newestLeaderOf(
   seen: readonly (Observation & { readonly term: number })[],
 ): Observation | undefined {
   return seen.filter(({ role }) => role === Role.Leader).sort((a, b) => b.term - a.term)[0];
@@ -86,11 +86,11 @@ function leadingOf(
 
 /** Builds a member's view. @param learners from the leader; a joining learner lacks this list */
 function memberView(
-  { id, seen, ageMs }: Seen,
+  { id, seen, ageMs }: MemberObservation,
   before: Observation | undefined,
   learners = seen?.learners,
 ): RaftMemberView {
-  if (seen === undefined) return { id, ...AWAY };
+  if (seen === undefined) return { id, ...UNREACHABLE_VIEW };
   const { electionLeftMs, electionTimeoutMs, vote } = seen;
   const timer = {
     electionLeftMs: Math.max(0, Math.round(electionLeftMs - ageMs)),
@@ -135,8 +135,8 @@ function newMessages(
     const count = row.sentCount - sentBefore(row, before.traffic);
     if (count <= 0) continue;
     const { peer: to } = row;
-    const [kind, isReply] = MEANINGS[row.type];
-    const isRefusal = isNo(row.type, row.isRefusal);
+    const [kind, isReply] = MESSAGE_CATEGORIES[row.type];
+    const isRefusal = isRejectionReply(row.type, row.isRefusal);
     const name = `${to} ${kind} ${isReply} ${isRefusal}`;
     const others = counted.get(name)?.count ?? 0;
     counted.set(name, { from, to, kind, isReply, isRefusal, count: count + others });

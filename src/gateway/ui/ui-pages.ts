@@ -3,15 +3,15 @@
  * everything else, it calls the JSON gateway at `/ui/v3/…`, where its cookie is accepted.
  */
 
-import type { Callers } from '../calls/callers.ts';
+import type { CallerSampler } from '../calls/callers.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { answerSession } from '../http/cookie.ts';
-import { answerText, answerWith, type Exchange } from '../http/exchange.ts';
+import { handleSession } from '../http/cookie.ts';
+import { type Exchange, respondText, respondWith } from '../http/exchange.ts';
 import type { Page, Pages } from '../http/pages.ts';
 import type { Siblings } from '../threads/siblings.ts';
 import type { WatchStreams } from '../v3/watch.ts';
 import { ClusterPage } from './cluster-page.ts';
-import { answerFaults, type FaultSwitch } from './faults-page.ts';
+import { type FaultSwitch, handleFaults } from './faults-page.ts';
 import { LivePage } from './live-page.ts';
 import { createLoadPage } from './load-page.ts';
 import { addMember, moveLeader, setLevel } from './member-pages.ts';
@@ -20,7 +20,7 @@ import { filePages } from './page-files.ts';
 /** The data sources of the web UI. */
 export type UiSources = {
   readonly node: NodeClient;
-  readonly callers: Callers;
+  readonly callers: CallerSampler;
   readonly streams: WatchStreams;
   readonly siblings: Siblings;
   /** Fault injection for a development cluster; undefined disables it. */
@@ -38,30 +38,30 @@ export function createUiPages({ node, callers, streams, siblings, faults }: UiSo
   const cluster = new ClusterPage(node);
   const live = new LivePage(node, faults?.view);
   const isSecure = node.clientScheme === 'https';
-  const get = (answer: Page['answer']): Page => ({ methods: ['GET'], answer });
-  const put = (answer: Page['answer']): Page => ({ methods: ['PUT'], answer });
-  const answerLog = (exchange: Exchange): void => {
-    if (exchange.method === 'GET') void cluster.answerLog(exchange);
-    else void setLevel(node, exchange, () => cluster.findPlaces());
+  const get = (handle: Page['handle']): Page => ({ methods: ['GET'], handle });
+  const put = (handle: Page['handle']): Page => ({ methods: ['PUT'], handle });
+  const handleLog = (exchange: Exchange): void => {
+    if (exchange.method === 'GET') void cluster.handleLog(exchange);
+    else void setLevel(node, exchange, () => cluster.findAddresses());
   };
   const pages = new Map<string, Page>([
-    ['/', get(sendBrowser)],
-    ['/ui', get(sendBrowser)],
-    ...NAMES.map((name) => [`/ui/${name}`, get(sendTo(`/ui/#${name}`))] as const),
-    ['/ui/lab', get(sendTo('/ui/lab/'))],
-    ['/ui/cluster', get((exchange) => void cluster.answerNow(exchange))],
-    ['/ui/past', get((exchange) => void cluster.answerPast(exchange))],
-    ['/ui/live', get((exchange) => void live.answer(exchange))],
+    ['/', get(redirectBrowser)],
+    ['/ui', get(redirectBrowser)],
+    ...NAMES.map((name) => [`/ui/${name}`, get(redirectTo(`/ui/#${name}`))] as const),
+    ['/ui/lab', get(redirectTo('/ui/lab/'))],
+    ['/ui/cluster', get((exchange) => void cluster.handleStatus(exchange))],
+    ['/ui/past', get((exchange) => void cluster.handleHistory(exchange))],
+    ['/ui/live', get((exchange) => void live.handle(exchange))],
     ['/ui/load', get(createLoadPage(node, callers, streams, siblings))],
-    ['/ui/log', { methods: ['GET', 'PUT'], answer: answerLog }],
+    ['/ui/log', { methods: ['GET', 'PUT'], handle: handleLog }],
     ['/ui/leader', put((exchange) => void moveLeader(node, exchange))],
     ['/ui/member', put((exchange) => void addMember(node, exchange))],
-    ['/ui/session', put((exchange) => answerSession(exchange, isSecure))],
+    ['/ui/session', put((exchange) => handleSession(exchange, isSecure))],
   ]);
   if (faults !== undefined) {
     pages.set(
       '/ui/faults',
-      put((exchange) => void answerFaults(node, faults, exchange)),
+      put((exchange) => void handleFaults(node, faults, exchange)),
     );
   }
   for (const [path, page] of filePages()) pages.set(path, page);
@@ -73,12 +73,12 @@ export function createUiPages({ node, callers, streams, siblings, faults }: UiSo
 }
 
 /** Redirects browsers to the web UI. Other clients get a 404, as from etcd. */
-function sendBrowser(exchange: Exchange): void {
+function redirectBrowser(exchange: Exchange): void {
   const isBrowser = exchange.header('accept')?.includes('text/html') === true;
-  if (isBrowser) answerWith(exchange, 302, { location: '/ui/' }, '');
-  else answerText(exchange, 404, '404 page not found\n');
+  if (isBrowser) respondWith(exchange, 302, { location: '/ui/' }, '');
+  else respondText(exchange, 404, '404 page not found\n');
 }
 
-function sendTo(location: string): Page['answer'] {
-  return (exchange) => answerWith(exchange, 302, { location }, '');
+function redirectTo(location: string): Page['handle'] {
+  return (exchange) => respondWith(exchange, 302, { location }, '');
 }

@@ -1,7 +1,7 @@
 /** Parses the JSON body of a v2 user or role request. Fields of the wrong type are ignored. */
 
 import type { RoleChange, UserChange } from './auth.ts';
-import type { Rights } from './auth-rights.ts';
+import type { V2Permissions } from './auth-rights.ts';
 import { MessageError } from './messages.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -31,9 +31,9 @@ export function roleChangeIn(body: string, name: string): RoleChange {
   }
   return {
     role,
-    permissions: rightsOf(fields.permissions),
-    grant: rightsOf(fields.grant),
-    revoke: rightsOf(fields.revoke),
+    permissions: permissionsOf(fields.permissions),
+    grant: permissionsOf(fields.grant),
+    revoke: permissionsOf(fields.revoke),
   };
 }
 
@@ -47,7 +47,7 @@ function fieldsIn(body: string): Fields {
   throw new MessageError(400, 'Invalid JSON in request body.');
 }
 
-function rightsOf(value: unknown): Rights {
+function permissionsOf(value: unknown): V2Permissions {
   const kv = isFields(value) && isFields(value.kv) ? value.kv : {};
   return { read: listOf(kv, 'read'), write: listOf(kv, 'write') };
 }

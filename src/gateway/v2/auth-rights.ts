@@ -5,7 +5,7 @@
 
 import {
   AuthAction,
-  AuthQuestion,
+  AuthQueryKind,
   type AuthRequest,
   FROM_KEY,
   NO_RANGE_END,
@@ -16,20 +16,20 @@ import {
 import { ErrorCode } from '../../../include/rpc.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
 import { quote } from '../../client/terminal/json.ts';
-import type { Behalf } from '../calls/asker.ts';
+import type { Caller } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { askAuth } from '../v3/auth.ts';
+import { queryAuth } from '../v3/auth.ts';
 import { MessageError, missing } from './messages.ts';
 
 /** The key patterns that a role may read and write. */
-export type Rights = { readonly read: readonly string[]; readonly write: readonly string[] };
+export type V2Permissions = { readonly read: readonly string[]; readonly write: readonly string[] };
 
 /** The root role has every permission. */
-const ALL: Rights = { read: ['/*'], write: ['/*'] };
+const ALL: V2Permissions = { read: ['/*'], write: ['/*'] };
 
 /** Returns a role and its permissions as JSON. */
-export async function showRole(node: NodeClient, by: Behalf, name: string): Promise<string> {
-  const { read, write } = name === ROOT ? ALL : await rightsOf(node, by, name);
+export async function showRole(node: NodeClient, caller: Caller, name: string): Promise<string> {
+  const { read, write } = name === ROOT ? ALL : await permissionsOf(node, caller, name);
   const kv = `{"read":${showList(read)},"write":${showList(write)}}`;
   return `{"role":${quote(name)},"permissions":{"kv":${kv}}}`;
 }
@@ -38,14 +38,14 @@ export async function showRole(node: NodeClient, by: Behalf, name: string): Prom
  * Returns the v3 requests that grant and revoke patterns. One v3 permission per pattern covers both
  * reading and writing.
  */
-export async function changeRights(
+export async function changePermissions(
   node: NodeClient,
-  by: Behalf,
+  caller: Caller,
   role: string,
-  grant: Rights,
-  revoke: Rights,
+  grant: V2Permissions,
+  revoke: V2Permissions,
 ): Promise<AuthRequest[]> {
-  const held = await rightsOf(node, by, role);
+  const held = await permissionsOf(node, caller, role);
   checkGrant('read', held.read, grant.read);
   checkGrant('write', held.write, grant.write);
   const read = apply(held.read, grant.read, revoke.read);
@@ -62,8 +62,12 @@ export async function changeRights(
   });
 }
 
-async function rightsOf(node: NodeClient, by: Behalf, name: string): Promise<Rights> {
-  const { permissions } = await askAuth(node, AuthQuestion.RoleGet, name, by).catch(
+async function permissionsOf(
+  node: NodeClient,
+  caller: Caller,
+  name: string,
+): Promise<V2Permissions> {
+  const { permissions } = await queryAuth(node, AuthQueryKind.RoleGet, name, caller).catch(
     missing(ErrorCode.RoleNotFound, `Role ${name} does not exist.`),
   );
   const patterns = (other: PermissionType): string[] =>

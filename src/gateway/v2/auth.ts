@@ -7,24 +7,24 @@
 import { randomBytes } from 'node:crypto';
 import {
   AuthAction,
-  AuthQuestion,
+  AuthQueryKind,
   type AuthRequest,
   CLUSTER_SECRET_BYTES,
   ROOT,
 } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
 import { quote } from '../../client/terminal/json.ts';
-import { type Behalf, GATEWAY } from '../calls/asker.ts';
+import { type Caller, GATEWAY_CALLER } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { askAuth, type HashPassword } from '../v3/auth.ts';
+import { type HashPassword, queryAuth } from '../v3/auth.ts';
 import { checkRoot } from '../v3/check-root.ts';
-import { changeRights, type Rights, showRole } from './auth-rights.ts';
+import { changePermissions, showRole, type V2Permissions } from './auth-rights.ts';
 import { MessageError, missing } from './messages.ts';
 
 /** The context of an auth request: the node, the caller and the password hasher. */
 export type AuthCall = {
   readonly node: NodeClient;
-  readonly by: Behalf;
+  readonly caller: Caller;
   readonly hash: HashPassword;
 };
 
@@ -40,21 +40,21 @@ export type UserChange = {
 /** A requested change to a role. */
 export type RoleChange = {
   readonly role: string;
-  readonly permissions: Rights;
-  readonly grant: Rights;
-  readonly revoke: Rights;
+  readonly permissions: V2Permissions;
+  readonly grant: V2Permissions;
+  readonly revoke: V2Permissions;
 };
 
 /** Returns JSON that reports whether authentication is enabled. */
-export async function tellEnabled({ node }: AuthCall): Promise<string> {
-  const { status } = await askAuth(node, AuthQuestion.Status, '', GATEWAY);
+export async function getEnabled({ node }: AuthCall): Promise<string> {
+  const { status } = await queryAuth(node, AuthQueryKind.Status, '', GATEWAY_CALLER);
   return `{"enabled":${status.isEnabled}}\n`;
 }
 
 /** Enables or disables authentication. */
 export async function enable(call: AuthCall, isWanted: boolean): Promise<void> {
-  const { status } = await askAuth(call.node, AuthQuestion.Status, '', GATEWAY);
-  if (status.isEnabled) await checkRoot(call.node, call.by);
+  const { status } = await queryAuth(call.node, AuthQueryKind.Status, '', GATEWAY_CALLER);
+  if (status.isEnabled) await checkRoot(call.node, call.caller);
   if (status.isEnabled === isWanted) {
     throw new MessageError(409, `auth: already ${isWanted ? 'enabled' : 'disabled'}`);
   }
@@ -72,27 +72,27 @@ export async function enable(call: AuthCall, isWanted: boolean): Promise<void> {
 
 /** Returns all users as JSON, with their roles and permissions. */
 export async function listUsers(call: AuthCall): Promise<string> {
-  const { names } = await askAuth(call.node, AuthQuestion.UserList, '', call.by);
+  const { names } = await queryAuth(call.node, AuthQueryKind.UserList, '', call.caller);
   const users: string[] = [];
   for (const name of names) users.push(await showUser(call, name));
   return `{"users":${users.length === 0 ? 'null' : `[${users.join(',')}]`}}\n`;
 }
 
 /** Returns one user as JSON, with roles and permissions. */
-export async function tellUser(call: AuthCall, name: string): Promise<string> {
+export async function getUser(call: AuthCall, name: string): Promise<string> {
   return `${await showUser(call, name)}\n`;
 }
 
 async function showUser(call: AuthCall, name: string): Promise<string> {
   const roles: string[] = [];
   for (const role of await rolesOf(call, name))
-    roles.push(await showRole(call.node, call.by, role));
+    roles.push(await showRole(call.node, call.caller, role));
   const list = roles.length === 0 ? '' : `,"roles":[${roles.join(',')}]`;
   return `{"user":${quote(name)}${list}}`;
 }
 
-async function rolesOf({ node, by }: AuthCall, name: string): Promise<readonly string[]> {
-  const reply = await askAuth(node, AuthQuestion.UserGet, name, by).catch(
+async function rolesOf({ node, caller }: AuthCall, name: string): Promise<readonly string[]> {
+  const reply = await queryAuth(node, AuthQueryKind.UserGet, name, caller).catch(
     missing(ErrorCode.UserNotFound, `User ${name} does not exist.`),
   );
   return reply.names;
@@ -107,16 +107,16 @@ export async function putUser(
   if (isUpdate && roles.length > 0) {
     throw new MessageError(400, 'User JSON contains both roles and grant/revoke');
   }
-  const { names } = await askAuth(call.node, AuthQuestion.UserList, '', call.by);
-  const isThere = names.includes(user);
-  if (isUpdate && !isThere) throw new MessageError(404, `auth: User ${user} does not exist.`);
-  if (isThere && roles.length > 0) {
+  const { names } = await queryAuth(call.node, AuthQueryKind.UserList, '', call.caller);
+  const exists = names.includes(user);
+  if (isUpdate && !exists) throw new MessageError(404, `auth: User ${user} does not exist.`);
+  if (exists && roles.length > 0) {
     throw new MessageError(409, `auth: User ${user} already exists.`);
   }
-  if (!isThere) await createUser(call, user, password, roles);
+  if (!exists) await createUser(call, user, password, roles);
   else await updateUser(call, user, password, grant, revoke);
   const held = (await rolesOf(call, user)).map(quote).join(',');
-  return [!isThere && roles.length === 0, `{"user":${quote(user)},"roles":[${held}]}\n`];
+  return [!exists && roles.length === 0, `{"user":${quote(user)},"roles":[${held}]}\n`];
 }
 
 async function createUser(
@@ -155,8 +155,8 @@ async function updateUser(
     throw new MessageError(409, `auth: Revoking ungranted role ${missed} for user ${user}`);
   }
   if (password === '' && grant.length === 0 && revoke.length === 0) {
-    const why = 'Use grant/revoke/password to update the user.';
-    throw new MessageError(400, `auth: User not updated. ${why}`);
+    const reason = 'Use grant/revoke/password to update the user.';
+    throw new MessageError(400, `auth: User not updated. ${reason}`);
   }
   if (password !== '') {
     const passwordHash = await call.hash(password);
@@ -181,16 +181,16 @@ export async function deleteUser(call: AuthCall, user: string): Promise<void> {
 
 /** Returns all roles as JSON. The list always includes `root`. */
 export async function listRoles(call: AuthCall): Promise<string> {
-  const { names } = await askAuth(call.node, AuthQuestion.RoleList, '', call.by);
+  const { names } = await queryAuth(call.node, AuthQueryKind.RoleList, '', call.caller);
   const roles: string[] = [];
   for (const name of new Set([...names, ROOT]))
-    roles.push(await showRole(call.node, call.by, name));
+    roles.push(await showRole(call.node, call.caller, name));
   return `{"roles":[${roles.join(',')}]}\n`;
 }
 
 /** Returns one role as JSON. */
-export async function tellRole(call: AuthCall, name: string): Promise<string> {
-  return `${await showRole(call.node, call.by, name)}\n`;
+export async function getRole(call: AuthCall, name: string): Promise<string> {
+  return `${await showRole(call.node, call.caller, name)}\n`;
 }
 
 /** Creates a role or changes its permissions. @returns whether it is new, and the role as JSON */
@@ -198,7 +198,7 @@ export async function putRole(
   call: AuthCall,
   { role, permissions, grant, revoke }: RoleChange,
 ): Promise<[isNew: boolean, text: string]> {
-  const isEmpty = ({ read, write }: Rights): boolean => read.length + write.length === 0;
+  const isEmpty = ({ read, write }: V2Permissions): boolean => read.length + write.length === 0;
   const isNew = isEmpty(grant) && isEmpty(revoke);
   if (!isNew && !isEmpty(permissions)) {
     throw new MessageError(400, 'Role JSON contains both permissions and grant/revoke');
@@ -206,23 +206,23 @@ export async function putRole(
   checkModifiable(role);
   if (isNew) {
     await change(call, { action: AuthAction.RoleAdd, role }).catch((error: unknown) => {
-      const isThere = error instanceof KvorumError && error.code === ErrorCode.RoleExists;
-      throw isThere ? new MessageError(409, `auth: Role ${role} already exists.`) : error;
+      const exists = error instanceof KvorumError && error.code === ErrorCode.RoleExists;
+      throw exists ? new MessageError(409, `auth: Role ${role} already exists.`) : error;
     });
   }
-  const requests = await changeRights(
+  const requests = await changePermissions(
     call.node,
-    call.by,
+    call.caller,
     role,
     isNew ? permissions : grant,
     revoke,
   );
   if (!isNew && requests.length === 0) {
-    const why = 'Use grant/revoke to update the role.';
-    throw new MessageError(400, `auth: Role not updated. ${why}`);
+    const reason = 'Use grant/revoke to update the role.';
+    throw new MessageError(400, `auth: Role not updated. ${reason}`);
   }
   for (const request of requests) await change(call, request);
-  return [isNew, `${await showRole(call.node, call.by, role)}\n`];
+  return [isNew, `${await showRole(call.node, call.caller, role)}\n`];
 }
 
 /** Deletes a role. */
@@ -238,6 +238,6 @@ function checkModifiable(role: string): void {
   throw new MessageError(403, `auth: Cannot modify role ${role}: is root role.`);
 }
 
-async function change({ node, by }: AuthCall, body: AuthRequest): Promise<void> {
-  await node.request({ type: FrameType.Auth, body }, by);
+async function change({ node, caller }: AuthCall, body: AuthRequest): Promise<void> {
+  await node.request({ type: FrameType.Auth, body }, caller);
 }

@@ -6,12 +6,12 @@
 import { LOGIN_TIMEOUT_MS } from '../../../include/gateway.ts';
 import {
   ErrorCode,
+  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   LoginMethod,
-  type SpokenFor,
 } from '../../../include/rpc.ts';
-import { bearerOf } from '../calls/asker.ts';
+import { principalFromToken } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { cookieToken } from '../http/cookie.ts';
 import type { Exchange } from '../http/exchange.ts';
@@ -23,15 +23,15 @@ const BASIC = /^Basic +([A-Za-z0-9+/]+=*) *$/i;
  *
  * @param fail called with errors such as AuthFailed
  */
-export function identify(
+export function authenticate(
   node: NodeClient,
   exchange: Exchange,
-  proceed: (asker: SpokenFor | undefined) => void,
+  proceed: (principal: ForwardedPrincipal | undefined) => void,
   fail: (error: KvorumError) => void,
 ): void {
   // The web UI authenticates with its session cookie.
   const token = cookieToken(exchange);
-  if (token !== undefined) return proceed(bearerOf(token, undefined));
+  if (token !== undefined) return proceed(principalFromToken(token, undefined));
   const header = exchange.header('authorization');
   if (header === undefined || header === '') return proceed(undefined);
   const pair = Buffer.from(BASIC.exec(header)?.[1] ?? '', 'base64').toString();
@@ -44,12 +44,12 @@ export function identify(
     origin: exchange.origin,
     wantsToken: false,
   };
-  node.ask(
+  node.send(
     { type: FrameType.Login, body },
     ({ user, authRevision }) => proceed({ user, authRevision, isVouchedFor: true }),
     // Credentials are ignored while authentication is disabled.
     (error) => (error.code === ErrorCode.AuthNotEnabled ? proceed(undefined) : fail(error)),
-    { asker: undefined },
+    { principal: undefined },
     LOGIN_TIMEOUT_MS,
   );
 }

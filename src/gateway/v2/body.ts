@@ -1,8 +1,8 @@
 /** Buffers a v2 request body. The partial bodies of all clients share one memory budget. */
 
-import { type Budget, Share } from '../calls/budget.ts';
+import { type Budget, BudgetShare } from '../calls/budget.ts';
 import { RpcError } from '../calls/call.ts';
-import { answerText, type Exchange } from '../http/exchange.ts';
+import { type Exchange, respondText } from '../http/exchange.ts';
 
 /**
  * Reads a complete request body.
@@ -14,10 +14,10 @@ export function readBody(
   exchange: Exchange,
   budget: Budget,
   bytesMax: number,
-  onWhole: (body: string) => void,
+  onComplete: (body: string) => void,
   onTooLong: () => void,
 ): void {
-  const share = new Share(budget);
+  const share = new BudgetShare(budget);
   let body = '';
   let isDone = false;
   const finish = (): void => {
@@ -39,14 +39,14 @@ export function readBody(
       } catch (error) {
         if (!(error instanceof RpcError)) throw error;
         finish();
-        answerText(exchange, 503, `${error.message}\n`, { connection: 'close' });
+        respondText(exchange, 503, `${error.message}\n`, { connection: 'close' });
       }
     },
     onEnd: () => {
       if (isDone) return;
       const whole = body;
       finish();
-      onWhole(whole);
+      onComplete(whole);
     },
     onClosed: finish,
     onDrain: () => {},

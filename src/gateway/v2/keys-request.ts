@@ -11,7 +11,7 @@ import {
   type V2WriteRequest,
 } from '../../../include/kvstore.ts';
 import { type Form, FormError, readForm } from './form.ts';
-import { Refused, RequestError } from './refusals.ts';
+import { KeysErrorCode, RequestError } from './refusals.ts';
 
 /** The HTTP methods that `/v2/keys` supports. */
 export const KEYS_METHODS = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE'] as const;
@@ -78,11 +78,11 @@ export function readKeysRequest(
   const isLinearizable = flagOf(form, 'quorum');
   const isStream = flagOf(form, 'stream');
   if (isWait && method !== 'GET') {
-    throw new RequestError(Refused.InvalidField, '"wait" can only be used with GET requests');
+    throw new RequestError(KeysErrorCode.InvalidField, '"wait" can only be used with GET requests');
   }
   const prevValue = form.get('prevValue') ?? '';
   if (prevValue === '' && form.has('prevValue')) {
-    throw new RequestError(Refused.PrevValueEmpty, '"prevValue" cannot be empty');
+    throw new RequestError(KeysErrorCode.PrevValueEmpty, '"prevValue" cannot be empty');
   }
   const isQuiet = flagOf(form, 'noValueOnSuccess');
   const ttlSeconds = ttlOf(form);
@@ -129,7 +129,7 @@ function formOf(query: string, body: string): Form {
     return readForm(query, body);
   } catch (error) {
     if (!(error instanceof FormError)) throw error;
-    throw new RequestError(Refused.InvalidForm, error.message);
+    throw new RequestError(KeysErrorCode.InvalidForm, error.message);
   }
 }
 
@@ -138,7 +138,7 @@ function flagOf(form: Form, name: string, wrong?: string): boolean {
   if (text === undefined) return false;
   const value = BOOLEANS.get(text);
   if (value !== undefined) return value;
-  throw new RequestError(Refused.InvalidField, wrong ?? `invalid value for "${name}"`);
+  throw new RequestError(KeysErrorCode.InvalidField, wrong ?? `invalid value for "${name}"`);
 }
 
 /** Parses an index parameter. A valid uint64 is clamped to the safe integer range. */
@@ -147,7 +147,7 @@ function indexOf(form: Form, name: string): number {
   if (text === undefined) return 0;
   const value = numberOf(text);
   if (value !== undefined) return value;
-  throw new RequestError(Refused.IndexNotANumber, `invalid value for "${name}"`);
+  throw new RequestError(KeysErrorCode.IndexNotANumber, `invalid value for "${name}"`);
 }
 
 /** Parses `ttl`. An empty value is treated as absent. */
@@ -156,7 +156,7 @@ function ttlOf(form: Form): number | undefined {
   if (text === '') return undefined;
   const value = numberOf(text);
   if (value !== undefined) return Math.min(value, TTL_SECONDS_MAX);
-  throw new RequestError(Refused.TtlNotANumber, 'invalid value for "ttl"');
+  throw new RequestError(KeysErrorCode.TtlNotANumber, 'invalid value for "ttl"');
 }
 
 function numberOf(text: string): number | undefined {
@@ -171,10 +171,10 @@ function refreshOf(form: Form, ttlSeconds: number | undefined): boolean {
   if (!form.has('refresh')) return false;
   if (!flagOf(form, 'refresh', 'invalid value for refresh')) return false;
   if ((form.get('value') ?? '') !== '') {
-    throw new RequestError(Refused.RefreshWithValue, 'A value was provided on a refresh');
+    throw new RequestError(KeysErrorCode.RefreshWithValue, 'A value was provided on a refresh');
   }
   if (ttlSeconds === undefined) {
-    throw new RequestError(Refused.RefreshWithoutTtl, 'No TTL value set');
+    throw new RequestError(KeysErrorCode.RefreshWithoutTtl, 'No TTL value set');
   }
   return true;
 }

@@ -4,12 +4,17 @@
  */
 
 import { type V2Event, V2Method, type V2Node } from '../../../include/kvstore.ts';
-import { FrameType, type KvorumError, type SpokenFor, type V2Reply } from '../../../include/rpc.ts';
-import { Asks } from '../calls/asks.ts';
+import {
+  type ForwardedPrincipal,
+  FrameType,
+  type KvorumError,
+  type V2Reply,
+} from '../../../include/rpc.ts';
+import { PendingRequests } from '../calls/asks.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { answerText, answerWith, type Exchange, type HttpHeaders } from '../http/exchange.ts';
-import { identify } from './basic-logins.ts';
+import { type Exchange, type HttpHeaders, respondText, respondWith } from '../http/exchange.ts';
+import { authenticate } from './basic-logins.ts';
 import { readBody } from './body.ts';
 import { isCreation, showAction, showEvent } from './event-json.ts';
 import { FORM_BYTES_MAX, FORM_TOO_LARGE, FormError, isForm } from './form.ts';
@@ -20,12 +25,12 @@ import {
   readKeysRequest,
 } from './keys-request.ts';
 import {
+  type KeysError,
+  KeysErrorCode,
+  keysErrorOf,
   keysHeaders,
-  type Refusal,
-  Refused,
   RequestError,
-  refusalOf,
-  refuseKeys,
+  respondKeysError,
 } from './refusals.ts';
 import { countedAs, intentOf, type StoreCounts } from './stats.ts';
 import { startWait } from './waits.ts';
@@ -49,13 +54,13 @@ export class Keys {
   serve(exchange: Exchange, path: string): void {
     const method = KEYS_METHODS.find((each) => each === exchange.method);
     if (method === undefined) {
-      answerText(exchange, 405, 'Method Not Allowed\n', { allow: KEYS_METHODS.join(',') });
+      respondText(exchange, 405, 'Method Not Allowed\n', { allow: KEYS_METHODS.join(',') });
       return;
     }
     // Invalid UTF-8 was decoded to the replacement character.
     if (path.includes('\ufffd')) {
       const cause = 'kvorum: a path is UTF-8';
-      return this.#refuse(exchange, { errorCode: Refused.InvalidField, cause, index: 0 });
+      return this.#reject(exchange, { errorCode: KeysErrorCode.InvalidField, cause, index: 0 });
     }
     // Only PUT and POST have parameters in their bodies.
     if (method !== 'PUT' && method !== 'POST') return this.#read(exchange, method, path, '');
@@ -64,23 +69,23 @@ export class Keys {
       hasForm = isForm(exchange.header('content-type'));
     } catch (error) {
       if (!(error instanceof FormError)) throw error;
-      return this.#refuseForm(exchange, error.message);
+      return this.#rejectForm(exchange, error.message);
     }
     readBody(
       exchange,
       this.#budget,
       FORM_BYTES_MAX,
       (body) => this.#read(exchange, method, path, hasForm ? body : ''),
-      () => this.#refuseForm(exchange, FORM_TOO_LARGE, { connection: 'close' }),
+      () => this.#rejectForm(exchange, FORM_TOO_LARGE, { connection: 'close' }),
     );
   }
 
-  #refuseForm(exchange: Exchange, cause: string, headers?: HttpHeaders): void {
-    this.#refuse(exchange, { errorCode: Refused.InvalidForm, cause, index: 0 }, headers);
+  #rejectForm(exchange: Exchange, cause: string, headers?: HttpHeaders): void {
+    this.#reject(exchange, { errorCode: KeysErrorCode.InvalidForm, cause, index: 0 }, headers);
   }
 
-  #refuse(exchange: Exchange, refusal: Refusal, headers?: HttpHeaders): void {
-    refuseKeys(exchange, this.#clusterId, refusal, headers);
+  #reject(exchange: Exchange, refusal: KeysError, headers?: HttpHeaders): void {
+    respondKeysError(exchange, this.#clusterId, refusal, headers);
   }
 
   #read(exchange: Exchange, method: KeysMethod, path: string, body: string): void {
@@ -89,83 +94,88 @@ export class Keys {
       request = readKeysRequest(method, path, exchange.search, body);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      this.#refuse(exchange, error.refusal);
+      this.#reject(exchange, error.keysError);
       return;
     }
-    const asks = new Asks();
+    const pendingRequests = new PendingRequests();
     exchange.listener = {
       onBody: () => {},
       onEnd: () => {},
-      onClosed: () => asks.end(),
+      onClosed: () => pendingRequests.end(),
       onDrain: () => {},
     };
-    identify(
+    authenticate(
       this.#node,
       exchange,
-      (asker) => this.#ask(exchange, asks, asker, request),
+      (principal) => this.#send(exchange, pendingRequests, principal, request),
       (error) => this.#fail(exchange, error),
     );
   }
 
-  #ask(exchange: Exchange, asks: Asks, asker: SpokenFor | undefined, request: KeysRequest): void {
+  #send(
+    exchange: Exchange,
+    pendingRequests: PendingRequests,
+    principal: ForwardedPrincipal | undefined,
+    request: KeysRequest,
+  ): void {
     const { origin } = exchange;
     const fail = (error: KvorumError): void => this.#fail(exchange, error);
     if (request.kind === 'write') {
       const { write: body, isQuiet } = request;
-      const isMade = body.method !== V2Method.Delete;
-      const show = isQuiet && isMade ? showAction : showEvent;
-      const answer = (reply: V2Reply): void => {
+      const isPutOrPost = body.method !== V2Method.Delete;
+      const show = isQuiet && isPutOrPost ? showAction : showEvent;
+      const onReply = (reply: V2Reply): void => {
         if (reply.refusal !== undefined) this.#counts.add(intentOf(body), false);
-        this.#answer(exchange, reply, show);
+        this.#respond(exchange, reply, show);
       };
       // The write continues even if the client disconnects.
-      this.#node.ask({ type: FrameType.V2Write, body }, answer, fail, { asker, origin });
+      this.#node.send({ type: FrameType.V2Write, body }, onReply, fail, { principal, origin });
     } else if (request.kind === 'read') {
       // Linearizable and authenticated reads are never cached.
-      const mayKeep = asker === undefined && !request.read.isLinearizable;
-      const asOf = mayKeep ? this.#node.mark?.now : undefined;
-      const answer = (reply: V2Reply): void => {
+      const isCacheable = principal === undefined && !request.read.isLinearizable;
+      const asOf = isCacheable ? this.#node.mark?.current : undefined;
+      const onReply = (reply: V2Reply): void => {
         if (reply.refusal !== undefined) this.#counts.add('gets', false);
-        else if (asOf !== undefined && reply.nodeId === this.#node.nodeId && isLasting(reply)) {
-          exchange.keep?.(asOf, this.#countAgain);
+        else if (asOf !== undefined && reply.nodeId === this.#node.nodeId && hasNoTtl(reply)) {
+          exchange.cacheResponse?.(asOf, this.#countCacheHit);
         }
-        this.#answer(exchange, reply, showEvent);
+        this.#respond(exchange, reply, showEvent);
       };
       const { outbox } = exchange;
-      const by = { asker, origin, asks, outbox };
-      this.#node.read({ type: FrameType.V2Read, body: request.read }, answer, fail, by);
+      const caller = { principal, origin, pendingRequests, outbox };
+      this.#node.read({ type: FrameType.V2Read, body: request.read }, onReply, fail, caller);
     } else {
       const { wait, isStream } = request;
       const [node, counts, clusterId] = [this.#node, this.#counts, this.#clusterId];
-      startWait({ node, exchange, asks, asker, clusterId, isStream, counts }, wait);
+      startWait({ node, exchange, pendingRequests, principal, clusterId, isStream, counts }, wait);
     }
   }
 
-  readonly #countAgain = (): void => this.#counts.add('gets', true);
+  readonly #countCacheHit = (): void => this.#counts.add('gets', true);
 
-  #answer(exchange: Exchange, reply: V2Reply, show: (event: V2Event) => string): void {
+  #respond(exchange: Exchange, reply: V2Reply, show: (event: V2Event) => string): void {
     const { index, logIndex, term, refusal, events } = reply;
     const [event] = events;
     if (refusal !== undefined || event === undefined) {
-      const { errorCode = Refused.RaftInternal, cause = '' } = refusal ?? {};
-      this.#refuse(exchange, { errorCode, cause, index });
+      const { errorCode = KeysErrorCode.RaftInternal, cause = '' } = refusal ?? {};
+      this.#reject(exchange, { errorCode, cause, index });
       return;
     }
     this.#counts.add(countedAs(event.action), true);
     const headers = keysHeaders(this.#clusterId, index, logIndex, term);
-    answerWith(exchange, isCreation(event) ? 201 : 200, headers, show(event));
+    respondWith(exchange, isCreation(event) ? 201 : 200, headers, show(event));
   }
 
   #fail(exchange: Exchange, error: KvorumError): void {
-    this.#refuse(exchange, refusalOf(error));
+    this.#reject(exchange, keysErrorOf(error));
   }
 }
 
 /** Returns true if nothing in a reply has a TTL, so the response does not change with time. */
-function isLasting({ events }: V2Reply): boolean {
-  return events.every(({ node }) => livesOn(node));
+function hasNoTtl({ events }: V2Reply): boolean {
+  return events.every(({ node }) => neverExpires(node));
 }
 
-function livesOn({ expirationMs, nodes = [] }: V2Node): boolean {
-  return expirationMs === undefined && nodes.every(livesOn);
+function neverExpires({ expirationMs, nodes = [] }: V2Node): boolean {
+  return expirationMs === undefined && nodes.every(neverExpires);
 }

@@ -4,20 +4,20 @@ import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import type { NodeId } from '../../../include/node.ts';
 import {
   ErrorCode,
+  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   MemberStepKind,
   type MembersReport,
-  type SpokenFor,
 } from '../../../include/rpc.ts';
 import { quote } from '../../client/terminal/json.ts';
-import { GATEWAY } from '../calls/asker.ts';
+import { GATEWAY_CALLER } from '../calls/asker.ts';
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Member } from '../schema/cluster.ts';
 import { checkRoot } from '../v3/check-root.ts';
-import { changeMembers, membersOf, NO_STEP, placeOf, rosterOf } from '../v3/cluster.ts';
+import { changeMembers, membersOf, NO_STEP, peerAddressOf, rosterOf } from '../v3/cluster.ts';
 import { MessageError } from './messages.ts';
 
 /** Formats a member as v2 JSON. */
@@ -40,8 +40,8 @@ export async function listMachines(node: NodeClient): Promise<string> {
 }
 
 /** Returns the leader as JSON. */
-export async function tellLeader(node: NodeClient): Promise<string> {
-  const { leader } = await node.askOwn({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS);
+export async function getLeader(node: NodeClient): Promise<string> {
+  const { leader } = await node.requestLocal({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS);
   const id = memberIdOf(node.clusterId, leader);
   const members = id === 0n ? [] : membersOf(node, await report(node));
   const found = members.find((each) => each.ID === id);
@@ -52,12 +52,12 @@ export async function tellLeader(node: NodeClient): Promise<string> {
 /** Adds a member and returns it as JSON. */
 export async function addMember(
   node: NodeClient,
-  asker: SpokenFor | undefined,
+  principal: ForwardedPrincipal | undefined,
   body: string,
 ): Promise<string> {
-  const place = placeIn(body);
+  const place = peerAddressIn(body);
   const step = { ...NO_STEP, kind: MemberStepKind.Add, ...place };
-  const reply = await changeMembers(node, asker, step).catch(tellExists);
+  const reply = await changeMembers(node, principal, step).catch(rethrowUrlExists);
   const id = memberIdOf(node.clusterId, reply.added[0] ?? -1);
   const member = membersOf(node, reply).find((each) => each.ID === id);
   if (member === undefined) throw new MessageError(500, 'Internal Server Error');
@@ -67,30 +67,34 @@ export async function addMember(
 /** Updates a member's peer URL. */
 export async function updateMember(
   node: NodeClient,
-  asker: SpokenFor | undefined,
+  principal: ForwardedPrincipal | undefined,
   name: string,
   body: string,
 ): Promise<void> {
-  const place = placeIn(body);
-  await checkRoot(node, { asker });
+  const place = peerAddressIn(body);
+  await checkRoot(node, { principal });
   const step = { ...NO_STEP, kind: MemberStepKind.Update, id: await find(node, name), ...place };
-  await changeMembers(node, asker, step).catch(tellExists);
+  await changeMembers(node, principal, step).catch(rethrowUrlExists);
 }
 
 /** Removes a member permanently. */
 export async function removeMember(
   node: NodeClient,
-  asker: SpokenFor | undefined,
+  principal: ForwardedPrincipal | undefined,
   name: string,
 ): Promise<void> {
-  await checkRoot(node, { asker });
+  await checkRoot(node, { principal });
   const id = await find(node, name);
-  await changeMembers(node, asker, { ...NO_STEP, kind: MemberStepKind.Remove, id });
+  await changeMembers(node, principal, { ...NO_STEP, kind: MemberStepKind.Remove, id });
 }
 
 function report(node: NodeClient): Promise<MembersReport> {
   const body = { serializable: true };
-  return node.askOwn({ type: FrameType.MemberList, body }, GATEWAY_TIMEOUT_MS, GATEWAY);
+  return node.requestLocal(
+    { type: FrameType.MemberList, body },
+    GATEWAY_TIMEOUT_MS,
+    GATEWAY_CALLER,
+  );
 }
 
 /** Returns the node ID for a hexadecimal member ID. */
@@ -99,34 +103,35 @@ async function find(node: NodeClient, name: string): Promise<NodeId> {
   if (!/^[0-9a-f]{1,16}$/i.test(name)) throw unknown;
   const memberId = BigInt(`0x${name}`);
   const { nextId, members } = rosterOf(await report(node));
-  const isMeant = (id: NodeId): boolean => memberIdOf(node.clusterId, id) === memberId;
-  const found = members.find(({ id }) => isMeant(id));
+  const isMatch = (id: NodeId): boolean => memberIdOf(node.clusterId, id) === memberId;
+  const found = members.find(({ id }) => isMatch(id));
   if (found !== undefined) return found.id;
   // IDs are never reused, so an assigned ID that is not in the roster has been removed.
   for (let id = 0; id < nextId; id += 1) {
-    if (isMeant(id)) throw new MessageError(410, `Member permanently removed: ${name}`);
+    if (isMatch(id)) throw new MessageError(410, `Member permanently removed: ${name}`);
   }
   throw unknown;
 }
 
-function tellExists(error: unknown): never {
+function rethrowUrlExists(error: unknown): never {
   const isKnown = error instanceof KvorumError && error.code === ErrorCode.PeerUrlExists;
   throw isKnown ? new MessageError(409, 'membership: peerURL exists') : error;
 }
 
 /** Returns the peer address from the `peerURLs` of a request body. */
-function placeIn(body: string): { address: string; port: number } {
+function peerAddressIn(body: string): { address: string; port: number } {
   const urls = urlsIn(body);
   const [first] = urls;
   if (first === undefined) throw new MessageError(400, 'no valid URLs given');
-  const strange = urls.find((url) => !/^https?:\/\//.test(url));
-  if (strange !== undefined) {
-    throw new MessageError(400, `URL scheme must be http, https, unix, or unixs: ${strange}`);
+  const badScheme = urls.find((url) => !/^https?:\/\//.test(url));
+  if (badScheme !== undefined) {
+    throw new MessageError(400, `URL scheme must be http, https, unix, or unixs: ${badScheme}`);
   }
-  const deep = urls.find((url) => /^https?:\/\/[^/]*\/./.test(url));
-  if (deep !== undefined) throw new MessageError(400, `URL must not contain a path: ${deep}`);
+  const withPath = urls.find((url) => /^https?:\/\/[^/]*\/./.test(url));
+  if (withPath !== undefined)
+    throw new MessageError(400, `URL must not contain a path: ${withPath}`);
   try {
-    return placeOf(urls);
+    return peerAddressOf(urls);
   } catch (error) {
     if (error instanceof RpcError) throw new MessageError(400, error.message);
     throw new MessageError(400, `URL address does not have the form "host:port": ${first}`);

@@ -7,7 +7,7 @@ import { HTTP_STATUS } from '../../../include/gateway.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { quote } from '../../client/terminal/json.ts';
 import { statusOfError } from '../calls/call.ts';
-import { answerText, answerWith, type Exchange, type HttpHeaders } from '../http/exchange.ts';
+import { type Exchange, type HttpHeaders, respondText, respondWith } from '../http/exchange.ts';
 
 /** An error raised by the gateway rather than the node, with its HTTP status. */
 export class MessageError extends Error {
@@ -26,26 +26,26 @@ const UNAUTHORIZED: readonly ErrorCode[] = [
 ];
 
 /** Sends a JSON response. */
-export function answerJson(exchange: Exchange, status: number, text: string, more?: HttpHeaders) {
-  answerWith(exchange, status, { 'content-type': 'application/json', ...more }, text);
+export function respondJson(exchange: Exchange, status: number, text: string, more?: HttpHeaders) {
+  respondWith(exchange, status, { 'content-type': 'application/json', ...more }, text);
 }
 
 /** Sends an error response. */
-export function answerError(exchange: Exchange, error: unknown, more?: HttpHeaders): void {
-  const [status, message] = tell(error);
+export function respondError(exchange: Exchange, error: unknown, more?: HttpHeaders): void {
+  const [status, message] = statusAndMessage(error);
   // Do not reveal the cluster ID to an unauthorized client.
   const headers = status === 401 ? {} : more;
-  answerJson(exchange, status, `{"message":${quote(message)}}`, headers);
+  respondJson(exchange, status, `{"message":${quote(message)}}`, headers);
 }
 
 /** Returns true if the request's method is in `methods`. Otherwise responds with 405. */
 export function allowsMethod(exchange: Exchange, methods: readonly string[]): boolean {
   if (methods.includes(exchange.method)) return true;
-  answerText(exchange, 405, 'Method Not Allowed\n', { allow: methods.join(',') });
+  respondText(exchange, 405, 'Method Not Allowed\n', { allow: methods.join(',') });
   return false;
 }
 
-function tell(error: unknown): [status: number, message: string] {
+function statusAndMessage(error: unknown): [status: number, message: string] {
   if (error instanceof MessageError) return [error.status, error.message];
   if (error instanceof KvorumError && UNAUTHORIZED.includes(error.code)) {
     return [401, 'Insufficient credentials'];
@@ -57,7 +57,7 @@ function tell(error: unknown): [status: number, message: string] {
 /** Returns a catch handler that converts the error `code` to a v2 404 with `text`. */
 export function missing(code: ErrorCode, text: string): (error: unknown) => never {
   return (error) => {
-    const isMeant = error instanceof KvorumError && error.code === code;
-    throw isMeant ? new MessageError(404, `auth: ${text}`) : error;
+    const isMatch = error instanceof KvorumError && error.code === code;
+    throw isMatch ? new MessageError(404, `auth: ${text}`) : error;
   };
 }

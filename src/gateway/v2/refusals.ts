@@ -6,10 +6,10 @@
 import { statusOf } from '../../../include/gateway.ts';
 import { ErrorCode, type KvorumError } from '../../../include/rpc.ts';
 import { quote } from '../../client/terminal/json.ts';
-import { answerWith, type Exchange, type HttpHeaders } from '../http/exchange.ts';
+import { type Exchange, type HttpHeaders, respondWith } from '../http/exchange.ts';
 
 /** The v2 error codes by name. */
-export const Refused = {
+export const KeysErrorCode = {
   KeyNotFound: 100,
   CompareFailed: 101,
   NotAFile: 102,
@@ -31,33 +31,33 @@ export const Refused = {
   EventCleared: 401,
 } as const;
 /** One of the values of Refused. */
-export type Refused = (typeof Refused)[keyof typeof Refused];
+export type KeysErrorCode = (typeof KeysErrorCode)[keyof typeof KeysErrorCode];
 
 /** The message and HTTP status of each error code. */
 const TABLE: ReadonlyMap<number, readonly [message: string, status: number]> = new Map([
-  [Refused.KeyNotFound, ['Key not found', 404]],
-  [Refused.CompareFailed, ['Compare failed', 412]],
-  [Refused.NotAFile, ['Not a file', 403]],
-  [Refused.NotADirectory, ['Not a directory', 400]],
-  [Refused.KeyExists, ['Key already exists', 412]],
-  [Refused.RootIsReadOnly, ['Root is read only', 400]],
-  [Refused.DirectoryNotEmpty, ['Directory not empty', 403]],
-  [Refused.Unauthorized, ['The request requires user authentication', 401]],
-  [Refused.PrevValueEmpty, ['PrevValue is Required in POST form', 400]],
-  [Refused.TtlNotANumber, ['The given TTL in POST form is not a number', 400]],
-  [Refused.IndexNotANumber, ['The given index in POST form is not a number', 400]],
-  [Refused.InvalidField, ['Invalid field', 400]],
-  [Refused.InvalidForm, ['Invalid POST form', 400]],
-  [Refused.RefreshWithValue, ['Value provided on refresh', 400]],
-  [Refused.RefreshWithoutTtl, ['A TTL must be provided on refresh', 400]],
-  [Refused.RaftInternal, ['Raft Internal Error', 500]],
-  [Refused.DuringElection, ['During Leader Election', 500]],
-  [Refused.WatcherCleared, ['watcher is cleared due to etcd recovery', 400]],
-  [Refused.EventCleared, ['The event in requested index is outdated and cleared', 400]],
+  [KeysErrorCode.KeyNotFound, ['Key not found', 404]],
+  [KeysErrorCode.CompareFailed, ['Compare failed', 412]],
+  [KeysErrorCode.NotAFile, ['Not a file', 403]],
+  [KeysErrorCode.NotADirectory, ['Not a directory', 400]],
+  [KeysErrorCode.KeyExists, ['Key already exists', 412]],
+  [KeysErrorCode.RootIsReadOnly, ['Root is read only', 400]],
+  [KeysErrorCode.DirectoryNotEmpty, ['Directory not empty', 403]],
+  [KeysErrorCode.Unauthorized, ['The request requires user authentication', 401]],
+  [KeysErrorCode.PrevValueEmpty, ['PrevValue is Required in POST form', 400]],
+  [KeysErrorCode.TtlNotANumber, ['The given TTL in POST form is not a number', 400]],
+  [KeysErrorCode.IndexNotANumber, ['The given index in POST form is not a number', 400]],
+  [KeysErrorCode.InvalidField, ['Invalid field', 400]],
+  [KeysErrorCode.InvalidForm, ['Invalid POST form', 400]],
+  [KeysErrorCode.RefreshWithValue, ['Value provided on refresh', 400]],
+  [KeysErrorCode.RefreshWithoutTtl, ['A TTL must be provided on refresh', 400]],
+  [KeysErrorCode.RaftInternal, ['Raft Internal Error', 500]],
+  [KeysErrorCode.DuringElection, ['During Leader Election', 500]],
+  [KeysErrorCode.WatcherCleared, ['watcher is cleared due to etcd recovery', 400]],
+  [KeysErrorCode.EventCleared, ['The event in requested index is outdated and cleared', 400]],
 ]);
 
 /** The error of a failed `/v2/keys` request. */
-export type Refusal = {
+export type KeysError = {
   readonly errorCode: number;
   readonly cause: string;
   /** The v2 store's index at the time of the error; 0 if the store was not consulted. */
@@ -66,37 +66,41 @@ export type Refusal = {
 
 /** A malformed request. */
 export class RequestError extends Error {
-  readonly refusal: Refusal;
+  readonly keysError: KeysError;
 
-  constructor(errorCode: Refused, cause: string) {
+  constructor(errorCode: KeysErrorCode, cause: string) {
     super(cause);
-    this.refusal = { errorCode, cause, index: 0 };
+    this.keysError = { errorCode, cause, index: 0 };
   }
 }
 
 /** Returns the HTTP status and body for a v2 error. */
-export function tellRefusal({ errorCode, cause, index }: Refusal): [status: number, text: string] {
+export function formatKeysError({
+  errorCode,
+  cause,
+  index,
+}: KeysError): [status: number, text: string] {
   const [message, status] = TABLE.get(errorCode) ?? ['', 400];
-  const why = cause === '' ? '' : `,"cause":${quote(cause)}`;
-  const text = `{"errorCode":${errorCode},"message":${quote(message)}${why},"index":${index}}\n`;
+  const reason = cause === '' ? '' : `,"cause":${quote(cause)}`;
+  const text = `{"errorCode":${errorCode},"message":${quote(message)}${reason},"index":${index}}\n`;
   return [status, text];
 }
 
 /** Sends a v2 error response. @param more additional headers */
-export function refuseKeys(
+export function respondKeysError(
   exchange: Exchange,
   clusterId: string,
-  refusal: Refusal,
+  keysError: KeysError,
   more?: HttpHeaders,
 ): void {
-  const [status, text] = tellRefusal(refusal);
+  const [status, text] = formatKeysError(keysError);
   const headers = {
     'content-type': 'application/json',
     'x-etcd-cluster-id': clusterId,
-    'x-etcd-index': String(refusal.index),
+    'x-etcd-index': String(keysError.index),
     ...more,
   };
-  answerWith(exchange, status, headers, text);
+  respondWith(exchange, status, headers, text);
 }
 
 /** Returns the headers of a successful `/v2/keys` response. */
@@ -128,12 +132,16 @@ const BEYOND_LIMITS: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** Maps a node error, which has no v2 code of its own, to the closest v2 error. */
-export function refusalOf({ code, message }: KvorumError): Refusal {
+export function keysErrorOf({ code, message }: KvorumError): KeysError {
   if (UNAUTHORIZED.has(code)) {
-    return { errorCode: Refused.Unauthorized, cause: 'Insufficient credentials', index: 0 };
+    return { errorCode: KeysErrorCode.Unauthorized, cause: 'Insufficient credentials', index: 0 };
   }
   if (BEYOND_LIMITS.has(code)) {
-    return { errorCode: Refused.InvalidField, cause: message, index: 0 };
+    return { errorCode: KeysErrorCode.InvalidField, cause: message, index: 0 };
   }
-  return { errorCode: Refused.RaftInternal, cause: statusOf(code, message).message, index: 0 };
+  return {
+    errorCode: KeysErrorCode.RaftInternal,
+    cause: statusOf(code, message).message,
+    index: 0,
+  };
 }

@@ -7,7 +7,7 @@
 import { randomBytes } from 'node:crypto';
 import { NO_V2_TIME, V2Method, type V2WriteRequest } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import type { Behalf } from '../calls/asker.ts';
+import type { Caller } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { MessageError } from './messages.ts';
@@ -29,7 +29,11 @@ export function keyOfToken(path: string): string | undefined {
 }
 
 /** Generates a random discovery token, stores the cluster size, and returns the token's URL. */
-export async function drawToken(node: NodeClient, by: Behalf, exchange: Exchange): Promise<string> {
+export async function createDiscoveryToken(
+  node: NodeClient,
+  caller: Caller,
+  exchange: Exchange,
+): Promise<string> {
   const size = new URLSearchParams(exchange.search).get('size') ?? SIZE_DEFAULT;
   if (!/^[1-9]\d{0,3}$/.test(size)) throw new MessageError(400, `the size ${size} is none`);
   const token = randomBytes(TOKEN_BYTES).toString('hex');
@@ -39,7 +43,7 @@ export async function drawToken(node: NodeClient, by: Behalf, exchange: Exchange
     ...{ isDirectory: false, isRecursive: false, isRefresh: false, prevExist: false },
     ...{ prevValue: Buffer.alloc(0), prevIndex: 0, ttlSeconds: undefined, time: NO_V2_TIME },
   };
-  await node.request({ type: FrameType.V2Write, body }, by);
+  await node.request({ type: FrameType.V2Write, body }, caller);
   const host = exchange.header('host') ?? exchange.header(':authority') ?? 'localhost';
   return `${node.clientScheme}://${host}/v2/keys${path}`;
 }

@@ -10,7 +10,7 @@ import { NO_NODE, type NodeId, Role } from '../../../include/node.ts';
 import { FrameType, type MetricsReply } from '../../../include/rpc.ts';
 import { formatGoDuration } from '../../client/terminal/go-duration.ts';
 import { showTime } from '../../client/terminal/json.ts';
-import { GATEWAY } from '../calls/asker.ts';
+import { GATEWAY_CALLER } from '../calls/asker.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { rosterOf } from '../v3/cluster.ts';
@@ -24,7 +24,7 @@ const COUNTED = [
 type Counted = (typeof COUNTED)[number];
 
 /** One gateway thread's counts of v2 key operations. */
-export type StoreFacts = {
+export type StoreCountsSnapshot = {
   readonly counts: ReadonlyMap<Counted, { readonly passed: number; readonly failed: number }>;
   /** Number of active watches. */
   readonly waitsCount: number;
@@ -46,15 +46,15 @@ export class StoreCounts {
     else counts.failed += 1;
   }
 
-  facts(): StoreFacts {
+  snapshot(): StoreCountsSnapshot {
     return { counts: this.#counts, waitsCount: this.waitsCount };
   }
 }
 
 /** Returns the sums over all threads as JSON. */
-export function showCounts(all: readonly StoreFacts[]): string {
-  const sum = (find: (facts: StoreFacts) => number | undefined): number =>
-    all.reduce((total, facts) => total + (find(facts) ?? 0), 0);
+export function showCounts(all: readonly StoreCountsSnapshot[]): string {
+  const sum = (find: (snapshot: StoreCountsSnapshot) => number | undefined): number =>
+    all.reduce((total, snapshot) => total + (find(snapshot) ?? 0), 0);
   const fields = COUNTED.flatMap((name) => [
     `"${name}Success":${sum(({ counts }) => counts.get(name)?.passed)}`,
     `"${name}Fail":${sum(({ counts }) => counts.get(name)?.failed)}`,
@@ -79,11 +79,11 @@ export function countedAs(action: V2Action): Counted {
 }
 
 /** Returns `/v2/stats/self` as JSON. @param startedMs the member's wall-clock start time */
-export async function tellSelf(node: NodeClient, startedMs: number): Promise<string> {
+export async function getSelfStats(node: NodeClient, startedMs: number): Promise<string> {
   const body = { serializable: true };
   const [status, report] = await Promise.all([
-    node.askOwn({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS),
-    node.askOwn({ type: FrameType.MemberList, body }, GATEWAY_TIMEOUT_MS),
+    node.requestLocal({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS),
+    node.requestLocal({ type: FrameType.MemberList, body }, GATEWAY_TIMEOUT_MS),
   ]);
   const own = rosterOf(report).members.find(({ id }) => id === node.nodeId);
   const uptime = formatGoDuration(node.clock.wallMs() - startedMs);
@@ -98,10 +98,10 @@ export async function tellSelf(node: NodeClient, startedMs: number): Promise<str
 }
 
 /** Returns the leader's follower statistics as JSON, with latencies in milliseconds. */
-export async function tellFollowers(node: NodeClient): Promise<string> {
+export async function getLeaderStats(node: NodeClient): Promise<string> {
   const [status, metrics] = await Promise.all([
-    node.askOwn({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS),
-    node.askOwn({ type: FrameType.Metrics }, GATEWAY_TIMEOUT_MS, GATEWAY),
+    node.requestLocal({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS),
+    node.requestLocal({ type: FrameType.Metrics }, GATEWAY_TIMEOUT_MS, GATEWAY_CALLER),
   ]);
   if (status.role !== Role.Leader) throw new MessageError(403, 'not current leader');
   const followers = status.peers.map(({ id, roundTripMicros }) => {

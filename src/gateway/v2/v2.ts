@@ -3,23 +3,29 @@
  * rarely called, so they use promises.
  */
 
-import type { Behalf } from '../calls/asker.ts';
+import type { Caller } from '../calls/asker.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { answerText, answerWith, type Exchange, TEXT_TYPE } from '../http/exchange.ts';
+import { type Exchange, respondText, respondWith, TEXT_TYPE } from '../http/exchange.ts';
 import type { Siblings } from '../threads/siblings.ts';
 import type { HashPassword } from '../v3/auth.ts';
 import { checkRoot } from '../v3/check-root.ts';
 import * as auth from './auth.ts';
 import { roleChangeIn, userChangeIn } from './auth-changes.ts';
-import { identify } from './basic-logins.ts';
+import { authenticate } from './basic-logins.ts';
 import { readBody } from './body.ts';
 import { FORM_BYTES_MAX } from './form.ts';
 import { Keys } from './keys.ts';
 import * as members from './members.ts';
-import { allowsMethod, answerError, answerJson, MessageError } from './messages.ts';
-import { drawToken, keyOfToken } from './registry.ts';
-import { StoreCounts, type StoreFacts, showCounts, tellFollowers, tellSelf } from './stats.ts';
+import { allowsMethod, MessageError, respondError, respondJson } from './messages.ts';
+import { createDiscoveryToken, keyOfToken } from './registry.ts';
+import {
+  getLeaderStats,
+  getSelfStats,
+  StoreCounts,
+  type StoreCountsSnapshot,
+  showCounts,
+} from './stats.ts';
 
 const KEYS = '/v2/keys';
 
@@ -27,15 +33,15 @@ const KEYS = '/v2/keys';
 const JSON_BYTES_MAX = 1024 * 1024;
 
 /** A handler's result: the response body and its status, which defaults to 200. */
-type Answer = { readonly status?: number; readonly text: string };
+type HandlerResult = { readonly status?: number; readonly text: string };
 
 /** A request with its complete body. */
-type Asked = {
+type V2Request = {
   readonly exchange: Exchange;
   readonly method: string;
   /** The part of the path after the endpoint's name. */
   readonly rest: string;
-  readonly by: Behalf;
+  readonly caller: Caller;
   readonly body: string;
 };
 
@@ -47,7 +53,7 @@ export class V2Api {
   readonly #budget: Budget;
   readonly #keys: Keys;
   readonly #counts: StoreCounts = new StoreCounts();
-  readonly #askCounts: () => Promise<readonly StoreFacts[]>;
+  readonly #collectCounts: () => Promise<readonly StoreCountsSnapshot[]>;
   readonly #clusterHeader: { readonly 'x-etcd-cluster-id': string };
   readonly #startedMs: number;
 
@@ -57,7 +63,7 @@ export class V2Api {
     const shareBytes = node.memory.unfinishedBytesMax / siblings.threadCount;
     this.#budget = { heldBytes: 0, heldBytesMax: Math.max(shareBytes, FORM_BYTES_MAX) };
     this.#keys = new Keys(node, this.#budget, this.#counts);
-    this.#askCounts = siblings.share('v2', () => this.#counts.facts());
+    this.#collectCounts = siblings.share('v2', () => this.#counts.snapshot());
     this.#clusterHeader = { 'x-etcd-cluster-id': node.clusterId.toString(16) };
     this.#startedMs = node.clock.wallMs();
   }
@@ -92,29 +98,29 @@ export class V2Api {
   #serveNew(exchange: Exchange): void {
     if (!allowsMethod(exchange, ['GET', 'PUT', 'POST'])) return;
     const type = { 'content-type': 'text/plain; charset=utf-8' };
-    this.#answer(exchange, '', type, async ({ by }) => ({
-      text: await drawToken(this.#node, by, exchange),
+    this.#respond(exchange, '', type, async ({ caller }) => ({
+      text: await createDiscoveryToken(this.#node, caller, exchange),
     }));
   }
 
   #serveMachines(exchange: Exchange): void {
     if (!allowsMethod(exchange, ['GET', 'HEAD'])) return;
     void members.listMachines(this.#node).then(
-      (text) => answerWith(exchange, 200, { 'content-type': TEXT_TYPE }, text),
-      (error: unknown) => answerError(exchange, error),
+      (text) => respondWith(exchange, 200, { 'content-type': TEXT_TYPE }, text),
+      (error: unknown) => respondError(exchange, error),
     );
   }
 
   #serveStats(exchange: Exchange, name: string): boolean {
     const pages: Readonly<Record<string, () => Promise<string>>> = {
-      self: () => tellSelf(this.#node, this.#startedMs),
-      leader: () => tellFollowers(this.#node),
-      store: async () => showCounts(await this.#askCounts()),
+      self: () => getSelfStats(this.#node, this.#startedMs),
+      leader: () => getLeaderStats(this.#node),
+      store: async () => showCounts(await this.#collectCounts()),
     };
     const page = Object.hasOwn(pages, name) ? pages[name] : undefined;
     if (page === undefined) return false;
     if (!allowsMethod(exchange, ['GET'])) return true;
-    this.#answer(exchange, '', {}, async () => ({ text: await page() }));
+    this.#respond(exchange, '', {}, async () => ({ text: await page() }));
     return true;
   }
 
@@ -122,25 +128,25 @@ export class V2Api {
     if (!allowsMethod(exchange, ['GET', 'POST', 'DELETE', 'PUT'])) return;
     const { method } = exchange;
     if (rest === '' && (method === 'PUT' || method === 'DELETE')) {
-      answerText(exchange, 405, 'Method Not Allowed\n', this.#clusterHeader);
+      respondText(exchange, 405, 'Method Not Allowed\n', this.#clusterHeader);
       return;
     }
-    this.#answer(exchange, rest, this.#clusterHeader, async ({ by: { asker }, body }) => {
+    this.#respond(exchange, rest, this.#clusterHeader, async ({ caller: { principal }, body }) => {
       const node = this.#node;
       if (method === 'GET') {
         if (rest === '') return { text: await members.listMembers(node) };
-        if (rest === 'leader') return { text: await members.tellLeader(node) };
+        if (rest === 'leader') return { text: await members.getLeader(node) };
         throw new MessageError(404, 'Not found');
       }
       if (method === 'DELETE') {
-        await members.removeMember(node, asker, rest);
+        await members.removeMember(node, principal, rest);
         return { status: 204, text: '' };
       }
       checkJson(exchange);
       if (method === 'POST') {
-        return { status: 201, text: await members.addMember(node, asker, body) };
+        return { status: 201, text: await members.addMember(node, principal, body) };
       }
-      await members.updateMember(node, asker, rest, body);
+      await members.updateMember(node, principal, rest, body);
       return { status: 204, text: '' };
     });
   }
@@ -150,32 +156,32 @@ export class V2Api {
     if (page !== 'users' && page !== 'roles' && path !== 'enable') return false;
     const isList = page !== 'enable' && name === '';
     if (!allowsMethod(exchange, isList ? ['GET'] : ['GET', 'PUT', 'DELETE'])) return true;
-    this.#answer(exchange, name, this.#clusterHeader, async (asked) => {
+    this.#respond(exchange, name, this.#clusterHeader, async (request) => {
       if (more.length > 0) throw new MessageError(400, 'Invalid path');
-      const call = { node: this.#node, by: asked.by, hash: this.#hash };
-      if (page === 'enable') return answerEnable(call, asked);
-      await checkRoot(this.#node, asked.by);
-      return page === 'users' ? answerUsers(call, asked) : answerRoles(call, asked);
+      const call = { node: this.#node, caller: request.caller, hash: this.#hash };
+      if (page === 'enable') return handleEnable(call, request);
+      await checkRoot(this.#node, request.caller);
+      return page === 'users' ? handleUsers(call, request) : handleRoles(call, request);
     });
     return true;
   }
 
   /** Reads the body, authenticates the caller, runs `work` and responds with its result. */
-  #answer(
+  #respond(
     exchange: Exchange,
     rest: string,
     headers: Readonly<Record<string, string>>,
-    work: (asked: Asked) => Promise<Answer>,
+    work: (request: V2Request) => Promise<HandlerResult>,
   ): void {
     const { method, origin } = exchange;
-    const fail = (error: unknown): void => answerError(exchange, error, headers);
+    const fail = (error: unknown): void => respondError(exchange, error, headers);
     const begin = (body: string): void => {
-      identify(
+      authenticate(
         this.#node,
         exchange,
-        (asker) =>
-          void work({ exchange, method, rest, by: { asker, origin }, body }).then(
-            ({ status = 200, text }) => answerJson(exchange, status, text, headers),
+        (principal) =>
+          void work({ exchange, method, rest, caller: { principal, origin }, body }).then(
+            ({ status = 200, text }) => respondJson(exchange, status, text, headers),
             fail,
           ),
         fail,
@@ -199,15 +205,18 @@ function checkJson(exchange: Exchange): void {
   throw new MessageError(415, `Bad Content-Type ${type}, accept application/json`);
 }
 
-async function answerEnable(call: auth.AuthCall, { method }: Asked): Promise<Answer> {
-  if (method === 'GET') return { text: await auth.tellEnabled(call) };
+async function handleEnable(call: auth.AuthCall, { method }: V2Request): Promise<HandlerResult> {
+  if (method === 'GET') return { text: await auth.getEnabled(call) };
   await auth.enable(call, method === 'PUT');
   return { text: '' };
 }
 
-async function answerUsers(call: auth.AuthCall, { method, rest, body }: Asked): Promise<Answer> {
+async function handleUsers(
+  call: auth.AuthCall,
+  { method, rest, body }: V2Request,
+): Promise<HandlerResult> {
   if (rest === '') return { text: await auth.listUsers(call) };
-  if (method === 'GET') return { text: await auth.tellUser(call, rest) };
+  if (method === 'GET') return { text: await auth.getUser(call, rest) };
   if (method === 'PUT') {
     const [isNew, text] = await auth.putUser(call, userChangeIn(body, rest));
     return { status: isNew ? 201 : 200, text };
@@ -216,9 +225,12 @@ async function answerUsers(call: auth.AuthCall, { method, rest, body }: Asked): 
   return { text: '' };
 }
 
-async function answerRoles(call: auth.AuthCall, { method, rest, body }: Asked): Promise<Answer> {
+async function handleRoles(
+  call: auth.AuthCall,
+  { method, rest, body }: V2Request,
+): Promise<HandlerResult> {
   if (rest === '') return { text: await auth.listRoles(call) };
-  if (method === 'GET') return { text: await auth.tellRole(call, rest) };
+  if (method === 'GET') return { text: await auth.getRole(call, rest) };
   if (method === 'PUT') {
     const [isNew, text] = await auth.putRole(call, roleChangeIn(body, rest));
     return { status: isNew ? 201 : 200, text };

@@ -9,21 +9,21 @@
 
 import { STREAM_QUEUED_BYTES_MAX } from '../../../include/gateway.ts';
 import { V2_WAIT_EVENTS_MAX, type V2Event, type V2WaitRequest } from '../../../include/kvstore.ts';
-import type { SpokenFor, V2Reply } from '../../../include/rpc.ts';
+import type { ForwardedPrincipal, V2Reply } from '../../../include/rpc.ts';
 import { V2Wait, type V2WaitSink } from '../../client/operations/v2-wait.ts';
-import type { Asks } from '../calls/asks.ts';
+import type { PendingRequests } from '../calls/asks.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { CORS_HEADERS, type Exchange } from '../http/exchange.ts';
 import { showEvent } from './event-json.ts';
-import { keysHeaders, refusalOf, refuseKeys } from './refusals.ts';
+import { keysErrorOf, keysHeaders, respondKeysError } from './refusals.ts';
 import type { StoreCounts } from './stats.ts';
 
 /** The context of a v2 watch request. */
 export type WaitCall = {
   readonly node: NodeClient;
   readonly exchange: Exchange;
-  readonly asks: Asks;
-  readonly asker: SpokenFor | undefined;
+  readonly pendingRequests: PendingRequests;
+  readonly principal: ForwardedPrincipal | undefined;
   /** The value of the `x-etcd-cluster-id` response header. */
   readonly clusterId: string;
   readonly isStream: boolean;
@@ -31,97 +31,98 @@ export type WaitCall = {
 };
 
 /** The path to watch and the index to start from. */
-export type Awaited = Pick<V2WaitRequest, 'path' | 'isRecursive' | 'fromIndex'>;
+export type WaitTarget = Pick<V2WaitRequest, 'path' | 'isRecursive' | 'fromIndex'>;
 
 /** Starts a watch. */
-export function startWait(call: WaitCall, awaited: Awaited): void {
+export function startWait(call: WaitCall, target: WaitTarget): void {
   const { exchange, clusterId } = call;
   let hasHead = false;
   const begin = ({ index, logIndex, term }: V2Reply): void => {
     hasHead = true;
     exchange.respond(200, { ...CORS_HEADERS, ...keysHeaders(clusterId, index, logIndex, term) });
   };
-  wait(call, awaited, {
+  wait(call, target, {
     onWaiting: (reply) => {
       begin(reply);
       // Flush the headers, so the client knows that the watch is active before any event.
       exchange.write('');
     },
-    onAnswer: (reply) => {
+    onResponse: (reply) => {
       const { refusal, index } = reply;
-      if (hasHead) return tell(call, awaited, reply);
-      if (refusal !== undefined) return refuseKeys(exchange, clusterId, { ...refusal, index });
+      if (hasHead) return writeEvents(call, target, reply);
+      if (refusal !== undefined)
+        return respondKeysError(exchange, clusterId, { ...refusal, index });
       begin(reply);
-      tell(call, awaited, reply);
+      writeEvents(call, target, reply);
     },
     onFailed: (error) => {
       if (hasHead) exchange.end();
-      else refuseKeys(exchange, clusterId, refusalOf(error));
+      else respondKeysError(exchange, clusterId, keysErrorOf(error));
     },
   });
 }
 
 /** Writes the events, then continues the stream or ends the response. */
-function tell(call: WaitCall, awaited: Awaited, { refusal, events }: V2Reply): void {
+function writeEvents(call: WaitCall, target: WaitTarget, { refusal, events }: V2Reply): void {
   const { exchange, isStream } = call;
   for (const event of events) exchange.write(showEvent(event));
   const last = events.at(-1);
   // If the history was cleared, the client gets that error on its next request.
   if (!isStream || refusal !== undefined || last === undefined) return exchange.end();
-  whenRead(exchange, () => waitOn(call, { ...awaited, fromIndex: indexOf(last) + 1 }));
+  whenDrained(exchange, () => waitOn(call, { ...target, fromIndex: indexOf(last) + 1 }));
 }
 
 /** Waits for the next events of a stream. */
-function waitOn(call: WaitCall, awaited: Awaited): void {
-  wait(call, awaited, {
+function waitOn(call: WaitCall, target: WaitTarget): void {
+  wait(call, target, {
     onWaiting: () => {},
-    onAnswer: (reply) => tell(call, awaited, reply),
+    onResponse: (reply) => writeEvents(call, target, reply),
     onFailed: () => call.exchange.end(),
   });
 }
 
 function wait(
-  { node, asker, asks, isStream, counts }: WaitCall,
-  awaited: Awaited,
-  { onWaiting, onAnswer, onFailed }: V2WaitSink,
+  { node, principal, pendingRequests, isStream, counts }: WaitCall,
+  target: WaitTarget,
+  { onWaiting, onResponse, onFailed }: V2WaitSink,
 ): void {
-  if (asks.isEnded) return;
+  if (pendingRequests.isEnded) return;
   counts.waitsCount += 1;
   const settled = (): boolean => {
     counts.waitsCount -= 1;
-    asks.delete(takeBack);
-    return !asks.isEnded;
+    pendingRequests.delete(abort);
+    return !pendingRequests.isEnded;
   };
   const wait = new V2Wait({
     router: node.router,
-    request: { ...awaited, eventsMax: isStream ? V2_WAIT_EVENTS_MAX : 1 },
-    asker,
-    drawWatchId: node.drawWatchId,
+    request: { ...target, eventsMax: isStream ? V2_WAIT_EVENTS_MAX : 1 },
+    principal,
+    nextWatchId: node.nextWatchId,
     sink: {
       onWaiting,
-      onAnswer: (reply) => {
-        if (settled()) onAnswer(reply);
+      onResponse: (reply) => {
+        if (settled()) onResponse(reply);
       },
       onFailed: (error) => {
         if (settled()) onFailed(error);
       },
     },
   });
-  const takeBack = (): void => {
+  const abort = (): void => {
     counts.waitsCount -= 1;
     wait.end();
   };
-  asks.add(takeBack);
+  pendingRequests.add(abort);
   wait.start();
 }
 
 /** Calls `goOn` once the client's backlog is small enough. */
-function whenRead(exchange: Exchange, goOn: () => void): void {
+function whenDrained(exchange: Exchange, resume: () => void): void {
   const { listener } = exchange;
-  if (listener === undefined || exchange.queuedBytes < STREAM_QUEUED_BYTES_MAX) return goOn();
+  if (listener === undefined || exchange.queuedBytes < STREAM_QUEUED_BYTES_MAX) return resume();
   const onDrain = (): void => {
     exchange.listener = listener;
-    goOn();
+    resume();
   };
   exchange.listener = { ...listener, onDrain };
 }

@@ -5,7 +5,7 @@ import { ALARM_KIND_NAMES, type Alarm, AlarmAction, AlarmKind } from '../../../i
 import { NO_NODE, type NodeStatus } from '../../../include/node.ts';
 import { type AlarmsReply, ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
 import { listAlarms } from '../../alarms.ts';
-import type { Behalf } from '../calls/asker.ts';
+import type { Caller } from '../calls/asker.ts';
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -26,10 +26,10 @@ export const ALARM_NAMES: ReadonlyMap<AlarmKind, string> = new Map([
 ]);
 
 /** Lists, raises or disarms alarms. Raising or disarming the type NONE does nothing, as in etcd. */
-export async function answerAlarm(
+export async function handleAlarm(
   node: NodeClient,
   { action, memberID, alarm }: AlarmRequest,
-  call: Behalf,
+  call: Caller,
 ): Promise<AlarmResponse> {
   const kind = [...ALARM_NAMES.keys()].find((each) => each === alarm);
   const isChange = action === AlarmAction.Raise || action === AlarmAction.Disarm;
@@ -38,8 +38,8 @@ export async function answerAlarm(
   }
   if (!isChange) {
     const reply = await node.request({ type: FrameType.AlarmList }, call);
-    const isMeant = (each: Alarm): boolean => alarm === ANY_KIND || each.kind === alarm;
-    return alarmResponse(node, { ...reply, alarms: reply.alarms.filter(isMeant) });
+    const isMatch = (each: Alarm): boolean => alarm === ANY_KIND || each.kind === alarm;
+    return alarmResponse(node, { ...reply, alarms: reply.alarms.filter(isMatch) });
   }
   await checkRoot(node, call);
   if (kind === undefined && alarm !== ANY_KIND && action === AlarmAction.Raise) {

@@ -8,20 +8,20 @@ import { randomBytes } from 'node:crypto';
 import { GATEWAY_TIMEOUT_MS, LOGIN_TIMEOUT_MS } from '../../../include/gateway.ts';
 import {
   AuthAction,
-  AuthQuestion,
+  AuthQueryKind,
   type AuthRequest,
   CLUSTER_SECRET_BYTES,
   type Permission,
   PermissionType,
 } from '../../../include/kvstore.ts';
 import {
-  type AuthAskReply,
+  type AuthQueryReply,
   ErrorCode,
   FrameType,
   KvorumError,
   LoginMethod,
 } from '../../../include/rpc.ts';
-import { type Behalf, GATEWAY } from '../calls/asker.ts';
+import { type Caller, GATEWAY_CALLER } from '../calls/asker.ts';
 import type { Call } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -56,9 +56,9 @@ function change<Request>(
   methods: Methods,
   node: NodeClient,
   method: Method<Request, { header: ResponseHeader | undefined }>,
-  requestOf: (request: Request, by: Behalf) => AuthRequest | Promise<AuthRequest>,
+  requestOf: (request: Request, caller: Caller) => AuthRequest | Promise<AuthRequest>,
 ): void {
-  methods.answering(method, async (request, call) => {
+  methods.unaryAsync(method, async (request, call) => {
     const body = await requestOf(request, call);
     const reply = await node.request({ type: FrameType.Auth, body }, call);
     return { header: node.header(reply) };
@@ -66,16 +66,16 @@ function change<Request>(
 }
 
 /** Queries users and roles linearizably. On its own, a node would return its local state. */
-export async function askAuth(
+export async function queryAuth(
   node: NodeClient,
-  question: AuthQuestion,
+  question: AuthQueryKind,
   name: string,
-  by: Behalf,
-): Promise<AuthAskReply> {
+  caller: Caller,
+): Promise<AuthQueryReply> {
   // After a linearizable read, the local node has applied every acknowledged change.
-  await node.askOwn({ type: FrameType.MemberList, body: { serializable: false } });
+  await node.requestLocal({ type: FrameType.MemberList, body: { serializable: false } });
   const body = { question, name };
-  return node.askOwn({ type: FrameType.AuthAsk, body }, GATEWAY_TIMEOUT_MS, by);
+  return node.requestLocal({ type: FrameType.AuthAsk, body }, GATEWAY_TIMEOUT_MS, caller);
 }
 
 function addStatus(methods: Methods, node: NodeClient): void {
@@ -84,33 +84,36 @@ function addStatus(methods: Methods, node: NodeClient): void {
     secret: randomBytes(CLUSTER_SECRET_BYTES),
   }));
   change(methods, node, AuthService.AuthDisable, () => ({ action: AuthAction.Disable }));
-  methods.answering(AuthService.AuthStatus, async () => {
+  methods.unaryAsync(AuthService.AuthStatus, async () => {
     // Needs no credentials: a client must be able to find out whether it has to log in.
-    const { status, ...reply } = await askAuth(node, AuthQuestion.Status, '', GATEWAY);
+    const { status, ...reply } = await queryAuth(node, AuthQueryKind.Status, '', GATEWAY_CALLER);
     const { isEnabled: enabled, revision: authRevision } = status;
     return { header: node.header(reply), enabled, authRevision };
   });
-  methods.answering(AuthService.Authenticate, (request, call) => logIn(node, request, call));
+  methods.unaryAsync(AuthService.Authenticate, (request, call) => logIn(node, request, call));
 }
 
 async function logIn(
   node: NodeClient,
   { name: user, password }: AuthenticateRequest,
-  { origin, asks }: Call<AuthenticateResponse>,
+  { origin, pendingRequests }: Call<AuthenticateResponse>,
 ): Promise<AuthenticateResponse> {
   const method = LoginMethod.Password;
   const body = { method, user, password, origin, wantsToken: true };
-  const by = { asker: undefined, asks };
-  const reply = await node.request({ type: FrameType.Login, body }, by, LOGIN_TIMEOUT_MS);
+  const caller = { principal: undefined, pendingRequests };
+  const reply = await node.request({ type: FrameType.Login, body }, caller, LOGIN_TIMEOUT_MS);
   return { header: node.header(reply), token: reply.token };
 }
 
 function addUsers(methods: Methods, node: NodeClient, hashPassword: HashPassword): void {
   /** Returns the hash to store. As in etcd, `password` takes precedence over `hashedPassword`. */
-  const hashOf = async (request: AuthUserChangePasswordRequest, by: Behalf): Promise<string> => {
+  const hashOf = async (
+    request: AuthUserChangePasswordRequest,
+    caller: Caller,
+  ): Promise<string> => {
     const { password, hashedPassword } = request;
     // Hashing is expensive, so check the permission first.
-    await checkRoot(node, by);
+    await checkRoot(node, caller);
     if (password === '' && hashedPassword !== '') return decodeHashedPassword(hashedPassword);
     return hashPassword(password);
   };
@@ -138,12 +141,12 @@ function addUsers(methods: Methods, node: NodeClient, hashPassword: HashPassword
     user,
     role,
   }));
-  methods.answering(AuthService.UserGet, async ({ name }, call) => {
-    const { names, ...reply } = await askAuth(node, AuthQuestion.UserGet, name, call);
+  methods.unaryAsync(AuthService.UserGet, async ({ name }, call) => {
+    const { names, ...reply } = await queryAuth(node, AuthQueryKind.UserGet, name, call);
     return { header: node.header(reply), roles: [...names] };
   });
-  methods.answering(AuthService.UserList, async (_request, call) => {
-    const { names, ...reply } = await askAuth(node, AuthQuestion.UserList, '', call);
+  methods.unaryAsync(AuthService.UserList, async (_request, call) => {
+    const { names, ...reply } = await queryAuth(node, AuthQueryKind.UserList, '', call);
     return { header: node.header(reply), users: [...names] };
   });
 }
@@ -171,13 +174,13 @@ function addRoles(methods: Methods, node: NodeClient): void {
     key,
     rangeEnd,
   }));
-  methods.answering(AuthService.RoleGet, async ({ role }, call) => {
-    const { permissions, ...reply } = await askAuth(node, AuthQuestion.RoleGet, role, call);
+  methods.unaryAsync(AuthService.RoleGet, async ({ role }, call) => {
+    const { permissions, ...reply } = await queryAuth(node, AuthQueryKind.RoleGet, role, call);
     const perm = permissions.filter(({ isDenial }) => !isDenial).map(permissionMessage);
     return { header: node.header(reply), perm };
   });
-  methods.answering(AuthService.RoleList, async (_request, call) => {
-    const { names, ...reply } = await askAuth(node, AuthQuestion.RoleList, '', call);
+  methods.unaryAsync(AuthService.RoleList, async (_request, call) => {
+    const { names, ...reply } = await queryAuth(node, AuthQueryKind.RoleList, '', call);
     return { header: node.header(reply), roles: [...names] };
   });
 }

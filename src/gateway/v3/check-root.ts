@@ -1,19 +1,19 @@
 /** Checks for root permission where no request to the node would enforce it. */
 
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
-import { AuthQuestion, ROOT } from '../../../include/kvstore.ts';
+import { AuthQueryKind, ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type KvorumError } from '../../../include/rpc.ts';
-import type { Behalf } from '../calls/asker.ts';
+import type { Caller } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
 /**
  * Rejects unless the caller has root permission or authentication is disabled. It looks up the user
  * root, which is a root-only query. That user always exists when authentication is enabled.
  */
-export async function checkRoot(node: NodeClient, by: Behalf): Promise<void> {
-  const body = { question: AuthQuestion.UserGet, name: ROOT };
+export async function checkRoot(node: NodeClient, caller: Caller): Promise<void> {
+  const body = { question: AuthQueryKind.UserGet, name: ROOT };
   const question = { type: FrameType.AuthAsk, body } as const;
-  await node.askOwn(question, GATEWAY_TIMEOUT_MS, by).catch((error: KvorumError) => {
+  await node.requestLocal(question, GATEWAY_TIMEOUT_MS, caller).catch((error: KvorumError) => {
     if (error.code !== ErrorCode.UserNotFound) throw error;
   });
 }

@@ -10,16 +10,16 @@ import {
 } from '../../../include/node.ts';
 import {
   ErrorCode,
+  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   type MemberStep,
   MemberStepKind,
   type MembersReport,
   type ReplyHeader,
-  type SpokenFor,
 } from '../../../include/rpc.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
-import { GATEWAY } from '../calls/asker.ts';
+import { GATEWAY_CALLER } from '../calls/asker.ts';
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { Methods } from '../calls/methods.ts';
@@ -40,40 +40,40 @@ export const NO_STEP: Omit<MemberStep, 'kind'> = {
 
 /** Registers the Cluster service. */
 export function addCluster(methods: Methods, node: NodeClient): void {
-  methods.answering(ClusterService.MemberList, async ({ linearizable }, call) => {
+  methods.unaryAsync(ClusterService.MemberList, async ({ linearizable }, call) => {
     const body = { serializable: !linearizable };
     const reply = await node.request({ type: FrameType.MemberList, body }, call);
     return { header: headerOf(node, reply), members: membersOf(node, reply) };
   });
-  methods.answering(ClusterService.MemberAdd, async ({ peerURLs, isLearner }, { asker }) => {
-    const step = { ...NO_STEP, kind: MemberStepKind.Add, ...placeOf(peerURLs), isLearner };
-    const reply = await changeMembers(node, asker, step);
+  methods.unaryAsync(ClusterService.MemberAdd, async ({ peerURLs, isLearner }, { principal }) => {
+    const step = { ...NO_STEP, kind: MemberStepKind.Add, ...peerAddressOf(peerURLs), isLearner };
+    const reply = await changeMembers(node, principal, step);
     const members = membersOf(node, reply);
     const id = memberIdOf(node.clusterId, reply.added[0] ?? NO_NODE);
     const member = members.find((each) => each.ID === id);
     return { header: headerOf(node, reply), member, members };
   });
-  methods.answering(ClusterService.MemberRemove, async ({ ID: id }, { asker }) => {
-    await checkRoot(node, { asker });
+  methods.unaryAsync(ClusterService.MemberRemove, async ({ ID: id }, { principal }) => {
+    await checkRoot(node, { principal });
     const kind = MemberStepKind.Remove;
-    const reply = await changeMembers(node, asker, {
+    const reply = await changeMembers(node, principal, {
       ...NO_STEP,
       kind,
       id: await nodeIdOf(node, id),
     });
     return { header: headerOf(node, reply), members: membersOf(node, reply) };
   });
-  methods.answering(ClusterService.MemberUpdate, async ({ ID: id, peerURLs }, { asker }) => {
-    await checkRoot(node, { asker });
+  methods.unaryAsync(ClusterService.MemberUpdate, async ({ ID: id, peerURLs }, { principal }) => {
+    await checkRoot(node, { principal });
     const kind = MemberStepKind.Update;
     const named = { ...NO_STEP, kind, id: await nodeIdOf(node, id) };
-    const reply = await changeMembers(node, asker, { ...named, ...placeOf(peerURLs) });
+    const reply = await changeMembers(node, principal, { ...named, ...peerAddressOf(peerURLs) });
     return { header: headerOf(node, reply), members: membersOf(node, reply) };
   });
-  methods.answering(ClusterService.MemberPromote, async ({ ID: id }, { asker }) => {
-    await checkRoot(node, { asker });
+  methods.unaryAsync(ClusterService.MemberPromote, async ({ ID: id }, { principal }) => {
+    await checkRoot(node, { principal });
     const kind = MemberStepKind.Promote;
-    const reply = await changeMembers(node, asker, {
+    const reply = await changeMembers(node, principal, {
       ...NO_STEP,
       kind,
       id: await nodeIdOf(node, id),
@@ -85,18 +85,22 @@ export function addCluster(methods: Methods, node: NodeClient): void {
 /** Returns the node ID for an etcd member ID. @throws KvorumError MemberNotFound */
 export async function nodeIdOf(node: NodeClient, memberId: bigint): Promise<NodeId> {
   const body = { serializable: true };
-  const reply = await node.request({ type: FrameType.MemberList, body }, GATEWAY);
-  const isMeant = ({ id }: MemberRecord): boolean => memberIdOf(node.clusterId, id) === memberId;
-  const found = rosterOf(reply).members.find(isMeant);
+  const reply = await node.request({ type: FrameType.MemberList, body }, GATEWAY_CALLER);
+  const isMatch = ({ id }: MemberRecord): boolean => memberIdOf(node.clusterId, id) === memberId;
+  const found = rosterOf(reply).members.find(isMatch);
   if (found === undefined) throw new KvorumError(ErrorCode.MemberNotFound);
   return found.id;
 }
 
 /** Requests a membership change of one step. */
-export function changeMembers(node: NodeClient, asker: SpokenFor | undefined, step: MemberStep) {
+export function changeMembers(
+  node: NodeClient,
+  principal: ForwardedPrincipal | undefined,
+  step: MemberStep,
+) {
   const body = { steps: [step], force: false };
   // The change continues even if the client disconnects.
-  return node.request({ type: FrameType.MemberChange, body }, { asker });
+  return node.request({ type: FrameType.MemberChange, body }, { principal });
 }
 
 /** Builds the header of a Cluster response, which carries no revision. */
@@ -135,12 +139,12 @@ export function rosterOf({ configuration }: MembersReport): Roster {
  * @throws KvorumError InvalidPeerUrl
  * @throws RpcError if the URLs name several addresses, because only one can be stored
  */
-export function placeOf(urls: readonly string[]): { address: string; port: number } {
+export function peerAddressOf(urls: readonly string[]): { address: string; port: number } {
   const [first, ...others] = urls.map(parsePeerUrl);
   if (first === undefined) throw new KvorumError(ErrorCode.InvalidPeerUrl);
   if (others.some(({ host, port }) => host !== first.host || port !== first.port)) {
-    const why = `kvorum: ${urls.length} peer URLs were given, but a member can have only one`;
-    throw new RpcError(GrpcCode.InvalidArgument, why);
+    const reason = `kvorum: ${urls.length} peer URLs were given, but a member can have only one`;
+    throw new RpcError(GrpcCode.InvalidArgument, reason);
   }
   return { address: first.host, port: first.port };
 }

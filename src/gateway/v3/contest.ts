@@ -21,14 +21,14 @@ import {
 } from '../../../include/kvstore.ts';
 import {
   ErrorCode,
+  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   type RangeReply,
   type ReplyHeader,
-  type SpokenFor,
   type TxnReply,
 } from '../../../include/rpc.ts';
-import { WatchTask } from '../../client/operations/watcher.ts';
+import { IterableWatch } from '../../client/operations/watcher.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
 import { type Call, RpcError, statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -39,7 +39,10 @@ const LEASE_SECONDS = 60;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
 /** A contender's principal and the node that serves it. */
-export type Party = { readonly node: NodeClient; readonly asker: SpokenFor | undefined };
+export type Contender = {
+  readonly node: NodeClient;
+  readonly principal: ForwardedPrincipal | undefined;
+};
 
 /** A contender's key in the queue of a lock or an election. */
 export type Claim = {
@@ -55,24 +58,24 @@ export type Claim = {
 
 /** Joins the queue for a name, or finds the lease's existing key in that queue. */
 export async function claim(
-  party: Party,
+  contender: Contender,
   request: { readonly name: Buffer; readonly lease: bigint },
   value: Buffer,
 ): Promise<Claim> {
-  const lease = await leaseOrGrant(party, request.lease);
+  const lease = await leaseOrGrant(contender, request.lease);
   const prefix = prefixOf(request.name);
   const key = Buffer.concat([prefix, Buffer.from(lease.toString(16))]);
-  const head = await ifCreatedAt(party, key, 0, [putOp(key, value, lease)], [getOp(key)]);
+  const head = await ifCreatedAt(contender, key, 0, [putOp(key, value, lease)], [getOp(key)]);
   const earlier = firstPairOf(head);
   const createRevision = earlier?.createRevision ?? head.revision;
   return { prefix, key, lease, createRevision, earlierValue: earlier?.value, head };
 }
 
 /** Returns the lease of a request, or a new one if it names none. */
-export async function leaseOrGrant(party: Party, lease: bigint): Promise<bigint> {
+export async function leaseOrGrant(contender: Contender, lease: bigint): Promise<bigint> {
   if (lease !== 0n) return lease;
   const body = { id: 0n, ttlSeconds: LEASE_SECONDS };
-  return (await party.node.request({ type: FrameType.LeaseGrant, body }, party)).id;
+  return (await contender.node.request({ type: FrameType.LeaseGrant, body }, contender)).id;
 }
 
 /** Returns the prefix of all queue keys for a name. */
@@ -86,26 +89,26 @@ export function prefixOf(name: Buffer): Buffer {
  * @param lostMessage the error if the claim's key is gone: its lease expired, or it was deleted
  * @returns the header of a revision at which the claim was the oldest; undefined if the call ended
  */
-export async function waitForTurn(
-  party: Party,
+export async function waitUntilOldest(
+  contender: Contender,
   own: Claim,
   call: Call<never>,
   lostMessage: string,
 ): Promise<ReplyHeader | undefined> {
   try {
     while (!call.isEnded) {
-      const look = await readPredecessor(party, own, call);
+      const reply = await readPredecessor(contender, own, call);
       if (call.isEnded) break;
-      if (!look.succeeded) throw new RpcError(GrpcCode.Unknown, lostMessage);
-      const predecessor = firstPairOf(look);
-      if (predecessor === undefined) return look;
-      await waitForDeletion(party, predecessor.key, look.revision + 1, call);
+      if (!reply.succeeded) throw new RpcError(GrpcCode.Unknown, lostMessage);
+      const predecessor = firstPairOf(reply);
+      if (predecessor === undefined) return reply;
+      await waitForDeletion(contender, predecessor.key, reply.revision + 1, call);
     }
   } catch (error) {
-    void withdraw(party, own).catch(() => undefined); // expires with its lease instead
+    void withdraw(contender, own).catch(() => undefined); // expires with its lease instead
     throw error;
   }
-  await withdraw(party, own);
+  await withdraw(contender, own);
   return undefined;
 }
 
@@ -113,7 +116,7 @@ export async function waitForTurn(
  * Reads the key just before a claim, on the condition that the claim still exists. Both must be
  * read at one revision: a waiter whose key is gone also finds no predecessor.
  */
-function readPredecessor(party: Party, own: Claim, call: Call<never>): Promise<TxnReply> {
+function readPredecessor(contender: Contender, own: Claim, call: Call<never>): Promise<TxnReply> {
   const { prefix, key, createRevision } = own;
   const request = firstByCreation(prefix, {
     sortOrder: SortOrder.Descend,
@@ -122,24 +125,28 @@ function readPredecessor(party: Party, own: Claim, call: Call<never>): Promise<T
   });
   const success = [{ kind: OpKind.Range, request }];
   const body = { compares: [createdAt(key, createRevision)], success, failure: [] };
-  const { asker, node } = party;
-  return node.request({ type: FrameType.Txn, body }, { asker, asks: call.asks });
+  const { principal, node } = contender;
+  return node.request(
+    { type: FrameType.Txn, body },
+    { principal, pendingRequests: call.pendingRequests },
+  );
 }
 
 /**
  * Deletes a claim's key. A key that an earlier call created stays if it is the oldest: that call
  * may have told its client that it holds the lock.
  */
-function withdraw(party: Party, own: Claim): Promise<unknown> {
+function withdraw(contender: Contender, own: Claim): Promise<unknown> {
   const { prefix, key, createRevision, earlierValue } = own;
-  if (earlierValue === undefined) return ifCreatedAt(party, key, createRevision, [deleteOp(key)]);
+  if (earlierValue === undefined)
+    return ifCreatedAt(contender, key, createRevision, [deleteOp(key)]);
   const isOldest: Compare = {
     ...createdAt(prefix, createRevision - 1),
     rangeEnd: prefixEnd(prefix),
     result: CompareResult.Greater,
   };
   const request = { compares: [isOldest], success: [], failure: [deleteOp(key)] };
-  return ifCreatedAt(party, key, createRevision, [{ kind: OpKind.Txn, request }]);
+  return ifCreatedAt(contender, key, createRevision, [{ kind: OpKind.Txn, request }]);
 }
 
 function firstPairOf({ results: [first] }: TxnReply): KeyValue | undefined {
@@ -148,25 +155,28 @@ function firstPairOf({ results: [first] }: TxnReply): KeyValue | undefined {
 
 /** Reads the oldest key-value pair under a prefix. */
 export async function readOldest(
-  party: Party,
+  contender: Contender,
   prefix: Buffer,
   call: Call<never>,
 ): Promise<RangeReply> {
   const body = firstByCreation(prefix, { sortOrder: SortOrder.Ascend });
-  const { asker, node } = party;
-  return node.request({ type: FrameType.Range, body }, { asker, asks: call.asks });
+  const { principal, node } = contender;
+  return node.request(
+    { type: FrameType.Range, body },
+    { principal, pendingRequests: call.pendingRequests },
+  );
 }
 
 /** Runs a transaction conditional on a key's create revision. 0 means that the key is absent. */
 export async function ifCreatedAt(
-  party: Party,
+  contender: Contender,
   key: Buffer,
   revision: number,
   success: readonly TxnOp[],
   failure: readonly TxnOp[] = [],
 ): Promise<TxnReply> {
   const body = { compares: [createdAt(key, revision)], success, failure };
-  return party.node.request({ type: FrameType.Txn, body }, party);
+  return contender.node.request({ type: FrameType.Txn, body }, contender);
 }
 
 function createdAt(key: Buffer, revision: number): Compare {
@@ -200,41 +210,41 @@ export function deleteOp(key: Buffer): TxnOp {
 
 /** Watches a key or range from a revision. The caller must close the watch. */
 export function watchFrom(
-  party: Party,
+  contender: Contender,
   key: Buffer,
   rangeEnd: Buffer,
   startRevision: number,
-): WatchTask {
+): IterableWatch {
   const kinds = { prevKv: false, noPut: false, noDelete: false, progressNotify: false };
-  const { asker, node } = party;
-  return new WatchTask({
+  const { principal, node } = contender;
+  return new IterableWatch({
     router: node.router,
-    asker,
+    principal,
     only: node.endpoint,
-    drawWatchId: node.drawWatchId,
+    nextWatchId: node.nextWatchId,
     request: { key, rangeEnd, startRevision, ...kinds },
   });
 }
 
 /** Runs a lock or election handler. Reports every error as Unknown, with etcd's message. */
-export function contest(
+export function runAsContender(
   node: NodeClient,
   call: Call<never>,
-  run: (party: Party) => Promise<void>,
+  run: (contender: Contender) => Promise<void>,
 ): void {
-  run({ node, asker: call.asker }).catch((error) => {
+  run({ node, principal: call.principal }).catch((error) => {
     const { message } = statusOfError(error);
     call.end({ code: GrpcCode.Unknown, message });
   });
 }
 
 async function waitForDeletion(
-  party: Party,
+  contender: Contender,
   key: Buffer,
   revision: number,
   call: Call<never>,
 ): Promise<void> {
-  const watch = watchFrom(party, Buffer.from(key), NO_RANGE_END, revision);
+  const watch = watchFrom(contender, Buffer.from(key), NO_RANGE_END, revision);
   call.onEnded = () => void watch.close();
   for await (const { events } of watch) {
     if (events.some((event) => event.kind === EventKind.Delete)) break;

@@ -6,14 +6,14 @@
 import { type EtcdRelease, GrpcCode } from '../../../include/gateway.ts';
 import { DowngradeAction } from '../../../include/kvstore.ts';
 import type { NodeStatus } from '../../../include/node.ts';
-import { releaseBefore } from '../../../include/release.ts';
+import { previousRelease } from '../../../include/release.ts';
 import { ErrorCode, FrameType, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { type Call, RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { DowngradeInfo, DowngradeRequest, DowngradeResponse } from '../schema/maintenance.ts';
 
 /** Handles a Downgrade request. The response has the cluster version from before the request. */
-export async function answerDowngrade(
+export async function handleDowngrade(
   node: NodeClient,
   release: EtcdRelease,
   { action, version: target }: DowngradeRequest,
@@ -27,7 +27,7 @@ export async function answerDowngrade(
   if (isCancel) await requireDowngrade(node, release, call);
   const body = { action: known, version: isCancel ? 0 : await targetOf(node, release, target) };
   const reply = await node.request({ type: FrameType.Downgrade, body }, call);
-  const minor = reply.clusterVersion < PROTOCOL_VERSION ? release.before : release.minor;
+  const minor = reply.clusterVersion < PROTOCOL_VERSION ? release.previousMinor : release.minor;
   // etcd 3.5 includes the patch level.
   const version = release.isBefore36 ? `${minor}.0` : minor;
   return { header: node.header(reply), version };
@@ -36,10 +36,10 @@ export async function answerDowngrade(
 /** Returns the downgrade state for Status: whether the cluster can run the previous release. */
 export function downgradeInfo(
   { clusterVersion, protocolVersion }: NodeStatus,
-  { before }: EtcdRelease,
+  { previousMinor }: EtcdRelease,
 ): DowngradeInfo {
   const enabled = clusterVersion < protocolVersion;
-  return { enabled, targetVersion: enabled ? `${before}.0` : '' };
+  return { enabled, targetVersion: enabled ? `${previousMinor}.0` : '' };
 }
 
 /** etcd rejects a cancellation when there is no downgrade, whereas a node accepts it. */
@@ -58,10 +58,10 @@ async function requireDowngrade(
 async function targetOf(node: NodeClient, release: EtcdRelease, version: string): Promise<number> {
   const minor = /^(\d+\.\d+)(?:\.\d+\S*)?$/.exec(version)?.[1];
   if (minor === undefined) {
-    const why = 'etcdserver: wrong downgrade target version format';
-    throw new RpcError(GrpcCode.InvalidArgument, why);
+    const reason = 'etcdserver: wrong downgrade target version format';
+    throw new RpcError(GrpcCode.InvalidArgument, reason);
   }
-  if (minor !== release.before) throw new KvorumError(ErrorCode.DowngradeTargetInvalid);
+  if (minor !== release.previousMinor) throw new KvorumError(ErrorCode.DowngradeTargetInvalid);
   const { clusterVersion } = await node.status();
-  return releaseBefore(clusterVersion)?.protocolVersion ?? 0;
+  return previousRelease(clusterVersion)?.protocolVersion ?? 0;
 }

@@ -16,16 +16,16 @@ import {
   type LeaderResponse,
 } from '../schema/v3election.ts';
 import {
+  type Contender,
   claim,
-  contest,
   deleteOp,
   ifCreatedAt,
   leaseOrGrant,
-  type Party,
   prefixOf,
   putOp,
   readOldest,
-  waitForTurn,
+  runAsContender,
+  waitUntilOldest,
   watchFrom,
 } from './contest.ts';
 import { pairOf } from './kv-responses.ts';
@@ -35,78 +35,88 @@ const NOT_LEADER = 'election: not leader';
 /** Registers the Election service. */
 export function addElection(methods: Methods, node: NodeClient): void {
   methods.blocking(ElectionService.Campaign, (request, call) => {
-    contest(node, call, (party) => campaign(party, request, call));
+    runAsContender(node, call, (contender) => campaign(contender, request, call));
   });
   methods.unary(ElectionService.Proclaim, (request, call) => {
-    contest(node, call, async (party) => {
-      const head = await proclaim(party, leaderOf(request.leader), request.value);
-      call.answer({ header: node.header(head) });
+    runAsContender(node, call, async (contender) => {
+      const head = await proclaim(contender, leaderOf(request.leader), request.value);
+      call.respond({ header: node.header(head) });
     });
   });
   methods.unary(ElectionService.Leader, (request, call) => {
-    contest(node, call, async (party) => call.answer(await leader(party, request.name, call)));
+    runAsContender(node, call, async (contender) =>
+      call.respond(await leader(contender, request.name, call)),
+    );
   });
   methods.unary(ElectionService.Observe, (request, call) => {
-    contest(node, call, (party) => observe(party, request.name, call));
+    runAsContender(node, call, (contender) => observe(contender, request.name, call));
   });
   methods.unary(ElectionService.Resign, (request, call) => {
-    contest(node, call, async (party) => {
-      const head = await resign(party, leaderOf(request.leader));
-      call.answer({ header: node.header(head) });
+    runAsContender(node, call, async (contender) => {
+      const head = await resign(contender, leaderOf(request.leader));
+      call.respond({ header: node.header(head) });
     });
   });
 }
 
 async function campaign(
-  party: Party,
+  contender: Contender,
   request: CampaignRequest,
   call: Call<CampaignResponse>,
 ): Promise<void> {
   const { name, value } = request;
-  const own = await claim(party, request, value);
+  const own = await claim(contender, request, value);
   const leader = { name, key: own.key, rev: own.createRevision, lease: own.lease };
-  if (own.earlierValue?.equals(value) === false) await proclaim(party, leader, value);
-  const head = await waitForTurn(party, own, call, NOT_LEADER);
-  if (head !== undefined) call.answer({ header: party.node.header(own.head), leader });
+  if (own.earlierValue?.equals(value) === false) await proclaim(contender, leader, value);
+  const head = await waitUntilOldest(contender, own, call, NOT_LEADER);
+  if (head !== undefined) call.respond({ header: contender.node.header(own.head), leader });
 }
 
-async function proclaim(party: Party, leader: LeaderKey, value: Buffer): Promise<ReplyHeader> {
+async function proclaim(
+  contender: Contender,
+  leader: LeaderKey,
+  value: Buffer,
+): Promise<ReplyHeader> {
   const { key, rev } = leader;
   // Without a lease the key would outlive its leader and block the election forever.
-  const lease = await leaseOrGrant(party, leader.lease);
-  const reply = await ifCreatedAt(party, key, rev, [putOp(key, value, lease)]);
+  const lease = await leaseOrGrant(contender, leader.lease);
+  const reply = await ifCreatedAt(contender, key, rev, [putOp(key, value, lease)]);
   if (reply.succeeded) return reply;
   throw new RpcError(GrpcCode.Unknown, NOT_LEADER);
 }
 
 async function leader(
-  party: Party,
+  contender: Contender,
   name: Buffer,
   call: Call<LeaderResponse>,
 ): Promise<LeaderResponse> {
-  const look = await readOldest(party, prefixOf(name), call);
-  const kv = look.kvs[0];
+  const reply = await readOldest(contender, prefixOf(name), call);
+  const kv = reply.kvs[0];
   if (kv === undefined) throw new RpcError(GrpcCode.Unknown, 'election: no leader');
-  return { header: party.node.header(look), kv: pairOf(kv) };
+  return { header: contender.node.header(reply), kv: pairOf(kv) };
 }
 
-function resign(party: Party, { key, rev }: LeaderKey): Promise<ReplyHeader> {
-  return ifCreatedAt(party, key, rev, [deleteOp(key)]);
+function resign(contender: Contender, { key, rev }: LeaderKey): Promise<ReplyHeader> {
+  return ifCreatedAt(contender, key, rev, [deleteOp(key)]);
 }
 
 /** Streams the current leader, each value that it proclaims, and each new leader. */
-async function observe(party: Party, name: Buffer, call: Call<LeaderResponse>): Promise<void> {
+async function observe(
+  contender: Contender,
+  name: Buffer,
+  call: Call<LeaderResponse>,
+): Promise<void> {
   const prefix = prefixOf(Buffer.from(name));
   const send = (header: ReplyHeader['revision'], kv: KeyValue): void =>
-    call.send({ header: party.node.headerAt(header), kv });
+    call.send({ header: contender.node.headerAt(header), kv });
   while (!call.isEnded) {
-    const look = await readOldest(party, prefix, call);
-    const found = look.kvs[0];
-    const { revision } = look;
+    const reply = await readOldest(contender, prefix, call);
+    const found = reply.kvs[0];
+    const { revision } = reply;
     const key = found?.key;
     if (found !== undefined) send(revision, pairOf(found));
     const end = key === undefined ? prefixEnd(prefix) : NO_RANGE_END;
-    const watch = watchFrom(party, Buffer.from(key ?? prefix), end, revision + 1);
+    const watch = watchFrom(contender, Buffer.from(key ?? prefix), end, revision + 1);
     call.onEnded = () => void watch.close();
     if (call.isEnded) await watch.close();
     for await (const { events } of watch) {

@@ -25,12 +25,12 @@ type Status = typeof SERVING | typeof NOT_SERVING;
 /** Registers the Health service. */
 export function addHealth(methods: Methods, node: NodeClient, clock: Pick<Clock, 'every'>): void {
   const check = (): Promise<Status> =>
-    node.askOwn({ type: FrameType.Status }, LIVE_TIMEOUT_MS).then(
+    node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS).then(
       (status) => (isStalled(status) ? NOT_SERVING : SERVING),
       () => NOT_SERVING,
     );
   const watchers = new HealthWatchers(check, clock);
-  methods.answering(HealthService.Check, async ({ service }) => {
+  methods.unaryAsync(HealthService.Check, async ({ service }) => {
     if (service === '') return { status: await check() };
     throw new RpcError(GrpcCode.NotFound, 'unknown service');
   });

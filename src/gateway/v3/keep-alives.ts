@@ -37,7 +37,7 @@ type Stream = {
 export class KeepAlives {
   readonly #node: NodeClient;
   /** Streams with queued renewals, in the order of their turns. */
-  readonly #turns: Ring<Stream> = new Ring();
+  readonly #roundRobin: Ring<Stream> = new Ring();
   #queuedCount = 0;
   #inFlightCount = 0;
   #isSending = false;
@@ -60,8 +60,8 @@ export class KeepAlives {
 
   #add(stream: Stream, id: bigint): void {
     const hasCapacity = this.#inFlightCount < RENEWALS_IN_FLIGHT_MAX;
-    if (hasCapacity && this.#turns.count === 0) return this.#send(stream, id);
-    if (stream.queued.count === 0) this.#turns.push(stream);
+    if (hasCapacity && this.#roundRobin.count === 0) return this.#send(stream, id);
+    if (stream.queued.count === 0) this.#roundRobin.push(stream);
     stream.queued.push(id);
     this.#queuedCount += 1;
     if (this.#queuedCount + this.#inFlightCount > RENEWALS_WAITING_MAX) this.#endLongest();
@@ -69,9 +69,9 @@ export class KeepAlives {
   }
 
   #endLongest(): void {
-    let longest = this.#turns.peek()!;
-    for (let slot = 1; slot < this.#turns.count; slot += 1) {
-      const stream = this.#turns.at(slot)!;
+    let longest = this.#roundRobin.peek()!;
+    for (let slot = 1; slot < this.#roundRobin.count; slot += 1) {
+      const stream = this.#roundRobin.at(slot)!;
       if (stream.queued.count > longest.queued.count) longest = stream;
     }
     this.#dropQueued(longest);
@@ -86,13 +86,13 @@ export class KeepAlives {
   #sendQueued(): void {
     if (this.#isSending) return; // a renewal can fail synchronously
     this.#isSending = true;
-    while (this.#inFlightCount < RENEWALS_IN_FLIGHT_MAX && this.#turns.count > 0) {
-      const stream = this.#turns.shift()!;
+    while (this.#inFlightCount < RENEWALS_IN_FLIGHT_MAX && this.#roundRobin.count > 0) {
+      const stream = this.#roundRobin.shift()!;
       if (stream.call.isEnded) this.#dropQueued(stream);
       const id = stream.queued.shift();
       if (id === undefined) continue;
       this.#queuedCount -= 1;
-      if (stream.queued.count > 0) this.#turns.push(stream);
+      if (stream.queued.count > 0) this.#roundRobin.push(stream);
       else this.#dropQueued(stream);
       this.#send(stream, id);
     }
@@ -103,7 +103,7 @@ export class KeepAlives {
     const renewal: Renewal = { reply: undefined };
     stream.sent.push(renewal);
     this.#inFlightCount += 1;
-    this.#node.ask(
+    this.#node.send(
       { type: FrameType.LeaseKeepAlive, body: { id } },
       (reply) => {
         renewal.reply = reply;

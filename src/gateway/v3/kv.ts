@@ -30,9 +30,9 @@ import { deleteResponse, pairOf, putResponse, rangeResponse, txnResponse } from 
 /** Registers the KV service. */
 export function addKv(methods: Methods, node: NodeClient): void {
   methods.unary(KVService.Put, (request, call) => {
-    node.ask(
+    node.send(
       { type: FrameType.Put, body: putRequest(request) },
-      (reply) => call.answer(putResponse(node.header(reply), reply)),
+      (reply) => call.respond(putResponse(node.header(reply), reply)),
       (error) => failCall(call, error),
       call,
     );
@@ -44,36 +44,37 @@ export function addKv(methods: Methods, node: NodeClient): void {
       const range = rangeRequest(request);
       node.read(
         { type: FrameType.Range, body: asMessages ? { ...range, asMessages } : range },
-        (reply) => answerRange(call, rangeResponse(node.header(reply), reply), reply.messages),
+        (reply) => sendRange(call, rangeResponse(node.header(reply), reply), reply.messages),
         (error) => failCall(call, error),
         call,
       );
     });
   });
   methods.unary(KVService.DeleteRange, (request, call) => {
-    node.ask(
+    node.send(
       { type: FrameType.DeleteRange, body: deleteRequest(request) },
-      (reply) => call.answer(deleteResponse(node.header(reply), reply)),
+      (reply) => call.respond(deleteResponse(node.header(reply), reply)),
       (error) => failCall(call, error),
       call,
     );
   });
   methods.unary(KVService.Txn, (request, call) => {
     attempt(call, () => {
-      const asked = {
+      const txn = {
         type: FrameType.Txn,
         body: txnRequest(request, node.limits.txnOpsMax),
       } as const;
-      const answer = (reply: TxnReply): void => call.answer(txnResponse(node.header(reply), reply));
+      const onReply = (reply: TxnReply): void =>
+        call.respond(txnResponse(node.header(reply), reply));
       const fail = (error: KvorumError): void => failCall(call, error);
-      if (isReadTxn(asked.body)) node.read(asked, answer, fail, call);
-      else node.ask(asked, answer, fail, call);
+      if (isReadTxn(txn.body)) node.read(txn, onReply, fail, call);
+      else node.send(txn, onReply, fail, call);
     });
   });
   methods.unary(KVService.Compact, ({ revision, physical }, call) => {
-    node.ask(
+    node.send(
       { type: FrameType.Compact, body: { revision, physical } },
-      (reply) => call.answer({ header: node.header(reply) }),
+      (reply) => call.respond({ header: node.header(reply) }),
       (error) => failCall(call, error),
       call,
       physical ? PHYSICAL_COMPACTION_TIMEOUT_MS : GATEWAY_TIMEOUT_MS,
@@ -85,12 +86,12 @@ export function addKv(methods: Methods, node: NodeClient): void {
 }
 
 /** Sends a Range response. @param messages the pairs, if the node encoded them as protobuf */
-function answerRange(
+function sendRange(
   call: Call<RangeResponse>,
   response: RangeResponse,
   messages: Buffer | undefined,
 ): void {
-  if (messages === undefined) return call.answer(response);
+  if (messages === undefined) return call.respond(response);
   call.sendEncoded?.(response, messages);
   call.end(OK);
 }
@@ -118,8 +119,8 @@ async function streamRange(
   const filters = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
   const isFiltered = filters.some((revision) => revision !== 0);
   if (isSorted || isFiltered) {
-    const why = 'etcdserver: range stream does not sort or filter';
-    throw new RpcError(GrpcCode.Unimplemented, why);
+    const reason = 'etcdserver: range stream does not sort or filter';
+    throw new RpcError(GrpcCode.Unimplemented, reason);
   }
   let first: RangeReply | undefined;
   let { key, revision } = whole;

@@ -8,16 +8,16 @@ import { KeepAlives } from './keep-alives.ts';
 
 /** Registers the Lease service. */
 export function addLease(methods: Methods, node: NodeClient): void {
-  methods.answering(LeaseService.LeaseGrant, async ({ ID: id, TTL: ttlSeconds }, call) => {
+  methods.unaryAsync(LeaseService.LeaseGrant, async ({ ID: id, TTL: ttlSeconds }, call) => {
     const body = { id, ttlSeconds };
     const reply = await node.request({ type: FrameType.LeaseGrant, body }, call);
     return { header: node.header(reply), ID: reply.id, TTL: reply.ttlSeconds, error: '' };
   });
-  methods.answering(LeaseService.LeaseRevoke, async ({ ID: id }, call) => {
+  methods.unaryAsync(LeaseService.LeaseRevoke, async ({ ID: id }, call) => {
     const reply = await node.request({ type: FrameType.LeaseRevoke, body: { id } }, call);
     return { header: node.header(reply) };
   });
-  methods.answering(LeaseService.LeaseTimeToLive, async ({ ID: id, keys }, call) => {
+  methods.unaryAsync(LeaseService.LeaseTimeToLive, async ({ ID: id, keys }, call) => {
     const body = { id, keys };
     const reply = await node.request({ type: FrameType.LeaseTimeToLive, body }, call);
     return {
@@ -28,7 +28,7 @@ export function addLease(methods: Methods, node: NodeClient): void {
       keys: [...reply.keys],
     };
   });
-  methods.answering(LeaseService.LeaseLeases, async (_request, call) => {
+  methods.unaryAsync(LeaseService.LeaseLeases, async (_request, call) => {
     const reply = await node.request({ type: FrameType.LeaseList }, call);
     return { header: node.header(reply), leases: reply.ids.map((id) => ({ ID: id })) };
   });

@@ -3,44 +3,44 @@
 import type { EtcdRelease } from '../../../include/gateway.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import { ErrorCode, FrameType, type HashKvReply, KvorumError } from '../../../include/rpc.ts';
-import type { Behalf } from '../calls/asker.ts';
+import type { Caller } from '../calls/asker.ts';
 import type { Call } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { MaintenanceService, type StatusResponse } from '../schema/maintenance.ts';
-import { answerAlarm, errorsOf } from './alarms.ts';
+import { errorsOf, handleAlarm } from './alarms.ts';
 import { checkRoot } from './check-root.ts';
 import { nodeIdOf } from './cluster.ts';
-import { answerDowngrade, downgradeInfo } from './downgrade.ts';
-import { answerSnapshot } from './snapshot.ts';
+import { downgradeInfo, handleDowngrade } from './downgrade.ts';
+import { streamSnapshot } from './snapshot.ts';
 
 /** Timeout for hashing a node's history, which takes a minute or two for 30 GB. */
 const HASH_TIMEOUT_MS = 600_000;
 
 /** Registers the Maintenance service. @param release the etcd release that the gateway reports */
 export function addMaintenance(methods: Methods, node: NodeClient, release: EtcdRelease): void {
-  methods.answering(MaintenanceService.Status, async (_request, call) => {
+  methods.unaryAsync(MaintenanceService.Status, async (_request, call) => {
     await checkRoot(node, call);
     return statusResponse(node, release, call);
   });
-  methods.answering(MaintenanceService.Alarm, (request, call) => answerAlarm(node, request, call));
+  methods.unaryAsync(MaintenanceService.Alarm, (request, call) => handleAlarm(node, request, call));
   // A no-op: the store reuses free space without a pause.
-  methods.answering(MaintenanceService.Defragment, async (_request, call) => {
+  methods.unaryAsync(MaintenanceService.Defragment, async (_request, call) => {
     await checkRoot(node, call);
     return { header: undefined };
   });
   // Hashes only the key history, because the other stored data differs between members.
-  methods.answering(MaintenanceService.Hash, async (_request, call) => {
+  methods.unaryAsync(MaintenanceService.Hash, async (_request, call) => {
     const { hash, ...reply } = await hashKv(node, 0, call);
     return { header: node.header(reply), hash };
   });
-  methods.answering(MaintenanceService.HashKV, async ({ revision }, call) => {
+  methods.unaryAsync(MaintenanceService.HashKV, async ({ revision }, call) => {
     const { hash, compactRevision, hashRevision, ...reply } = await hashKv(node, revision, call);
     const revisions = { compact_revision: compactRevision, hash_revision: hashRevision };
     return { header: node.header(reply), hash, ...revisions };
   });
-  methods.answering(MaintenanceService.MoveLeader, async ({ targetID }, call) => {
+  methods.unaryAsync(MaintenanceService.MoveLeader, async ({ targetID }, call) => {
     await checkRoot(node, call);
     const status = await node.status();
     if (status.leader !== node.nodeId) throw new KvorumError(ErrorCode.NotLeader);
@@ -50,11 +50,11 @@ export function addMaintenance(methods: Methods, node: NodeClient, release: Etcd
     return { header: undefined };
   });
   methods.unary(MaintenanceService.Snapshot, (_request, call) =>
-    answerSnapshot(node, release, call),
+    streamSnapshot(node, release, call),
   );
-  methods.answering(MaintenanceService.Downgrade, async (request, call) => {
+  methods.unaryAsync(MaintenanceService.Downgrade, async (request, call) => {
     await checkRoot(node, call);
-    return answerDowngrade(node, release, request, call);
+    return handleDowngrade(node, release, request, call);
   });
 }
 
@@ -66,7 +66,7 @@ function hashKv(node: NodeClient, revision: number, call: Call<never>): Promise<
 async function statusResponse(
   node: NodeClient,
   release: EtcdRelease,
-  call: Behalf,
+  call: Caller,
 ): Promise<StatusResponse> {
   const status = await node.status(call);
   const { version, clusterVersion, isBefore36 } = release;

@@ -30,6 +30,6 @@ export function decodeHashedPassword(field: string): string {
     const hash = Buffer.from(text, 'base64').toString('latin1');
     if (BCRYPT_HASH.test(hash)) return hash;
   }
-  const why = 'kvorum: hashedPassword must be a base64-encoded bcrypt hash ($2a$, $2b$ or $2y$)';
-  throw new RpcError(GrpcCode.InvalidArgument, why);
+  const reason = 'kvorum: hashedPassword must be a base64-encoded bcrypt hash ($2a$, $2b$ or $2y$)';
+  throw new RpcError(GrpcCode.InvalidArgument, reason);
 }

@@ -9,7 +9,7 @@ import type { NodeClient } from '../calls/node-client.ts';
 const HEALTH_KEY: Buffer = Buffer.from('health');
 
 /** Performs a serializable or linearizable read on the local node. Rejects if it fails. */
-export async function isReadable(
+export async function probeRead(
   node: NodeClient,
   how: 'serializable' | 'linearizable',
   timeoutMs: number,
@@ -21,7 +21,7 @@ export async function isReadable(
     ...{ keysOnly: true, countOnly: false, pageBytes: 0, uncounted: true },
     ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
   };
-  await node.askOwn({ type: FrameType.Range, body }, timeoutMs);
+  await node.requestLocal({ type: FrameType.Range, body }, timeoutMs);
 }
 
 /** Returns true if the node's own disk does not complete writes, because it hangs or is full. */

@@ -13,8 +13,13 @@
 import { WatchError, type WatchEvents } from '../../../include/client.ts';
 import { NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
 import { ENVELOPE_BYTES } from '../../../include/limits.ts';
-import { ErrorCode, KvorumError, type ReplyHeader, type SpokenFor } from '../../../include/rpc.ts';
-import { WatchFlow, type WatchSink } from '../../client/operations/watch-flow.ts';
+import {
+  ErrorCode,
+  type ForwardedPrincipal,
+  KvorumError,
+  type ReplyHeader,
+} from '../../../include/rpc.ts';
+import { ResumableWatch, type WatchSink } from '../../client/operations/watch-flow.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { WatchCreateRequest } from '../schema/watch.ts';
 
@@ -30,7 +35,7 @@ export type WatchOwner = {
   /** Called when the watch is created. `revision` is the node's current revision. */
   readonly onCreated: (watch: ServedWatch, revision: number) => void;
   /** Called when the watch resumes after a disconnection or a pause. */
-  readonly onAcceptedAgain: (watch: ServedWatch) => void;
+  readonly onResumed: (watch: ServedWatch) => void;
   readonly onEvents: (
     watch: ServedWatch,
     revision: number,
@@ -39,7 +44,7 @@ export type WatchOwner = {
   ) => void;
   readonly onProgress: (watch: ServedWatch, revision: number) => void;
   /** Called if the watch's creation is rejected. */
-  readonly onRefused: (watch: ServedWatch, error: KvorumError) => void;
+  readonly onRejected: (watch: ServedWatch, error: KvorumError) => void;
   readonly onCompacted: (watch: ServedWatch, compactRevision: number) => void;
   /** Called if the watch fails after it was created. */
   readonly onFailed: (watch: ServedWatch, error: KvorumError) => void;
@@ -73,13 +78,13 @@ export class ServedWatch implements WatchSink {
 
   readonly #node: NodeClient;
   readonly #owner: WatchOwner;
-  readonly #flow: WatchFlow;
+  readonly #flow: ResumableWatch;
   readonly #hasFragments: boolean;
   readonly #fragmentBytesMax: number;
 
   constructor(
     node: NodeClient,
-    asker: SpokenFor | undefined,
+    principal: ForwardedPrincipal | undefined,
     owner: WatchOwner,
     id: bigint,
     request: WatchCreateRequest,
@@ -91,11 +96,11 @@ export class ServedWatch implements WatchSink {
     this.#owner = owner;
     this.#hasFragments = request.fragment;
     this.#fragmentBytesMax = node.limits.requestBytesMax + ENVELOPE_BYTES;
-    this.#flow = new WatchFlow({
+    this.#flow = new ResumableWatch({
       router: node.router,
-      asker,
+      principal,
       only: node.endpoint,
-      drawWatchId: node.drawWatchId,
+      nextWatchId: node.nextWatchId,
       sink: this,
       request: {
         key: this.key,
@@ -147,9 +152,9 @@ export class ServedWatch implements WatchSink {
 
   onAccepted(_next: number, head: ReplyHeader): void {
     this.revision = Math.max(this.revision, head.revision);
-    this.#node.note(head);
+    this.#node.recordHeader(head);
     if (this.isCreated) {
-      this.#owner.onAcceptedAgain(this);
+      this.#owner.onResumed(this);
       return;
     }
     this.isCreated = true;
@@ -172,7 +177,7 @@ export class ServedWatch implements WatchSink {
   onFailed(error: KvorumError): void {
     if (error instanceof WatchError) this.#owner.onCompacted(this, error.compactRevision);
     else if (this.isCreated) this.#owner.onFailed(this, error);
-    else this.#owner.onRefused(this, error);
+    else this.#owner.onRejected(this, error);
   }
 }
 

@@ -19,7 +19,7 @@ import type { SnapshotResponse } from '../schema/maintenance.ts';
 const BLOB_BYTES_MAX = 32 * 1024;
 
 /** Streams a snapshot of the node's own state. */
-export function answerSnapshot(
+export function streamSnapshot(
   node: NodeClient,
   { version, isBefore36 }: EtcdRelease,
   call: Call<SnapshotResponse>,
@@ -34,7 +34,7 @@ class SnapshotCall {
   readonly #node: NodeClient;
   readonly #version: string;
   readonly #call: Call<SnapshotResponse>;
-  readonly #gone = new AbortController();
+  readonly #abort = new AbortController();
   /** Resumes sending once the call's queue has drained. */
   #onDrained: (() => void) | undefined = undefined;
   #sentBytes = 0;
@@ -45,7 +45,7 @@ class SnapshotCall {
     this.#call = call;
     call.onDrain = () => this.#onDrained?.();
     call.onEnded = () => {
-      this.#gone.abort(new KvorumError(ErrorCode.Stopped, 'kvorum: nobody waits for it'));
+      this.#abort.abort(new KvorumError(ErrorCode.Stopped, 'kvorum: nobody waits for it'));
       this.#onDrained?.();
     };
   }
@@ -54,10 +54,10 @@ class SnapshotCall {
     // Imported lazily, since most gateways never send a snapshot.
     const { saveDatabase } = await import('../../etcd-files/store/export.ts');
     const { endpoint, clock, openStream, router } = this.#node;
-    const { asker } = this.#call;
-    const way = { endpoint, clock, openStream, dialTimeoutMs: DIAL_TIMEOUT_MS };
-    const from = { ...way, credentials: router.credentials, asker };
-    const { signal } = this.#gone;
+    const { principal } = this.#call;
+    const dialOptions = { endpoint, clock, openStream, dialTimeoutMs: DIAL_TIMEOUT_MS };
+    const from = { ...dialOptions, credentials: router.credentials, principal };
+    const { signal } = this.#abort;
     await saveDatabase(clock, memberIdOf, (format) =>
       downloadSnapshot(from, (piece) => this.#take(piece, format.databaseBytes), {
         signal,

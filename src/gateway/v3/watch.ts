@@ -44,7 +44,7 @@ export function addWatch(methods: Methods, node: NodeClient, streams: WatchStrea
 }
 
 /** The status for a client that queues too many requests behind a pending watch creation. */
-const UNANSWERED = statusOf(
+const TOO_MANY_QUEUED = statusOf(
   ErrorCode.TooManyRequests,
   'kvorum: too many requests behind a watch that is not there yet',
 );
@@ -66,8 +66,8 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   /** Incremented when a watch resumes. A progress query sent earlier does not cover that watch. */
   #acceptCount = 0;
   /** Number of progress requests that still need a response. */
-  #owedCount = 0;
-  #isAsking = false;
+  #pendingProgressCount = 0;
+  #isQueryingProgress = false;
   /** Whether watches were paused because the client is not reading. */
   #isBehind = false;
 
@@ -91,7 +91,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
       this.#waitingBytes += sizeOf(request);
       this.#waiting.push(ownRequest(request));
     } else {
-      this.#call.end(UNANSWERED);
+      this.#call.end(TOO_MANY_QUEUED);
       this.#close();
     }
   }
@@ -103,12 +103,12 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
 
   onCreated(watch: ServedWatch, revision: number): void {
     this.#send({ watch_id: watch.id, created: true, header: this.#node.headerAt(revision) });
-    this.#onAnswered();
+    this.#onCreationSettled();
   }
 
-  onAcceptedAgain(): void {
+  onResumed(): void {
     this.#acceptCount += 1;
-    this.#askProgress();
+    this.#queryProgress();
   }
 
   onEvents(
@@ -127,31 +127,31 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     const call = this.#call;
     if (call.sendEncoded === undefined) call.send({ ...response, events: eventsOf(events) });
     else call.sendEncoded(response, encodeEvents(events));
-    this.#askProgress();
+    this.#queryProgress();
   }
 
   onProgress(watch: ServedWatch, revision: number): void {
     this.#send({ header: this.#node.headerAt(revision), watch_id: watch.id });
   }
 
-  onRefused(watch: ServedWatch, error: KvorumError): void {
+  onRejected(watch: ServedWatch, error: KvorumError): void {
     this.#watches.delete(watch.id);
-    this.#refuse(reasonOf(error));
-    this.#onAnswered();
+    this.#reject(reasonOf(error));
+    this.#onCreationSettled();
   }
 
   onCompacted(watch: ServedWatch, compactRevision: number): void {
     this.#watches.delete(watch.id);
     const header = this.#node.headerAt(0);
     this.#send({ header, watch_id: watch.id, canceled: true, compact_revision: compactRevision });
-    this.#askProgress();
+    this.#queryProgress();
   }
 
   onFailed(watch: ServedWatch, error: KvorumError): void {
     this.#watches.delete(watch.id);
     const header = this.#node.headerAt(watch.revision);
     this.#send({ header, watch_id: watch.id, canceled: true, cancel_reason: reasonOf(error) });
-    this.#askProgress();
+    this.#queryProgress();
   }
 
   onCancelled(watch: ServedWatch, revision: number): void {
@@ -170,20 +170,20 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   #mayProceed(request: WatchRequest): boolean {
     const { create_request: created } = request;
     if (this.#creatingCount === 0) return true;
-    return created !== undefined && this.#refusal(created) === undefined;
+    return created !== undefined && this.#validateCreate(created) === undefined;
   }
 
   #proceed(request: WatchRequest): void {
     if (request.create_request !== undefined) this.#create(request.create_request);
     else if (request.cancel_request !== undefined) this.#cancel(request.cancel_request.watch_id);
     else if (request.progress_request !== undefined) {
-      this.#owedCount += 1;
-      this.#askProgress();
+      this.#pendingProgressCount += 1;
+      this.#queryProgress();
     }
   }
 
   /** Processes the requests that were queued behind a creation that has now completed. */
-  #onAnswered(): void {
+  #onCreationSettled(): void {
     this.#creatingCount -= 1;
     for (;;) {
       const next = this.#waiting.peek();
@@ -195,20 +195,20 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   }
 
   #create(request: WatchCreateRequest): void {
-    const refusal = this.#refusal(request);
-    if (refusal !== undefined) {
-      this.#refuse(new KvorumError(refusal).message);
+    const errorCode = this.#validateCreate(request);
+    if (errorCode !== undefined) {
+      this.#reject(new KvorumError(errorCode).message);
       return;
     }
-    const id = request.watch_id === 0n ? this.#drawId() : request.watch_id;
-    const watch = new ServedWatch(this.#node, this.#call.asker, this, id, request);
+    const id = request.watch_id === 0n ? this.#allocateId() : request.watch_id;
+    const watch = new ServedWatch(this.#node, this.#call.principal, this, id, request);
     this.#watches.set(id, watch);
     this.#creatingCount += 1;
     watch.start();
   }
 
   /** Returns an error that can be detected without the node. Such a rejection uses up no ID. */
-  #refusal(request: WatchCreateRequest): ErrorCode | undefined {
+  #validateCreate(request: WatchCreateRequest): ErrorCode | undefined {
     const { key, range_end: end, watch_id: id, start_revision } = request;
     const isOpen = end.length === 0 || (end.length === 1 && end[0] === 0);
     if (!isOpen && Buffer.compare(end, key.length === 0 ? FIRST_KEY : key) <= 0) {
@@ -218,7 +218,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     return start_revision < 0 ? ErrorCode.Compacted : undefined;
   }
 
-  #drawId(): bigint {
+  #allocateId(): bigint {
     while (this.#watches.has(this.#nextId)) this.#nextId += 1n;
     const id = this.#nextId;
     this.#nextId += 1n;
@@ -229,47 +229,48 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     const watch = this.#watches.get(id);
     this.#watches.delete(id);
     watch?.cancel();
-    this.#askProgress();
+    this.#queryProgress();
   }
 
   /**
    * Queries the node's progress if a progress request is pending and all created watches are live.
    * Requests that arrive meanwhile need another query, since the node may have advanced by then.
    */
-  #askProgress(): void {
-    if (this.#owedCount === 0 || this.#isAsking) return;
+  #queryProgress(): void {
+    if (this.#pendingProgressCount === 0 || this.#isQueryingProgress) return;
     const watches = [...this.#watches.values()].filter(({ isCreated }) => isCreated);
     if (!watches.every(({ isLive }) => isLive)) return;
-    const count = this.#owedCount;
+    const count = this.#pendingProgressCount;
     const acceptCount = this.#acceptCount;
-    this.#isAsking = true;
+    this.#isQueryingProgress = true;
     this.#node.progress(
       watches.length > 0,
       (revision) => {
-        this.#isAsking = false;
-        const isAbout = acceptCount === this.#acceptCount;
-        const isAskedAgain = !isAbout || this.#owedCount > count;
-        if (isAbout && this.#areTold(revision)) this.#tellProgress(revision, count);
-        if (isAskedAgain) this.#askProgress();
+        this.#isQueryingProgress = false;
+        const coversAllWatches = acceptCount === this.#acceptCount;
+        const needsAnotherQuery = !coversAllWatches || this.#pendingProgressCount > count;
+        if (coversAllWatches && this.#isResumableAfter(revision))
+          this.#sendProgress(revision, count);
+        if (needsAnotherQuery) this.#queryProgress();
       },
       (error) => {
-        this.#isAsking = false;
+        this.#isQueryingProgress = false;
         if (watches.length === 0) failCall(this.#call, error);
       },
     );
   }
 
   /** Returns true if a client that resumes after `revision` would miss and repeat no event. */
-  #areTold(revision: number): boolean {
+  #isResumableAfter(revision: number): boolean {
     for (const { isCreated, isLive, next } of this.#watches.values()) {
       if (isCreated && (!isLive || next > revision + 1)) return false;
     }
     return true;
   }
 
-  #tellProgress(revision: number, count: number): void {
-    this.#owedCount -= count;
-    for (let told = 0; told < count; told += 1) {
+  #sendProgress(revision: number, count: number): void {
+    this.#pendingProgressCount -= count;
+    for (let sent = 0; sent < count; sent += 1) {
       this.#send({ header: this.#node.headerAt(revision), watch_id: NO_WATCH });
     }
   }
@@ -282,7 +283,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     for (const watch of this.#watches.values()) watch.resume();
   }
 
-  #refuse(reason: string): void {
+  #reject(reason: string): void {
     const header = this.#node.headerAt(this.#node.revision);
     const ended = { created: true, canceled: true, cancel_reason: reason };
     this.#send({ header, watch_id: NO_WATCH, ...ended });
@@ -297,7 +298,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
     const watches = [...this.#watches.values()];
     this.#watches.clear();
     this.#waiting.clear();
-    this.#owedCount = 0;
+    this.#pendingProgressCount = 0;
     for (const watch of watches) watch.close();
   }
 }

@@ -1,11 +1,11 @@
 /**
- * Authorizes requests (RBAC). The rules match recent etcd releases. `asker` is the principal.
+ * Authorizes requests (RBAC). The rules match recent etcd releases.
  *
  * - A request needs read permission for the keys that it compares or returns, including previous
  *   pairs, and write permission for the keys that it changes. For a transaction, both branches and
  *   all nested transactions are checked, whichever branch runs.
  * - A role can filter ranges, which etcd does not support: a range read outside a transaction then
- *   returns only the readable keys (answeredParts).
+ *   returns only the readable keys (filteredParts).
  * - Revoking or renewing a lease needs write permission for all its keys. So does attaching a key,
  *   which is then deleted together with the others.
  * - A v2 path is checked as the key with the same bytes. A directory also includes everything below
@@ -14,7 +14,6 @@
  */
 
 import {
-  type Asker,
   type Auth,
   AuthAction,
   type AuthRequest,
@@ -24,6 +23,7 @@ import {
   NO_RANGE_END,
   OpKind,
   PermissionType,
+  type Principal,
   type PutRequest,
   type TxnOp,
   type TxnRequest,
@@ -35,7 +35,7 @@ import { ErrorCode, FrameType, type OwnRequest } from '../../../include/rpc.ts';
 import { isSingleKey } from '../reads/key-range.ts';
 
 /** The byte value after '/'. */
-const BEHIND_SLASH = 0x30;
+const BYTE_AFTER_SLASH = 0x30;
 
 /** The smallest key. A watch with an empty key starts here. */
 const FIRST_KEY = Buffer.of(0);
@@ -48,38 +48,41 @@ const FIRST_KEY = Buffer.of(0);
  *
  * @returns UserEmpty, AuthOldRevision or PermissionDenied, or 0 if the request is allowed
  */
-export function checkAccess(auth: Auth, asker: Asker, request: OwnRequest): ErrorCode | 0 {
-  if (!auth.status().isEnabled || asker === CLUSTER) return 0;
+export function authorize(auth: Auth, principal: Principal, request: OwnRequest): ErrorCode | 0 {
+  if (!auth.status().isEnabled || principal === CLUSTER) return 0;
   switch (request.type) {
     case FrameType.Put:
-      return checkPut(auth, asker, request.body) || checkLeases(auth, asker, [request.body.lease]);
+      return (
+        checkPut(auth, principal, request.body) ||
+        checkLeases(auth, principal, [request.body.lease])
+      );
     case FrameType.DeleteRange:
-      return checkDeleteRange(auth, asker, request.body);
+      return checkDeleteRange(auth, principal, request.body);
     case FrameType.Range:
-      return checkRange(auth, asker, request.body);
+      return checkRange(auth, principal, request.body);
     case FrameType.Txn:
-      return checkTxn(auth, asker, request.body);
+      return checkTxn(auth, principal, request.body);
     case FrameType.Once:
-      return checkAccess(auth, asker, request.command);
+      return authorize(auth, principal, request.command);
     case FrameType.WatchCreate:
-      return checkWatch(auth, asker, request.body);
+      return checkWatch(auth, principal, request.body);
     case FrameType.V2Write:
-      return checkV2Write(auth, asker, request.body, false);
+      return checkV2Write(auth, principal, request.body, false);
     case FrameType.V2Read:
     case FrameType.V2Wait: {
       const { path, isRecursive } = request.body;
-      return checkV2Path(auth, asker, PermissionType.Read, path, isRecursive);
+      return checkV2Path(auth, principal, PermissionType.Read, path, isRecursive);
     }
     case FrameType.LeaseRevoke:
-      return checkLeases(auth, asker, [request.body.id]);
+      return checkLeases(auth, principal, [request.body.id]);
     case FrameType.LeaseKeepAlive:
-      return auth.checkLease(asker, PermissionType.Write, request.body.id);
+      return auth.checkLease(principal, PermissionType.Write, request.body.id);
     case FrameType.LeaseTimeToLive: {
       const { id, keys } = request.body;
-      return keys ? auth.checkLease(asker, PermissionType.Read, id) : auth.checkUser(asker);
+      return keys ? auth.checkLease(principal, PermissionType.Read, id) : auth.checkUser(principal);
     }
     case FrameType.Auth:
-      return checkAuthRequest(auth, asker, request.body);
+      return checkAuthRequest(auth, principal, request.body);
     case FrameType.Login:
     case FrameType.AuthAsk:
       // A login comes from an unauthenticated client, and Auth.ask authorizes its own queries.
@@ -93,20 +96,20 @@ export function checkAccess(auth: Auth, asker: Asker, request: OwnRequest): Erro
     case FrameType.MemberList:
     case FrameType.WatchCancel:
     case FrameType.WatchProgress:
-      return auth.checkUser(asker);
+      return auth.checkUser(principal);
     default:
-      return auth.checkRoot(asker);
+      return auth.checkRoot(principal);
   }
 }
 
 /** Checks that a principal may read all keys of a watch. Returns the error code, or 0. */
 export function checkWatch(
   auth: Auth,
-  asker: Asker,
+  principal: Principal,
   { key, rangeEnd }: Pick<WatchRequest, 'key' | 'rangeEnd'>,
 ): ErrorCode | 0 {
   const from = key.length === 0 ? FIRST_KEY : key;
-  return auth.checkKeys(asker, PermissionType.Read, { key: from, rangeEnd });
+  return auth.checkKeys(principal, PermissionType.Read, { key: from, rangeEnd });
 }
 
 /**
@@ -115,21 +118,24 @@ export function checkWatch(
  */
 export function checkV2Path(
   auth: Auth,
-  asker: Asker,
+  principal: Principal,
   type: PermissionType,
   path: string,
-  isWhole: boolean,
+  includesDescendants: boolean,
 ): ErrorCode | 0 {
-  const refusal = auth.checkKeys(asker, type, { key: Buffer.from(path), rangeEnd: NO_RANGE_END });
-  if (refusal !== 0 || !isWhole) return refusal;
-  return auth.checkKeys(asker, type, namesIn(path));
+  const errorCode = auth.checkKeys(principal, type, {
+    key: Buffer.from(path),
+    rangeEnd: NO_RANGE_END,
+  });
+  if (errorCode !== 0 || !includesDescendants) return errorCode;
+  return auth.checkKeys(principal, type, descendantRange(path));
 }
 
 /** Returns the key range of all paths below a directory. */
-function namesIn(directory: string): KeySpan {
+function descendantRange(directory: string): KeySpan {
   const key = Buffer.from(directory === '/' ? directory : `${directory}/`);
   const rangeEnd = Buffer.from(key);
-  rangeEnd[rangeEnd.length - 1] = BEHIND_SLASH;
+  rangeEnd[rangeEnd.length - 1] = BYTE_AFTER_SLASH;
   return { key, rangeEnd };
 }
 
@@ -141,101 +147,109 @@ function namesIn(directory: string): KeySpan {
  */
 export function checkV2Write(
   auth: Auth,
-  asker: Asker,
+  principal: Principal,
   { method, path, prevValue, isRecursive }: V2WriteRequest,
   isDirectory: boolean,
 ): ErrorCode | 0 {
   if (method === V2Method.Post) {
-    return auth.checkKeys(asker, PermissionType.Write, namesIn(path));
+    return auth.checkKeys(principal, PermissionType.Write, descendantRange(path));
   }
   const type = prevValue.length > 0 ? PermissionType.ReadWrite : PermissionType.Write;
-  const isWhole = isDirectory || (method === V2Method.Delete && isRecursive);
-  return checkV2Path(auth, asker, type, path, isWhole);
+  const includesDescendants = isDirectory || (method === V2Method.Delete && isRecursive);
+  return checkV2Path(auth, principal, type, path, includesDescendants);
 }
 
 /** Checks that a principal may make an auth change. Only the cluster may change tokens. */
-export function checkAuthRequest(auth: Auth, asker: Asker, request: AuthRequest): ErrorCode | 0 {
-  if (asker === CLUSTER) return 0;
+export function checkAuthRequest(
+  auth: Auth,
+  principal: Principal,
+  request: AuthRequest,
+): ErrorCode | 0 {
+  if (principal === CLUSTER) return 0;
   const { action } = request;
-  const isClusters = action === AuthAction.TokenGrant || action === AuthAction.TokenEnd;
-  return isClusters ? ErrorCode.PermissionDenied : auth.checkRoot(asker);
+  const isClusterOnly = action === AuthAction.TokenGrant || action === AuthAction.TokenEnd;
+  return isClusterOnly ? ErrorCode.PermissionDenied : auth.checkRoot(principal);
 }
 
 /**
  * Returns the readable parts of a range, in key order, if one of the principal's roles filters
  * ranges. Otherwise returns undefined, and the principal gets the whole range or nothing.
  */
-export function answeredParts(
+export function filteredParts(
   auth: Auth,
-  asker: Asker,
+  principal: Principal,
   keys: KeySpan,
 ): readonly KeySpan[] | undefined {
-  if (isSingleKey(keys) || !auth.filtersRanges(asker)) return undefined;
-  const parts = auth.readableParts(asker, keys);
+  if (isSingleKey(keys) || !auth.filtersRanges(principal)) return undefined;
+  const parts = auth.readableParts(principal, keys);
   return typeof parts === 'number' ? [] : parts;
 }
 
-function checkRange(auth: Auth, asker: Asker, keys: KeySpan): ErrorCode | 0 {
-  const refusal = auth.checkKeys(asker, PermissionType.Read, keys);
-  if (refusal === 0 || isSingleKey(keys)) return refusal;
-  return auth.filtersRanges(asker) ? 0 : refusal;
+function checkRange(auth: Auth, principal: Principal, keys: KeySpan): ErrorCode | 0 {
+  const errorCode = auth.checkKeys(principal, PermissionType.Read, keys);
+  if (errorCode === 0 || isSingleKey(keys)) return errorCode;
+  return auth.filtersRanges(principal) ? 0 : errorCode;
 }
 
-function checkPut(auth: Auth, asker: Asker, { key, prevKv }: PutRequest): ErrorCode | 0 {
+function checkPut(auth: Auth, principal: Principal, { key, prevKv }: PutRequest): ErrorCode | 0 {
   const type = prevKv ? PermissionType.ReadWrite : PermissionType.Write;
-  return auth.checkKeys(asker, type, { key, rangeEnd: NO_RANGE_END });
+  return auth.checkKeys(principal, type, { key, rangeEnd: NO_RANGE_END });
 }
 
-function checkDeleteRange(auth: Auth, asker: Asker, request: DeleteRangeRequest): ErrorCode | 0 {
+function checkDeleteRange(
+  auth: Auth,
+  principal: Principal,
+  request: DeleteRangeRequest,
+): ErrorCode | 0 {
   const type = request.prevKv ? PermissionType.ReadWrite : PermissionType.Write;
-  return auth.checkKeys(asker, type, request);
+  return auth.checkKeys(principal, type, request);
 }
 
-function checkTxn(auth: Auth, asker: Asker, request: TxnRequest): ErrorCode | 0 {
+function checkTxn(auth: Auth, principal: Principal, request: TxnRequest): ErrorCode | 0 {
   // Check each lease once: many puts may name the same lease, which may have many keys.
   const leases = new Set<bigint>();
   return (
-    auth.checkUser(asker) ||
-    checkParts(auth, asker, request, leases) ||
-    checkLeases(auth, asker, leases)
+    auth.checkUser(principal) ||
+    checkParts(auth, principal, request, leases) ||
+    checkLeases(auth, principal, leases)
   );
 }
 
 function checkParts(
   auth: Auth,
-  asker: Asker,
+  principal: Principal,
   { compares, success, failure }: TxnRequest,
   leases: Set<bigint>,
 ): ErrorCode | 0 {
   for (const compare of compares) {
-    const refusal = auth.checkKeys(asker, PermissionType.Read, compare);
-    if (refusal !== 0) return refusal;
+    const errorCode = auth.checkKeys(principal, PermissionType.Read, compare);
+    if (errorCode !== 0) return errorCode;
   }
   for (const op of [...success, ...failure]) {
-    const refusal = checkOp(auth, asker, op, leases);
-    if (refusal !== 0) return refusal;
+    const errorCode = checkOp(auth, principal, op, leases);
+    if (errorCode !== 0) return errorCode;
   }
   return 0;
 }
 
-function checkOp(auth: Auth, asker: Asker, op: TxnOp, leases: Set<bigint>): ErrorCode | 0 {
+function checkOp(auth: Auth, principal: Principal, op: TxnOp, leases: Set<bigint>): ErrorCode | 0 {
   switch (op.kind) {
     case OpKind.Range:
-      return auth.checkKeys(asker, PermissionType.Read, op.request);
+      return auth.checkKeys(principal, PermissionType.Read, op.request);
     case OpKind.Put:
       leases.add(op.request.lease);
-      return checkPut(auth, asker, op.request);
+      return checkPut(auth, principal, op.request);
     case OpKind.DeleteRange:
-      return checkDeleteRange(auth, asker, op.request);
+      return checkDeleteRange(auth, principal, op.request);
     case OpKind.Txn:
-      return checkParts(auth, asker, op.request, leases);
+      return checkParts(auth, principal, op.request, leases);
   }
 }
 
-function checkLeases(auth: Auth, asker: Asker, leases: Iterable<bigint>): ErrorCode | 0 {
+function checkLeases(auth: Auth, principal: Principal, leases: Iterable<bigint>): ErrorCode | 0 {
   for (const lease of leases) {
-    const refusal = lease === 0n ? 0 : auth.checkLease(asker, PermissionType.Write, lease);
-    if (refusal !== 0) return refusal;
+    const errorCode = lease === 0n ? 0 : auth.checkLease(principal, PermissionType.Write, lease);
+    if (errorCode !== 0) return errorCode;
   }
   return 0;
 }

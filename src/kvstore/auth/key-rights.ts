@@ -29,7 +29,7 @@ type Interval = { readonly from: string; readonly to: string };
 export type Intervals = readonly Interval[];
 
 /** A user's effective permissions. */
-export type KeyRights = {
+export type KeyPermissions = {
   readonly read: Intervals;
   readonly write: Intervals;
   /** Whether one of the user's roles filters range reads to the readable keys. */
@@ -43,7 +43,7 @@ type Rules = { readonly permitted: Intervals; readonly denied: Intervals };
 const RULES = new WeakMap<Role, { readonly read: Rules; readonly write: Rules }>();
 
 /** Returns the union of what the roles permit, minus what any of them denies. */
-export function mergeRights(roles: readonly Role[]): KeyRights {
+export function mergePermissions(roles: readonly Role[]): KeyPermissions {
   const rules = roles.map(rulesOf);
   return {
     read: mergeRules(rules.map(({ read }) => read)),
@@ -55,8 +55,8 @@ export function mergeRights(roles: readonly Role[]): KeyRights {
 /** Returns whether the intervals contain all keys of a span. */
 export function covers(intervals: Intervals, keys: KeySpan): boolean {
   const { from, to } = intervalOf(keys);
-  const holder = intervals[slotBehind(intervals, from) - 1];
-  return holder !== undefined && from < holder.to && to <= holder.to;
+  const containing = intervals[upperBound(intervals, from) - 1];
+  return containing !== undefined && from < containing.to && to <= containing.to;
 }
 
 /** Returns the parts of a span that are within the intervals, in order. */
@@ -64,7 +64,7 @@ export function partsWithin(intervals: Intervals, keys: KeySpan): KeySpan[] {
   const { from, to } = intervalOf(keys);
   const parts: KeySpan[] = [];
   for (
-    let slot = Math.max(0, slotBehind(intervals, from) - 1);
+    let slot = Math.max(0, upperBound(intervals, from) - 1);
     slot < intervals.length;
     slot += 1
   ) {
@@ -83,11 +83,11 @@ export function partsWithin(intervals: Intervals, keys: KeySpan): KeySpan[] {
  * Returns the end of the interval that contains a key, as a `rangeEnd` (FROM_KEY if unbounded).
  * Returns undefined if no interval contains the key.
  */
-export function endOfHolder(intervals: Intervals, key: Buffer): Buffer | undefined {
+export function endOfContainingInterval(intervals: Intervals, key: Buffer): Buffer | undefined {
   const text = key.toString('latin1');
-  const holder = intervals[slotBehind(intervals, text) - 1];
-  if (holder === undefined || text >= holder.to) return undefined;
-  return Buffer.from(holder.to === END ? ZERO : holder.to, 'latin1');
+  const containing = intervals[upperBound(intervals, text) - 1];
+  if (containing === undefined || text >= containing.to) return undefined;
+  return Buffer.from(containing.to === END ? ZERO : containing.to, 'latin1');
 }
 
 function rulesOf(role: Role): { readonly read: Rules; readonly write: Rules } {
@@ -101,12 +101,12 @@ function rulesOf(role: Role): { readonly read: Rules; readonly write: Rules } {
 }
 
 function rulesFor(permissions: readonly Permission[], type: PermissionType): Rules {
-  const concerned = permissions.filter((permission) => {
+  const matching = permissions.filter((permission) => {
     return permission.type === type || permission.type === PermissionType.ReadWrite;
   });
   return {
-    permitted: merge(concerned.filter(({ isDenial }) => !isDenial).map(intervalOf)),
-    denied: merge(concerned.filter(({ isDenial }) => isDenial).map(intervalOf)),
+    permitted: merge(matching.filter(({ isDenial }) => !isDenial).map(intervalOf)),
+    denied: merge(matching.filter(({ isDenial }) => isDenial).map(intervalOf)),
   };
 }
 
@@ -148,7 +148,7 @@ function subtract(intervals: Intervals, others: Intervals): Intervals {
 }
 
 /** Returns the first slot whose interval starts after `key`. */
-function slotBehind(intervals: Intervals, key: string): number {
+function upperBound(intervals: Intervals, key: string): number {
   let low = 0;
   let high = intervals.length;
   while (low < high) {

@@ -1,18 +1,18 @@
 /** Implements Auth (include/auth.ts): the store's users, roles and permissions. */
 
 import {
-  type Asker,
   type Auth,
   AuthAction,
-  type AuthAnswer,
   type AuthQuery,
-  AuthQuestion,
+  AuthQueryKind,
+  type AuthQueryResult,
   type AuthRequest,
   type AuthResult,
   type AuthStatus,
   CLUSTER,
   type KeySpan,
   PermissionType,
+  type Principal,
   ROOT,
   type User,
 } from '../../../include/kvstore.ts';
@@ -21,16 +21,16 @@ import { boundsOf } from '../reads/key-range.ts';
 import { visibleParts } from '../reads/live-keys.ts';
 import type { UserRecord } from '../state/auth-table.ts';
 import { hasLease, scanLeaseKeys } from '../state/lease-table.ts';
-import { noteChange } from '../state/session-table.ts';
+import { markChanged } from '../state/session-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { endSession } from '../writes/sessions.ts';
 import { AUTH_LIMITS, changeAuth, compareNames } from './change-auth.ts';
 import {
   covers,
-  endOfHolder,
+  endOfContainingInterval,
   type Intervals,
-  type KeyRights,
-  mergeRights,
+  type KeyPermissions,
+  mergePermissions,
   partsWithin,
 } from './key-rights.ts';
 
@@ -38,16 +38,16 @@ import {
 const ALL = 'all';
 
 /** A principal's permissions, or the error that rejects the principal. */
-type Rights = ErrorCode | KeyRights | typeof ALL;
+type ResolvedPermissions = ErrorCode | KeyPermissions | typeof ALL;
 
 /** The owner of a cluster-owned session, in which a gateway writes for many users. */
-const CLUSTERS_OWN = '';
+const CLUSTER_OWNER = '';
 
 /** Cache of each user's merged permissions, filled on first use. */
-type MergedRights = {
+type PermissionCache = {
   /** The auth status that the cache is valid for. Each auth change replaces that object. */
   status: AuthStatus | undefined;
-  readonly byUser: Map<string, KeyRights>;
+  readonly byUser: Map<string, KeyPermissions>;
 };
 
 /**
@@ -61,13 +61,13 @@ export function createAuth(
   change: <T>(run: () => T) => T,
   limits = AUTH_LIMITS,
 ): Auth {
-  const merged: MergedRights = { status: undefined, byUser: new Map() };
-  const rightsOf = (asker: Asker) => mergedFor(merged, state(), asker);
+  const cache: PermissionCache = { status: undefined, byUser: new Map() };
+  const permissionsOf = (principal: Principal) => cachedPermissions(cache, state(), principal);
   return {
     status: () => state().auth.status,
     apply: (request) => change(() => applyChange(state(), request, limits)),
-    judge: change,
-    ask: (asker, query) => answer(state(), asker, query),
+    runCheck: change,
+    runQuery: (principal, query) => runQuery(state(), principal, query),
     user: (name) => describe(state().auth.users.get(name)),
     passwordHash: (name) => state().auth.users.get(name)?.passwordHash || undefined,
     tokenUser: (digest) => state().auth.tokens.userOf(digest.toString('latin1')),
@@ -77,23 +77,24 @@ export function createAuth(
       }
     },
     secret: () => state().auth.secret,
-    checkKeys: (asker, type, keys) => checkKeys(rightsOf(asker), type, keys),
-    checkLease: (asker, type, lease) => checkLease(state(), rightsOf(asker), type, lease),
-    checkUser: (asker) => {
-      const found = standingOf(state(), asker);
+    checkKeys: (principal, type, keys) => checkKeys(permissionsOf(principal), type, keys),
+    checkLease: (principal, type, lease) =>
+      checkLease(state(), permissionsOf(principal), type, lease),
+    checkUser: (principal) => {
+      const found = resolvePrincipal(state(), principal);
       return typeof found === 'number' ? found : 0;
     },
-    checkRoot: (asker) => checkRoot(state(), asker),
-    readableParts: (asker, keys) => {
-      const rights = rightsOf(asker);
-      if (typeof rights === 'number') return rights;
-      return rights === ALL ? [keys] : partsWithin(rights.read, keys);
+    checkRoot: (principal) => checkRoot(state(), principal),
+    readableParts: (principal, keys) => {
+      const permissions = permissionsOf(principal);
+      if (typeof permissions === 'number') return permissions;
+      return permissions === ALL ? [keys] : partsWithin(permissions.read, keys);
     },
-    filtersRanges: (asker) => {
-      const rights = rightsOf(asker);
-      return typeof rights === 'object' && rights.filtersRanges;
+    filtersRanges: (principal) => {
+      const permissions = permissionsOf(principal);
+      return typeof permissions === 'object' && permissions.filtersRanges;
     },
-    claimSession: (asker, session) => change(() => claimSession(state(), asker, session)),
+    claimSession: (principal, session) => change(() => claimSession(state(), principal, session)),
   };
 }
 
@@ -105,8 +106,8 @@ function applyChange(
   state.hasOpenEffects = true;
   const { map, auth, revision, applied } = state;
   const index = applied.index + 1;
-  const refusal = changeAuth({ map, auth, index, limits }, request);
-  if (refusal !== 0) return refusal;
+  const errorCode = changeAuth({ map, auth, index, limits }, request);
+  if (errorCode !== 0) return errorCode;
   if (request.action === AuthAction.UserDelete) endSessionsOf(state, request.user);
   return { revision };
 }
@@ -119,43 +120,54 @@ function endSessionsOf({ sessions }: StoreState, user: string): void {
 }
 
 /** Resolves a principal to an error, an ordinary user, or ALL for unrestricted access. */
-function standingOf({ auth }: StoreState, asker: Asker): ErrorCode | UserRecord | typeof ALL {
-  if (!auth.status.isEnabled || asker === CLUSTER) return ALL;
-  if (asker === undefined || asker.user === '') return ErrorCode.UserEmpty;
-  const user = auth.users.get(asker.user);
+function resolvePrincipal(
+  { auth }: StoreState,
+  principal: Principal,
+): ErrorCode | UserRecord | typeof ALL {
+  if (!auth.status.isEnabled || principal === CLUSTER) return ALL;
+  if (principal === undefined || principal.user === '') return ErrorCode.UserEmpty;
+  const user = auth.users.get(principal.user);
   if (user === undefined) return ErrorCode.PermissionDenied;
-  if (asker.authRevision < user.provenSince) return ErrorCode.AuthOldRevision;
+  if (principal.authRevision < user.passwordRevision) return ErrorCode.AuthOldRevision;
   return user.roles.includes(ROOT) ? ALL : user;
 }
 
-function checkRoot(state: StoreState, asker: Asker): ErrorCode | 0 {
-  const found = standingOf(state, asker);
+function checkRoot(state: StoreState, principal: Principal): ErrorCode | 0 {
+  const found = resolvePrincipal(state, principal);
   if (typeof found === 'number') return found;
   return found === ALL ? 0 : ErrorCode.PermissionDenied;
 }
 
-function mergedFor(merged: MergedRights, state: StoreState, asker: Asker): Rights {
-  const found = standingOf(state, asker);
+function cachedPermissions(
+  cache: PermissionCache,
+  state: StoreState,
+  principal: Principal,
+): ResolvedPermissions {
+  const found = resolvePrincipal(state, principal);
   if (typeof found !== 'object') return found;
   const { status, roles } = state.auth;
-  if (merged.status !== status) merged.byUser.clear();
-  merged.status = status;
-  const known = merged.byUser.get(found.name);
+  if (cache.status !== status) cache.byUser.clear();
+  cache.status = status;
+  const known = cache.byUser.get(found.name);
   if (known !== undefined) return known;
-  const rights = mergeRights(found.roles.flatMap((role) => roles.get(role) ?? []));
-  merged.byUser.set(found.name, rights);
-  return rights;
+  const permissions = mergePermissions(found.roles.flatMap((role) => roles.get(role) ?? []));
+  cache.byUser.set(found.name, permissions);
+  return permissions;
 }
 
-function checkKeys(rights: Rights, type: PermissionType, keys: KeySpan): ErrorCode | 0 {
-  if (typeof rights === 'number') return rights;
-  if (rights === ALL) return 0;
-  const isPermitted = intervalsOf(rights, type).every((intervals) => covers(intervals, keys));
+function checkKeys(
+  permissions: ResolvedPermissions,
+  type: PermissionType,
+  keys: KeySpan,
+): ErrorCode | 0 {
+  if (typeof permissions === 'number') return permissions;
+  if (permissions === ALL) return 0;
+  const isPermitted = intervalsOf(permissions, type).every((intervals) => covers(intervals, keys));
   return isPermitted ? 0 : ErrorCode.PermissionDenied;
 }
 
 /** Returns the interval sets that must each contain the requested keys. */
-function intervalsOf({ read, write }: KeyRights, type: PermissionType): readonly Intervals[] {
+function intervalsOf({ read, write }: KeyPermissions, type: PermissionType): readonly Intervals[] {
   if (type === PermissionType.ReadWrite) return [read, write];
   return [type === PermissionType.Read ? read : write];
 }
@@ -163,16 +175,16 @@ function intervalsOf({ read, write }: KeyRights, type: PermissionType): readonly
 /** Checks access to a lease's keys. There may be a million, so it reads one key per interval. */
 function checkLease(
   state: StoreState,
-  rights: Rights,
+  permissions: ResolvedPermissions,
   type: PermissionType,
   lease: bigint,
 ): ErrorCode | 0 {
-  if (typeof rights === 'number') return rights;
-  if (rights === ALL || !hasLease(state, lease)) return 0;
-  for (const intervals of intervalsOf(rights, type)) {
+  if (typeof permissions === 'number') return permissions;
+  if (permissions === ALL || !hasLease(state, lease)) return 0;
+  for (const intervals of intervalsOf(permissions, type)) {
     let key = firstLeaseKey(state, lease, Buffer.of(0));
     while (key !== undefined) {
-      const end = endOfHolder(intervals, key);
+      const end = endOfContainingInterval(intervals, key);
       if (end === undefined) return ErrorCode.PermissionDenied;
       const isLast = boundsOf({ key, rangeEnd: end }).to === undefined;
       key = isLast ? undefined : firstLeaseKey(state, lease, end);
@@ -194,60 +206,64 @@ function firstLeaseKey(state: StoreState, lease: bigint, from: Buffer): Buffer |
   return undefined;
 }
 
-function claimSession(state: StoreState, asker: Asker, id: number): ErrorCode | 0 {
+function claimSession(state: StoreState, principal: Principal, id: number): ErrorCode | 0 {
   const { auth, sessions } = state;
   if (!auth.status.isEnabled) return 0;
-  const found = standingOf(state, asker);
+  const found = resolvePrincipal(state, principal);
   if (typeof found === 'number') return found;
   const session = sessions.open.get(id);
   if (session === undefined) return 0;
-  const isClusters = typeof asker !== 'object' || asker.isVouchedFor;
-  const owner = isClusters ? CLUSTERS_OWN : asker.user;
+  const isClusterOwned = typeof principal !== 'object' || principal.isVouchedFor;
+  const owner = isClusterOwned ? CLUSTER_OWNER : principal.user;
   if (session.owner !== undefined) return session.owner === owner ? 0 : ErrorCode.PermissionDenied;
   state.hasOpenEffects = true;
   session.owner = owner;
-  noteChange(sessions, id);
+  markChanged(sessions, id);
   return 0;
 }
 
-function answer(state: StoreState, asker: Asker, query: AuthQuery): AuthAnswer | ErrorCode {
-  const refusal = checkQuery(state, asker, query);
-  if (refusal !== 0) return refusal;
+function runQuery(
+  state: StoreState,
+  principal: Principal,
+  query: AuthQuery,
+): AuthQueryResult | ErrorCode {
+  const errorCode = checkQuery(state, principal, query);
+  if (errorCode !== 0) return errorCode;
   const { status, users, roles } = state.auth;
-  const nothing: AuthAnswer = { status, names: [], permissions: [], filtersRanges: false };
+  const empty: AuthQueryResult = { status, names: [], permissions: [], filtersRanges: false };
   switch (query.question) {
-    case AuthQuestion.Status:
-      return nothing;
-    case AuthQuestion.UserList:
-      return { ...nothing, names: [...users.keys()].sort(compareNames) };
-    case AuthQuestion.RoleList:
-      return { ...nothing, names: [...roles.keys()].sort(compareNames) };
-    case AuthQuestion.UserGet: {
+    case AuthQueryKind.Status:
+      return empty;
+    case AuthQueryKind.UserList:
+      return { ...empty, names: [...users.keys()].sort(compareNames) };
+    case AuthQueryKind.RoleList:
+      return { ...empty, names: [...roles.keys()].sort(compareNames) };
+    case AuthQueryKind.UserGet: {
       const user = users.get(query.name);
-      return user === undefined ? ErrorCode.UserNotFound : { ...nothing, names: user.roles };
+      return user === undefined ? ErrorCode.UserNotFound : { ...empty, names: user.roles };
     }
-    case AuthQuestion.RoleGet: {
+    case AuthQueryKind.RoleGet: {
       const role = roles.get(query.name);
       if (role === undefined) return ErrorCode.RoleNotFound;
       const { permissions, filtersRanges } = role;
-      return { ...nothing, permissions, filtersRanges };
+      return { ...empty, permissions, filtersRanges };
     }
   }
 }
 
 /** Root may query everything, anyone the status, and users their own record and roles. */
-function checkQuery(state: StoreState, asker: Asker, query: AuthQuery): ErrorCode | 0 {
-  if (query.question === AuthQuestion.Status) return 0;
-  const found = standingOf(state, asker);
+function checkQuery(state: StoreState, principal: Principal, query: AuthQuery): ErrorCode | 0 {
+  if (query.question === AuthQueryKind.Status) return 0;
+  const found = resolvePrincipal(state, principal);
   if (typeof found !== 'object') return found === ALL ? 0 : found;
   const isOwn =
-    (query.question === AuthQuestion.UserGet && query.name === found.name) ||
-    (query.question === AuthQuestion.RoleGet && found.roles.includes(query.name));
+    (query.question === AuthQueryKind.UserGet && query.name === found.name) ||
+    (query.question === AuthQueryKind.RoleGet && found.roles.includes(query.name));
   return isOwn ? 0 : ErrorCode.PermissionDenied;
 }
 
 function describe(user: UserRecord | undefined): User | undefined {
   if (user === undefined) return undefined;
-  const { name, roles, passwordHash, provenSince } = user;
-  return { name, roles, hasPassword: passwordHash !== '', provenSince };
+  const { name, roles, passwordHash, passwordRevision } = user;
+  return { name, roles, hasPassword: passwordHash !== '', passwordRevision };
 }

@@ -49,7 +49,12 @@ export function mappableBytes({ limits, status, maps }: ProcFiles = readProcFile
 export function chooseMapBytes(path: string, fileBytes: number, availableBytes: number): number {
   const growthBytes = (availableBytes - fileBytes) * GROWTH_SHARE;
   if (growthBytes < GROWTH_BYTES_MIN) {
-    throw shortage('open', path, fileBytes + GROWTH_BYTES_MIN / GROWTH_SHARE, availableBytes);
+    throw addressSpaceError(
+      'open',
+      path,
+      fileBytes + GROWTH_BYTES_MIN / GROWTH_SHARE,
+      availableBytes,
+    );
   }
   return Math.min(MAP_BYTES_MAX, Math.floor((fileBytes + growthBytes) / MIB) * MIB);
 }
@@ -66,10 +71,11 @@ export function checkMapGrowth(path: string, mapBytes: number, endBytes: number)
   // Several enlargements at least double each time, so they add up to less than twice the last.
   const neededBytes = (endBytes < 2 * mapBytes ? 2 : 4) * endBytes + ROUNDING_BYTES;
   const availableBytes = mappableBytes();
-  if (neededBytes > availableBytes) throw shortage('enlarge', path, neededBytes, availableBytes);
+  if (neededBytes > availableBytes)
+    throw addressSpaceError('enlarge', path, neededBytes, availableBytes);
 }
 
-function shortage(
+function addressSpaceError(
   action: string,
   path: string,
   neededBytes: number,

@@ -10,7 +10,7 @@
  * during a count or a scan. Values are copied out of LMDB's shared buffer.
  *
  * Every record has a checksum (seal.ts). A checksum mismatch or an LMDB read error is thrown as
- * StoreDamage.
+ * StoreCorruption.
  *
  * Limits: keys of 1 to WHOLE_KEY_BYTES_MAX bytes.
  */
@@ -18,9 +18,9 @@
 import type { RangeOptions, Transaction } from 'lmdb';
 import {
   type ByteMapSnapshot,
-  type PartCount,
+  type PartialCount,
   type ScanBounds,
-  StoreDamage,
+  StoreCorruption,
   StoreError,
   type StoreSize,
   type Table,
@@ -31,20 +31,22 @@ import type { MapBase } from '../map/base.ts';
 import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import { checkMapGrowth } from './address-space.ts';
-import { reserve, transactionBytesMax, type UntilRoom } from './file-room.ts';
+import { type FullDiskRetry, reserve, transactionBytesMax } from './file-room.ts';
 import { scrubLeaf } from './scrub.ts';
-import { Findings, SEAL_BYTES } from './seal.ts';
-import { type LmdbTrees, sealIn, type Tree } from './trees.ts';
+import { CHECKSUM_BYTES, CorruptionTracker } from './seal.ts';
+import { type LmdbTrees, storedChecksum, type Tree } from './trees.ts';
 import { LmdbWriter } from './writer.ts';
 
 /** Keys skipped by the first probe of a count. For a shorter range, that probe is wasted. */
-const COUNT_LEAP_KEYS_MIN = 64;
+const COUNT_PROBE_KEYS_MIN = 64;
 
 /**
  * LMDB error codes (lmdb.h) that mean corrupt pages during a write: page not found, corrupted, not
  * an LMDB file, bad transaction, unexpected problem. Any other error is treated as a disk failure.
  */
-const PAGE_FAULTS: ReadonlySet<number> = new Set([-30_797, -30_796, -30_793, -30_782, -30_779]);
+const CORRUPT_PAGE_CODES: ReadonlySet<number> = new Set([
+  -30_797, -30_796, -30_793, -30_782, -30_779,
+]);
 
 /** Pages at the file's start that hold LMDB's roots. */
 const META_PAGES = 2;
@@ -55,16 +57,20 @@ const META_PAGES = 2;
  * @param path the file's path; LMDB keeps its lock file next to it
  * @param untilRoom the retry policy for a full disk
  */
-export function createLmdbBase(path: string, file: LmdbTrees, untilRoom: UntilRoom): MapBase {
-  assert(file.isSealed, 'a file of unsealed records is rewritten before it is used');
-  return new LmdbBase(path, file, untilRoom);
+export function createLmdbBase(
+  path: string,
+  file: LmdbTrees,
+  retryOnFullDisk: FullDiskRetry,
+): MapBase {
+  assert(file.hasChecksums, 'a file of unsealed records is rewritten before it is used');
+  return new LmdbBase(path, file, retryOnFullDisk);
 }
 
 class LmdbBase implements MapBase {
   readonly #path: string;
   readonly #file: LmdbTrees;
-  readonly #untilRoom: UntilRoom;
-  readonly #findings: Findings;
+  readonly #retryOnFullDisk: FullDiskRetry;
+  readonly #corruptions: CorruptionTracker;
   readonly #pageBytes: number;
   #view: View;
   /** Cached until the next refresh, because LMDB's statistics cost as much as 50 puts. */
@@ -72,15 +78,15 @@ class LmdbBase implements MapBase {
   /** The size of LMDB's memory map; updated with #size. */
   #mapBytes = 0;
   /** Prefetches in flight on other threads. */
-  readonly #readings = new Set<Promise<void>>();
+  readonly #prefetches = new Set<Promise<void>>();
   /** Started by the first write, because a read-only store needs no writer. */
   #writer: LmdbWriter | undefined;
 
-  constructor(path: string, file: LmdbTrees, untilRoom: UntilRoom) {
+  constructor(path: string, file: LmdbTrees, retryOnFullDisk: FullDiskRetry) {
     this.#path = path;
-    this.#untilRoom = untilRoom;
+    this.#retryOnFullDisk = retryOnFullDisk;
     this.#file = file;
-    this.#findings = new Findings(path);
+    this.#corruptions = new CorruptionTracker(path);
     this.#view = this.#openView();
     this.#pageBytes = readNumber(file.root.getStats(), ['root', 'pageSize']);
   }
@@ -89,17 +95,17 @@ class LmdbBase implements MapBase {
   readonly has = (table: Table, key: Buffer): boolean => this.#view.has(table, key);
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor =>
     this.#view.cursor(table, bounds);
-  readonly countSome = (table: Table, bounds: ScanBounds, countMax: number): PartCount =>
+  readonly countSome = (table: Table, bounds: ScanBounds, countMax: number): PartialCount =>
     this.#view.countSome(table, bounds, countMax);
 
   readonly readAhead: MapBase['readAhead'] = async (table, bounds, countMax) => {
     const keys = this.#view.keys(table, bounds, countMax + 1);
-    const behind = keys.length > countMax ? keys.pop() : undefined;
-    const reading = this.#file.trees[table]!.prefetch(keys);
-    this.#readings.add(reading);
-    await reading;
-    this.#readings.delete(reading);
-    return behind;
+    const nextKey = keys.length > countMax ? keys.pop() : undefined;
+    const prefetching = this.#file.trees[table]!.prefetch(keys);
+    this.#prefetches.add(prefetching);
+    await prefetching;
+    this.#prefetches.delete(prefetching);
+    return nextKey;
   };
 
   readonly write = async (records: SharedRecords): Promise<void> => {
@@ -110,8 +116,8 @@ class LmdbBase implements MapBase {
     } catch (cause) {
       if (cause instanceof StoreError) throw cause;
       const text = cause instanceof Error ? cause.message : String(cause);
-      if (isLmdbError(cause) && PAGE_FAULTS.has(cause.code))
-        throw this.#findings.damage(text, cause);
+      if (isLmdbError(cause) && CORRUPT_PAGE_CODES.has(cause.code))
+        throw this.#corruptions.corruption(text, cause);
       const remedy = 'free some space or check the disk, then restart';
       const message = `cannot write the store ${this.#path}: ${text}; ${remedy}`;
       throw new StoreError(message, this.#path, { cause });
@@ -148,13 +154,13 @@ class LmdbBase implements MapBase {
     return this.#size;
   };
 
-  readonly damage = (): StoreDamage | undefined => this.#findings.first;
-  readonly scrub: MapBase['scrub'] = (place) => scrubLeaf(this.#path, place, this.#findings);
-  readonly noteDamage = (what: string): StoreDamage => this.#findings.damage(what);
+  readonly damage = (): StoreCorruption | undefined => this.#corruptions.first;
+  readonly scrub: MapBase['scrub'] = (place) => scrubLeaf(this.#path, place, this.#corruptions);
+  readonly noteDamage = (what: string): StoreCorruption => this.#corruptions.corruption(what);
 
   readonly close = async (): Promise<void> => {
     this.#view.close();
-    await Promise.all(this.#readings);
+    await Promise.all(this.#prefetches);
     await this.#writer?.close();
     await this.#file.root.close();
   };
@@ -165,12 +171,12 @@ class LmdbBase implements MapBase {
     const addedBytes = transactionBytesMax(this.#pageBytes, dbSizeInUseBytes, count, sizeBytes);
     const endBytes = dbSizeBytes + addedBytes;
     checkMapGrowth(this.#path, this.#mapBytes, endBytes);
-    return this.#untilRoom(() => reserve(this.#path, endBytes));
+    return this.#retryOnFullDisk(() => reserve(this.#path, endBytes));
   }
 
   #openView(): View {
     this.#file.root.resetReadTxn();
-    return new View(this.#file, this.#file.root.useReadTransaction(), this.#findings);
+    return new View(this.#file, this.#file.root.useReadTransaction(), this.#corruptions);
   }
 }
 
@@ -181,57 +187,57 @@ class View implements ByteMapSnapshot {
   readonly #trees: readonly Tree[];
   readonly #transaction: Transaction;
   readonly #options: { readonly transaction: Transaction };
-  readonly #findings: Findings;
+  readonly #corruptions: CorruptionTracker;
 
-  constructor(file: LmdbTrees, transaction: Transaction, findings: Findings) {
+  constructor(file: LmdbTrees, transaction: Transaction, corruptions: CorruptionTracker) {
     this.#file = file;
     this.#trees = file.trees;
     this.#transaction = transaction;
     this.#options = { transaction };
-    this.#findings = findings;
+    this.#corruptions = corruptions;
   }
 
   readonly get = (table: Table, key: Buffer): Buffer | undefined => {
     const shared = this.#find(table, key);
     if (shared === undefined) return undefined;
     const sizeBytes = shared.length;
-    const value = Buffer.allocUnsafe(Math.max(0, sizeBytes - SEAL_BYTES));
-    if (value.length > 0) value.set(shared.subarray(SEAL_BYTES, sizeBytes));
-    this.#findings.check(table, key, value, sealIn(shared, sizeBytes));
+    const value = Buffer.allocUnsafe(Math.max(0, sizeBytes - CHECKSUM_BYTES));
+    if (value.length > 0) value.set(shared.subarray(CHECKSUM_BYTES, sizeBytes));
+    this.#corruptions.check(table, key, value, storedChecksum(shared, sizeBytes));
     return value;
   };
 
   readonly has = (table: Table, key: Buffer): boolean => this.#find(table, key) !== undefined;
 
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
-    const { trees, lending, lastSeal } = this.#file;
+    const { trees, lending, lastChecksum } = this.#file;
     const tree = (bounds.lends === true ? lending : trees)[table]!;
-    return readPages(this.#findings, () => {
+    return readPages(this.#corruptions, () => {
       const pairs = tree.getRange(rangeOptions(bounds, this.#transaction))[Symbol.iterator]();
-      return new LmdbCursor(pairs, table, lastSeal, this.#findings);
+      return new LmdbCursor(pairs, table, lastChecksum, this.#corruptions);
     });
   };
 
   /** Returns the first `countMax` keys within bounds. */
   readonly keys = (table: Table, bounds: ScanBounds, countMax: number): Buffer[] => {
     const options = { ...rangeOptions(bounds, this.#transaction), limit: countMax };
-    return readPages(this.#findings, () => Array.from(this.#trees[table]!.getKeys(options)));
+    return readPages(this.#corruptions, () => Array.from(this.#trees[table]!.getKeys(options)));
   };
 
   /** LMDB can only count a whole range, so probes of doubling length find where to stop. */
-  readonly countSome = (table: Table, bounds: ScanBounds, countMax: number): PartCount =>
-    readPages(this.#findings, () => this.#countSome(table, bounds, countMax));
+  readonly countSome = (table: Table, bounds: ScanBounds, countMax: number): PartialCount =>
+    readPages(this.#corruptions, () => this.#countSome(table, bounds, countMax));
 
   readonly scan: ByteMapSnapshot['scan'] = (table, bounds, visit) => {
     if (isEmptyRange(bounds)) return;
     const tree = this.#trees[table]!;
-    readPages(this.#findings, () => {
+    readPages(this.#corruptions, () => {
       // Looking up each value by key avoids allocating a buffer per value.
       for (const key of tree.getKeys(rangeOptions(bounds, this.#transaction))) {
         const shared = tree.getBinaryFast(key, this.#options);
-        if (shared === undefined) throw this.#findings.damage('a key leads nowhere');
-        const value = shared.subarray(Math.min(SEAL_BYTES, shared.length), shared.length);
-        this.#findings.check(table, key, value, sealIn(shared, shared.length));
+        if (shared === undefined) throw this.#corruptions.corruption('a key leads nowhere');
+        const value = shared.subarray(Math.min(CHECKSUM_BYTES, shared.length), shared.length);
+        this.#corruptions.check(table, key, value, storedChecksum(shared, shared.length));
         if (!visit(key, value)) return;
       }
     });
@@ -244,29 +250,29 @@ class View implements ByteMapSnapshot {
     try {
       return this.#trees[table]!.getBinaryFast(key, this.#options);
     } catch (cause) {
-      throw asDamage(cause, this.#findings);
+      throw asCorruption(cause, this.#corruptions);
     }
   }
 
-  #countSome(table: Table, bounds: ScanBounds, countMax: number): PartCount {
+  #countSome(table: Table, bounds: ScanBounds, countMax: number): PartialCount {
     const tree = this.#trees[table]!;
     const isAll = !Number.isFinite(countMax);
-    const most = Math.max(countMax, COUNT_LEAP_KEYS_MIN);
+    const most = Math.max(countMax, COUNT_PROBE_KEYS_MIN);
     let { from } = bounds;
     let count = 0;
-    for (let leap = COUNT_LEAP_KEYS_MIN; !isAll; leap *= 2) {
-      if (count + leap > most) return { count, rest: from };
-      const next = this.#keyBehind(tree, { ...bounds, from }, leap);
+    for (let stride = COUNT_PROBE_KEYS_MIN; !isAll; stride *= 2) {
+      if (count + stride > most) return { count, rest: from };
+      const next = this.#keyAfter(tree, { ...bounds, from }, stride);
       if (next === undefined) break;
       from = next;
-      count += leap;
+      count += stride;
     }
     const rest = rangeOptions({ ...bounds, from }, this.#transaction);
     return { count: count + tree.getKeysCount(rest), rest: undefined };
   }
 
   /** Returns the key after the first `count` keys, or undefined if it is out of bounds. */
-  #keyBehind(tree: Tree, bounds: ScanBounds, count: number): Buffer | undefined {
+  #keyAfter(tree: Tree, bounds: ScanBounds, count: number): Buffer | undefined {
     const options = { ...rangeOptions(bounds, this.#transaction), offset: count, limit: 1 };
     for (const key of tree.getKeys(options)) {
       return bounds.to !== undefined && key.compare(bounds.to) >= 0 ? undefined : key;
@@ -281,26 +287,26 @@ class LmdbCursor implements PairCursor {
   value: Buffer | undefined;
   readonly #pairs: Iterator<{ key: Buffer; value: Buffer }>;
   readonly #table: Table;
-  readonly #lastSeal: () => number;
-  readonly #findings: Findings;
+  readonly #lastChecksum: () => number;
+  readonly #corruptions: CorruptionTracker;
 
   constructor(
     pairs: Iterator<{ key: Buffer; value: Buffer }>,
     table: Table,
-    lastSeal: () => number,
-    findings: Findings,
+    lastChecksum: () => number,
+    corruptions: CorruptionTracker,
   ) {
     this.#pairs = pairs;
     this.#table = table;
-    this.#lastSeal = lastSeal;
-    this.#findings = findings;
+    this.#lastChecksum = lastChecksum;
+    this.#corruptions = corruptions;
     this.advance();
   }
 
   advance(): void {
     const pair = this.#next();
     if (pair !== undefined) {
-      this.#findings.check(this.#table, pair.key, pair.value, this.#lastSeal());
+      this.#corruptions.check(this.#table, pair.key, pair.value, this.#lastChecksum());
     }
     this.key = pair?.key;
     this.value = pair?.value;
@@ -315,24 +321,24 @@ class LmdbCursor implements PairCursor {
       const next = this.#pairs.next();
       return next.done === true ? undefined : next.value;
     } catch (cause) {
-      throw asDamage(cause, this.#findings);
+      throw asCorruption(cause, this.#corruptions);
     }
   }
 }
 
-/** Runs an LMDB read. @throws StoreDamage instead of an LMDB error */
-function readPages<T>(findings: Findings, read: () => T): T {
+/** Runs an LMDB read. @throws StoreCorruption instead of an LMDB error */
+function readPages<T>(corruptions: CorruptionTracker, read: () => T): T {
   try {
     return read();
   } catch (cause) {
-    throw asDamage(cause, findings);
+    throw asCorruption(cause, corruptions);
   }
 }
 
-/** Converts an LMDB error to StoreDamage: only corruption can fail a read of mapped pages. */
-function asDamage(cause: unknown, findings: Findings): unknown {
-  if (cause instanceof StoreDamage || !isLmdbError(cause)) return cause;
-  return findings.damage(cause.message, cause);
+/** Converts an LMDB error to StoreCorruption: only corruption can fail a read of mapped pages. */
+function asCorruption(cause: unknown, corruptions: CorruptionTracker): unknown {
+  if (cause instanceof StoreCorruption || !isLmdbError(cause)) return cause;
+  return corruptions.corruption(cause.message, cause);
 }
 
 /** Recognizes LMDB errors by their numeric `code`. */

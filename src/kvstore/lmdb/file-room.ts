@@ -10,10 +10,10 @@
 import { open } from 'node:fs/promises';
 
 /** A retry policy: runs an operation that may fail on a full disk, and may retry it. */
-export type UntilRoom = (attempt: () => Promise<void>) => Promise<void>;
+export type FullDiskRetry = (attempt: () => Promise<void>) => Promise<void>;
 
 /** The policy that never retries. */
-export const ONCE: UntilRoom = (attempt) => attempt();
+export const NO_RETRY: FullDiskRetry = (attempt) => attempt();
 
 /** Pages allowed for every transaction: the meta pages, the roots and the free list. */
 const PAGES_MIN = 256;

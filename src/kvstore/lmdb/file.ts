@@ -90,10 +90,10 @@ function inspect(file: number, sizeBytes: number): Inspection {
   if (!isPageSize(pageBytes)) return { fault: `its page size, ${pageBytes}, is invalid` };
   const second = readMeta(file, pageBytes);
   if (second === undefined) return { fault: `it is cut short after ${sizeBytes} bytes` };
-  const isSecondSound =
+  const isSecondValid =
     second.readUInt32LE(MAGIC_OFFSET) === MAGIC &&
     second.readUInt32LE(PAGE_BYTES_OFFSET) === pageBytes;
-  if (!isSecondSound) return { fault: 'its second meta page is damaged' };
+  if (!isSecondValid) return { fault: 'its second meta page is damaged' };
   const isFirstNewer =
     first.readBigUInt64LE(TRANSACTION_OFFSET) >= second.readBigUInt64LE(TRANSACTION_OFFSET);
   const meta = isFirstNewer ? first : second;

@@ -12,18 +12,18 @@ import type { Table } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
 import { PageFile, writeAll } from './page-file.ts';
 import { LEAF, META_LAST_PAGE_OFFSET, NEW_PAGE_BYTES, Pages, TREE_NODE } from './pages.ts';
-import { sealOf } from './seal.ts';
+import { checksumOf } from './seal.ts';
 import { PageBuilder, TreeBuilder } from './tree-builder.ts';
 import { openLmdbTrees, TREE_NAMES } from './trees.ts';
 
 /** Creates a file for bulk loading. @throws StoreError, or the system's error */
-export async function createFill(path: string): Promise<LmdbFill> {
+export async function createBulkLoader(path: string): Promise<LmdbBulkLoader> {
   await openLmdbTrees(path).root.close();
-  return new LmdbFill(await open(path, 'r+'));
+  return new LmdbBulkLoader(await open(path, 'r+'));
 }
 
 /** Bulk-loads the pairs of all tables. */
-export class LmdbFill {
+export class LmdbBulkLoader {
   readonly #file: FileHandle;
   readonly #pages: Pages;
   readonly #out: PageFile;
@@ -46,12 +46,12 @@ export class LmdbFill {
     }
   }
 
-  /** As MapFill.put. */
+  /** As BulkLoad.put. */
   put(table: Table, key: Buffer, value: Buffer): boolean {
-    return this.#trees[table]!.put(key, value, sealOf(table, key, value));
+    return this.#trees[table]!.put(key, value, checksumOf(table, key, value));
   }
 
-  /** As MapFill.settle. */
+  /** As BulkLoad.settle. */
   settle(): Promise<void> {
     return this.#out.settle();
   }
@@ -64,7 +64,7 @@ export class LmdbFill {
       // lmdb-js terminates tree names with a zero byte.
       if (record !== undefined) records.set(`${name}\0`, record);
     }
-    await this.#nameTrees(records);
+    await this.#writeTreeRecords(records);
     await this.#out.end();
     await this.close();
   }
@@ -78,7 +78,7 @@ export class LmdbFill {
   }
 
   /** Rewrites the main tree's leaf with the new tree records, and updates the last page number. */
-  async #nameTrees(records: ReadonlyMap<string, Buffer>): Promise<void> {
+  async #writeTreeRecords(records: ReadonlyMap<string, Buffer>): Promise<void> {
     const { main, transaction } = this.#pages.meta;
     assert(main?.depth === 1, 'the names of all trees have room in one page', main?.depth);
     const leaf = new PageBuilder();

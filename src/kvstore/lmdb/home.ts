@@ -16,21 +16,21 @@ import { constants } from 'node:fs';
 import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
+  type BulkLoad,
   type ByteMap,
-  type MapFill,
   StoreError,
-  type StoreHome,
+  type StoreLocation,
 } from '../../../include/kvstore.ts';
 import { createLayeredMap } from '../map/layered-map.ts';
 import { isLong } from '../map/long-keys.ts';
 import { createLmdbBase } from './base.ts';
-import { ONCE, type UntilRoom } from './file-room.ts';
-import { createFill } from './fill.ts';
+import { type FullDiskRetry, NO_RETRY } from './file-room.ts';
+import { createBulkLoader } from './fill.ts';
 import { lockFileOf } from './lock-file.ts';
-import { LongPairs } from './long-pairs.ts';
+import { LongKeySpool } from './long-pairs.ts';
 import { type LmdbTrees, openLmdbTrees } from './trees.ts';
-import { confirmOpening, noteOpening } from './unproven.ts';
-import { copyUnsealed } from './unsealed.ts';
+import { beginOpening, confirmOpening } from './unproven.ts';
+import { copyWithChecksums } from './unsealed.ts';
 
 /** Owner only, because the store holds every value. */
 const DIRECTORY_MODE = 0o700;
@@ -41,32 +41,40 @@ export function storeFileOf(dataDir: string): string {
 }
 
 /**
- * Creates the StoreHome for a data directory, which must exist and be used by this process only.
+ * Creates the StoreLocation for a data directory, which must exist and be used by this process only.
  *
  * @param untilRoom how flushes wait for disk space. An incoming snapshot fails instead of waiting,
  *   because it may itself be what fills the disk
  */
-export function createLmdbHome(dataDir: string, untilRoom: UntilRoom = ONCE): StoreHome {
+export function createLmdbHome(
+  dataDir: string,
+  retryOnFullDisk: FullDiskRetry = NO_RETRY,
+): StoreLocation {
   const directory = join(dataDir, 'store');
   const incoming = join(dataDir, 'store.incoming');
   const file = storeFileOf(dataDir);
   const incomingFile = join(incoming, 'store.lmdb');
 
-  const openMap = async (path: string, filePath: string, trees: LmdbTrees, until: UntilRoom) => {
-    const map = createLayeredMap(createLmdbBase(filePath, trees, until));
+  const openMap = async (
+    path: string,
+    filePath: string,
+    trees: LmdbTrees,
+    retry: FullDiskRetry,
+  ) => {
+    const map = createLayeredMap(createLmdbBase(filePath, trees, retry));
     // LMDB syncs the file, but not the directory entries that lead to it.
     await syncDirectory(path);
     await syncDirectory(dataDir);
     return map;
   };
 
-  const createIncoming = async (): Promise<MapFill> => {
+  const createIncoming = async (): Promise<BulkLoad> => {
     await rm(incoming, { recursive: true, force: true });
     for (const path of [directory, incoming]) {
       await mkdir(path, { recursive: true, mode: DIRECTORY_MODE });
     }
-    return fillFile(incoming, incomingFile, () =>
-      openMap(incoming, incomingFile, openLmdbTrees(incomingFile), ONCE),
+    return startBulkLoad(incoming, incomingFile, () =>
+      openMap(incoming, incomingFile, openLmdbTrees(incomingFile), NO_RETRY),
     );
   };
 
@@ -79,13 +87,13 @@ export function createLmdbHome(dataDir: string, untilRoom: UntilRoom = ONCE): St
     await syncDirectory(dataDir);
   };
 
-  const sealAll = async (unsealed: LmdbTrees): Promise<void> => {
-    const sealed = await createIncoming();
+  const migrateToChecksums = async (legacy: LmdbTrees): Promise<void> => {
+    const migrated = await createIncoming();
     try {
-      await copyUnsealed(unsealed, sealed);
+      await copyWithChecksums(legacy, migrated);
     } finally {
-      await sealed.close();
-      await unsealed.root.close();
+      await migrated.close();
+      await legacy.root.close();
     }
     await install();
   };
@@ -93,13 +101,13 @@ export function createLmdbHome(dataDir: string, untilRoom: UntilRoom = ONCE): St
   const open = async (): Promise<ByteMap> => {
     await rm(incoming, { recursive: true, force: true });
     await mkdir(directory, { recursive: true, mode: DIRECTORY_MODE });
-    noteOpening(file);
+    beginOpening(file);
     let trees = openLmdbTrees(file);
-    if (!trees.isSealed) {
-      await sealAll(trees);
+    if (!trees.hasChecksums) {
+      await migrateToChecksums(trees);
       trees = openLmdbTrees(file);
     }
-    return openMap(directory, file, trees, untilRoom);
+    return openMap(directory, file, trees, retryOnFullDisk);
   };
 
   return {
@@ -113,14 +121,14 @@ export function createLmdbHome(dataDir: string, untilRoom: UntilRoom = ONCE): St
 }
 
 /** Starts bulk-loading a file. @param openMap opens the file once it is complete */
-async function fillFile(
+async function startBulkLoad(
   directory: string,
   filePath: string,
   openMap: () => Promise<ByteMap>,
-): Promise<MapFill> {
-  const fill = await createFill(filePath);
+): Promise<BulkLoad> {
+  const fill = await createBulkLoader(filePath);
   let ending: Promise<ByteMap> | undefined;
-  const long = new LongPairs(`${filePath}-long`);
+  const long = new LongKeySpool(`${filePath}-long`);
   return {
     put: (table, key, value) =>
       isLong(key) ? long.add(table, key, value) : fill.put(table, key, value),

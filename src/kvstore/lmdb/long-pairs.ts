@@ -14,7 +14,7 @@ const HEAD_BYTES = 9;
 const FILE_MODE = 0o600;
 
 /** A temporary file of pairs with long keys. */
-export class LongPairs {
+export class LongKeySpool {
   readonly #path: string;
   /** Created for the first pair, because few stores have long keys. */
   #file: number | undefined;

@@ -7,7 +7,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { NEW_PAGE_BYTES } from './pages.ts';
 
 /** Size of one write. */
-const PIECE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 
 /** Writes that may be in flight while the next chunk is filled. */
 const WRITES_MAX = 4;
@@ -17,7 +17,7 @@ const SYNC_BYTES = 32 * 1024 * 1024;
 
 /** An append-only page writer. The pages reserved last are at `offset` in `bytes`. */
 export class PageFile {
-  bytes: Buffer = Buffer.allocUnsafeSlow(PIECE_BYTES);
+  bytes: Buffer = Buffer.allocUnsafeSlow(CHUNK_BYTES);
   offset = 0;
   /** The number of the next page. */
   nextPage: number;
@@ -43,8 +43,8 @@ export class PageFile {
     const sizeBytes = pageCount * NEW_PAGE_BYTES;
     if (this.#usedBytes + sizeBytes > this.bytes.length) {
       this.#write();
-      const free = sizeBytes > PIECE_BYTES ? undefined : this.#free.pop();
-      this.bytes = free ?? Buffer.allocUnsafeSlow(Math.max(PIECE_BYTES, sizeBytes));
+      const free = sizeBytes > CHUNK_BYTES ? undefined : this.#free.pop();
+      this.bytes = free ?? Buffer.allocUnsafeSlow(Math.max(CHUNK_BYTES, sizeBytes));
     }
     this.offset = this.#usedBytes;
     this.#usedBytes += sizeBytes;
@@ -71,7 +71,7 @@ export class PageFile {
   }
 
   #write(): void {
-    const writing = this.#writePiece(this.bytes, this.#usedBytes, this.#position);
+    const writing = this.#writeChunk(this.bytes, this.#usedBytes, this.#position);
     this.#position += this.#usedBytes;
     this.#usedBytes = 0;
     // The error is reported to the caller that awaits this write.
@@ -79,9 +79,9 @@ export class PageFile {
     this.#writes.push(writing);
   }
 
-  async #writePiece(piece: Buffer, sizeBytes: number, position: number): Promise<void> {
-    await writeAll(this.#file, piece.subarray(0, sizeBytes), position);
-    if (piece.length === PIECE_BYTES) this.#free.push(piece);
+  async #writeChunk(chunk: Buffer, sizeBytes: number, position: number): Promise<void> {
+    await writeAll(this.#file, chunk.subarray(0, sizeBytes), position);
+    if (chunk.length === CHUNK_BYTES) this.#free.push(chunk);
     this.#unsyncedBytes += sizeBytes;
     if (this.#unsyncedBytes < SYNC_BYTES) return;
     this.#unsyncedBytes = 0;

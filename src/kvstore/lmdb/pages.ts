@@ -28,19 +28,19 @@ export const NEW_PAGE_BYTES = 4_096;
 const PAGE_BYTES_MAX = 65_536;
 
 /** Sizes and offsets of the layout above. */
-export const PAGE_HEAD_BYTES = 24;
+export const PAGE_HEADER_BYTES = 24;
 export const FLAGS_OFFSET = 18;
 export const LOWER_OFFSET = 20;
 export const UPPER_OFFSET = 22;
-export const NODE_HEAD_BYTES = 8;
-export const LARGE_BYTES = 24;
+export const NODE_HEADER_BYTES = 8;
+export const OVERFLOW_POINTER_BYTES = 24;
 export const TREE_BYTES = 48;
 
 /** Page flags, and the flags of leaf nodes that hold an overflow pointer or a tree record. */
 export const BRANCH = 0x01;
 export const LEAF = 0x02;
 export const OVERFLOW = 0x04;
-export const LARGE_NODE = 0x01;
+export const OVERFLOW_NODE = 0x01;
 export const TREE_NODE = 0x02;
 
 const META_PAGES = 2;
@@ -60,7 +60,7 @@ const DEPTH_MAX = 32;
 const NO_PAGE = 0xffff_ffff_ffff_ffffn;
 
 /** Thrown when a page fails validation. */
-export class PageFault extends Error {}
+export class CorruptPageError extends Error {}
 
 /** A tree's depth and root page. */
 export type TreeRecord = { readonly depth: number; readonly root: number };
@@ -94,7 +94,7 @@ export function isPageSize(bytes: number): boolean {
 /** Reads the newest meta page. It is trusted: LMDB or checkLmdbFile has validated it. */
 export function readMeta(file: number): Meta {
   const pageBytes = readPages(file, META_BYTES, 0, 1).readUInt32LE(META_PAGE_BYTES_OFFSET);
-  if (!isPageSize(pageBytes)) throw new PageFault(`the page size, ${pageBytes}, is invalid`);
+  if (!isPageSize(pageBytes)) throw new CorruptPageError(`the page size, ${pageBytes}, is invalid`);
   const metas = Array.from({ length: META_PAGES }, (_, number) =>
     readPages(file, pageBytes, number, 1),
   );
@@ -112,12 +112,13 @@ export function readMeta(file: number): Meta {
 
 /** Reads the record of a tree; undefined when the tree is empty. */
 export function readTree(bytes: Buffer, offset: number, pageCount: number): TreeRecord | undefined {
-  if (offset + TREE_BYTES > bytes.length) throw new PageFault('a tree has no whole record');
+  if (offset + TREE_BYTES > bytes.length) throw new CorruptPageError('a tree has no whole record');
   const root = bytes.readBigUInt64LE(offset + 40);
   if (root === NO_PAGE) return undefined;
   const depth = bytes.readUInt16LE(offset + 6);
-  if (depth === 0 || depth > DEPTH_MAX) throw new PageFault(`a tree is ${depth} pages deep`);
-  if (root < META_PAGES || root >= pageCount) throw new PageFault(`a tree's root is page ${root}`);
+  if (depth === 0 || depth > DEPTH_MAX) throw new CorruptPageError(`a tree is ${depth} pages deep`);
+  if (root < META_PAGES || root >= pageCount)
+    throw new CorruptPageError(`a tree's root is page ${root}`);
   return { depth, root: Number(root) };
 }
 
@@ -139,7 +140,7 @@ export class Pages {
    *
    * @param from any key within the leaf's range
    * @returns the leaf's records, and the next leaf's start key (undefined after the last leaf)
-   * @throws PageFault
+   * @throws CorruptPageError
    */
   leafAt(
     tree: TreeRecord,
@@ -178,14 +179,14 @@ export class Pages {
     );
     const children = offsets.map((offset) => {
       const child = page.readUInt32LE(offset) + page.readUInt16LE(offset + 4) * 2 ** 32;
-      return this.#known(child, `page ${number} leads to`);
+      return this.#checkPageNumber(child, `page ${number} leads to`);
     });
-    if (children.length === 0) throw new PageFault(`page ${number} leads nowhere`);
+    if (children.length === 0) throw new CorruptPageError(`page ${number} leads nowhere`);
     checkOrder(keys.slice(1), number, compare, undefined, undefined);
     checkFilled(
       page,
       number,
-      keys.map((_, slot) => NODE_HEAD_BYTES + page.readUInt16LE(offsets[slot]! + 6)),
+      keys.map((_, slot) => NODE_HEADER_BYTES + page.readUInt16LE(offsets[slot]! + 6)),
     );
     const branch = { keys, children };
     this.#branches[depth] = { number, branch };
@@ -198,16 +199,16 @@ export class Pages {
     const records = nodeOffsets(page, number).map((offset) => {
       const flags = page.readUInt16LE(offset + 4);
       const valueBytes = page.readUInt32LE(offset);
-      if (flags !== 0 && flags !== LARGE_NODE && flags !== TREE_NODE) {
-        throw new PageFault(`page ${number} has a record of kind ${flags}`);
+      if (flags !== 0 && flags !== OVERFLOW_NODE && flags !== TREE_NODE) {
+        throw new CorruptPageError(`page ${number} has a record of kind ${flags}`);
       }
-      const isLarge = flags === LARGE_NODE;
-      const key = keyOf(page, offset, isLarge ? LARGE_BYTES : valueBytes, number);
-      const start = offset + NODE_HEAD_BYTES + key.length;
-      sizes.push(start - offset + (isLarge ? LARGE_BYTES : valueBytes));
+      const isLarge = flags === OVERFLOW_NODE;
+      const key = keyOf(page, offset, isLarge ? OVERFLOW_POINTER_BYTES : valueBytes, number);
+      const start = offset + NODE_HEADER_BYTES + key.length;
+      sizes.push(start - offset + (isLarge ? OVERFLOW_POINTER_BYTES : valueBytes));
       const isTree = flags === TREE_NODE;
       const value = isLarge
-        ? this.#large(Number(page.readBigUInt64LE(start)), valueBytes)
+        ? this.#readOverflow(Number(page.readBigUInt64LE(start)), valueBytes)
         : page.subarray(start, start + valueBytes);
       return { key, value, isTree };
     });
@@ -216,56 +217,58 @@ export class Pages {
   }
 
   /** Reads a value from its overflow pages. */
-  #large(number: number, valueBytes: number): Buffer {
-    const count = Math.ceil((PAGE_HEAD_BYTES + valueBytes) / this.meta.pageBytes);
-    this.#known(number, 'a value lies in');
-    this.#known(number + count - 1, 'a value ends in');
+  #readOverflow(number: number, valueBytes: number): Buffer {
+    const count = Math.ceil((PAGE_HEADER_BYTES + valueBytes) / this.meta.pageBytes);
+    this.#checkPageNumber(number, 'a value lies in');
+    this.#checkPageNumber(number + count - 1, 'a value ends in');
     const pages = readPages(this.#file, this.meta.pageBytes, number, count);
     this.readBytes += pages.length;
-    checkHead(pages, number, OVERFLOW, this.meta.transaction);
+    checkHeader(pages, number, OVERFLOW, this.meta.transaction);
     if (pages.readUInt32LE(LOWER_OFFSET) !== count) {
-      throw new PageFault(`page ${number} begins another number of pages`);
+      throw new CorruptPageError(`page ${number} begins another number of pages`);
     }
-    return pages.subarray(PAGE_HEAD_BYTES, PAGE_HEAD_BYTES + valueBytes);
+    return pages.subarray(PAGE_HEADER_BYTES, PAGE_HEADER_BYTES + valueBytes);
   }
 
   #page(number: number, kind: number): Buffer {
     const page = readPages(this.#file, this.meta.pageBytes, number, 1);
     this.readBytes += page.length;
-    checkHead(page, number, kind, this.meta.transaction);
+    checkHeader(page, number, kind, this.meta.transaction);
     return page;
   }
 
-  #known(number: number, what: string): number {
+  #checkPageNumber(number: number, what: string): number {
     if (number >= META_PAGES && number < this.meta.pageCount) return number;
-    throw new PageFault(`${what} page ${number} of ${this.meta.pageCount}`);
+    throw new CorruptPageError(`${what} page ${number} of ${this.meta.pageCount}`);
   }
 }
 
 const EMPTY = Buffer.alloc(0);
 
-function checkHead(page: Buffer, number: number, kind: number, transaction: bigint): void {
+function checkHeader(page: Buffer, number: number, kind: number, transaction: bigint): void {
   const own = page.readBigUInt64LE(0);
-  if (own !== BigInt(number)) throw new PageFault(`page ${number} says that it is page ${own}`);
+  if (own !== BigInt(number))
+    throw new CorruptPageError(`page ${number} says that it is page ${own}`);
   if (page.readBigUInt64LE(8) > transaction) {
-    throw new PageFault(`page ${number} is of a transaction that has not been`);
+    throw new CorruptPageError(`page ${number} is of a transaction that has not been`);
   }
   const flags = page.readUInt16LE(FLAGS_OFFSET);
-  if (flags !== kind) throw new PageFault(`page ${number} is of kind ${flags} in place of ${kind}`);
+  if (flags !== kind)
+    throw new CorruptPageError(`page ${number} is of kind ${flags} in place of ${kind}`);
 }
 
 /** Returns the offsets of a page's nodes. The stored offsets exclude the page header. */
 function nodeOffsets(page: Buffer, number: number): number[] {
-  const lower = PAGE_HEAD_BYTES + page.readUInt16LE(LOWER_OFFSET);
-  const upper = PAGE_HEAD_BYTES + page.readUInt16LE(UPPER_OFFSET);
+  const lower = PAGE_HEADER_BYTES + page.readUInt16LE(LOWER_OFFSET);
+  const upper = PAGE_HEADER_BYTES + page.readUInt16LE(UPPER_OFFSET);
   if (lower % 2 === 1 || lower > upper || upper > page.length) {
-    throw new PageFault(`page ${number} has its room between ${lower} and ${upper}`);
+    throw new CorruptPageError(`page ${number} has its room between ${lower} and ${upper}`);
   }
   const offsets: number[] = [];
-  for (let at = PAGE_HEAD_BYTES; at < lower; at += 2) {
-    const offset = PAGE_HEAD_BYTES + page.readUInt16LE(at);
-    if (offset < upper || offset + NODE_HEAD_BYTES > page.length) {
-      throw new PageFault(`page ${number} has a record at ${offset}`);
+  for (let at = PAGE_HEADER_BYTES; at < lower; at += 2) {
+    const offset = PAGE_HEADER_BYTES + page.readUInt16LE(at);
+    if (offset < upper || offset + NODE_HEADER_BYTES > page.length) {
+      throw new CorruptPageError(`page ${number} has a record at ${offset}`);
     }
     offsets.push(offset);
   }
@@ -275,16 +278,16 @@ function nodeOffsets(page: Buffer, number: number): number[] {
 /** Checks that the nodes fill their area exactly. A gap means that a node's offset is lost. */
 function checkFilled(page: Buffer, number: number, sizes: readonly number[]): void {
   const filled = sizes.reduce((sum, size) => sum + size + (size % 2), 0);
-  const upper = PAGE_HEAD_BYTES + page.readUInt16LE(UPPER_OFFSET);
+  const upper = PAGE_HEADER_BYTES + page.readUInt16LE(UPPER_OFFSET);
   if (filled === page.length - upper) return;
-  throw new PageFault(`page ${number} has ${page.length - upper} bytes for ${filled}`);
+  throw new CorruptPageError(`page ${number} has ${page.length - upper} bytes for ${filled}`);
 }
 
 function keyOf(page: Buffer, offset: number, dataBytes: number, number: number): Buffer {
-  const start = offset + NODE_HEAD_BYTES;
+  const start = offset + NODE_HEADER_BYTES;
   const end = start + page.readUInt16LE(offset + 6);
   if (end + dataBytes > page.length) {
-    throw new PageFault(`page ${number} has a record that ends at ${end + dataBytes}`);
+    throw new CorruptPageError(`page ${number} has a record that ends at ${end + dataBytes}`);
   }
   return page.subarray(start, end);
 }
@@ -301,17 +304,18 @@ function checkOrder(
   for (const [slot, key] of keys.entries()) {
     const order = last === undefined ? 1 : compare(key, last);
     const isFirst = slot === 0 && last === low;
-    if (isFirst ? order < 0 : order <= 0) throw new PageFault(`page ${number} is out of order`);
+    if (isFirst ? order < 0 : order <= 0)
+      throw new CorruptPageError(`page ${number} is out of order`);
     last = key;
   }
   const isBelow = next === undefined || last === undefined || compare(last, next) < 0;
-  if (!isBelow) throw new PageFault(`page ${number} is out of order at its end`);
+  if (!isBelow) throw new CorruptPageError(`page ${number} is out of order at its end`);
 }
 
-/** Reads pages. Throws PageFault if the file ends before they do. */
+/** Reads pages. Throws CorruptPageError if the file ends before they do. */
 function readPages(file: number, pageBytes: number, number: number, count: number): Buffer {
   const bytes = Buffer.allocUnsafe(count * pageBytes);
   const read = readSync(file, bytes, 0, bytes.length, number * pageBytes);
-  if (read < bytes.length) throw new PageFault(`the file ends within page ${number}`);
+  if (read < bytes.length) throw new CorruptPageError(`the file ends within page ${number}`);
   return bytes;
 }

@@ -6,35 +6,43 @@
 import { closeSync, openSync } from 'node:fs';
 import {
   SCRUB_BEGIN,
-  type ScrubPlace,
+  type ScrubPosition,
   type ScrubStep,
   type Table,
 } from '../../../include/kvstore.ts';
-import { type LeafRecord, PageFault, Pages, readTree, type TreeRecord } from './pages.ts';
-import { type Findings, SEAL_BYTES } from './seal.ts';
-import { sealIn, TREE_NAMES } from './trees.ts';
+import { CorruptPageError, type LeafRecord, Pages, readTree, type TreeRecord } from './pages.ts';
+import { CHECKSUM_BYTES, type CorruptionTracker } from './seal.ts';
+import { storedChecksum, TREE_NAMES } from './trees.ts';
 
 /** The tables, in scrub order. */
 const TABLES: readonly Table[] = [...TREE_NAMES.keys()];
 
 /**
  * Validates the pages and record checksums of the leaf at `place`.
- * @throws StoreDamage
+ * @throws StoreCorruption
  */
-export function scrubLeaf(path: string, place: ScrubPlace, findings: Findings): ScrubStep {
+export function scrubLeaf(
+  path: string,
+  place: ScrubPosition,
+  corruptions: CorruptionTracker,
+): ScrubStep {
   try {
-    return withPages(path, (pages) => scrub(pages, place, findings));
+    return withPages(path, (pages) => scrub(pages, place, corruptions));
   } catch (fault) {
-    throw fault instanceof PageFault ? findings.damage(fault.message) : fault;
+    throw fault instanceof CorruptPageError ? corruptions.corruption(fault.message) : fault;
   }
 }
 
-function scrub(pages: Pages, { table, from }: ScrubPlace, findings: Findings): ScrubStep {
+function scrub(
+  pages: Pages,
+  { table, from }: ScrubPosition,
+  corruptions: CorruptionTracker,
+): ScrubStep {
   const tree = treeOf(pages, TREE_NAMES.get(table)!);
   const leaf = tree === undefined ? undefined : pages.leafAt(tree, from, Buffer.compare);
   for (const { key, value } of leaf?.records ?? []) {
-    const bytes = value.subarray(Math.min(SEAL_BYTES, value.length));
-    findings.check(table, key, bytes, sealIn(value, value.length));
+    const bytes = value.subarray(Math.min(CHECKSUM_BYTES, value.length));
+    corruptions.check(table, key, bytes, storedChecksum(value, value.length));
   }
   const { readBytes } = pages;
   // Copy the key, because a view would retain its page.
@@ -47,7 +55,7 @@ function scrub(pages: Pages, { table, from }: ScrubPlace, findings: Findings): S
  * Validates the structure of all pages of a file that is not open. Skips record checksums.
  * @returns a description of the fault; undefined if LMDB can safely read the pages
  */
-export function findPageFault(path: string): string | undefined {
+export function findCorruptPage(path: string): string | undefined {
   try {
     return withPages(path, (pages) => {
       const { free, main } = pages.meta;
@@ -57,7 +65,7 @@ export function findPageFault(path: string): string | undefined {
       return undefined;
     });
   } catch (fault) {
-    if (fault instanceof PageFault) return fault.message;
+    if (fault instanceof CorruptPageError) return fault.message;
     throw fault;
   }
 }
@@ -90,7 +98,7 @@ function treeOf(pages: Pages, name: string): TreeRecord | undefined {
   const key = Buffer.from(`${name}\0`);
   const { records } = pages.leafAt(main, key, Buffer.compare);
   const record = records.find((one) => one.key.equals(key));
-  if (record === undefined) throw new PageFault(`the tree ${name} is gone`);
+  if (record === undefined) throw new CorruptPageError(`the tree ${name} is gone`);
   return readTree(record.value, 0, pageCount);
 }
 

@@ -12,46 +12,46 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { StoreDamage, type Table } from '../../../include/kvstore.ts';
+import { StoreCorruption, type Table } from '../../../include/kvstore.ts';
 import { hashKey } from '../map/slabs.ts';
 
 /** Size of a record checksum. */
-export const SEAL_BYTES = 4;
+export const CHECKSUM_BYTES = 4;
 
 /** Spreads the small table numbers over all 32 bits. */
 const TABLE_FACTOR = 0x9e37_79b1;
 
 /** Returns the 32-bit checksum of a record. */
-export function sealOf(table: Table, key: Uint8Array, value: Uint8Array): number {
+export function checksumOf(table: Table, key: Uint8Array, value: Uint8Array): number {
   const seed = hashKey(key) ^ Math.imul(table + 1, TABLE_FACTOR);
   return crc32(value, seed >>> 0);
 }
 
 /** Tracks the corruption found in one map's file. */
-export class Findings {
+export class CorruptionTracker {
   readonly #path: string;
-  #first: StoreDamage | undefined;
+  #first: StoreCorruption | undefined;
 
   constructor(path: string) {
     this.#path = path;
   }
 
   /** The first corruption found; undefined if there is none. */
-  get first(): StoreDamage | undefined {
+  get first(): StoreCorruption | undefined {
     return this.#first;
   }
 
-  /** Verifies a record's checksum. @throws StoreDamage */
-  check(table: Table, key: Uint8Array, value: Uint8Array, seal: number): void {
-    if (sealOf(table, key, value) !== seal) {
-      throw this.damage(`a record of table ${table} is not as it was written`);
+  /** Verifies a record's checksum. @throws StoreCorruption */
+  check(table: Table, key: Uint8Array, value: Uint8Array, checksum: number): void {
+    if (checksumOf(table, key, value) !== checksum) {
+      throw this.corruption(`a record of table ${table} is not as it was written`);
     }
   }
 
   /** Records corruption. @returns the error to throw */
-  damage(what: string, cause?: unknown): StoreDamage {
-    const damage = new StoreDamage(this.#path, what, { cause });
-    this.#first ??= damage;
-    return damage;
+  corruption(what: string, cause?: unknown): StoreCorruption {
+    const corruption = new StoreCorruption(this.#path, what, { cause });
+    this.#first ??= corruption;
+    return corruption;
   }
 }

@@ -16,24 +16,24 @@ import type { PageFile } from './page-file.ts';
 import {
   BRANCH,
   FLAGS_OFFSET,
-  LARGE_BYTES,
-  LARGE_NODE,
   LEAF,
   LOWER_OFFSET,
   NEW_PAGE_BYTES,
-  NODE_HEAD_BYTES,
+  NODE_HEADER_BYTES,
   OVERFLOW,
-  PAGE_HEAD_BYTES,
+  OVERFLOW_NODE,
+  OVERFLOW_POINTER_BYTES,
+  PAGE_HEADER_BYTES,
   TREE_BYTES,
   UPPER_OFFSET,
 } from './pages.ts';
-import { SEAL_BYTES } from './seal.ts';
+import { CHECKSUM_BYTES } from './seal.ts';
 
 /** Size of one entry in the offset array at the start of a page. */
 const SLOT_BYTES = 2;
 
 /** The largest node, such that two fit in a page. Larger data goes to overflow pages. */
-const NODE_BYTES_MAX = (NEW_PAGE_BYTES - PAGE_HEAD_BYTES) / 2 - SLOT_BYTES;
+const NODE_BYTES_MAX = (NEW_PAGE_BYTES - PAGE_HEADER_BYTES) / 2 - SLOT_BYTES;
 
 const NO_KEY = Buffer.alloc(0);
 
@@ -46,8 +46,8 @@ export class PageBuilder {
   /** For a branch, the key of its first child, which the page itself does not store. */
   firstKey: Buffer = NO_KEY;
 
-  hasRoom(nodeBytes: number): boolean {
-    const lower = PAGE_HEAD_BYTES + SLOT_BYTES * (this.count + 1);
+  hasSpace(nodeBytes: number): boolean {
+    const lower = PAGE_HEADER_BYTES + SLOT_BYTES * (this.count + 1);
     return lower + even(nodeBytes) <= this.upper;
   }
 
@@ -58,26 +58,26 @@ export class PageBuilder {
    */
   add(headLow: number, headHigh: number, key: Buffer, dataBytes: number): number {
     const { bytes } = this;
-    const start = this.upper - even(NODE_HEAD_BYTES + key.length + dataBytes);
-    bytes.writeUInt16LE(start - PAGE_HEAD_BYTES, PAGE_HEAD_BYTES + SLOT_BYTES * this.count);
+    const start = this.upper - even(NODE_HEADER_BYTES + key.length + dataBytes);
+    bytes.writeUInt16LE(start - PAGE_HEADER_BYTES, PAGE_HEADER_BYTES + SLOT_BYTES * this.count);
     bytes.writeUInt32LE(headLow, start);
     bytes.writeUInt16LE(headHigh, start + 4);
     bytes.writeUInt16LE(key.length, start + 6);
-    copyInto(bytes, start + NODE_HEAD_BYTES, key);
+    copyInto(bytes, start + NODE_HEADER_BYTES, key);
     this.upper = start;
     this.count += 1;
-    return start + NODE_HEAD_BYTES + key.length;
+    return start + NODE_HEADER_BYTES + key.length;
   }
 
   /** Returns the key of a node, as a view. */
   keyAt(slot: number): Buffer {
-    const start = this.#nodeAt(slot) + NODE_HEAD_BYTES;
+    const start = this.#nodeAt(slot) + NODE_HEADER_BYTES;
     return this.bytes.subarray(start, start + this.bytes.readUInt16LE(start - 2));
   }
 
   /** Compares a key with the last node's key. Positive if `key` sorts after it. */
   compareToLast(key: Buffer): number {
-    const start = this.upper + NODE_HEAD_BYTES;
+    const start = this.upper + NODE_HEADER_BYTES;
     const lastBytes = this.bytes.readUInt16LE(start - 2);
     return compareBytes(key, 0, key.length, this.bytes, start, lastBytes);
   }
@@ -94,9 +94,9 @@ export class PageBuilder {
   /** Completes the page by writing its header. */
   close(kind: number, number: number, transaction: number): Buffer {
     const { bytes } = this;
-    writePageHead(bytes, 0, kind, number, transaction);
+    writePageHeader(bytes, 0, kind, number, transaction);
     bytes.writeUInt16LE(SLOT_BYTES * this.count, LOWER_OFFSET);
-    bytes.writeUInt16LE(this.upper - PAGE_HEAD_BYTES, UPPER_OFFSET);
+    bytes.writeUInt16LE(this.upper - PAGE_HEADER_BYTES, UPPER_OFFSET);
     return bytes;
   }
 
@@ -107,7 +107,7 @@ export class PageBuilder {
   }
 
   #nodeAt(slot: number): number {
-    return PAGE_HEAD_BYTES + this.bytes.readUInt16LE(PAGE_HEAD_BYTES + SLOT_BYTES * slot);
+    return PAGE_HEADER_BYTES + this.bytes.readUInt16LE(PAGE_HEADER_BYTES + SLOT_BYTES * slot);
   }
 }
 
@@ -119,7 +119,7 @@ export class TreeBuilder {
   readonly #levels: PageBuilder[] = [new PageBuilder()];
   #branchPages = 0;
   #leafPages = 0;
-  #largePages = 0;
+  #overflowPages = 0;
   #pairCount = 0;
 
   /** @param transaction the LMDB transaction ID to write into the pages */
@@ -129,20 +129,20 @@ export class TreeBuilder {
   }
 
   /** Copies a pair into the tree. @returns false if its key is not greater than the last one */
-  put(key: Buffer, value: Buffer, seal: number): boolean {
+  put(key: Buffer, value: Buffer, checksum: number): boolean {
     const leaf = this.#levels[0]!;
     if (leaf.count > 0 && leaf.compareToLast(key) <= 0) return false;
     this.#pairCount += 1;
-    const recordBytes = SEAL_BYTES + value.length;
-    const nodeBytes = NODE_HEAD_BYTES + key.length + recordBytes;
+    const recordBytes = CHECKSUM_BYTES + value.length;
+    const nodeBytes = NODE_HEADER_BYTES + key.length + recordBytes;
     if (nodeBytes > NODE_BYTES_MAX) {
-      this.#putLarge(leaf, key, value, seal);
+      this.#putOverflow(leaf, key, value, checksum);
       return true;
     }
-    if (!leaf.hasRoom(nodeBytes)) this.#close(0);
+    if (!leaf.hasSpace(nodeBytes)) this.#close(0);
     const start = leaf.add(recordBytes, 0, key, recordBytes);
-    leaf.bytes.writeUInt32BE(seal, start);
-    copyInto(leaf.bytes, start + SEAL_BYTES, value);
+    leaf.bytes.writeUInt32BE(checksum, start);
+    copyInto(leaf.bytes, start + CHECKSUM_BYTES, value);
     return true;
   }
 
@@ -155,26 +155,26 @@ export class TreeBuilder {
     const root = this.#write(depth - 1);
     const record = Buffer.alloc(TREE_BYTES);
     record.writeUInt16LE(depth, 6);
-    const counts = [this.#branchPages, this.#leafPages, this.#largePages, this.#pairCount, root];
+    const counts = [this.#branchPages, this.#leafPages, this.#overflowPages, this.#pairCount, root];
     for (const [slot, count] of counts.entries()) writeNumber(record, 8 + 8 * slot, count);
     return record;
   }
 
   /** Adds a pair whose value goes to overflow pages. */
-  #putLarge(leaf: PageBuilder, key: Buffer, value: Buffer, seal: number): void {
-    const recordBytes = SEAL_BYTES + value.length;
-    const pageCount = Math.ceil((PAGE_HEAD_BYTES + recordBytes) / NEW_PAGE_BYTES);
+  #putOverflow(leaf: PageBuilder, key: Buffer, value: Buffer, checksum: number): void {
+    const recordBytes = CHECKSUM_BYTES + value.length;
+    const pageCount = Math.ceil((PAGE_HEADER_BYTES + recordBytes) / NEW_PAGE_BYTES);
     const number = this.#file.reserve(pageCount);
     const { bytes, offset } = this.#file;
-    writePageHead(bytes, offset, OVERFLOW, number, this.#transaction);
+    writePageHeader(bytes, offset, OVERFLOW, number, this.#transaction);
     bytes.writeUInt32LE(pageCount, offset + LOWER_OFFSET);
-    const end = offset + PAGE_HEAD_BYTES + recordBytes;
-    bytes.writeUInt32BE(seal, offset + PAGE_HEAD_BYTES);
+    const end = offset + PAGE_HEADER_BYTES + recordBytes;
+    bytes.writeUInt32BE(checksum, offset + PAGE_HEADER_BYTES);
     bytes.set(value, end - value.length);
     bytes.fill(0, end, offset + pageCount * NEW_PAGE_BYTES);
-    this.#largePages += pageCount;
-    if (!leaf.hasRoom(NODE_HEAD_BYTES + key.length + LARGE_BYTES)) this.#close(0);
-    const start = leaf.add(recordBytes, LARGE_NODE, key, LARGE_BYTES);
+    this.#overflowPages += pageCount;
+    if (!leaf.hasSpace(NODE_HEADER_BYTES + key.length + OVERFLOW_POINTER_BYTES)) this.#close(0);
+    const start = leaf.add(recordBytes, OVERFLOW_NODE, key, OVERFLOW_POINTER_BYTES);
     writeNumber(leaf.bytes, start, number);
     writeNumber(leaf.bytes, start + 8, this.#transaction);
     writeNumber(leaf.bytes, start + 16, pageCount);
@@ -189,7 +189,7 @@ export class TreeBuilder {
     const above = level + 1;
     this.#levels[above] ??= new PageBuilder();
     const branch = this.#levels[above]!;
-    if (branch.hasRoom(NODE_HEAD_BYTES + key.length)) {
+    if (branch.hasSpace(NODE_HEADER_BYTES + key.length)) {
       addChild(branch, key, child);
       return;
     }
@@ -218,7 +218,7 @@ function addChild(branch: PageBuilder, key: Buffer, child: number): void {
   branch.add(child % 2 ** 32, Math.floor(child / 2 ** 32), written, 0);
 }
 
-function writePageHead(
+function writePageHeader(
   bytes: Buffer,
   offset: number,
   kind: number,

@@ -4,13 +4,13 @@
  */
 
 import { type Database, open, type RootDatabase, type Transaction } from 'lmdb';
-import { LENT_BYTES, StoreError, Table } from '../../../include/kvstore.ts';
+import { BORROW_BUFFER_BYTES, StoreError, Table } from '../../../include/kvstore.ts';
 import { Arena } from '../map/arena.ts';
 import { chooseMapBytes, mappableBytes } from './address-space.ts';
 import { checkLmdbFile } from './file.ts';
 import { prepareLockFile } from './lock-file.ts';
 import { NEW_PAGE_BYTES } from './pages.ts';
-import { SEAL_BYTES } from './seal.ts';
+import { CHECKSUM_BYTES } from './seal.ts';
 
 /** Owner only, because the store holds every value. */
 const FILE_MODE = 0o600;
@@ -42,9 +42,9 @@ export type LmdbTrees = {
   /** The same trees, but returning lent values (ScanBounds.lends). */
   readonly lending: readonly Tree[];
   /** Returns the stored checksum of the pair that an iterator returned last. */
-  readonly lastSeal: () => number;
+  readonly lastChecksum: () => number;
   /** Whether the records have checksums. True for an empty file. */
-  readonly isSealed: boolean;
+  readonly hasChecksums: boolean;
 };
 
 /** The name of each table's tree, as stored in the file. */
@@ -66,10 +66,10 @@ const NAMES: ReadonlySet<string> = new Set(TREE_NAMES.values());
 /** The format tree's name, its only key, and that key's value. */
 const FORMAT_TREE = 'format';
 const FORMAT_KEY = Buffer.from('records');
-const FORMAT_SEALED = Buffer.from('sealed');
+const FORMAT_CHECKSUMMED = Buffer.from('sealed');
 
 /** The checksum reported for a record that is too short to have one. It never matches. */
-const NO_SEAL = -1;
+const NO_CHECKSUM = -1;
 
 /**
  * Keys and values are raw bytes. Iterators return values as copies in pooled memory. By default
@@ -83,19 +83,19 @@ const ENCODING = {
 } as const;
 
 /** Returns an encoding that strips each value's checksum and saves it in `kept`. */
-function sealedEncoding(kept: { seal: number }, reserve: (sizeBytes: number) => Buffer) {
+function checksummedEncoding(kept: { checksum: number }, reserve: (sizeBytes: number) => Buffer) {
   const decode = (bytes: Uint8Array, sizeBytes = bytes.length): Buffer => {
-    kept.seal = sealIn(bytes, sizeBytes);
-    const value = reserve(Math.max(0, sizeBytes - SEAL_BYTES));
-    if (value.length > 0) value.set(bytes.subarray(SEAL_BYTES, sizeBytes));
+    kept.checksum = storedChecksum(bytes, sizeBytes);
+    const value = reserve(Math.max(0, sizeBytes - CHECKSUM_BYTES));
+    if (value.length > 0) value.set(bytes.subarray(CHECKSUM_BYTES, sizeBytes));
     return value;
   };
   return { ...ENCODING, encoder: { ...ENCODING.encoder, decode } } as const;
 }
 
 /** Returns the checksum stored at the start of an on-disk record. */
-export function sealIn(bytes: Uint8Array, sizeBytes: number): number {
-  if (sizeBytes < SEAL_BYTES) return NO_SEAL;
+export function storedChecksum(bytes: Uint8Array, sizeBytes: number): number {
+  if (sizeBytes < CHECKSUM_BYTES) return NO_CHECKSUM;
   return ((bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!) >>> 0;
 }
 
@@ -138,22 +138,28 @@ function openTrees(path: string, mapBytes: number): LmdbTrees {
     prepareLockFile(path);
     const root = open<Buffer, Buffer>(lmdbOptions);
     checkNames(root, path);
-    const kept = { seal: NO_SEAL };
-    const room = new Arena({ roomBytes: LENT_BYTES });
-    const owning = sealedEncoding(kept, Buffer.allocUnsafe);
-    const lendingRoom = sealedEncoding(kept, (sizeBytes) => {
-      room.reserve(sizeBytes);
-      return room.piece();
+    const kept = { checksum: NO_CHECKSUM };
+    const arena = new Arena({ capacityBytes: BORROW_BUFFER_BYTES });
+    const copyingEncoding = checksummedEncoding(kept, Buffer.allocUnsafe);
+    const lendingEncoding = checksummedEncoding(kept, (sizeBytes) => {
+      arena.reserve(sizeBytes);
+      return arena.piece();
     });
     const trees: Tree[] = [];
     const lending: Tree[] = [];
     for (const [table, name] of TREE_NAMES) {
-      const own = { name, cache: false, ...owning } as const;
+      const own = { name, cache: false, ...copyingEncoding } as const;
       trees[table] = root.openDB<Buffer, Buffer>(own) as Database & Tree;
-      const lent = { name, cache: false, ...lendingRoom } as const;
+      const lent = { name, cache: false, ...lendingEncoding } as const;
       lending[table] = root.openDB<Buffer, Buffer>(lent) as Database & Tree;
     }
-    return { root, trees, lending, lastSeal: () => kept.seal, isSealed: markSealed(root, trees) };
+    return {
+      root,
+      trees,
+      lending,
+      lastChecksum: () => kept.checksum,
+      hasChecksums: markChecksummed(root, trees),
+    };
   } catch (cause) {
     if (cause instanceof StoreError) throw cause;
     const text = cause instanceof Error ? cause.message : String(cause);
@@ -179,11 +185,11 @@ function checkNames(root: RootDatabase<Buffer, Buffer>, path: string): void {
 }
 
 /** Marks an empty file as having checksums. @returns whether the file's records have checksums */
-function markSealed(root: RootDatabase<Buffer, Buffer>, trees: readonly Tree[]): boolean {
+function markChecksummed(root: RootDatabase<Buffer, Buffer>, trees: readonly Tree[]): boolean {
   const own = { name: FORMAT_TREE, cache: false, ...ENCODING } as const;
   const format = root.openDB<Buffer, Buffer>(own) as Database & Tree;
   for (const _key of format.getKeys({ limit: 1 })) return true;
   for (const tree of trees) for (const _key of tree.getKeys({ limit: 1 })) return false;
-  root.transactionSync(() => format.putSync(FORMAT_KEY, FORMAT_SEALED, { append: false }));
+  root.transactionSync(() => format.putSync(FORMAT_KEY, FORMAT_CHECKSUMMED, { append: false }));
   return true;
 }

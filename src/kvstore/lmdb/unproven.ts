@@ -5,14 +5,14 @@
  *
  * LMDB trusts its pages, so a corrupt page can crash the process silently on every start. A killed
  * process leaves the same marker, so the marker alone proves nothing. It only triggers a check of
- * all pages (findPageFault) before LMDB reads them, and any fault found is reported.
+ * all pages (findCorruptPage) before LMDB reads them, and any fault found is reported.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { StoreError } from '../../../include/kvstore.ts';
 import { checkLmdbFile } from './file.ts';
-import { findPageFault } from './scrub.ts';
+import { findCorruptPage } from './scrub.ts';
 
 const FILE_MODE = 0o600;
 
@@ -23,18 +23,18 @@ const FILE_MODE = 0o600;
  * @param path the store file, which may be missing
  * @throws StoreError if a page is corrupt
  */
-export function noteOpening(path: string): void {
-  const deaths = readDeaths(path);
-  if (deaths > 0 && checkLmdbFile(path) > 0) {
-    const fault = findPageFault(path);
+export function beginOpening(path: string): void {
+  const crashCount = readCrashCount(path);
+  if (crashCount > 0 && checkLmdbFile(path) > 0) {
+    const fault = findCorruptPage(path);
     if (fault !== undefined) {
-      const since = `the node has died ${deaths} times soon after it opened it`;
+      const since = `the node has died ${crashCount} times soon after it opened it`;
       const remedy = 'put a backup back, or empty the data directory and add the member again';
       throw new StoreError(`the store ${path} is damaged: ${fault}; ${since}; ${remedy}`, path);
     }
   }
   try {
-    writeFileSync(markOf(path), `${deaths + 1}\n`, { mode: FILE_MODE });
+    writeFileSync(markerPathOf(path), `${crashCount + 1}\n`, { mode: FILE_MODE });
   } catch (error) {
     // A full disk must not prevent startup. A partly written marker counts as one crash.
     if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
@@ -46,18 +46,18 @@ export function noteOpening(path: string): void {
  * a leftover marker only costs a check.
  */
 export async function confirmOpening(path: string): Promise<void> {
-  await rm(markOf(path), { force: true }).catch(() => {});
+  await rm(markerPathOf(path), { force: true }).catch(() => {});
 }
 
-function readDeaths(path: string): number {
+function readCrashCount(path: string): number {
   try {
-    const deaths = Number.parseInt(readFileSync(markOf(path), 'latin1'), 10);
-    return Number.isSafeInteger(deaths) && deaths > 0 ? deaths : 1;
+    const crashCount = Number.parseInt(readFileSync(markerPathOf(path), 'latin1'), 10);
+    return Number.isSafeInteger(crashCount) && crashCount > 0 ? crashCount : 1;
   } catch {
     return 0;
   }
 }
 
-function markOf(path: string): string {
+function markerPathOf(path: string): string {
   return `${path}-unproven`;
 }

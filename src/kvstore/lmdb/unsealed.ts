@@ -3,11 +3,11 @@
  * that adds them. Corruption that already exists goes undetected.
  */
 
-import { type MapFill, SNAPSHOT_CHUNK_BYTES, type Table } from '../../../include/kvstore.ts';
+import { type BulkLoad, SNAPSHOT_CHUNK_BYTES, type Table } from '../../../include/kvstore.ts';
 import type { LmdbTrees } from './trees.ts';
 
 /** Copies all records of a file into a bulk load, and makes them durable. */
-export async function copyUnsealed({ root, trees }: LmdbTrees, fill: MapFill): Promise<void> {
+export async function copyWithChecksums({ root, trees }: LmdbTrees, fill: BulkLoad): Promise<void> {
   const transaction = root.useReadTransaction();
   let unsettledBytes = 0;
   try {

@@ -7,36 +7,36 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { copyInto, type SharedRecords, visitRecords } from '../map/slabs.ts';
-import { SEAL_BYTES, sealOf } from './seal.ts';
+import { CHECKSUM_BYTES, checksumOf } from './seal.ts';
 import { joinLmdbTrees, type LmdbTrees, type Tree } from './trees.ts';
 
 /** The thread's start data: the path of a file that the parent thread has open. */
 export type LmdbWriterData = { readonly path: string };
 
 /** A request to the thread: the records to write, or undefined to close the file. */
-export type LmdbOrder = SharedRecords | undefined;
+export type LmdbWriteRequest = SharedRecords | undefined;
 
 /** The thread's reply: undefined on success, else the error with its LMDB or system code. */
-export type LmdbReport = { readonly message: string; readonly code: unknown } | undefined;
+export type LmdbWriteReply = { readonly message: string; readonly code: unknown } | undefined;
 
 /** Initial size of the buffer for encoding a record. It grows as needed. */
-const ROOM_BYTES = 16 * 1024;
+const SCRATCH_BYTES = 16 * 1024;
 
 /** Added to this thread's nice value. Nothing waits for the thread as long as it keeps up. */
 const NICENESS = 5;
 
-giveWay();
+lowerPriority();
 const { path } = workerData as LmdbWriterData;
 const file = joinLmdbTrees(path);
-let room = Buffer.allocUnsafeSlow(ROOM_BYTES);
-const report = (what: LmdbReport): void => parentPort?.postMessage(what);
-parentPort?.on('message', (order: LmdbOrder) => {
-  if (order === undefined) {
+let scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
+const report = (what: LmdbWriteReply): void => parentPort?.postMessage(what);
+parentPort?.on('message', (request: LmdbWriteRequest) => {
+  if (request === undefined) {
     void file.root.close().then(() => report(undefined));
     return;
   }
   try {
-    writeAll(file, order);
+    writeAll(file, request);
     report(undefined);
   } catch (error) {
     const { message } = error instanceof Error ? error : new Error(String(error));
@@ -45,7 +45,7 @@ parentPort?.on('message', (order: LmdbOrder) => {
 });
 
 /** Lowers this thread's priority, on Linux only: elsewhere the priority is per process. */
-function giveWay(): void {
+function lowerPriority(): void {
   if (process.platform !== 'linux') return;
   try {
     setPriority(Math.min(getPriority() + NICENESS, constants.priority.PRIORITY_LOW));
@@ -63,7 +63,7 @@ function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): void {
         trees[table]!.removeSync(key);
         return;
       }
-      const record = sealed(table, key, value);
+      const record = withChecksum(table, key, value);
       if (table === Table.Revisions) revisions.put(key, record);
       else put(trees[table]!, key, record, false);
     });
@@ -84,12 +84,12 @@ function checkFollowsLastCommit(root: LmdbTrees['root']): void {
 }
 
 /** Prefixes a value with its checksum, in a reused buffer. LMDB copies it immediately. */
-function sealed(table: Table, key: Uint8Array, value: Uint8Array): Buffer {
-  const sizeBytes = SEAL_BYTES + value.length;
-  if (room.length < sizeBytes) room = Buffer.allocUnsafeSlow(2 * sizeBytes);
-  room.writeUInt32BE(sealOf(table, key, value), 0);
-  copyInto(room, SEAL_BYTES, value);
-  return room.subarray(0, sizeBytes);
+function withChecksum(table: Table, key: Uint8Array, value: Uint8Array): Buffer {
+  const sizeBytes = CHECKSUM_BYTES + value.length;
+  if (scratch.length < sizeBytes) scratch = Buffer.allocUnsafeSlow(2 * sizeBytes);
+  scratch.writeUInt32BE(checksumOf(table, key, value), 0);
+  copyInto(scratch, CHECKSUM_BYTES, value);
+  return scratch.subarray(0, sizeBytes);
 }
 
 function put(tree: Tree, key: Uint8Array, value: Uint8Array, append: boolean): void {
@@ -109,8 +109,8 @@ class Appender {
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    const isBehind = this.#last === undefined || Buffer.compare(key, this.#last) > 0;
-    put(this.#tree, key, value, isBehind);
-    if (isBehind) this.#last = key;
+    const isAfterLast = this.#last === undefined || Buffer.compare(key, this.#last) > 0;
+    put(this.#tree, key, value, isAfterLast);
+    if (isAfterLast) this.#last = key;
   }
 }

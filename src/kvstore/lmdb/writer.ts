@@ -9,7 +9,7 @@ import type { Worker } from 'node:worker_threads';
 import { assert } from '../../assert.ts';
 import { startThread } from '../../thread.ts';
 import type { SharedRecords } from '../map/slabs.ts';
-import type { LmdbOrder, LmdbReport, LmdbWriterData } from './writer-thread.ts';
+import type { LmdbWriteReply, LmdbWriteRequest, LmdbWriterData } from './writer-thread.ts';
 
 /** The worker's young generation size in MiB. It allocates only short-lived views of records. */
 const YOUNG_MIB_MAX = 4;
@@ -28,9 +28,9 @@ export class LmdbWriter {
       execArgv: [],
       resourceLimits: { maxYoungGenerationSizeMb: YOUNG_MIB_MAX },
     });
-    this.#worker.on('message', (report: LmdbReport) => {
-      if (report === undefined) this.#end(undefined);
-      else this.#end(Object.assign(new Error(report.message), { code: report.code }));
+    this.#worker.on('message', (reply: LmdbWriteReply) => {
+      if (reply === undefined) this.#end(undefined);
+      else this.#end(Object.assign(new Error(reply.message), { code: reply.code }));
     });
     this.#worker.on('error', (error) => this.#fail(error));
     this.#worker.on('exit', () => this.#fail(new Error('the thread that writes it has ended')));
@@ -38,16 +38,16 @@ export class LmdbWriter {
 
   /** Commits and syncs records in one transaction. One call at a time; the records are borrowed. */
   write(records: SharedRecords): Promise<void> {
-    return this.#ask(records);
+    return this.#send(records);
   }
 
   /** Ends the thread. */
   async close(): Promise<void> {
-    if (this.#failure === undefined) await this.#ask(undefined);
+    if (this.#failure === undefined) await this.#send(undefined);
     await this.#worker.terminate();
   }
 
-  #ask(order: LmdbOrder): Promise<void> {
+  #send(request: LmdbWriteRequest): Promise<void> {
     assert(this.#settle === undefined, 'one order at a time');
     return new Promise((resolve, reject) => {
       if (this.#failure !== undefined) {
@@ -55,7 +55,7 @@ export class LmdbWriter {
         return;
       }
       this.#settle = (error) => (error === undefined ? resolve() : reject(error));
-      this.#worker.postMessage(order);
+      this.#worker.postMessage(request);
     });
   }
 

@@ -7,14 +7,14 @@
  */
 
 /** Default size of the buffer. */
-const ROOM_BYTES = 64 * 1024;
+const CAPACITY_BYTES = 64 * 1024;
 
 /** Pieces larger than this fraction of the buffer get their own allocation. */
 const PIECE_PART_MAX = 1 / 4;
 
 /** Options of an Arena. */
 export type ArenaOptions = {
-  readonly roomBytes?: number;
+  readonly capacityBytes?: number;
   /** Whether large pieces reuse one allocation. Default: false. */
   readonly keepsLarge?: boolean;
 };
@@ -28,36 +28,36 @@ export class Arena {
   /** Where the last piece starts. */
   offset = 0;
   #sizeBytes = 0;
-  readonly #room: Buffer;
-  readonly #roomView: DataView;
+  readonly #buffer: Buffer;
+  readonly #bufferView: DataView;
   readonly #pieceBytesMax: number;
   #usedBytes = 0;
   readonly #keepsLarge: boolean;
   #large: Buffer = Buffer.alloc(0);
 
-  constructor({ roomBytes = ROOM_BYTES, keepsLarge = false }: ArenaOptions = {}) {
+  constructor({ capacityBytes = CAPACITY_BYTES, keepsLarge = false }: ArenaOptions = {}) {
     this.#keepsLarge = keepsLarge;
-    this.#room = Buffer.allocUnsafeSlow(roomBytes);
-    this.#roomView = viewOf(this.#room);
-    this.#pieceBytesMax = roomBytes * PIECE_PART_MAX;
-    this.bytes = this.#room;
-    this.view = this.#roomView;
+    this.#buffer = Buffer.allocUnsafeSlow(capacityBytes);
+    this.#bufferView = viewOf(this.#buffer);
+    this.#pieceBytesMax = capacityBytes * PIECE_PART_MAX;
+    this.bytes = this.#buffer;
+    this.view = this.#bufferView;
   }
 
   /** Reserves a piece, to be filled through `bytes` and `view`. Its contents are undefined. */
   reserve(sizeBytes: number): number {
     this.#sizeBytes = sizeBytes;
     if (sizeBytes > this.#pieceBytesMax) {
-      const isThere = this.#keepsLarge && this.#large.length >= sizeBytes;
-      this.bytes = isThere ? this.#large : Buffer.allocUnsafeSlow(sizeBytes);
+      const isReusable = this.#keepsLarge && this.#large.length >= sizeBytes;
+      this.bytes = isReusable ? this.#large : Buffer.allocUnsafeSlow(sizeBytes);
       if (this.#keepsLarge) this.#large = this.bytes;
       this.view = viewOf(this.bytes);
       this.offset = 0;
       return 0;
     }
-    if (this.#usedBytes + sizeBytes > this.#room.length) this.#usedBytes = 0;
-    this.bytes = this.#room;
-    this.view = this.#roomView;
+    if (this.#usedBytes + sizeBytes > this.#buffer.length) this.#usedBytes = 0;
+    this.bytes = this.#buffer;
+    this.view = this.#bufferView;
     this.offset = this.#usedBytes;
     this.#usedBytes += sizeBytes;
     return this.offset;

@@ -6,9 +6,9 @@
 import type {
   ByteMap,
   ByteMapSnapshot,
-  PartCount,
+  PartialCount,
   ScanBounds,
-  StoreDamage,
+  StoreCorruption,
   StoreSize,
   Table,
 } from '../../../include/kvstore.ts';
@@ -17,13 +17,13 @@ import type { SharedRecords } from './slabs.ts';
 
 /** A durable ordered map that commits the records of one overlay at a time. */
 export type MapBase = {
-  /** Returns a key's value in a buffer that the caller may keep. Any read may throw StoreDamage. */
+  /** Returns a key's value in a buffer that the caller may keep. Any read may throw StoreCorruption. */
   readonly get: (table: Table, key: Buffer) => Buffer | undefined;
   readonly has: (table: Table, key: Buffer) => boolean;
   /** Opens a cursor over non-empty bounds. It is valid during this event-loop iteration only. */
   readonly cursor: (table: Table, bounds: ScanBounds) => PairCursor;
   /** As ByteMap.countSome. */
-  readonly countSome: (table: Table, bounds: ScanBounds, countMax: number) => PartCount;
+  readonly countSome: (table: Table, bounds: ScanBounds, countMax: number) => PartialCount;
   /** As ByteMap.readAhead. */
   readonly readAhead: ByteMap['readAhead'];
   /**
@@ -37,10 +37,10 @@ export type MapBase = {
   readonly snapshot: () => ByteMapSnapshot;
   readonly size: () => StoreSize;
   /** As ByteMap.damage. */
-  readonly damage: () => StoreDamage | undefined;
+  readonly damage: () => StoreCorruption | undefined;
   /** As ByteMap.scrub. Must not be called while a write is in flight. */
   readonly scrub: ByteMap['scrub'];
   /** As ByteMap.noteDamage. */
-  readonly noteDamage: (what: string) => StoreDamage;
+  readonly noteDamage: (what: string) => StoreCorruption;
   readonly close: () => Promise<void>;
 };

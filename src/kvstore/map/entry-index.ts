@@ -15,18 +15,18 @@ export const SHARDS = 256;
 const SHARD_SHIFT = 24;
 
 /** Integers per slot: the key's hash, and its entry + 1 (0 marks a free slot). */
-const PLACE_NUMBERS = 2;
+const INTS_PER_SLOT = 2;
 
 /** Minimum number of slots in a non-empty shard; a power of two. */
-const PLACES_MIN = 16;
+const SLOTS_MIN = 16;
 
 /** An empty shard: one slot, which is never filled. */
-const NO_PLACES = new Int32Array(PLACE_NUMBERS);
+const EMPTY_SHARD = new Int32Array(INTS_PER_SLOT);
 
 /** The index of one table. */
 export class EntryIndex {
   readonly #hasKey: (entry: number, key: Buffer) => boolean;
-  readonly #shards: Int32Array[] = Array.from({ length: SHARDS }, () => NO_PLACES);
+  readonly #shards: Int32Array[] = Array.from({ length: SHARDS }, () => EMPTY_SHARD);
   readonly #counts = new Int32Array(SHARDS);
   /** The number of entries. */
   count = 0;
@@ -38,12 +38,12 @@ export class EntryIndex {
 
   /** Returns the entry of a key, given its hash, or NO_ENTRY. */
   find(key: Buffer, hash: number): number {
-    const places = this.#shards[hash >>> SHARD_SHIFT]!;
-    const mask = places.length - PLACE_NUMBERS;
-    for (let place = (hash << 1) & mask; ; place = (place + PLACE_NUMBERS) & mask) {
-      const entry = places[place + 1]! - 1;
+    const slots = this.#shards[hash >>> SHARD_SHIFT]!;
+    const mask = slots.length - INTS_PER_SLOT;
+    for (let slot = (hash << 1) & mask; ; slot = (slot + INTS_PER_SLOT) & mask) {
+      const entry = slots[slot + 1]! - 1;
       if (entry === NO_ENTRY) return NO_ENTRY;
-      if (places[place] === hash && this.#hasKey(entry, key)) return entry;
+      if (slots[slot] === hash && this.#hasKey(entry, key)) return entry;
     }
   }
 
@@ -52,13 +52,13 @@ export class EntryIndex {
     const shard = hash >>> SHARD_SHIFT;
     this.#counts[shard]! += 1;
     this.count += 1;
-    let places = this.#shards[shard]!;
+    let slots = this.#shards[shard]!;
     // Keep the load factor at or below one half.
-    if (this.#counts[shard]! * 2 * PLACE_NUMBERS > places.length) {
-      places = doubled(places);
-      this.#shards[shard] = places;
+    if (this.#counts[shard]! * 2 * INTS_PER_SLOT > slots.length) {
+      slots = doubled(slots);
+      this.#shards[shard] = slots;
     }
-    takePlace(places, entry, hash);
+    insertEntry(slots, entry, hash);
   }
 
   /** Removes all entries, and keeps the memory for reuse. */
@@ -72,19 +72,19 @@ export class EntryIndex {
   }
 }
 
-function doubled(places: Int32Array): Int32Array {
-  const larger = new Int32Array(Math.max(PLACES_MIN * PLACE_NUMBERS, 2 * places.length));
-  for (let from = 0; from < places.length; from += PLACE_NUMBERS) {
-    const entry = places[from + 1]! - 1;
-    if (entry !== NO_ENTRY) takePlace(larger, entry, places[from]!);
+function doubled(slots: Int32Array): Int32Array {
+  const larger = new Int32Array(Math.max(SLOTS_MIN * INTS_PER_SLOT, 2 * slots.length));
+  for (let from = 0; from < slots.length; from += INTS_PER_SLOT) {
+    const entry = slots[from + 1]! - 1;
+    if (entry !== NO_ENTRY) insertEntry(larger, entry, slots[from]!);
   }
   return larger;
 }
 
-function takePlace(places: Int32Array, entry: number, hash: number): void {
-  const mask = places.length - PLACE_NUMBERS;
-  let place = (hash << 1) & mask;
-  while (places[place + 1] !== 0) place = (place + PLACE_NUMBERS) & mask;
-  places[place] = hash;
-  places[place + 1] = entry + 1;
+function insertEntry(slots: Int32Array, entry: number, hash: number): void {
+  const mask = slots.length - INTS_PER_SLOT;
+  let slot = (hash << 1) & mask;
+  while (slots[slot + 1] !== 0) slot = (slot + INTS_PER_SLOT) & mask;
+  slots[slot] = hash;
+  slots[slot + 1] = entry + 1;
 }

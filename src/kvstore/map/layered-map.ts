@@ -15,9 +15,9 @@
 import {
   type ByteMap,
   type ByteMapSnapshot,
-  type PartCount,
+  type PartialCount,
   type ScanBounds,
-  type ScrubPlace,
+  type ScrubPosition,
   type ScrubStep,
   type StoreSize,
   Table,
@@ -59,9 +59,9 @@ export function createLayeredMap(base: MapBase): ByteMap {
     flush: () => map.flush(),
     snapshot: () => map.snapshot(),
     size: () => map.size(),
-    damage: () => base.damage(),
+    corruption: () => base.damage(),
     scrub: (place) => map.scrub(place),
-    noteDamage: (what) => base.noteDamage(what),
+    recordCorruption: (what) => base.noteDamage(what),
     close: () => map.close(),
   };
 }
@@ -78,7 +78,7 @@ class LayeredMap {
   /** Counts commits to the base. An entry's cached `isBelow` flag is valid for one epoch. */
   #epoch = 0;
   /** Whether the base has long keys; undefined if not checked since the last commit. */
-  #hasPiecesBelow: boolean | undefined;
+  #baseHasLongKeys: boolean | undefined;
   #scans = 0;
   #isClosed = false;
 
@@ -112,7 +112,7 @@ class LayeredMap {
 
   scan(table: Table, bounds: ScanBounds, visit: VisitPair, visitDeleted?: VisitDeleted): void {
     if (isEmptyRange(bounds)) return;
-    const long = this.#hasPieces(table) ? new LongKeyCursor(this, table, bounds) : undefined;
+    const long = this.#hasLongKeys(table) ? new LongKeyCursor(this, table, bounds) : undefined;
     const cursors = this.#wholeCursors(table, boundsOfWhole(bounds));
     if (long?.key !== undefined) cursors.push(long);
     this.#scans += 1;
@@ -123,9 +123,9 @@ class LayeredMap {
     }
   }
 
-  countSome(table: Table, bounds: ScanBounds, countMax: number): PartCount {
+  countSome(table: Table, bounds: ScanBounds, countMax: number): PartialCount {
     const whole = this.#countWhole(table, boundsOfWhole(bounds), countMax);
-    if (isEmptyRange(bounds) || !this.#hasPieces(table)) return whole;
+    if (isEmptyRange(bounds) || !this.#hasLongKeys(table)) return whole;
     const { from } = bounds;
     const within = { from, to: whole.rest ?? bounds.to, reverse: false };
     const { count, rest } = countLong(this, table, within, countMax / COUNTS_PER_ENTRY);
@@ -135,12 +135,16 @@ class LayeredMap {
   }
 
   /** Counts the keys that are stored whole, that is, all but the long keys. */
-  #countWhole(table: Table, bounds: ScanBounds | undefined, countMax: number): PartCount {
+  #countWhole(table: Table, bounds: ScanBounds | undefined, countMax: number): PartialCount {
     if (bounds === undefined || isEmptyRange(bounds)) return { count: 0, rest: undefined };
     const { count, rest } = this.#base.countSome(table, bounds, countMax);
     const { from } = bounds;
     const to = rest ?? bounds.to;
-    const over = this.#countOver(table, { from, to, reverse: false }, countMax / COUNTS_PER_ENTRY);
+    const over = this.#countOverlayDelta(
+      table,
+      { from, to, reverse: false },
+      countMax / COUNTS_PER_ENTRY,
+    );
     if (over.rest === undefined) return { count: count + over.count, rest };
     const below = { from, to: over.rest, reverse: false };
     const { count: belowCount } = this.#base.countSome(table, below, Number.POSITIVE_INFINITY);
@@ -148,7 +152,7 @@ class LayeredMap {
   }
 
   /** Returns how much the overlays add to, or subtract from, the base's count. */
-  #countOver(table: Table, bounds: ScanBounds, entriesMax: number): PartCount {
+  #countOverlayDelta(table: Table, bounds: ScanBounds, entriesMax: number): PartialCount {
     const cursors = this.#overlayCursors(table, bounds);
     let count = 0;
     for (let entries = 0; ; entries += 1) {
@@ -156,13 +160,13 @@ class LayeredMap {
       const key = top?.key;
       if (top === undefined || key === undefined) return { count, rest: undefined };
       if (entries >= entriesMax && entries > 0) return { count, rest: key };
-      let isBelow = top.isBelow(this.#epoch);
-      if (isBelow === undefined) {
-        isBelow = this.#base.has(table, key);
-        top.noteBelow(this.#epoch, isBelow);
+      let isInBase = top.isInBase(this.#epoch);
+      if (isInBase === undefined) {
+        isInBase = this.#base.has(table, key);
+        top.cacheIsInBase(this.#epoch, isInBase);
       }
       if (!top.isDeletion) count += 1;
-      if (isBelow) count -= 1;
+      if (isInBase) count -= 1;
       for (const cursor of cursors) {
         if (cursor === top || cursor.key?.equals(key)) cursor.advance();
       }
@@ -179,7 +183,7 @@ class LayeredMap {
     this.#flushing = this.#base.write(frozen.share()).then(() => {
       this.#base.refresh();
       this.#epoch += 1;
-      this.#hasPiecesBelow = undefined;
+      this.#baseHasLongKeys = undefined;
       this.#frozen = undefined;
       frozen.clear();
       this.#spare = frozen;
@@ -194,7 +198,7 @@ class LayeredMap {
   }
 
   /** Scrubs one step of the base. Makes no progress while a flush is in flight. */
-  scrub(place: ScrubPlace): ScrubStep {
+  scrub(place: ScrubPosition): ScrubStep {
     return this.#flushing === undefined ? this.#base.scrub(place) : { next: place, readBytes: 0 };
   }
 
@@ -210,17 +214,17 @@ class LayeredMap {
   }
 
   /** Returns whether a table may have long keys, so that scans can skip them if there are none. */
-  #hasPieces(table: Table): boolean {
+  #hasLongKeys(table: Table): boolean {
     if (table === Table.LongKeys) return false;
-    if (this.#active.tables[Table.LongKeys]!.count > 0 || this.#hasPiecesBelow === true)
+    if (this.#active.tables[Table.LongKeys]!.count > 0 || this.#baseHasLongKeys === true)
       return true;
     if (this.#frozen !== undefined && this.#frozen.tables[Table.LongKeys]!.count > 0) return true;
-    if (this.#hasPiecesBelow === undefined) {
+    if (this.#baseHasLongKeys === undefined) {
       const cursor = this.#base.cursor(Table.LongKeys, ALL_PAIRS);
-      this.#hasPiecesBelow = cursor.key !== undefined;
+      this.#baseHasLongKeys = cursor.key !== undefined;
       cursor.close();
     }
-    return this.#hasPiecesBelow;
+    return this.#baseHasLongKeys;
   }
 
   #wholeCursors(table: Table, bounds: ScanBounds | undefined): PairCursor[] {

@@ -45,7 +45,7 @@ export type PieceTarget = PieceSource & {
 export type Mark = { readonly group: number; readonly keyCount: number };
 
 /** A mark and its key in LongKeys. */
-type Step = Mark & { readonly place: Buffer };
+type Step = Mark & { readonly pieceKey: Buffer };
 
 /** Returns whether a key is too long to be stored whole. */
 export function isLong({ length }: Buffer): boolean {
@@ -72,17 +72,17 @@ function nextWhole(key: Buffer): Buffer | undefined {
 
 /** Returns whether a table has long keys. */
 export function hasLongKeys(source: PieceSource, table: Table): boolean {
-  return readMark(source, firstPlace(table)) !== undefined;
+  return readMark(source, rootPieceKey(table)) !== undefined;
 }
 
 /** Returns the value of a long key, or undefined if it is absent. */
 export function getLong(source: PieceSource, table: Table, key: Buffer): Buffer | undefined {
-  let mark = readMark(source, firstPlace(table));
+  let mark = readMark(source, rootPieceKey(table));
   let offset = 0;
   for (; mark !== undefined && offset + PIECE_BYTES <= key.length; offset += PIECE_BYTES) {
-    mark = readMark(source, placeOf(mark.group, key, offset));
+    mark = readMark(source, pieceKeyOf(mark.group, key, offset));
   }
-  return mark && source.get(Table.LongKeys, placeOf(mark.group, key, offset));
+  return mark && source.get(Table.LongKeys, pieceKeyOf(mark.group, key, offset));
 }
 
 /** Writes a long key, or deletes it if `value` is undefined. Both buffers are borrowed. */
@@ -95,14 +95,14 @@ export function writeLong(
   const steps = findSteps(target, table, key, value !== undefined);
   const last = steps?.at(-1);
   if (steps === undefined || last === undefined) return;
-  const end = placeOf(last.group, key, (steps.length - 1) * PIECE_BYTES);
-  const isThere = last.keyCount > 0 && target.get(Table.LongKeys, end) !== undefined;
-  if (isThere || value !== undefined) target.write(Table.LongKeys, end, value);
-  if (isThere === (value !== undefined)) return;
-  const change = isThere ? -1 : 1;
-  for (const { place, group, keyCount } of steps) {
-    const mark = keyCount + change === 0 ? undefined : numbers(group, keyCount + change);
-    target.write(Table.LongKeys, place, mark);
+  const end = pieceKeyOf(last.group, key, (steps.length - 1) * PIECE_BYTES);
+  const exists = last.keyCount > 0 && target.get(Table.LongKeys, end) !== undefined;
+  if (exists || value !== undefined) target.write(Table.LongKeys, end, value);
+  if (exists === (value !== undefined)) return;
+  const change = exists ? -1 : 1;
+  for (const { pieceKey, group, keyCount } of steps) {
+    const mark = keyCount + change === 0 ? undefined : encodeNumbers(group, keyCount + change);
+    target.write(Table.LongKeys, pieceKey, mark);
   }
 }
 
@@ -114,30 +114,30 @@ function findSteps(
   target: PieceTarget,
   table: Table,
   key: Buffer,
-  makes: boolean,
+  shouldCreate: boolean,
 ): Step[] | undefined {
   const steps: Step[] = [];
   let newGroup: number | undefined;
-  let place = firstPlace(table);
+  let pieceKey = rootPieceKey(table);
   for (let offset = 0; ; offset += PIECE_BYTES) {
     // A newly allocated group is empty, so skip the lookup.
-    let mark = newGroup === undefined ? readMark(target, place) : undefined;
+    let mark = newGroup === undefined ? readMark(target, pieceKey) : undefined;
     if (mark === undefined) {
-      if (!makes) return undefined;
+      if (!shouldCreate) return undefined;
       newGroup = (newGroup ?? lastGroup(target)) + 1;
       mark = { group: newGroup, keyCount: 0 };
     }
-    steps.push({ ...mark, place });
+    steps.push({ ...mark, pieceKey });
     if (offset + PIECE_BYTES > key.length) break;
-    place = placeOf(mark.group, key, offset);
+    pieceKey = pieceKeyOf(mark.group, key, offset);
   }
-  if (newGroup !== undefined) target.write(Table.LongKeys, LAST_GROUP, numbers(newGroup));
+  if (newGroup !== undefined) target.write(Table.LongKeys, LAST_GROUP, encodeNumbers(newGroup));
   return steps;
 }
 
 /** Returns the mark stored under a LongKeys key, or undefined. */
-export function readMark(source: PieceSource, place: Buffer): Mark | undefined {
-  const value = source.get(Table.LongKeys, place);
+export function readMark(source: PieceSource, pieceKey: Buffer): Mark | undefined {
+  const value = source.get(Table.LongKeys, pieceKey);
   return value && decodeMark(value);
 }
 
@@ -154,21 +154,21 @@ function lastGroup(source: PieceSource): number {
 }
 
 /** Returns the LongKeys key of the mark of a table's root group. */
-export function firstPlace(table: Table): Buffer {
+export function rootPieceKey(table: Table): Buffer {
   return Buffer.of(table);
 }
 
 /** Returns the LongKeys key of the piece at `offset` in `key`. The last piece is shorter. */
-export function placeOf(group: number, key: Buffer, offset: number): Buffer {
+export function pieceKeyOf(group: number, key: Buffer, offset: number): Buffer {
   const pieceBytes = Math.min(PIECE_BYTES, key.length - offset);
-  const place = Buffer.allocUnsafe(NUMBER_BYTES + pieceBytes);
-  place.writeUIntBE(group, 0, NUMBER_BYTES);
-  key.copy(place, NUMBER_BYTES, offset, offset + pieceBytes);
-  return place;
+  const pieceKey = Buffer.allocUnsafe(NUMBER_BYTES + pieceBytes);
+  pieceKey.writeUIntBE(group, 0, NUMBER_BYTES);
+  key.copy(pieceKey, NUMBER_BYTES, offset, offset + pieceBytes);
+  return pieceKey;
 }
 
 /** Encodes numbers as consecutive big-endian u48 values. */
-export function numbers(...all: readonly number[]): Buffer {
+export function encodeNumbers(...all: readonly number[]): Buffer {
   const bytes = Buffer.allocUnsafe(all.length * NUMBER_BYTES);
   for (const [slot, each] of all.entries()) {
     bytes.writeUIntBE(each, slot * NUMBER_BYTES, NUMBER_BYTES);

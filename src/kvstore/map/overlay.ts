@@ -34,8 +34,8 @@ const ENTRIES_MIN = 128;
 export type EntryPairCursor = PairCursor & {
   readonly isDeletion: boolean;
   /** Returns whether the base has the key, if that was cached in this epoch; else undefined. */
-  readonly isBelow: (epoch: number) => boolean | undefined;
-  readonly noteBelow: (epoch: number, isBelow: boolean) => void;
+  readonly isInBase: (epoch: number) => boolean | undefined;
+  readonly cacheIsInBase: (epoch: number, isInBase: boolean) => void;
 };
 
 /** One table of an overlay. */
@@ -49,7 +49,7 @@ export class OverlayTable {
   /** Indexes the entries that are not in the tail. */
   readonly #index: EntryIndex;
   /** Per entry, the cached `isBelow` flag and the epoch in which it was set. */
-  #belowNotes = new Int32Array(0);
+  #inBaseFlags = new Int32Array(0);
   readonly #order: EntryOrder;
   readonly #sorted: SortedEntries;
   /** The tail's entries, and the main revisions of their keys. */
@@ -126,22 +126,22 @@ export class OverlayTable {
     if (this.#index.count > 0) cursors.push(new OverlayCursor(this, this.#sorted.walk(bounds)));
   }
 
-  isBelow(entry: number, epoch: number): boolean | undefined {
-    const note = this.#belowNotes[entry] ?? 0;
+  isInBase(entry: number, epoch: number): boolean | undefined {
+    const note = this.#inBaseFlags[entry] ?? 0;
     return note >> 1 === epoch + 1 ? (note & 1) === 1 : undefined;
   }
 
-  noteBelow(entry: number, epoch: number, isBelow: boolean): void {
-    if (this.#belowNotes.length < this.#addresses.length) {
-      this.#belowNotes = grown(this.#belowNotes, this.#addresses.length);
+  cacheIsInBase(entry: number, epoch: number, isInBase: boolean): void {
+    if (this.#inBaseFlags.length < this.#addresses.length) {
+      this.#inBaseFlags = grown(this.#inBaseFlags, this.#addresses.length);
     }
-    this.#belowNotes[entry] = ((epoch + 1) << 1) | (isBelow ? 1 : 0);
+    this.#inBaseFlags[entry] = ((epoch + 1) << 1) | (isInBase ? 1 : 0);
   }
 
   /** Removes all entries, and keeps the memory for reuse. */
   clear(): void {
     this.#index.clear();
-    if (this.#belowNotes.length > 0) this.#belowNotes.fill(0);
+    if (this.#inBaseFlags.length > 0) this.#inBaseFlags.fill(0);
     this.#count = 0;
     this.#sorted.clear();
     this.#tailCount = 0;
@@ -168,10 +168,10 @@ export class OverlayTable {
     const last = this.#tailCount - 1;
     if (last >= 0) {
       const lastMain = this.#tailMains[last]!;
-      const isBehind =
+      const isAfterLast =
         main > lastMain ||
         (main === lastMain && this.#order.compareKey(this.#tail[last]!, key) < 0);
-      if (!isBehind) {
+      if (!isAfterLast) {
         const entry = this.#findInTail(key);
         if (entry !== NO_ENTRY) this.#rewrite(entry, key, value);
         return entry !== NO_ENTRY;
@@ -299,12 +299,12 @@ class OverlayCursor implements EntryPairCursor {
 
   close(): void {}
 
-  isBelow(epoch: number): boolean | undefined {
-    return this.#table.isBelow(this.#walk.entry, epoch);
+  isInBase(epoch: number): boolean | undefined {
+    return this.#table.isInBase(this.#walk.entry, epoch);
   }
 
-  noteBelow(epoch: number, isBelow: boolean): void {
-    this.#table.noteBelow(this.#walk.entry, epoch, isBelow);
+  cacheIsInBase(epoch: number, isInBase: boolean): void {
+    this.#table.cacheIsInBase(this.#walk.entry, epoch, isInBase);
   }
 
   #settle(): void {

@@ -43,7 +43,7 @@ export function mergePairs(
   cursors: readonly PairCursor[],
   isReverse: boolean,
   visit: VisitPair,
-  visitDeleted: VisitDeleted = passOver,
+  visitDeleted: VisitDeleted = skipDeleted,
 ): void {
   try {
     if (cursors.length === 1) visitOne(cursors[0]!, visit, visitDeleted);
@@ -53,7 +53,7 @@ export function mergePairs(
   }
 }
 
-function passOver(): boolean {
+function skipDeleted(): boolean {
   return true;
 }
 

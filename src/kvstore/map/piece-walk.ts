@@ -1,15 +1,15 @@
 /** Iterates over long keys (long-keys.ts) in order, and counts them. */
 
-import { type PartCount, type ScanBounds, Table } from '../../../include/kvstore.ts';
+import { type PartialCount, type ScanBounds, Table } from '../../../include/kvstore.ts';
 import {
   decodeMark,
-  firstPlace,
+  encodeNumbers,
   NUMBER_BYTES,
-  numbers,
   PIECE_BYTES,
   type PieceSource,
-  placeOf,
+  pieceKeyOf,
   readMark,
+  rootPieceKey,
 } from './long-keys.ts';
 import type { PairCursor } from './pair-cursor.ts';
 
@@ -18,12 +18,12 @@ const READ_PIECES_MIN = 4;
 const READ_PIECES_MAX = 256;
 
 /** Sorts after every piece of a group. */
-const BEHIND_PIECES = Buffer.alloc(PIECE_BYTES + 1, 0xff);
+const AFTER_ALL_PIECES = Buffer.alloc(PIECE_BYTES + 1, 0xff);
 
 const ZERO_BYTE = Buffer.alloc(1);
 
 /** One pair of LongKeys: a mark, or the end of a key with its value. */
-type Piece = { readonly place: Buffer; readonly value: Buffer };
+type Piece = { readonly pieceKey: Buffer; readonly value: Buffer };
 
 /**
  * Counts a table's long keys within bounds, in ascending order.
@@ -34,13 +34,13 @@ export function countLong(
   table: Table,
   bounds: ScanBounds,
   piecesMax: number,
-): PartCount {
+): PartialCount {
   const walk = new PieceWalk(source, table, bounds);
   let count = 0;
   let pieces = 0;
   for (let piece = walk.next(); piece !== undefined; piece = walk.next()) {
-    const isCut = isMark(piece) && walk.isBoundBehind(piece);
-    if (isCut) {
+    const isPartial = isMark(piece) && walk.containsBound(piece);
+    if (isPartial) {
       walk.descend(piece);
       continue;
     }
@@ -101,7 +101,7 @@ class PieceWalk {
   constructor(source: PieceSource, table: Table, bounds: ScanBounds) {
     this.#source = source;
     this.#isReverse = bounds.reverse;
-    const first = readMark(source, firstPlace(table));
+    const first = readMark(source, rootPieceKey(table));
     if (first !== undefined) this.#enter(first.group, bounds.from, bounds.to);
   }
 
@@ -129,39 +129,39 @@ class PieceWalk {
     if (end > this.#start.length) {
       this.#start = Buffer.concat([this.#start], 2 * end);
     }
-    piece.place.copy(this.#start, end - PIECE_BYTES, NUMBER_BYTES);
+    piece.pieceKey.copy(this.#start, end - PIECE_BYTES, NUMBER_BYTES);
     this.#enter(decodeMark(piece.value).group, lower, upper);
   }
 
   /** Returns whether some keys under the mark that `next` just returned may be out of bounds. */
-  isBoundBehind(piece: Piece): boolean {
+  containsBound(piece: Piece): boolean {
     const { from, to } = this.#groups.at(-1)!;
     return this.#leadsInto(from, piece) || this.#leadsInto(to, piece);
   }
 
   /** Returns the key that ends with the piece that `next` just returned. */
-  keyOf({ place }: Piece): Buffer {
+  keyOf({ pieceKey }: Piece): Buffer {
     const startBytes = (this.#groups.length - 1) * PIECE_BYTES;
-    const key = Buffer.allocUnsafe(startBytes + place.length - NUMBER_BYTES);
+    const key = Buffer.allocUnsafe(startBytes + pieceKey.length - NUMBER_BYTES);
     this.#start.copy(key, 0, 0, startBytes);
-    place.copy(key, startBytes, NUMBER_BYTES);
+    pieceKey.copy(key, startBytes, NUMBER_BYTES);
     return key;
   }
 
   /** Returns whether a bound within the current group falls under the given piece. */
-  #leadsInto(bound: Buffer | undefined, { place }: Piece): boolean {
+  #leadsInto(bound: Buffer | undefined, { pieceKey }: Piece): boolean {
     const end = this.#groups.length * PIECE_BYTES;
     if (bound === undefined || bound.length <= end) return false;
-    return bound.compare(place, NUMBER_BYTES, place.length, end - PIECE_BYTES, end) === 0;
+    return bound.compare(pieceKey, NUMBER_BYTES, pieceKey.length, end - PIECE_BYTES, end) === 0;
   }
 
   /** Enters a group. Pass undefined for a bound that does not fall within it. */
   #enter(group: number, from: Buffer | undefined, to: Buffer | undefined): void {
     const offset = this.#groups.length * PIECE_BYTES;
-    const lower = from === undefined ? numbers(group) : placeOf(group, from, offset);
-    let upper: Buffer = Buffer.concat([numbers(group), BEHIND_PIECES]);
+    const lower = from === undefined ? encodeNumbers(group) : pieceKeyOf(group, from, offset);
+    let upper: Buffer = Buffer.concat([encodeNumbers(group), AFTER_ALL_PIECES]);
     if (to !== undefined) {
-      upper = placeOf(group, to, offset);
+      upper = pieceKeyOf(group, to, offset);
       // Some of the keys that begin with this piece come before the bound.
       if (to.length > offset + PIECE_BYTES) upper = Buffer.concat([upper, ZERO_BYTE]);
     }
@@ -174,12 +174,12 @@ class PieceWalk {
     if (rest === undefined) return;
     pieces.length = 0;
     group.slot = 0;
-    this.#source.scan(Table.LongKeys, rest, (place, value) => {
+    this.#source.scan(Table.LongKeys, rest, (pieceKey, value) => {
       // Copy the value, which may be lent.
-      pieces.push({ place, value: Buffer.from(value) });
+      pieces.push({ pieceKey, value: Buffer.from(value) });
       return pieces.length < readMax;
     });
-    const last = pieces.at(-1)?.place;
+    const last = pieces.at(-1)?.pieceKey;
     if (last === undefined || pieces.length < readMax) group.rest = undefined;
     else if (rest.reverse) group.rest = { ...rest, to: last };
     else group.rest = { ...rest, from: Buffer.concat([last, ZERO_BYTE]) };
@@ -187,6 +187,6 @@ class PieceWalk {
   }
 }
 
-function isMark({ place }: Piece): boolean {
-  return place.length === NUMBER_BYTES + PIECE_BYTES;
+function isMark({ pieceKey }: Piece): boolean {
+  return pieceKey.length === NUMBER_BYTES + PIECE_BYTES;
 }

@@ -7,7 +7,7 @@
 
 import {
   type ByteMap,
-  type PartCount,
+  type PartialCount,
   type ScanBounds,
   TABLE_COUNT,
   type Table,
@@ -27,7 +27,7 @@ export function createScratchMap(below: ByteMap): ByteMap {
     const replacedCount = writes[slot]?.key.equals(key) === true ? 1 : 0;
     writes.splice(slot, replacedCount, { key: Buffer.from(key), value });
   };
-  const countSome = (table: Table, bounds: ScanBounds, countMax: number): PartCount => {
+  const countSome = (table: Table, bounds: ScanBounds, countMax: number): PartialCount => {
     const part = below.countSome(table, bounds, countMax);
     let { count } = part;
     const counted = { ...bounds, to: part.rest ?? bounds.to };

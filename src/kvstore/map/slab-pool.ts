@@ -10,7 +10,7 @@
 export const SLAB_BYTES = 256 * 1024;
 
 /** A slab is dropped if it stayed unused while this many overlays were released. */
-const OVERLAYS_WATCHED = 64;
+const TRIM_INTERVAL_OVERLAYS = 64;
 
 /** One slab, viewed as 32-bit words and as bytes. */
 export type Slab = { readonly words: Int32Array; readonly bytes: Buffer };
@@ -30,10 +30,10 @@ export class SlabPool {
   }
 
   /** Returns an overlay's slabs to the pool. */
-  give(slabs: readonly Slab[]): void {
+  release(slabs: readonly Slab[]): void {
     for (const slab of slabs) this.#free.push(slab);
     this.#overlayCount += 1;
-    if (this.#overlayCount < OVERLAYS_WATCHED) return;
+    if (this.#overlayCount < TRIM_INTERVAL_OVERLAYS) return;
     this.#overlayCount = 0;
     this.#free.splice(0, this.#leastFree);
     this.#leastFree = this.#free.length;

@@ -87,8 +87,8 @@ export class Records {
   add(table: Table, key: Uint8Array, value: Uint8Array | undefined): number {
     const valueBytes = value === undefined ? 0 : value.length;
     const recordWords = wordsOf(key.length, valueBytes);
-    const isCut = recordWords > SHARED_WORDS_MAX;
-    const slot = this.#slabFor(isCut ? wordsOf(key.length, 0) : recordWords);
+    const isSplit = recordWords > SHARED_WORDS_MAX;
+    const slot = this.#slabFor(isSplit ? wordsOf(key.length, 0) : recordWords);
     const word = this.#usedWords[slot]!;
     this.#use(slot, word + recordWords);
     this.#usedBytes += recordWords * WORD_BYTES;
@@ -99,7 +99,7 @@ export class Records {
     words[word + VALUE_BYTES_WORD] = value === undefined ? DELETED : valueBytes;
     const start = word * WORD_BYTES + KEY_OFFSET;
     copyInto(bytes, start, key);
-    if (isCut) this.#cutInto(slot, start + key.length, value!);
+    if (isSplit) this.#copyAcrossSlabs(slot, start + key.length, value!);
     else if (value !== undefined) copyInto(bytes, start + key.length, value);
     return (slot << SLAB_SHIFT) | word;
   }
@@ -188,7 +188,7 @@ export class Records {
 
   /** Removes all records, and returns their slabs to the pool. */
   clear(): void {
-    this.#pool.give(this.#slabs);
+    this.#pool.release(this.#slabs);
     this.#slabs.length = 0;
     this.#usedWords.length = 0;
     this.#usedBytes = 0;
@@ -226,7 +226,7 @@ export class Records {
   }
 
   /** Copies a value across slabs, starting at byte `start` of the first. */
-  #cutInto(slot: number, start: number, value: Uint8Array): void {
+  #copyAcrossSlabs(slot: number, start: number, value: Uint8Array): void {
     let offset = start;
     let at = 0;
     for (let next = slot; at < value.length; next += 1) {

@@ -89,14 +89,14 @@ export class SortedEntries {
     let slot = this.#slotOf(key);
     const piece = this.#pieces[slot]!;
     if (!piece.isSorted) {
-      if (!piece.start.equals(key)) slot = this.#joinBefore(this.#cut(slot, key));
+      if (!piece.start.equals(key)) slot = this.#joinBefore(this.#split(slot, key));
       if (isReverse && slot > 0) slot -= 1;
     }
     return this.#sortedFrom(slot, isReverse);
   }
 
   /** Sorts and returns the next piece of a walk, or undefined if it is past the walk's end. */
-  pieceBehind(piece: Piece, end: Buffer | undefined, isReverse: boolean): Piece | undefined {
+  nextPiece(piece: Piece, end: Buffer | undefined, isReverse: boolean): Piece | undefined {
     const slot = this.#pieces.indexOf(piece) + (isReverse ? -1 : 1);
     const next = this.#pieces[slot];
     if (next === undefined) return undefined;
@@ -148,7 +148,7 @@ export class SortedEntries {
       if (piece.entries.length <= SORTED_AT_ONCE_MAX) {
         slot = this.#sort(slot, isReverse);
       } else {
-        const above = this.#cut(slot, this.#middleKey(piece.entries));
+        const above = this.#split(slot, this.#medianKey(piece.entries));
         slot = isReverse ? above : above - 1;
       }
     }
@@ -169,7 +169,7 @@ export class SortedEntries {
   }
 
   /** Splits a piece in two at a key. Returns the slot of the upper part. */
-  #cut(slot: number, key: Buffer): number {
+  #split(slot: number, key: Buffer): number {
     const { start, entries } = this.#pieces[slot]!;
     const below: number[] = [];
     const above: number[] = [];
@@ -197,7 +197,7 @@ export class SortedEntries {
   }
 
   /** Returns an approximate median key. It is never the lowest key, unless it is the only one. */
-  #middleKey(entries: readonly number[]): Buffer {
+  #medianKey(entries: readonly number[]): Buffer {
     const samples: number[] = [];
     for (let sample = 0; sample < SAMPLES; sample += 1) {
       samples.push(entries[Math.floor((sample * (entries.length - 1)) / (SAMPLES - 1))]!);
@@ -217,27 +217,27 @@ export class SortedEntries {
 }
 
 /** Compares an item with the search target. Negative if the item comes first. */
-type Place<T> = (of: T) => number;
+type CompareToTarget<T> = (of: T) => number;
 
 /** Returns the slot of the last piece that starts at or before the target; at least 0. */
-function pieceBefore(pieces: readonly Piece[], place: Place<Buffer>): number {
+function pieceBefore(pieces: readonly Piece[], compareToTarget: CompareToTarget<Buffer>): number {
   let low = 1;
   let high = pieces.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (place(pieces[middle]!.start) <= 0) low = middle + 1;
+    if (compareToTarget(pieces[middle]!.start) <= 0) low = middle + 1;
     else high = middle;
   }
   return low - 1;
 }
 
 /** Returns the slot of the first entry at or after the target. */
-function entrySlot(entries: readonly number[], place: Place<number>): number {
+function entrySlot(entries: readonly number[], compareToTarget: CompareToTarget<number>): number {
   let low = 0;
   let high = entries.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (place(entries[middle]!) < 0) low = middle + 1;
+    if (compareToTarget(entries[middle]!) < 0) low = middle + 1;
     else high = middle;
   }
   return low;
@@ -280,7 +280,7 @@ export class EntryWalk {
   #settle(): void {
     let entry = this.#piece.entries[this.#slot];
     while (entry === undefined) {
-      const next = this.#sorted.pieceBehind(this.#piece, this.#end, this.#isReverse);
+      const next = this.#sorted.nextPiece(this.#piece, this.#end, this.#isReverse);
       if (next === undefined) break;
       this.#piece = next;
       this.#slot = this.#isReverse ? next.entries.length - 1 : 0;

@@ -3,7 +3,7 @@
  * limit are applied first, and most of them need no value.
  */
 
-import { type KeyValue, type StoreDamage, Table } from '../../../include/kvstore.ts';
+import { type KeyValue, type StoreCorruption, Table } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
 import {
   createRevisionOf,
@@ -82,7 +82,7 @@ function findInChain(
   let key = headKey(chain);
   for (;;) {
     const record = state.map.get(Table.Revisions, key);
-    if (record === undefined) throw lostRevision(state);
+    if (record === undefined) throw missingRevisionError(state);
     const prev = prevMain(record);
     if (prev === 0) return undefined;
     if (prev <= revision) {
@@ -95,8 +95,8 @@ function findInChain(
 }
 
 /** Records that a chain points to a missing revision. Returns the corruption error to throw. */
-export function lostRevision({ map }: StoreState): StoreDamage {
-  return map.noteDamage('a revision is gone that others lead to');
+export function missingRevisionError({ map }: StoreState): StoreCorruption {
+  return map.recordCorruption('a revision is gone that others lead to');
 }
 
 /** Returns a candidate's value, and caches it for later range reads. */
@@ -116,7 +116,7 @@ export function fetch(state: StoreState, candidate: Candidate): Buffer {
 /** Returns the Revisions record of a key's newest revision. */
 export function newestRevision(state: StoreState, keyRecord: Buffer): Buffer {
   const record = state.map.get(Table.Revisions, headKey(keyRecord));
-  if (record === undefined) throw lostRevision(state);
+  if (record === undefined) throw missingRevisionError(state);
   return record;
 }
 

@@ -8,7 +8,7 @@ import type { StoreState } from '../state/store-state.ts';
 import { type Candidate, fetch, newestRevision } from './candidate.ts';
 import { boundsOf, boundsOfSpan, isSingleKey } from './key-range.ts';
 import { liveRecord, scanLive } from './live-keys.ts';
-import { type Pace, type Steps, spendBytes } from './steps.ts';
+import { type StepBudget, type Steps, spendBytes } from './steps.ts';
 import { walkKeys } from './visit-keys.ts';
 
 /** Returns whether a compare holds for its key, or for every key in its range. */
@@ -25,23 +25,23 @@ export function holds(state: StoreState, compare: Compare): boolean {
 }
 
 /** Like `holds`, in steps. No entry may be applied until it has finished. */
-export function* holdsInSteps(pace: Pace, compare: Compare): Steps<boolean> {
-  const state = pace.state();
+export function* holdsInSteps(budget: StepBudget, compare: Compare): Steps<boolean> {
+  const state = budget.state();
   let isEmpty = true;
   let doesHold = true;
   const take = (candidate: Candidate): boolean => {
     isEmpty = false;
     if (compare.target === CompareTarget.Value) {
       const value = fetch(state, candidate);
-      spendBytes(pace, value.length);
-      doesHold = fits(compare, value.compare(compare.value));
+      spendBytes(budget, value.length);
+      doesHold = matchesOperator(compare, value.compare(compare.value));
     } else {
       doesHold = holdsFor(state, compare, candidate.keyRecord);
     }
     return doesHold;
   };
-  const isWhole = yield* walkKeys(pace, [boundsOfSpan(compare)], state.revision, take);
-  assert(isWhole, 'the newest revision is never compacted');
+  const isComplete = yield* walkKeys(budget, [boundsOfSpan(compare)], state.revision, take);
+  assert(isComplete, 'the newest revision is never compacted');
   return isEmpty ? holdsFor(state, compare, undefined) : doesHold;
 }
 
@@ -49,24 +49,36 @@ export function* holdsInSteps(pace: Pace, compare: Compare): Steps<boolean> {
 function holdsFor(state: StoreState, compare: Compare, record: Buffer | undefined): boolean {
   switch (compare.target) {
     case CompareTarget.Version:
-      return fits(compare, order(record === undefined ? 0 : versionOf(record), compare.counter));
+      return matchesOperator(
+        compare,
+        order(record === undefined ? 0 : versionOf(record), compare.counter),
+      );
     case CompareTarget.Create:
-      return fits(
+      return matchesOperator(
         compare,
         order(record === undefined ? 0 : createRevisionOf(record), compare.counter),
       );
     case CompareTarget.Mod:
-      return fits(compare, order(record === undefined ? 0 : headMain(record), compare.counter));
+      return matchesOperator(
+        compare,
+        order(record === undefined ? 0 : headMain(record), compare.counter),
+      );
     case CompareTarget.Lease:
-      return fits(compare, order(record === undefined ? 0n : leaseOf(record), compare.lease));
+      return matchesOperator(
+        compare,
+        order(record === undefined ? 0n : leaseOf(record), compare.lease),
+      );
     case CompareTarget.Value:
       if (record === undefined) return false;
-      return fits(compare, storedValue(newestRevision(state, record)).compare(compare.value));
+      return matchesOperator(
+        compare,
+        storedValue(newestRevision(state, record)).compare(compare.value),
+      );
   }
 }
 
 /** Applies the compare's operator. `found` is the sign of the stored value minus the operand. */
-function fits({ result }: Compare, found: number): boolean {
+function matchesOperator({ result }: Compare, found: number): boolean {
   switch (result) {
     case CompareResult.Equal:
       return found === 0;

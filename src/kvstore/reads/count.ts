@@ -20,7 +20,7 @@ import { storedKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { asOf } from './candidate.ts';
 import { countLive } from './live-keys.ts';
-import { type Pace, type Steps, spendBytes, takeTurns } from './steps.ts';
+import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from './steps.ts';
 import { walkKeys } from './visit-keys.ts';
 
 /** Counting this many keys takes as long as visiting one. */
@@ -51,46 +51,50 @@ type Part = {
  * @returns undefined when the revision was compacted meanwhile
  */
 export function* countKeys(
-  pace: Pace,
+  budget: StepBudget,
   ranges: readonly ScanBounds[],
   revision: number,
 ): Steps<number | undefined> {
-  const { counts, revision: newest } = pace.state();
+  const { counts, revision: newest } = budget.state();
   const [range] = ranges;
   // Do not cache the newest revision: it may belong to a transaction that is still running.
   if (range === undefined || ranges.length > 1 || isEmptyRange(range) || revision >= newest) {
-    return yield* countAnew(pace, ranges, revision);
+    return yield* countUncached(budget, ranges, revision);
   }
   const count =
-    (yield* countRest(pace, range, revision)) ?? (yield* countAnew(pace, ranges, revision));
+    (yield* countRest(budget, range, revision)) ?? (yield* countUncached(budget, ranges, revision));
   if (count !== undefined) counts.add(range, revision, count);
   return count;
 }
 
 /** Derives the count from an earlier page's. Returns undefined if no nearby page is cached. */
-function* countRest(pace: Pace, range: ScanBounds, revision: number): Steps<number | undefined> {
-  const before = pace.state().counts.find(range, revision);
+function* countRest(
+  budget: StepBudget,
+  range: ScanBounds,
+  revision: number,
+): Steps<number | undefined> {
+  const before = budget.state().counts.find(range, revision);
   if (before === undefined) return undefined;
   const between = [{ from: before.from, to: range.from, reverse: false }];
-  const hasChangedLittle = pace.state().revision - revision <= CHANGES_MIN;
+  const hasChangedLittle = budget.state().revision - revision <= CHANGES_MIN;
   const passed = yield* hasChangedLittle
-    ? countAnew(pace, between, revision)
-    : countVisiting(pace, between, revision, PASSED_KEYS_MAX);
+    ? countUncached(budget, between, revision)
+    : countVisiting(budget, between, revision, PASSED_KEYS_MAX);
   return passed === undefined ? undefined : before.count - passed;
 }
 
-function* countAnew(
-  pace: Pace,
+function* countUncached(
+  budget: StepBudget,
   ranges: readonly ScanBounds[],
   revision: number,
 ): Steps<number | undefined> {
-  const count = yield* countParts(pace, ranges, revision);
-  return count ?? (yield* countVisiting(pace, ranges, revision, Number.POSITIVE_INFINITY));
+  const count = yield* countParts(budget, ranges, revision);
+  return count ?? (yield* countVisiting(budget, ranges, revision, Number.POSITIVE_INFINITY));
 }
 
 /** Counts key by key. Returns undefined above `countMax`, or if the revision was compacted. */
 function* countVisiting(
-  pace: Pace,
+  budget: StepBudget,
   ranges: readonly ScanBounds[],
   revision: number,
   countMax: number,
@@ -100,14 +104,14 @@ function* countVisiting(
     visited += 1;
     return visited <= countMax;
   };
-  return (yield* walkKeys(pace, ranges, revision, take)) && visited <= countMax
+  return (yield* walkKeys(budget, ranges, revision, take)) && visited <= countMax
     ? visited
     : undefined;
 }
 
 /** Counts without visiting keys. Returns undefined if the caller must visit them instead. */
 function* countParts(
-  pace: Pace,
+  budget: StepBudget,
   ranges: readonly ScanBounds[],
   revision: number,
 ): Steps<number | undefined> {
@@ -116,20 +120,20 @@ function* countParts(
   for (const { from: start, to } of ranges) {
     let from: Buffer | undefined = start;
     while (from !== undefined) {
-      const state = pace.state();
+      const state = budget.state();
       if (hasChangedMuch(state, revision)) return undefined;
       const left = { from, to, reverse: false };
-      const part = countLive(state, left, COUNTS_PER_VISIT * pace.visitsLeft);
+      const part = countLive(state, left, COUNTS_PER_VISIT * budget.visitsLeft);
       count += part.count;
       parts.push({ from, to: part.rest ?? to, revision: state.revision });
       from = part.rest;
-      pace.visitsLeft -= 1 + part.count / COUNTS_PER_VISIT;
-      if (from !== undefined) pace.visitsLeft = 0;
-      yield* takeTurns(pace);
+      budget.visitsLeft -= 1 + part.count / COUNTS_PER_VISIT;
+      if (from !== undefined) budget.visitsLeft = 0;
+      yield* yieldIfSpent(budget);
     }
   }
   if (parts.length === 0) return 0;
-  const change = yield* countChanges(pace, revision, parts);
+  const change = yield* countChanges(budget, revision, parts);
   return change === undefined ? undefined : count + change;
 }
 
@@ -145,28 +149,28 @@ function hasChangedMuch(state: StoreState, revision: number): boolean {
  * @returns undefined if there are too many changes to scan, or the revision was compacted
  */
 function* countChanges(
-  pace: Pace,
+  budget: StepBudget,
   revision: number,
   parts: readonly Part[],
 ): Steps<number | undefined> {
   const to = encodeRevisionKey(parts.at(-1)!.revision + 1, 0);
-  const looked = new Set<string>();
+  const seen = new Set<string>();
   let change = 0;
   let sizeBytes = 0;
   let from: Buffer | undefined = encodeRevisionKey(revision + 1, 0);
   while (from !== undefined) {
-    const state = pace.state();
+    const state = budget.state();
     if (revision < state.compactRevision || sizeBytes > CHANGES_BYTES_MAX) return undefined;
-    const changes = readChanges(pace, from, to, parts);
+    const changes = readChanges(budget, from, to, parts);
     for (const [key, part] of changes.keys) {
       const text = key.toString('latin1');
-      if (looked.has(text)) continue;
-      looked.add(text);
+      if (seen.has(text)) continue;
+      seen.add(text);
       change += exists(state, key, revision) - exists(state, key, part.revision);
     }
     sizeBytes += changes.sizeBytes;
     from = changes.rest;
-    yield* takeTurns(pace);
+    yield* yieldIfSpent(budget);
   }
   return change;
 }
@@ -180,12 +184,17 @@ type Changes = {
 };
 
 /** Reads a batch of revisions and returns the changed keys within the parts. Others are cheap. */
-function readChanges(pace: Pace, from: Buffer, to: Buffer, parts: readonly Part[]): Changes {
+function readChanges(
+  budget: StepBudget,
+  from: Buffer,
+  to: Buffer,
+  parts: readonly Part[],
+): Changes {
   const keys: (readonly [Buffer, Part])[] = [];
   let sizeBytes = 0;
   let rest: Buffer | undefined;
-  pace.state().map.scan(Table.Revisions, { from, to, reverse: false }, (revisionKey, record) => {
-    if (sizeBytes > 0 && (pace.visitsLeft <= 0 || sizeBytes > CHANGES_BYTES_MAX)) {
+  budget.state().map.scan(Table.Revisions, { from, to, reverse: false }, (revisionKey, record) => {
+    if (sizeBytes > 0 && (budget.visitsLeft <= 0 || sizeBytes > CHANGES_BYTES_MAX)) {
       rest = revisionKey;
       return false;
     }
@@ -193,8 +202,8 @@ function readChanges(pace: Pace, from: Buffer, to: Buffer, parts: readonly Part[
     const part = partOf(key, parts);
     if (part !== undefined) keys.push([key, part]);
     sizeBytes += record.length;
-    pace.visitsLeft -= part === undefined ? 1 : VISITS_PER_CHANGE;
-    spendBytes(pace, record.length);
+    budget.visitsLeft -= part === undefined ? 1 : VISITS_PER_CHANGE;
+    spendBytes(budget, record.length);
     return true;
   });
   return { keys, sizeBytes, rest };

@@ -37,8 +37,8 @@ export function boundsOfSpan(range: KeyRange): ScanBounds {
 /** Returns whether two ranges may have a key in common. */
 export function overlaps(a: Omit<ScanBounds, 'reverse'>, b: Omit<ScanBounds, 'reverse'>): boolean {
   const isBefore = a.to !== undefined && a.to.compare(b.from) <= 0;
-  const isBehind = b.to !== undefined && a.from.compare(b.to) >= 0;
-  return !isBefore && !isBehind;
+  const isAfter = b.to !== undefined && a.from.compare(b.to) >= 0;
+  return !isBefore && !isAfter;
 }
 
 /** Returns whether bounds cover every possible key. */

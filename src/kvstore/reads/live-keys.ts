@@ -7,7 +7,7 @@
  */
 
 import {
-  type PartCount,
+  type PartialCount,
   type ScanBounds,
   Table,
   type VisitPair,
@@ -25,7 +25,9 @@ const NO_LIMIT = Number.POSITIVE_INFINITY;
 /** Returns a key's current record, or undefined if the key does not exist. */
 export function liveRecord(state: StoreState, key: Buffer): Buffer | undefined {
   const record = state.map.get(Table.Keys, key);
-  return record === undefined || isGone(state, key, record, state.revision) ? undefined : record;
+  return record === undefined || isLogicallyDeleted(state, key, record, state.revision)
+    ? undefined
+    : record;
 }
 
 /** Returns whether a deletion in progress covers a key that is still in Keys. */
@@ -42,18 +44,18 @@ export function isWithin({ from, to }: Pick<Deletion, 'from' | 'to'>, key: Buffe
 /** Visits the live keys within bounds. */
 export function scanLive(state: StoreState, bounds: ScanBounds, visit: VisitPair): void {
   const { revision } = state;
-  let isOver = false;
+  let isStopped = false;
   for (const part of visibleParts(state, bounds, revision)) {
-    if (isOver) return;
+    if (isStopped) return;
     state.map.scan(Table.Keys, part, (key, record) => {
-      isOver = !isGone(state, key, record, revision) && !visit(key, record);
-      return !isOver;
+      isStopped = !isLogicallyDeleted(state, key, record, revision) && !visit(key, record);
+      return !isStopped;
     });
   }
 }
 
 /** Counts live keys, like ByteMap.countSome. */
-export function countLive(state: StoreState, bounds: ScanBounds, countMax: number): PartCount {
+export function countLive(state: StoreState, bounds: ScanBounds, countMax: number): PartialCount {
   const { map, deletions, revision } = state;
   if (deletions.length === 0) {
     if (coversAll(bounds)) return { count: state.keyCount, rest: undefined };
@@ -89,7 +91,12 @@ export function leaseKeys(state: StoreState, id: bigint, bytesMax: number = NO_L
 }
 
 /** Returns whether a key that is still in Keys was logically deleted at or before `revision`. */
-export function isGone(state: StoreState, key: Buffer, record: Buffer, revision: number): boolean {
+export function isLogicallyDeleted(
+  state: StoreState,
+  key: Buffer,
+  record: Buffer,
+  revision: number,
+): boolean {
   for (const deletion of state.deletions) {
     if (deletion.main <= revision && removes(deletion, key, record)) return true;
   }
@@ -122,7 +129,7 @@ export function visibleParts(
 }
 
 /** Returns the last revision such that all revisions from `from` to it are fully written. */
-export function lastWhole({ deletions, revision }: StoreState, from: number): number {
+export function lastCompleteRevision({ deletions, revision }: StoreState, from: number): number {
   const pending = deletions.find(({ main }) => main >= from);
   return pending === undefined ? revision : pending.main - 1;
 }

@@ -34,7 +34,7 @@ export class PairList {
   /** Whether there is a pair beyond the limit or the page size. */
   hasMore = false;
   /** The error that fails the request; 0 if there is none so far. */
-  refusal: ErrorCode | 0 = 0;
+  errorCode: ErrorCode | 0 = 0;
   /** Bytes of keys and values. */
   pairBytes = 0;
   readonly #request: RangeRequest;
@@ -64,8 +64,8 @@ export class PairList {
     this.pairBytes = pairBytes;
     const isTooMany = kvs.length > state.limits.responsePairsMax;
     if (isTooMany || pairBytes + kvs.length * PAIR_BYTES > this.#bytesMax) {
-      this.refusal = ErrorCode.ReplyTooLarge;
+      this.errorCode = ErrorCode.ReplyTooLarge;
     }
-    return this.refusal === 0;
+    return this.errorCode === 0;
   }
 }

@@ -22,15 +22,15 @@ import type { StoreState } from '../state/store-state.ts';
 import { asOf, type Candidate, fetch, newestRevision } from './candidate.ts';
 import { countKeys } from './count.ts';
 import { boundsOf, boundsOfSpan, isSingleKey } from './key-range.ts';
-import { isGone } from './live-keys.ts';
+import { isLogicallyDeleted } from './live-keys.ts';
 import { hasFilter, PAIR_BYTES, PairList, passes } from './pair-list.ts';
 import { sortCandidates } from './sort.ts';
-import { type Pace, runAll, type Steps, spendBytes, takeTurns } from './steps.ts';
+import { runAll, type StepBudget, type Steps, spendBytes, yieldIfSpent } from './steps.ts';
 import { walkKeys } from './visit-keys.ts';
 
 /**
  * A sort with a limit up to this keeps only its best candidates. A response with more pairs always
- * exceeds SESSION_ANSWER_BYTES_MAX, so no session remembers it (see StoreLimits.responseBytesMax).
+ * exceeds SESSION_RESPONSE_BYTES_MAX, so no session remembers it (see StoreLimits.responseBytesMax).
  */
 const SELECT_PAIRS_MAX = 2_000;
 
@@ -45,7 +45,7 @@ export function range(
 ): RangeResult | ErrorCode {
   const { revision } = state;
   if (isSingleKey(request)) return readKey(state, request, bytesMax, revision);
-  return runAll(state, (pace) => readRange(pace, request, bytesMax, revision));
+  return runAll(state, (budget) => readRange(budget, request, bytesMax, revision));
 }
 
 /**
@@ -55,28 +55,28 @@ export function range(
  * @param sortBytesMax most bytes of keys and values that a sort may consider
  */
 export function* readRange(
-  pace: Pace,
+  budget: StepBudget,
   request: RangeRequest,
   bytesMax: number,
   current: number,
   parts?: readonly KeySpan[],
   sortBytesMax: number = bytesMax,
 ): Steps<RangeResult | ErrorCode> {
-  if (isSingleKey(request)) return readKey(pace.state(), request, bytesMax, current);
+  if (isSingleKey(request)) return readKey(budget.state(), request, bytesMax, current);
   const revision = request.revision <= 0 ? current : request.revision;
-  const refusal = checkRevision(pace.state(), revision, current);
-  if (refusal !== 0) return refusal;
+  const errorCode = checkRevision(budget.state(), revision, current);
+  if (errorCode !== 0) return errorCode;
   const ranges = parts?.map(boundsOfSpan) ?? [boundsOf(request)];
   const pairs = new PairList(request, bytesMax);
   let count: number | undefined;
   if (!request.countOnly) {
     const isByKey = request.sortTarget === SortTarget.Key;
     const read = isByKey ? readInOrder : readSorted;
-    count = yield* read(pace, request, ranges, revision, pairs, bytesMax, sortBytesMax);
-    if (pairs.refusal !== 0) return pairs.refusal;
+    count = yield* read(budget, request, ranges, revision, pairs, bytesMax, sortBytesMax);
+    if (pairs.errorCode !== 0) return pairs.errorCode;
   }
   if (request.uncounted) count = 0;
-  else count ??= yield* countKeys(pace, ranges, revision);
+  else count ??= yield* countKeys(budget, ranges, revision);
   if (count === undefined) return ErrorCode.Compacted;
   return { revision: current, kvs: pairs.kvs, more: pairs.hasMore, count };
 }
@@ -94,8 +94,8 @@ function readKey(
   current: number,
 ): RangeResult | ErrorCode {
   const revision = request.revision <= 0 ? current : request.revision;
-  const refusal = checkRevision(state, revision, current);
-  if (refusal !== 0) return refusal;
+  const errorCode = checkRevision(state, revision, current);
+  if (errorCode !== 0) return errorCode;
   const candidate = findKey(state, request.key, revision);
   const pairs = new PairList(request, bytesMax);
   const isWanted = candidate !== undefined && !request.countOnly && passes(request, candidate);
@@ -106,7 +106,7 @@ function readKey(
     }
     pairs.add(state, candidate);
   }
-  if (pairs.refusal !== 0) return pairs.refusal;
+  if (pairs.errorCode !== 0) return pairs.errorCode;
   const count = request.uncounted || candidate === undefined ? 0 : 1;
   return { revision: current, kvs: pairs.kvs, more: false, count };
 }
@@ -114,7 +114,9 @@ function readKey(
 function findKey(state: StoreState, key: Buffer, revision: number): Candidate | undefined {
   const live = state.map.get(Table.Keys, key);
   if (live !== undefined) {
-    return isGone(state, key, live, revision) ? undefined : asOf(state, key, live, false, revision);
+    return isLogicallyDeleted(state, key, live, revision)
+      ? undefined
+      : asOf(state, key, live, false, revision);
   }
   if (revision === state.revision || state.tombstoneCount === 0) return undefined;
   const deleted = state.map.get(Table.Tombstones, key);
@@ -126,7 +128,7 @@ function findKey(state: StoreState, key: Buffer, revision: number): Candidate | 
  * @returns the number of keys in the range; undefined if not all were visited
  */
 function* readInOrder(
-  pace: Pace,
+  budget: StepBudget,
   request: RangeRequest,
   ranges: readonly ScanBounds[],
   revision: number,
@@ -136,11 +138,11 @@ function* readInOrder(
   let visited = 0;
   const take = (candidate: Candidate): boolean => {
     visited += 1;
-    return (isFiltered && !passes(request, candidate)) || addPair(pace, pairs, candidate);
+    return (isFiltered && !passes(request, candidate)) || addPair(budget, pairs, candidate);
   };
   const isReverse = request.sortOrder === SortOrder.Descend;
   const inOrder = isReverse ? ranges.map(reversed).reverse() : ranges;
-  if (!(yield* walkKeys(pace, inOrder, revision, take))) pairs.refusal = ErrorCode.Compacted;
+  if (!(yield* walkKeys(budget, inOrder, revision, take))) pairs.errorCode = ErrorCode.Compacted;
   return pairs.hasMore ? undefined : visited;
 }
 
@@ -149,7 +151,7 @@ function* readInOrder(
  * @returns the number of keys in the range; undefined if not all were visited
  */
 function* readSorted(
-  pace: Pace,
+  budget: StepBudget,
   request: RangeRequest,
   ranges: readonly ScanBounds[],
   revision: number,
@@ -158,12 +160,12 @@ function* readSorted(
   sortBytesMax: number,
 ): Steps<number | undefined> {
   const { limit, sortTarget, sortOrder } = request;
-  const isCutByKey = limit > 0 && sortOrder === SortOrder.None && !hasFilter(request);
-  const most = isCutByKey ? limit + 1 : Number.POSITIVE_INFINITY;
+  const isLimitedByKey = limit > 0 && sortOrder === SortOrder.None && !hasFilter(request);
+  const most = isLimitedByKey ? limit + 1 : Number.POSITIVE_INFINITY;
   const needsValues = sortTarget === SortTarget.Value;
-  const keepsBest = limit > 0 && limit <= SELECT_PAIRS_MAX && !isCutByKey;
+  const keepsBest = limit > 0 && limit <= SELECT_PAIRS_MAX && !isLimitedByKey;
   const returnsMany = (limit <= 0 || limit > SELECT_PAIRS_MAX) && request.pageBytes === 0;
-  const { responsePairsMax } = pace.state().limits;
+  const { responsePairsMax } = budget.state().limits;
   const returnsAll = returnsMany && (limit <= 0 || limit > responsePairsMax);
   let candidates: Candidate[] = [];
   let visited = 0;
@@ -173,27 +175,28 @@ function* readSorted(
     if (!passes(request, candidate)) return true;
     candidates.push(candidate);
     // A value may be a view of its record, and then retains the whole record.
-    const value = needsValues ? fetch(pace.state(), candidate) : undefined;
+    const value = needsValues ? fetch(budget.state(), candidate) : undefined;
     const recordBytes = value === undefined ? 0 : revisionBytes(candidate.key, value);
-    spendBytes(pace, recordBytes);
+    spendBytes(budget, recordBytes);
     sizeBytes += candidate.key.length + recordBytes + PAIR_BYTES;
     const holdsTooMuch =
       returnsMany && candidates.length > SELECT_PAIRS_MAX && sizeBytes > bytesMax;
-    if (sizeBytes > sortBytesMax || holdsTooMuch) pairs.refusal = ErrorCode.ReplyTooLarge;
-    if (returnsAll && candidates.length > responsePairsMax) pairs.refusal = ErrorCode.ReplyTooLarge;
+    if (sizeBytes > sortBytesMax || holdsTooMuch) pairs.errorCode = ErrorCode.ReplyTooLarge;
+    if (returnsAll && candidates.length > responsePairsMax)
+      pairs.errorCode = ErrorCode.ReplyTooLarge;
     if (keepsBest && candidates.length > limit + SELECT_PAIRS_MAX) {
-      candidates = selectBest(pace.state(), candidates, request);
+      candidates = selectBest(budget.state(), candidates, request);
     }
-    return pairs.refusal === 0 && candidates.length < most;
+    return pairs.errorCode === 0 && candidates.length < most;
   };
-  if (!(yield* walkKeys(pace, ranges, revision, take))) {
-    pairs.refusal = ErrorCode.Compacted;
+  if (!(yield* walkKeys(budget, ranges, revision, take))) {
+    pairs.errorCode = ErrorCode.Compacted;
   }
-  if (pairs.refusal !== 0) return undefined;
-  for (const candidate of yield* sortCandidates(pace, candidates, sortTarget, sortOrder)) {
-    yield* takeTurns(pace);
-    if (revision < pace.state().compactRevision) pairs.refusal = ErrorCode.Compacted;
-    if (pairs.refusal !== 0 || !addPair(pace, pairs, candidate)) break;
+  if (pairs.errorCode !== 0) return undefined;
+  for (const candidate of yield* sortCandidates(budget, candidates, sortTarget, sortOrder)) {
+    yield* yieldIfSpent(budget);
+    if (revision < budget.state().compactRevision) pairs.errorCode = ErrorCode.Compacted;
+    if (pairs.errorCode !== 0 || !addPair(budget, pairs, candidate)) break;
   }
   return candidates.length >= most ? undefined : visited;
 }
@@ -204,7 +207,9 @@ function selectBest(
   candidates: Candidate[],
   { limit, sortTarget, sortOrder }: RangeRequest,
 ): Candidate[] {
-  const sorted = runAll(state, (pace) => sortCandidates(pace, candidates, sortTarget, sortOrder));
+  const sorted = runAll(state, (budget) =>
+    sortCandidates(budget, candidates, sortTarget, sortOrder),
+  );
   return sorted.slice(0, limit + 1).sort((a, b) => a.key.compare(b.key));
 }
 
@@ -212,10 +217,10 @@ function reversed({ from, to }: ScanBounds): ScanBounds {
   return { from, to, reverse: true };
 }
 
-function addPair(pace: Pace, pairs: PairList, candidate: Candidate): boolean {
+function addPair(budget: StepBudget, pairs: PairList, candidate: Candidate): boolean {
   const bytesBefore = pairs.pairBytes;
-  const isWanted = pairs.add(pace.state(), candidate);
-  pace.visitsLeft -= 1;
-  spendBytes(pace, pairs.pairBytes - bytesBefore);
+  const isWanted = pairs.add(budget.state(), candidate);
+  budget.visitsLeft -= 1;
+  spendBytes(budget, pairs.pairBytes - bytesBefore);
   return isWanted;
 }

@@ -3,7 +3,7 @@
 import { SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import { assert } from '../../assert.ts';
 import type { Candidate } from './candidate.ts';
-import { type Pace, type Steps, takeTurns } from './steps.ts';
+import { type StepBudget, type Steps, yieldIfSpent } from './steps.ts';
 
 type Compare = (a: Candidate, b: Candidate) => number;
 
@@ -15,7 +15,7 @@ const SORTS_PER_VISIT = 4;
 
 /** Sorts candidates in steps. To sort by value, the caller must fetch the values first. */
 export function* sortCandidates(
-  pace: Pace,
+  budget: StepBudget,
   candidates: readonly Candidate[],
   target: SortTarget,
   order: SortOrder,
@@ -25,13 +25,13 @@ export function* sortCandidates(
   let runs: (readonly Candidate[])[] = [];
   for (let start = 0; start < candidates.length; start += RUN_LENGTH) {
     runs.push(candidates.slice(start, start + RUN_LENGTH).sort(compare));
-    pace.visitsLeft -= RUN_LENGTH / SORTS_PER_VISIT;
-    yield* takeTurns(pace);
+    budget.visitsLeft -= RUN_LENGTH / SORTS_PER_VISIT;
+    yield* yieldIfSpent(budget);
   }
   while (runs.length > 1) {
     const merged: (readonly Candidate[])[] = [];
     for (let slot = 0; slot < runs.length; slot += 2) {
-      merged.push(yield* merge(pace, runs[slot]!, runs[slot + 1] ?? [], compare));
+      merged.push(yield* merge(budget, runs[slot]!, runs[slot + 1] ?? [], compare));
     }
     runs = merged;
   }
@@ -39,7 +39,7 @@ export function* sortCandidates(
 }
 
 function* merge(
-  pace: Pace,
+  budget: StepBudget,
   first: readonly Candidate[],
   second: readonly Candidate[],
   compare: Compare,
@@ -54,8 +54,8 @@ function* merge(
     if (isFirst) left += 1;
     else right += 1;
     if (merged.length % RUN_LENGTH !== 0) continue;
-    pace.visitsLeft -= RUN_LENGTH / SORTS_PER_VISIT;
-    yield* takeTurns(pace);
+    budget.visitsLeft -= RUN_LENGTH / SORTS_PER_VISIT;
+    yield* yieldIfSpent(budget);
   }
   return merged;
 }

@@ -19,7 +19,7 @@ const LONG_VISIT_BYTES = 256;
 export type Steps<T> = Generator<undefined, T, undefined>;
 
 /** The state accessor and the work budget of a stepwise read. */
-export type Pace = {
+export type StepBudget = {
   /** Returns the store's current state. */
   readonly state: () => StoreState;
   /** Key visits left in this event-loop iteration. */
@@ -32,7 +32,7 @@ export type Pace = {
  */
 export function beginSteps<T>(
   state: () => StoreState,
-  read: (pace: Pace) => Steps<T>,
+  read: (budget: StepBudget) => Steps<T>,
 ): T | { readonly step: () => T | undefined } {
   const steps = read({ state, visitsLeft: state().limits.readVisitsMax });
   const first = steps.next();
@@ -46,7 +46,7 @@ export function beginSteps<T>(
 }
 
 /** Runs a stepwise read to completion, synchronously. */
-export function runAll<T>(state: StoreState, read: (pace: Pace) => Steps<T>): T {
+export function runAll<T>(state: StoreState, read: (budget: StepBudget) => Steps<T>): T {
   const steps = read({ state: () => state, visitsLeft: Number.POSITIVE_INFINITY });
   for (;;) {
     const step = steps.next();
@@ -55,10 +55,10 @@ export function runAll<T>(state: StoreState, read: (pace: Pace) => Steps<T>): T 
 }
 
 /** Yields if the budget is spent, and then renews it. */
-export function* takeTurns(pace: Pace): Steps<void> {
-  if (pace.visitsLeft > 0) return;
+export function* yieldIfSpent(budget: StepBudget): Steps<void> {
+  if (budget.visitsLeft > 0) return;
   yield;
-  pace.visitsLeft = pace.state().limits.readVisitsMax;
+  budget.visitsLeft = budget.state().limits.readVisitsMax;
 }
 
 /**
@@ -70,6 +70,6 @@ export function visitsOf({ length }: Buffer): number {
 }
 
 /** Charges bytes that were read to the budget. */
-export function spendBytes(pace: Pace, sizeBytes: number): void {
-  pace.visitsLeft -= sizeBytes / VISIT_BYTES;
+export function spendBytes(budget: StepBudget, sizeBytes: number): void {
+  budget.visitsLeft -= sizeBytes / VISIT_BYTES;
 }

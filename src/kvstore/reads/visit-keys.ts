@@ -8,8 +8,8 @@
 
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';
 import { asOf, type Candidate } from './candidate.ts';
-import { isGone, visibleParts } from './live-keys.ts';
-import { type Pace, type Steps, takeTurns, visitsOf } from './steps.ts';
+import { isLogicallyDeleted, visibleParts } from './live-keys.ts';
+import { type StepBudget, type Steps, visitsOf, yieldIfSpent } from './steps.ts';
 
 /** Keys read from each table before the two are merged. Batches start small and grow. */
 const MERGED_VISITS_MIN = 16;
@@ -21,16 +21,16 @@ const CHAIN_VISITS = 3;
 const ZERO_BYTE = Buffer.alloc(1);
 
 /** No more keys are wanted. */
-const ENOUGH = 'enough';
+const STOPPED = 'enough';
 
 /** Receives a key. Returns false to stop. */
 export type TakeCandidate = (candidate: Candidate) => boolean;
 
 /** A batch of keys from one table. */
-type Piece = {
+type Batch = {
   readonly candidates: Candidate[];
   /** The last key examined, if the batch stopped at its limit. */
-  readonly cut: Buffer | undefined;
+  readonly stoppedAt: Buffer | undefined;
 };
 
 /**
@@ -39,19 +39,19 @@ type Piece = {
  * @returns false if the revision is compacted
  */
 export function* walkKeys(
-  pace: Pace,
+  budget: StepBudget,
   ranges: readonly ScanBounds[],
   revision: number,
   take: TakeCandidate,
 ): Steps<boolean> {
   for (const bounds of ranges) {
-    let rest: ScanBounds | undefined | typeof ENOUGH = bounds;
+    let rest: ScanBounds | undefined | typeof STOPPED = bounds;
     while (rest !== undefined) {
-      if (revision < pace.state().compactRevision) return false;
-      rest = visitKeys(pace, rest, revision, take);
-      pace.visitsLeft -= 1;
-      yield* takeTurns(pace);
-      if (rest === ENOUGH) return true;
+      if (revision < budget.state().compactRevision) return false;
+      rest = visitKeys(budget, rest, revision, take);
+      budget.visitsLeft -= 1;
+      yield* yieldIfSpent(budget);
+      if (rest === STOPPED) return true;
     }
   }
   return true;
@@ -62,12 +62,12 @@ export function* walkKeys(
  * @returns the remaining bounds; undefined if none remain, or ENOUGH if `take` returned false
  */
 function visitKeys(
-  pace: Pace,
+  budget: StepBudget,
   bounds: ScanBounds,
   revision: number,
   take: TakeCandidate,
-): ScanBounds | undefined | typeof ENOUGH {
-  const state = pace.state();
+): ScanBounds | undefined | typeof STOPPED {
+  const state = budget.state();
   const [part] = visibleParts(state, bounds, revision);
   if (part === undefined) return undefined;
   const isNewest = revision === state.revision || state.tombstoneCount === 0;
@@ -76,18 +76,18 @@ function visitKeys(
     isWanted = take(candidate);
     return isWanted;
   };
-  const cut = isNewest
-    ? visitLive(pace, part, revision, takeIfWanted)
-    : visitMerged(pace, part, revision, takeIfWanted);
-  if (!isWanted) return ENOUGH;
-  if (cut !== undefined) return behind(bounds, cut);
+  const stoppedAt = isNewest
+    ? visitLive(budget, part, revision, takeIfWanted)
+    : visitMerged(budget, part, revision, takeIfWanted);
+  if (!isWanted) return STOPPED;
+  if (stoppedAt !== undefined) return boundsAfter(bounds, stoppedAt);
   // A deletion in progress hides the keys between this part and the next.
   if (bounds.reverse) return part.from === bounds.from ? undefined : { ...bounds, to: part.from };
   return part.to === undefined || part.to === bounds.to ? undefined : { ...bounds, from: part.to };
 }
 
 /** Returns the part of `bounds` after `key`, in scan order. */
-function behind(bounds: ScanBounds, key: Buffer): ScanBounds {
+function boundsAfter(bounds: ScanBounds, key: Buffer): ScanBounds {
   return bounds.reverse
     ? { ...bounds, to: key }
     : { ...bounds, from: Buffer.concat([key, ZERO_BYTE]) };
@@ -95,89 +95,89 @@ function behind(bounds: ScanBounds, key: Buffer): ScanBounds {
 
 /** Visits Keys. Returns the last key examined if there may be more. */
 function visitLive(
-  pace: Pace,
+  budget: StepBudget,
   bounds: ScanBounds,
   revision: number,
   take: TakeCandidate,
 ): Buffer | undefined {
-  const state = pace.state();
-  let cut: Buffer | undefined;
-  const goOn = (key: Buffer): boolean => {
-    pace.visitsLeft -= visitsOf(key);
-    if (pace.visitsLeft <= 0) cut = key;
-    return cut === undefined;
+  const state = budget.state();
+  let stoppedAt: Buffer | undefined;
+  const shouldContinue = (key: Buffer): boolean => {
+    budget.visitsLeft -= visitsOf(key);
+    if (budget.visitsLeft <= 0) stoppedAt = key;
+    return stoppedAt === undefined;
   };
   state.map.scan(
     Table.Keys,
     bounds,
     (key, record) => {
-      const candidate = isGone(state, key, record, revision)
+      const candidate = isLogicallyDeleted(state, key, record, revision)
         ? undefined
         : asOf(state, key, record, false, revision);
-      return (candidate === undefined || take(candidate)) && goOn(key);
+      return (candidate === undefined || take(candidate)) && shouldContinue(key);
     },
-    goOn,
+    shouldContinue,
   );
-  return cut;
+  return stoppedAt;
 }
 
 /** Visits Keys and Tombstones. Returns the last key examined if there may be more. */
 function visitMerged(
-  pace: Pace,
+  budget: StepBudget,
   bounds: ScanBounds,
   revision: number,
   take: TakeCandidate,
 ): Buffer | undefined {
   let rest = bounds;
   for (let most = MERGED_VISITS_MIN; ; most = Math.min(2 * most, MERGED_VISITS_MAX)) {
-    const visitsMax = Math.min(most, pace.visitsLeft);
-    const live = readPiece(pace, Table.Keys, rest, revision, visitsMax);
-    const same = live.cut === undefined ? rest : upTo(rest, live.cut);
-    const deleted = readPiece(pace, Table.Tombstones, same, revision, visitsMax);
-    const cut = deleted.cut ?? live.cut;
+    const visitsMax = Math.min(most, budget.visitsLeft);
+    const live = readBatch(budget, Table.Keys, rest, revision, visitsMax);
+    const same = live.stoppedAt === undefined ? rest : upTo(rest, live.stoppedAt);
+    const deleted = readBatch(budget, Table.Tombstones, same, revision, visitsMax);
+    const stoppedAt = deleted.stoppedAt ?? live.stoppedAt;
     for (const candidate of mergeByKey(live.candidates, deleted.candidates, bounds.reverse)) {
       // The Tombstones batch may end before the Keys batch. The keys in between are read again.
-      if (cut !== undefined && isBehind(candidate.key, cut, bounds)) break;
-      if (!take(candidate)) return cut;
+      if (stoppedAt !== undefined && isAfter(candidate.key, stoppedAt, bounds)) break;
+      if (!take(candidate)) return stoppedAt;
     }
-    if (cut === undefined || pace.visitsLeft <= 0) return cut;
-    rest = behind(bounds, cut);
+    if (stoppedAt === undefined || budget.visitsLeft <= 0) return stoppedAt;
+    rest = boundsAfter(bounds, stoppedAt);
   }
 }
 
 /** Reads about `visitsMax` keys of a table from the start of bounds; fewer if they are long. */
-function readPiece(
-  pace: Pace,
+function readBatch(
+  budget: StepBudget,
   table: typeof Table.Keys | typeof Table.Tombstones,
   bounds: ScanBounds,
   revision: number,
   visitsMax: number,
-): Piece {
-  const state = pace.state();
+): Batch {
+  const state = budget.state();
   const candidates: Candidate[] = [];
-  let cut: Buffer | undefined;
+  let stoppedAt: Buffer | undefined;
   let visits = 0;
-  const goOn = (key: Buffer): boolean => {
+  const shouldContinue = (key: Buffer): boolean => {
     visits += visitsOf(key);
-    pace.visitsLeft -= visitsOf(key);
-    if (visits >= visitsMax) cut = key;
-    return cut === undefined;
+    budget.visitsLeft -= visitsOf(key);
+    if (visits >= visitsMax) stoppedAt = key;
+    return stoppedAt === undefined;
   };
   const isDeleted = table === Table.Tombstones;
   state.map.scan(
     table,
     bounds,
     (key, record) => {
-      if (isDeleted || !isGone(state, key, record, revision)) {
+      if (isDeleted || !isLogicallyDeleted(state, key, record, revision)) {
         const candidate = asOf(state, key, record, isDeleted, revision);
         if (candidate !== undefined) candidates.push(candidate);
-        if (candidate?.keyRecord === undefined) pace.visitsLeft -= CHAIN_VISITS;
+        if (candidate?.keyRecord === undefined) budget.visitsLeft -= CHAIN_VISITS;
       }
-      return goOn(key);
+      return shouldContinue(key);
     },
-    goOn,
+    shouldContinue,
   );
-  return { candidates, cut };
+  return { candidates, stoppedAt };
 }
 
 /** Returns the part of `bounds` up to and including `key`, in scan order. */
@@ -187,7 +187,7 @@ function upTo(bounds: ScanBounds, key: Buffer): ScanBounds {
     : { ...bounds, to: Buffer.concat([key, ZERO_BYTE]) };
 }
 
-function isBehind(key: Buffer, other: Buffer, { reverse }: ScanBounds): boolean {
+function isAfter(key: Buffer, other: Buffer, { reverse }: ScanBounds): boolean {
   const order = key.compare(other);
   return reverse ? order < 0 : order > 0;
 }

@@ -10,7 +10,7 @@ import { readCounter, readLease, writeCounter, writeLease } from './key.ts';
 const PAIR_FIXED_BYTES = 40;
 
 /** Appends fields to a buffer. Once a field does not fit, sets `isFull` and drops the rest. */
-export class AnswerWriter {
+export class ResponseWriter {
   readonly #bytes: Buffer;
   readonly #view: DataView;
   #used = 0;
@@ -97,7 +97,7 @@ export class AnswerWriter {
 }
 
 /** Reads fields sequentially. */
-export class AnswerReader {
+export class ResponseReader {
   readonly #bytes: Buffer;
   #offset = 0;
 

@@ -18,106 +18,107 @@
 
 import {
   OpKind,
-  SESSION_ANSWER_BYTES_MAX,
+  SESSION_RESPONSE_BYTES_MAX,
   type TxnOpResult,
   type TxnResult,
-  type V2Answer,
   V2ErrorCode,
+  type V2Response,
   type V2Result,
   type WriteResult,
 } from '../../../include/kvstore.ts';
 import { ERRORS, type ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 import { decodeV2Event, encodeV2Event } from '../../v2-events.ts';
-import { AnswerReader, AnswerWriter } from './answer-bytes.ts';
+import { ResponseReader, ResponseWriter } from './answer-bytes.ts';
 
 /** The response to a write: its result or an error code. */
-export type Answer = WriteResult | ErrorCode;
+export type WriteResponse = WriteResult | ErrorCode;
 
-const AnswerKind = {
-  Refusal: 0,
+const ResponseKind = {
+  Rejection: 0,
   Revision: 1,
   Put: 2,
   DeleteRange: 3,
   LeaseGrant: 4,
   Txn: 5,
   Range: 6,
-  UnderWay: 7,
+  InProgress: 7,
   V2: 8,
 } as const;
 
 /** The highest error code that the first release knows. */
-const REFUSAL_KNOWN_MAX = 100;
+const FIRST_RELEASE_ERROR_CODE_MAX = 100;
 
-const writer = new AnswerWriter(SESSION_ANSWER_BYTES_MAX);
+const writer = new ResponseWriter(SESSION_RESPONSE_BYTES_MAX);
 
-/** Encodes a response. Returns undefined if it exceeds SESSION_ANSWER_BYTES_MAX. */
-export function encodeAnswer(answer: Answer): Buffer | undefined {
+/** Encodes a response. Returns undefined if it exceeds SESSION_RESPONSE_BYTES_MAX. */
+export function encodeResponse(response: WriteResponse): Buffer | undefined {
   writer.clear();
-  writeAnswer(answer);
+  writeResponse(response);
   return writer.isFull ? undefined : writer.copy();
 }
 
 /** Returns whether the first release can decode a response: it knows no v2 and no auth errors. */
-export function isKnownAnswer(bytes: Buffer): boolean {
+export function isFirstReleaseResponse(bytes: Buffer): boolean {
   const kind = bytes[0];
-  if (kind === AnswerKind.Refusal) return bytes.readUInt32BE(1) <= REFUSAL_KNOWN_MAX;
-  return kind !== AnswerKind.V2;
+  if (kind === ResponseKind.Rejection) return bytes.readUInt32BE(1) <= FIRST_RELEASE_ERROR_CODE_MAX;
+  return kind !== ResponseKind.V2;
 }
 
 /** Decodes a response. Its keys and values are views of `bytes`, which must not change. */
-export function decodeAnswer(bytes: Buffer): Answer {
-  const reader = new AnswerReader(bytes);
+export function decodeResponse(bytes: Buffer): WriteResponse {
+  const reader = new ResponseReader(bytes);
   const kind = reader.byte();
-  if (kind === AnswerKind.Refusal) return readRefusal(reader);
+  if (kind === ResponseKind.Rejection) return readErrorCode(reader);
   const revision = reader.counter();
   switch (kind) {
-    case AnswerKind.Revision:
+    case ResponseKind.Revision:
       return { revision };
-    case AnswerKind.Put:
+    case ResponseKind.Put:
       return { revision, prevKv: reader.byte() === 1 ? reader.pair() : undefined };
-    case AnswerKind.DeleteRange:
+    case ResponseKind.DeleteRange:
       return { revision, deleted: reader.counter(), prevKvs: reader.pairs() };
-    case AnswerKind.UnderWay:
+    case ResponseKind.InProgress:
       return { revision, isUnderWay: true };
-    case AnswerKind.V2:
+    case ResponseKind.V2:
       return { revision, v2: readV2(reader) };
-    case AnswerKind.LeaseGrant:
+    case ResponseKind.LeaseGrant:
       return { revision, id: reader.lease(), ttlSeconds: reader.counter() };
     default:
-      assert(kind === AnswerKind.Txn, 'an answer remembered is of a known kind', kind);
+      assert(kind === ResponseKind.Txn, 'an answer remembered is of a known kind', kind);
       return readTxn(reader, revision);
   }
 }
 
-function writeAnswer(answer: Answer): void {
-  if (typeof answer === 'number') {
-    writer.byte(AnswerKind.Refusal);
-    writer.word(answer);
-  } else if ('prevKv' in answer) {
-    writeHead(AnswerKind.Put, answer.revision);
-    writer.byte(answer.prevKv === undefined ? 0 : 1);
-    if (answer.prevKv !== undefined) writer.pair(answer.prevKv);
-  } else if ('deleted' in answer) {
-    writeHead(AnswerKind.DeleteRange, answer.revision);
-    writer.counter(answer.deleted);
-    writer.pairs(answer.prevKvs);
-  } else if ('succeeded' in answer) {
-    writeTxn(answer);
-  } else if ('v2' in answer) {
-    writeV2(answer);
-  } else if ('isUnderWay' in answer) {
-    writeHead(AnswerKind.UnderWay, answer.revision);
+function writeResponse(response: WriteResponse): void {
+  if (typeof response === 'number') {
+    writer.byte(ResponseKind.Rejection);
+    writer.word(response);
+  } else if ('prevKv' in response) {
+    writeHead(ResponseKind.Put, response.revision);
+    writer.byte(response.prevKv === undefined ? 0 : 1);
+    if (response.prevKv !== undefined) writer.pair(response.prevKv);
+  } else if ('deleted' in response) {
+    writeHead(ResponseKind.DeleteRange, response.revision);
+    writer.counter(response.deleted);
+    writer.pairs(response.prevKvs);
+  } else if ('succeeded' in response) {
+    writeTxn(response);
+  } else if ('v2' in response) {
+    writeV2(response);
+  } else if ('isUnderWay' in response) {
+    writeHead(ResponseKind.InProgress, response.revision);
     writer.counter(0);
     writer.word(0);
-  } else if ('id' in answer) {
-    writeHead(AnswerKind.LeaseGrant, answer.revision);
-    writer.lease(answer.id);
-    writer.counter(answer.ttlSeconds);
+  } else if ('id' in response) {
+    writeHead(ResponseKind.LeaseGrant, response.revision);
+    writer.lease(response.id);
+    writer.counter(response.ttlSeconds);
   } else {
-    const travelsAlone = 'session' in answer || 'alarms' in answer || 'clusterVersion' in answer;
-    assert(!travelsAlone, 'what travels without a session is not remembered by one');
-    writeHead(AnswerKind.Revision, answer.revision);
+    const isSessionless =
+      'session' in response || 'alarms' in response || 'clusterVersion' in response;
+    assert(!isSessionless, 'what travels without a session is not remembered by one');
+    writeHead(ResponseKind.Revision, response.revision);
   }
 }
 
@@ -126,24 +127,24 @@ function writeHead(kind: number, revision: number): void {
   writer.counter(revision);
 }
 
-function writeTxn(answer: TxnResult): void {
-  writeHead(AnswerKind.Txn, answer.revision);
-  writer.byte(answer.succeeded ? 1 : 0);
-  writer.word(answer.results.length);
-  for (const each of answer.results) {
+function writeTxn(response: TxnResult): void {
+  writeHead(ResponseKind.Txn, response.revision);
+  writer.byte(response.succeeded ? 1 : 0);
+  writer.word(response.results.length);
+  for (const each of response.results) {
     if (each.kind === OpKind.Range) {
-      writeHead(AnswerKind.Range, each.result.revision);
+      writeHead(ResponseKind.Range, each.result.revision);
       writer.byte(each.result.more ? 1 : 0);
       writer.counter(each.result.count);
       writer.pairs(each.result.kvs);
     } else {
-      writeAnswer(each.result);
+      writeResponse(each.result);
     }
   }
 }
 
 function writeV2({ revision, v2 }: V2Result): void {
-  writeHead(AnswerKind.V2, revision);
+  writeHead(ResponseKind.V2, revision);
   writer.counter(v2.index);
   writer.counter(v2.logIndex);
   writer.word(v2.refusal?.errorCode ?? 0);
@@ -153,7 +154,7 @@ function writeV2({ revision, v2 }: V2Result): void {
   for (const event of v2.events) writer.sized(encodeV2Event(event));
 }
 
-function readV2(reader: AnswerReader): V2Answer {
+function readV2(reader: ResponseReader): V2Response {
   const index = reader.counter();
   const logIndex = reader.counter();
   const number = reader.word();
@@ -168,36 +169,36 @@ function readV2(reader: AnswerReader): V2Answer {
   return { index, logIndex, refusal, events };
 }
 
-function readTxn(reader: AnswerReader, revision: number): TxnResult {
+function readTxn(reader: ResponseReader, revision: number): TxnResult {
   const succeeded = reader.byte() === 1;
   const results = Array.from({ length: reader.word() }, () => readOpResult(reader));
   return { revision, succeeded, results };
 }
 
-function readOpResult(reader: AnswerReader): TxnOpResult {
+function readOpResult(reader: ResponseReader): TxnOpResult {
   const kind = reader.byte();
   const revision = reader.counter();
   switch (kind) {
-    case AnswerKind.Range: {
+    case ResponseKind.Range: {
       const more = reader.byte() === 1;
       const count = reader.counter();
       return { kind: OpKind.Range, result: { revision, kvs: reader.pairs(), more, count } };
     }
-    case AnswerKind.Put: {
+    case ResponseKind.Put: {
       const prevKv = reader.byte() === 1 ? reader.pair() : undefined;
       return { kind: OpKind.Put, result: { revision, prevKv } };
     }
-    case AnswerKind.DeleteRange: {
+    case ResponseKind.DeleteRange: {
       const deleted = reader.counter();
       return { kind: OpKind.DeleteRange, result: { revision, deleted, prevKvs: reader.pairs() } };
     }
     default:
-      assert(kind === AnswerKind.Txn, 'an operation remembered is of a known kind', kind);
+      assert(kind === ResponseKind.Txn, 'an operation remembered is of a known kind', kind);
       return { kind: OpKind.Txn, result: readTxn(reader, revision) };
   }
 }
 
-function readRefusal(reader: AnswerReader): ErrorCode {
+function readErrorCode(reader: ResponseReader): ErrorCode {
   const number = reader.word();
   for (const code of ERRORS.keys()) if (code === number) return code;
   assert(false, 'a refusal remembered is a known one', number);

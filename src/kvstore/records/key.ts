@@ -170,8 +170,8 @@ export type KeyChange = {
  * @param startsAnew whether the chain restarts, because all but its newest revision are compacted
  * @returns the offset of a revision key within `chain`; -1 for none
  */
-export function jumpOffset(chain: Buffer | undefined, startsAnew: boolean): number {
-  const kept = keptLandmarks(chain, startsAnew);
+export function jumpOffset(chain: Buffer | undefined, restartsChain: boolean): number {
+  const kept = keptLandmarks(chain, restartsChain);
   return kept === 0 ? -1 : LANDMARKS_OFFSET + (kept - 1) * REVISION_KEY_BYTES;
 }
 
@@ -179,14 +179,14 @@ export function jumpOffset(chain: Buffer | undefined, startsAnew: boolean): numb
 export function encodeKeyRecord(
   arena: Arena,
   chain: Buffer | undefined,
-  startsAnew: boolean,
+  restartsChain: boolean,
   change: KeyChange,
 ): Buffer {
-  const kept = keptLandmarks(chain, startsAnew);
+  const kept = keptLandmarks(chain, restartsChain);
   const keptBytes = kept * REVISION_KEY_BYTES;
   const offset = arena.reserve(LANDMARKS_OFFSET + keptBytes + REVISION_KEY_BYTES);
   const { bytes, view } = arena;
-  view.setUint32(offset + INDEX_OFFSET, nextIndex(chain, startsAnew));
+  view.setUint32(offset + INDEX_OFFSET, nextIndex(chain, restartsChain));
   writeCounter(view, offset + CREATE_OFFSET, change.createRevision);
   writeCounter(view, offset + VERSION_OFFSET, change.version);
   writeLease(view, offset + LEASE_OFFSET, change.lease);
@@ -197,17 +197,17 @@ export function encodeKeyRecord(
   return arena.piece();
 }
 
-function nextIndex(chain: Buffer | undefined, startsAnew: boolean): number {
+function nextIndex(chain: Buffer | undefined, restartsChain: boolean): number {
   if (chain === undefined) return 1;
-  if (startsAnew) return 2;
+  if (restartsChain) return 2;
   const index = chainIndexOf(chain);
   assert(index <= INDEX_MAX, 'a chain of revisions is longer than its index counts', index);
   return index + 1;
 }
 
 /** Returns how many landmarks the next revision keeps: all but those of the bits it clears. */
-function keptLandmarks(chain: Buffer | undefined, startsAnew: boolean): number {
-  if (chain === undefined || startsAnew) return 0;
+function keptLandmarks(chain: Buffer | undefined, restartsChain: boolean): number {
+  if (chain === undefined || restartsChain) return 0;
   return countBits(nextIndex(chain, false)) - 1;
 }
 

@@ -61,7 +61,7 @@ export function encodeRevision(
   arena: Arena,
   kind: RevisionKind,
   chain: Buffer | undefined,
-  startsAnew: boolean,
+  restartsChain: boolean,
   change: KeyChange,
   key: Buffer,
   value: Buffer,
@@ -75,7 +75,7 @@ export function encodeRevision(
   view.setUint16(offset + KEY_LENGTH_OFFSET, key.length & 0xffff);
   const prev = chain === undefined ? -1 : chain.length - REVISION_KEY_BYTES;
   copyRevisionKey(view, offset + PREV_OFFSET, chain, prev);
-  copyRevisionKey(view, offset + JUMP_OFFSET, chain, jumpOffset(chain, startsAnew));
+  copyRevisionKey(view, offset + JUMP_OFFSET, chain, jumpOffset(chain, restartsChain));
   writeCounter(view, offset + CREATE_OFFSET, change.createRevision);
   writeCounter(view, offset + VERSION_OFFSET, change.version);
   writeLease(view, offset + LEASE_OFFSET, change.lease);
@@ -95,25 +95,25 @@ function copyRevisionKey(
   from: Buffer | undefined,
   offset: number,
 ): void {
-  const isThere = from !== undefined && offset >= 0;
-  view.setUint32(to, isThere ? from.readUInt32BE(offset) : 0);
-  view.setUint32(to + 4, isThere ? from.readUInt32BE(offset + 4) : 0);
-  view.setUint32(to + 8, isThere ? from.readUInt32BE(offset + 8) : 0);
+  const isPresent = from !== undefined && offset >= 0;
+  view.setUint32(to, isPresent ? from.readUInt32BE(offset) : 0);
+  view.setUint32(to + 4, isPresent ? from.readUInt32BE(offset + 4) : 0);
+  view.setUint32(to + 8, isPresent ? from.readUInt32BE(offset + 8) : 0);
 }
 
 /** Returns whether a key and a record are a well-formed pair of the Revisions table. */
 export function isRevisionPair(key: Buffer, record: Buffer): boolean {
-  return isRevisionKey(key) && isRevisionRecord(record) && leadsBack(key, record);
+  return isRevisionKey(key) && isRevisionRecord(record) && linksToOlder(key, record);
 }
 
 function isRevisionRecord(record: Buffer): boolean {
   if (record.length < KEY_OFFSET) return false;
   const restBytes = record.length - KEY_OFFSET - keyBytes(record);
-  const isRight = isDeletion(record) ? restBytes === 0 : restBytes >= 0;
-  return isRight && areCounters(record, COUNTER_OFFSETS);
+  const hasValidLength = isDeletion(record) ? restBytes === 0 : restBytes >= 0;
+  return hasValidLength && areCounters(record, COUNTER_OFFSETS);
 }
 
-function leadsBack(key: Buffer, record: Buffer): boolean {
+function linksToOlder(key: Buffer, record: Buffer): boolean {
   return key.compare(prevKey(record)) > 0 && key.compare(jumpKey(record)) > 0;
 }
 

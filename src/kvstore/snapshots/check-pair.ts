@@ -13,7 +13,7 @@ import { isLeaseKey, isLeasePair } from '../state/lease-table.ts';
 import { isV2Pair } from '../state/v2-table.ts';
 
 /** Returns whether a key and a value are a well-formed pair of the table. */
-export function isPair(table: Table, key: Buffer, value: Buffer): boolean {
+export function isValidPair(table: Table, key: Buffer, value: Buffer): boolean {
   switch (table) {
     case Table.Keys:
     case Table.Tombstones:

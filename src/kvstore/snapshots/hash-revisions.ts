@@ -9,7 +9,7 @@
 import { crc32 } from 'node:zlib';
 import { type HashResult, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { type Pace, type Steps, spendBytes, takeTurns } from '../reads/steps.ts';
+import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from '../reads/steps.ts';
 import { encodeRevisionKey } from '../records/key.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { isSwept } from '../writes/compaction.ts';
@@ -20,13 +20,13 @@ const ZERO_BYTE = Buffer.alloc(1);
  * Computes the CRC-32 of all revisions up to `asked`, in order.
  * @param asked a revision; 0 for the current one
  */
-export function* hashRevisions(pace: Pace, asked: number): Steps<HashResult | ErrorCode> {
-  const revision = asked > 0 ? asked : pace.state().revision;
+export function* hashRevisions(pace: StepBudget, requested: number): Steps<HashResult | ErrorCode> {
+  const revision = requested > 0 ? requested : pace.state().revision;
   for (;;) {
     const state = pace.state();
     const { compactRevision } = state;
     // As in etcd 3.4, the compact revision itself is rejected, unless it is implied by `asked` = 0.
-    if (revision < compactRevision || asked === compactRevision) return ErrorCode.Compacted;
+    if (revision < compactRevision || requested === compactRevision) return ErrorCode.Compacted;
     if (revision > state.revision) return ErrorCode.FutureRevision;
     if (isSettled(state, revision)) {
       const hash = yield* hashUpTo(pace, state, revision);
@@ -44,7 +44,11 @@ function isSettled(state: StoreState, revision: number): boolean {
 }
 
 /** @returns undefined when the store was compacted, or replaced, meanwhile */
-function* hashUpTo(pace: Pace, state: StoreState, revision: number): Steps<number | undefined> {
+function* hashUpTo(
+  pace: StepBudget,
+  state: StoreState,
+  revision: number,
+): Steps<number | undefined> {
   const { compactRevision } = state;
   const to = encodeRevisionKey(revision + 1, 0);
   let from = encodeRevisionKey(0, 0);
@@ -60,7 +64,7 @@ function* hashUpTo(pace: Pace, state: StoreState, revision: number): Steps<numbe
     });
     if (last === undefined || pace.visitsLeft > 0) return hash;
     from = Buffer.concat([last, ZERO_BYTE]);
-    yield* takeTurns(pace);
+    yield* yieldIfSpent(pace);
     if (pace.state() !== state || state.compactRevision !== compactRevision) return undefined;
   }
 }

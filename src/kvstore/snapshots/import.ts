@@ -3,19 +3,20 @@
  * ready to be installed. Chunk boundaries may fall anywhere.
  */
 
-import type { ByteMap, MapFill } from '../../../include/kvstore.ts';
+import type { BulkLoad, ByteMap } from '../../../include/kvstore.ts';
 import { loadState, type StoreState } from '../state/store-state.ts';
-import { damaged, SnapshotPairs } from './pairs.ts';
+import { corruptSnapshotError, SnapshotPairs } from './pairs.ts';
 
 /** Imports a snapshot chunk by chunk. */
 export class SnapshotImport {
-  readonly #fill: MapFill;
+  readonly #fill: BulkLoad;
   readonly #pairs: SnapshotPairs;
 
-  constructor(fill: MapFill) {
+  constructor(fill: BulkLoad) {
     this.#fill = fill;
     this.#pairs = new SnapshotPairs((table, key, value) => {
-      if (!fill.put(table, key, value)) throw damaged(`table ${table} is out of order`);
+      if (!fill.put(table, key, value))
+        throw corruptSnapshotError(`table ${table} is out of order`);
     });
   }
 

@@ -4,20 +4,20 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { SESSION_ANSWERS_BYTES_MAX, Table } from '../../../include/kvstore.ts';
+import { SESSION_CACHE_BYTES_MAX, Table } from '../../../include/kvstore.ts';
 import { REQUEST_BYTES_CEILING } from '../../../include/limits.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { headMain, readCounter } from '../records/key.ts';
 import { TABLE_KEY_BYTES_MAX } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { isPair } from './check-pair.ts';
+import { isValidPair } from './check-pair.ts';
 import { END_BYTES, END_MARK, LONG_KEY, PAIR_HEADER_BYTES, SNAPSHOT_TABLES } from './stream.ts';
 
 /**
  * The longest value in any table, including headers: a v2 event with the values of two maximum-size
  * requests, or a session's cached responses.
  */
-const VALUE_BYTES_MAX = Math.max(2 * REQUEST_BYTES_CEILING, SESSION_ANSWERS_BYTES_MAX) + 64 * 1024;
+const VALUE_BYTES_MAX = Math.max(2 * REQUEST_BYTES_CEILING, SESSION_CACHE_BYTES_MAX) + 64 * 1024;
 
 /**
  * Receives a pair. All buffers are views of a chunk.
@@ -47,7 +47,8 @@ export class SnapshotPairs {
     const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     let offset = 0;
     for (;;) {
-      if (this.#isEnded && offset < bytes.length) throw damaged('bytes follow its end');
+      if (this.#isEnded && offset < bytes.length)
+        throw corruptSnapshotError('bytes follow its end');
       const sizeBytes = this.#isEnded ? 0 : itemBytes(bytes, offset);
       if (sizeBytes === 0 || offset + sizeBytes > bytes.length) break;
       const item = bytes.subarray(offset, offset + sizeBytes);
@@ -62,7 +63,7 @@ export class SnapshotPairs {
 
   /** Checks that the stream is complete. @throws KvorumError FrameMalformed */
   finish(): void {
-    if (!this.#isEnded) throw damaged('it was cut short');
+    if (!this.#isEnded) throw corruptSnapshotError('it was cut short');
   }
 
   /**
@@ -72,10 +73,10 @@ export class SnapshotPairs {
    */
   checkState(state: Pick<StoreState, 'revision' | 'keyCount'>): void {
     if (this.#keyCount !== state.keyCount) {
-      throw damaged(`it has ${this.#keyCount} keys and says ${state.keyCount}`);
+      throw corruptSnapshotError(`it has ${this.#keyCount} keys and says ${state.keyCount}`);
     }
     if (this.#newestMain > state.revision) {
-      throw damaged(`it has revision ${this.#newestMain} and says ${state.revision}`);
+      throw corruptSnapshotError(`it has revision ${this.#newestMain} and says ${state.revision}`);
     }
   }
 
@@ -83,12 +84,13 @@ export class SnapshotPairs {
     this.#pairCount += 1;
     const number = item[0]! & ~LONG_KEY;
     const table = SNAPSHOT_TABLES[number];
-    if (table === undefined) throw damaged(`it has a table ${number}`);
+    if (table === undefined) throw corruptSnapshotError(`it has a table ${number}`);
     const keyOffset = headerBytes(item, 0);
     const valueOffset = keyOffset + keyBytes(item, 0);
     const key = item.subarray(keyOffset, valueOffset);
     const value = item.subarray(valueOffset);
-    if (!isPair(table, key, value)) throw damaged(`table ${table} cannot hold what it has`);
+    if (!isValidPair(table, key, value))
+      throw corruptSnapshotError(`table ${table} cannot hold what it has`);
     if (table === Table.Keys) this.#keyCount += 1;
     this.#newestMain = Math.max(this.#newestMain, mainOf(table, key, value));
     this.#take(table, key, value, item.subarray(keyOffset));
@@ -98,10 +100,10 @@ export class SnapshotPairs {
   #checkEnd(end: Buffer, before: Buffer): void {
     const pairCount = readCounter(end, 1);
     if (pairCount !== this.#pairCount) {
-      throw damaged(`${this.#pairCount} pairs of ${pairCount} came`);
+      throw corruptSnapshotError(`${this.#pairCount} pairs of ${pairCount} came`);
     }
     const checksum = crc32(before, this.#checksum);
-    if (end.readUInt32BE(9) !== checksum) throw damaged('its checksum is wrong');
+    if (end.readUInt32BE(9) !== checksum) throw corruptSnapshotError('its checksum is wrong');
     this.#isEnded = true;
   }
 }
@@ -134,9 +136,10 @@ function itemBytes(bytes: Buffer, offset: number): number {
   const sizeBytes = keyBytes(bytes, offset);
   const valueBytes = bytes.readUInt32BE(keyOffset - 4);
   if (sizeBytes === 0 || sizeBytes > TABLE_KEY_BYTES_MAX) {
-    throw damaged(`it has a key of ${sizeBytes} bytes`);
+    throw corruptSnapshotError(`it has a key of ${sizeBytes} bytes`);
   }
-  if (valueBytes > VALUE_BYTES_MAX) throw damaged(`it has a value of ${valueBytes} bytes`);
+  if (valueBytes > VALUE_BYTES_MAX)
+    throw corruptSnapshotError(`it has a value of ${valueBytes} bytes`);
   return keyOffset - offset + sizeBytes + valueBytes;
 }
 
@@ -157,6 +160,6 @@ function keyBytes(bytes: Buffer, offset: number): number {
 }
 
 /** Returns the error for a corrupt snapshot. */
-export function damaged(how: string): KvorumError {
-  return new KvorumError(ErrorCode.FrameMalformed, `kvorum: a snapshot is damaged: ${how}`);
+export function corruptSnapshotError(reason: string): KvorumError {
+  return new KvorumError(ErrorCode.FrameMalformed, `kvorum: a snapshot is damaged: ${reason}`);
 }

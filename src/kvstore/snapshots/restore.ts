@@ -14,14 +14,14 @@
 
 import {
   type AppliedPosition,
+  type BulkLoad,
   type ByteMap,
-  type MapFill,
   type SnapshotChanges,
   StoreError,
-  type StoreHome,
+  type StoreLocation,
 } from '../../../include/kvstore.ts';
 import { saveAlarms } from '../records/alarms.ts';
-import { dropClusterOwn } from '../state/auth-table.ts';
+import { dropTokensAndSecret } from '../state/auth-table.ts';
 import { loadState, saveState } from '../state/store-state.ts';
 import { compact } from '../writes/compaction.ts';
 import { SnapshotImport } from './import.ts';
@@ -37,11 +37,11 @@ export type RestoredStore = {
  * Bulk-loads a map and completes it. Rejects if the source is corrupt.
  * @param path the map's location, for error messages
  */
-export type FillStore = (fill: MapFill, path: string) => Promise<ByteMap>;
+export type FillStore = (fill: BulkLoad, path: string) => Promise<ByteMap>;
 
 /**
  * Returns a FillStore that loads a snapshot stream. Chunk boundaries may fall anywhere.
- * @param hash the snapshot's content hash (SnapshotFacts.hash); the map is read back to verify it
+ * @param hash the snapshot's content hash (SnapshotInfo.hash); the map is read back to verify it
  */
 export function fillFromSnapshot(chunks: AsyncIterable<Buffer>, hash: number): FillStore {
   return async (fill, path) => {
@@ -61,7 +61,7 @@ export function fillFromSnapshot(chunks: AsyncIterable<Buffer>, hash: number): F
  * @throws KvorumError, StoreError (as a rejection) if the snapshot is corrupt or the disk fails
  */
 export async function restoreStore(
-  home: StoreHome,
+  home: StoreLocation,
   fill: FillStore,
   changes: SnapshotChanges,
 ): Promise<RestoredStore> {
@@ -74,7 +74,7 @@ export async function restoreStore(
     state.applied = { index, term, configuration: changes.configuration };
     state.revision += changes.bumpRevision;
     saveAlarms(map, []);
-    dropClusterOwn(map, state.auth);
+    dropTokensAndSecret(map, state.auth);
     if (changes.marksCompacted) compact(state, { revision: state.revision, physical: false });
     saveState(state);
     await map.flush();

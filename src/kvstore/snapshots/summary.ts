@@ -4,11 +4,11 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { type ByteMap, type SnapshotFacts, Table } from '../../../include/kvstore.ts';
+import { type ByteMap, type SnapshotInfo, Table } from '../../../include/kvstore.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { isAuthContent } from '../state/auth-table.ts';
 import { decodeState, isStateKey } from '../state/store-state.ts';
-import { damaged, SnapshotPairs } from './pairs.ts';
+import { corruptSnapshotError, SnapshotPairs } from './pairs.ts';
 
 /** The tables with user-visible state. The others are specific to one cluster. */
 const HASHED_TABLES: readonly Table[] = [
@@ -38,9 +38,9 @@ export class SnapshotSummary {
    * Returns the summary.
    * @throws KvorumError FrameMalformed, or StoreError if the snapshot has another format version
    */
-  finish(): SnapshotFacts {
+  finish(): SnapshotInfo {
     this.#pairs.finish();
-    if (this.#state === undefined) throw damaged('it says nothing of its state');
+    if (this.#state === undefined) throw corruptSnapshotError('it says nothing of its state');
     const state = decodeState(this.#state, 'snapshot');
     this.#pairs.checkState(state);
     const { revision, compactRevision, keyCount, applied } = state;

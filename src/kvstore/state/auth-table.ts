@@ -74,10 +74,10 @@ export function createAuthTable(): AuthTable {
 export function loadAuth(map: ByteMap): AuthTable | undefined {
   const table = createAuthTable();
   const granted: { digest: string; user: string; index: number }[] = [];
-  let isWhole = true;
+  let isValid = true;
   map.scan(Table.Auth, ALL_PAIRS, (key, record) => {
-    isWhole = isAuthPair(key, record);
-    if (!isWhole) return false;
+    isValid = isAuthPair(key, record);
+    if (!isValid) return false;
     if (key[0] !== KIND.token) addAuthPair(table, key, record);
     else {
       const user = record.toString('utf8', 8);
@@ -87,7 +87,7 @@ export function loadAuth(map: ByteMap): AuthTable | undefined {
   });
   granted.sort((a, b) => a.index - b.index);
   for (const { digest, user } of granted) table.tokens.add(digest, user);
-  return isWhole && isConsistent(table) ? table : undefined;
+  return isValid && isConsistent(table) ? table : undefined;
 }
 
 /** Adds a stored role, user or status record to the in-memory table. Ignores tokens. */
@@ -167,7 +167,7 @@ export function dropAuth({ map, auth }: { readonly map: ByteMap; readonly auth: 
 }
 
 /** Removes the cluster-specific auth state: the tokens and the secret. */
-export function dropClusterOwn(map: ByteMap, table: AuthTable): void {
+export function dropTokensAndSecret(map: ByteMap, table: AuthTable): void {
   for (const [digest] of table.tokens.entries()) deleteToken(map, digest);
   table.tokens = createTokens();
   if (table.secret === undefined) return;
@@ -193,10 +193,10 @@ function decodeStatus(table: AuthTable, record: Buffer): void {
   table.secret = secret.length === 0 ? undefined : Buffer.from(secret);
 }
 
-function encodeUser({ passwordHash, provenSince, roles }: UserRecord): Buffer {
+function encodeUser({ passwordHash, passwordRevision, roles }: UserRecord): Buffer {
   const hash = Buffer.from(passwordHash);
   const head = Buffer.alloc(USER_HEAD_BYTES);
-  writeNumber(head, 0, provenSince);
+  writeNumber(head, 0, passwordRevision);
   head.writeUInt16BE(hash.length, 8);
   return Buffer.concat([head, hash, ...roles.flatMap((role) => withLength(Buffer.from(role)))]);
 }
@@ -216,7 +216,7 @@ function decodeUser(name: string, record: Buffer): UserRecord {
     offset = end;
   }
   const passwordHash = record.toString('utf8', USER_HEAD_BYTES, hashEnd);
-  return { name, roles, provenSince: readCounter(record, 0), passwordHash };
+  return { name, roles, passwordRevision: readCounter(record, 0), passwordHash };
 }
 
 function isUser(record: Buffer): boolean {

@@ -171,10 +171,10 @@ function attachment(state: Pick<StoreState, 'arena'>, id: bigint, key: Buffer): 
 
 /** Converts key bounds to LeaseKeys bounds. IDs sort as bytes, so lease -1 has no successor. */
 function attachmentBounds(state: StoreState, id: bigint, { from, to }: ScanBounds): ScanBounds {
-  const behind = id === -1n ? undefined : Buffer.from(leaseKey(state, id + 1n));
+  const nextLeaseKey = id === -1n ? undefined : Buffer.from(leaseKey(state, id + 1n));
   return {
     from: Buffer.from(attachment(state, id, from)),
-    to: to === undefined ? behind : Buffer.from(attachment(state, id, to)),
+    to: to === undefined ? nextLeaseKey : Buffer.from(attachment(state, id, to)),
     reverse: false,
   };
 }

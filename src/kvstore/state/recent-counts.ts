@@ -13,15 +13,15 @@ import { OLD_KEY_BYTES_MAX, type ScanBounds } from '../../../include/kvstore.ts'
 const LISTS_MAX = 64;
 
 /** The number of keys between `from` and the end of a range. */
-export type Counted = { readonly from: Buffer; readonly count: number };
+export type CachedCount = { readonly from: Buffer; readonly count: number };
 
 /** The latest count of each list. A list is identified by its revision and range end. */
-export class RecentCounts {
+export class CountCache {
   /** Keys are stored as strings, because a small Buffer would retain its whole allocation pool. */
   readonly #lists: Map<string, { readonly from: string; readonly count: number }> = new Map();
 
   /** Returns the cached count of a range with the same end and the same or an earlier start. */
-  find(range: ScanBounds, revision: number): Counted | undefined {
+  find(range: ScanBounds, revision: number): CachedCount | undefined {
     const known = isShort(range) ? this.#lists.get(listOf(range, revision)) : undefined;
     if (known === undefined) return undefined;
     const from = Buffer.from(known.from, 'latin1');

@@ -21,7 +21,7 @@ const VALUE_BYTES_MAX = SLAB_BYTES / 4;
 const ENTRY_BYTES = 150;
 
 /** A cache of values by main revision. It holds only the first change (sub 0) of each. */
-export class RecentValues {
+export class ValueCache {
   #new: Map<number, Buffer> = new Map();
   #old: Map<number, Buffer> = new Map();
   #newBytes = 0;

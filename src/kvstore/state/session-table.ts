@@ -24,13 +24,13 @@ import type { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { areCounters, isCounter, readCounter, writeCounter } from '../records/key.ts';
 import {
-  type AnswerOrder,
-  appendAnswer,
-  createAnswerOrder,
-  FACT,
-  type Remembered,
-  removeAnswer,
-  sortAnswers,
+  appendResponse,
+  type CachedResponse,
+  createResponseOrder,
+  PLACEHOLDER,
+  type ResponseOrder,
+  removeResponse,
+  sortResponses,
 } from './answer-order.ts';
 
 /** Number of writes whose responses share one block, which is one pair of the table. */
@@ -45,7 +45,7 @@ const OWNED = 1;
 const NO_OWNER = Buffer.alloc(0);
 
 /** Bytes of a response's header in a block, and of its optional log index. */
-const ANSWER_HEAD_BYTES = 12;
+const RESPONSE_HEADER_BYTES = 12;
 const INDEX_BYTES = 8;
 
 /** Flag in a length field: a log index follows. Real lengths are far smaller. */
@@ -61,9 +61,9 @@ export type OpenSession = {
   lastIndex: number;
   acknowledged: number;
   /** The cached responses, by sequence number. */
-  readonly answers: NumberTable<Remembered>;
+  readonly responses: NumberTable<CachedResponse>;
   /** Total size of the cached responses. */
-  answerBytes: number;
+  responseBytes: number;
   /** The only user who may write in the session; '' for the cluster, undefined if unclaimed. */
   owner: string | undefined;
 };
@@ -73,7 +73,7 @@ export type Sessions = {
   /** The open sessions, in ascending ID order. */
   readonly open: Map<number, OpenSession>;
   /** The cached responses of all sessions. */
-  readonly order: AnswerOrder;
+  readonly order: ResponseOrder;
   /** The sessions with unsaved changes, including ended ones, each with its changed blocks. */
   readonly changed: Map<number, Set<number>>;
 };
@@ -90,14 +90,14 @@ export function createSession(
     ttlSeconds,
     lastIndex,
     acknowledged,
-    answers: new NumberTable(),
-    answerBytes: 0,
+    responses: new NumberTable(),
+    responseBytes: 0,
     owner: undefined,
   };
 }
 
 /** Marks a session as changed. Returns its set of changed blocks, for the caller to add to. */
-export function noteChange(sessions: Sessions, session: number): Set<number> {
+export function markChanged(sessions: Sessions, session: number): Set<number> {
   let blocks = sessions.changed.get(session);
   if (blocks === undefined) {
     blocks = new Set();
@@ -107,24 +107,28 @@ export function noteChange(sessions: Sessions, session: number): Set<number> {
 }
 
 /** Adds a response to a session's cache. */
-export function addAnswer(
+export function addResponse(
   { open, order }: Pick<Sessions, 'open' | 'order'>,
-  answer: Pick<Remembered, 'session' | 'sequence' | 'index' | 'bytes'>,
+  response: Pick<CachedResponse, 'session' | 'sequence' | 'index' | 'bytes'>,
 ): void {
-  const session = open.get(answer.session);
-  assert(session !== undefined, 'what remembers an answer is open', answer.session);
-  const { session: id, sequence, index, bytes } = answer;
+  const session = open.get(response.session);
+  assert(session !== undefined, 'what remembers an answer is open', response.session);
+  const { session: id, sequence, index, bytes } = response;
   const known = { session: id, sequence, index, bytes, older: undefined, newer: undefined };
-  session.answers.set(sequence, known);
-  session.answerBytes += bytes.length;
-  appendAnswer(order, known);
+  session.responses.set(sequence, known);
+  session.responseBytes += bytes.length;
+  appendResponse(order, known);
 }
 
 /** Removes a response from a session's cache. */
-export function dropAnswer({ order }: Sessions, session: OpenSession, answer: Remembered): void {
-  session.answers.delete(answer.sequence);
-  session.answerBytes -= answer.bytes.length;
-  removeAnswer(order, answer);
+export function dropResponse(
+  { order }: Sessions,
+  session: OpenSession,
+  response: CachedResponse,
+): void {
+  session.responses.delete(response.sequence);
+  session.responseBytes -= response.bytes.length;
+  removeResponse(order, response);
 }
 
 /** Returns the number of the block that holds the response to a write. */
@@ -138,14 +142,14 @@ export function blockOf(sequence: number): number {
  * @returns undefined if the table is malformed
  */
 export function loadSessions(map: ByteMap): Sessions | undefined {
-  const sessions = { open: new Map(), order: createAnswerOrder(), changed: new Map() };
-  let isWhole = true;
+  const sessions = { open: new Map(), order: createResponseOrder(), changed: new Map() };
+  let isValid = true;
   map.scan(Table.Sessions, ALL_PAIRS, (key, record) => {
-    isWhole = loadRecord(sessions, key, record);
-    return isWhole;
+    isValid = loadRecord(sessions, key, record);
+    return isValid;
   });
-  if (!isWhole) return undefined;
-  sortAnswers(sessions.order);
+  if (!isValid) return undefined;
+  sortResponses(sessions.order);
   return sessions;
 }
 
@@ -179,8 +183,8 @@ export function hashSessions(sessions: Sessions, arena: Arena, start: number): n
   for (const session of sessions.open.values()) {
     hash = crc32(headKey(arena, session.session), hash);
     hash = crc32(encodeHead(arena, session), hash);
-    const sequences = session.answers.keys().sort((a, b) => a - b);
-    hash = crc32(encodeAnswers(arena, session, sequences), hash);
+    const sequences = session.responses.keys().sort((a, b) => a - b);
+    hash = crc32(encodeResponses(arena, session, sequences), hash);
   }
   return hash;
 }
@@ -189,18 +193,18 @@ function saveBlock(map: ByteMap, arena: Arena, session: OpenSession, block: numb
   const key = blockKey(arena, session.session, block);
   const sequences = sequencesOf(session, block);
   if (sequences.length === 0) map.delete(Table.Sessions, key);
-  else map.put(Table.Sessions, key, encodeAnswers(arena, session, sequences));
+  else map.put(Table.Sessions, key, encodeResponses(arena, session, sequences));
 }
 
 /** Returns the sequence numbers of a block's cached responses, in ascending order. */
-function sequencesOf({ answers, acknowledged }: OpenSession, block: number): number[] {
+function sequencesOf({ responses, acknowledged }: OpenSession, block: number): number[] {
   if (block < blockOf(acknowledged)) return [];
-  if (answers.size < BLOCK_WRITES) {
-    const sequences = answers.keys().filter((sequence) => blockOf(sequence) === block);
+  if (responses.size < BLOCK_WRITES) {
+    const sequences = responses.keys().filter((sequence) => blockOf(sequence) === block);
     return sequences.sort((a, b) => a - b);
   }
   const all = Array.from({ length: BLOCK_WRITES }, (_, slot) => block * BLOCK_WRITES + slot);
-  return all.filter((sequence) => answers.has(sequence));
+  return all.filter((sequence) => responses.has(sequence));
 }
 
 /** Deletes a session's pairs. It scans, because nothing tracks which blocks are stored. */
@@ -215,22 +219,22 @@ function deleteSession(map: ByteMap, arena: Arena, id: number): void {
   for (const key of keys) map.delete(Table.Sessions, key);
 }
 
-function encodeAnswers(arena: Arena, session: OpenSession, sequences: readonly number[]): Buffer {
+function encodeResponses(arena: Arena, session: OpenSession, sequences: readonly number[]): Buffer {
   let sizeBytes = 0;
   for (const sequence of sequences) {
     sizeBytes +=
-      headBytes(session.answers.get(sequence)!) + session.answers.get(sequence)!.bytes.length;
+      headBytes(session.responses.get(sequence)!) + session.responses.get(sequence)!.bytes.length;
   }
   let offset = arena.reserve(sizeBytes);
   const { bytes, view } = arena;
   for (const sequence of sequences) {
-    const answer = session.answers.get(sequence)!;
-    const { length } = answer.bytes;
+    const response = session.responses.get(sequence)!;
+    const { length } = response.bytes;
     writeCounter(view, offset, sequence);
-    view.setUint32(offset + 8, answer.index === 0 ? length : length + INDEXED);
-    if (answer.index !== 0) writeCounter(view, offset + ANSWER_HEAD_BYTES, answer.index);
-    offset += headBytes(answer);
-    bytes.set(answer.bytes, offset);
+    view.setUint32(offset + 8, response.index === 0 ? length : length + INDEXED);
+    if (response.index !== 0) writeCounter(view, offset + RESPONSE_HEADER_BYTES, response.index);
+    offset += headBytes(response);
+    bytes.set(response.bytes, offset);
     offset += length;
   }
   return arena.piece();
@@ -249,7 +253,7 @@ function loadRecord(sessions: Sessions, key: Buffer, record: Buffer): boolean {
 
 function loadBlock(sessions: Sessions, session: number, block: Buffer): boolean {
   for (let offset = 0; offset < block.length; ) {
-    const head = offset + ANSWER_HEAD_BYTES;
+    const head = offset + RESPONSE_HEADER_BYTES;
     if (head > block.length || !isCounter(block, offset)) return false;
     const length = block.readUInt32BE(offset + 8);
     const isIndexed = length >= INDEXED;
@@ -260,15 +264,15 @@ function loadBlock(sessions: Sessions, session: number, block: Buffer): boolean 
     const index = isIndexed ? readCounter(block, head) : 0;
     const piece = block.subarray(start, end);
     // Copy the bytes, so that one response does not retain the whole block.
-    const bytes = piece.equals(FACT) ? FACT : Buffer.from(piece);
-    addAnswer(sessions, { session, sequence, index, bytes });
+    const bytes = piece.equals(PLACEHOLDER) ? PLACEHOLDER : Buffer.from(piece);
+    addResponse(sessions, { session, sequence, index, bytes });
     offset = end;
   }
   return true;
 }
 
-function headBytes({ index }: Remembered): number {
-  return index === 0 ? ANSWER_HEAD_BYTES : ANSWER_HEAD_BYTES + INDEX_BYTES;
+function headBytes({ index }: CachedResponse): number {
+  return index === 0 ? RESPONSE_HEADER_BYTES : RESPONSE_HEADER_BYTES + INDEX_BYTES;
 }
 
 function encodeHead(arena: Arena, session: OpenSession): Buffer {

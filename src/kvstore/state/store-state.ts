@@ -2,15 +2,15 @@
 
 import { INCARNATIONS_VERSION } from '../../../include/incarnation.ts';
 import {
-  ALL_ANSWERS_BYTES_MAX,
-  ALL_ANSWERS_MAX,
+  ALL_RESPONSES_BYTES_MAX,
+  ALL_RESPONSES_MAX,
   type Alarm,
   type AppliedPosition,
   type ByteMap,
   type ByteMapSnapshot,
   DELETE_AT_ONCE_KEYS_MAX,
   DELETE_STEP_KEYS_MAX,
-  type EndedDeletion,
+  type FinishedDeletion,
   NEVER_COMPACTED,
   StoreError,
   Table,
@@ -33,10 +33,10 @@ import { loadClusterVersion } from '../records/cluster-version.ts';
 import { type Deletion, decodeDeletions, encodeDeletions } from '../records/deletion.ts';
 import { loadDowngrade } from '../records/downgrade.ts';
 import { areCounters, readCounter, writeCounter } from '../records/key.ts';
-import { loadOutsized, type Outsized, saveOutsized } from '../records/outsized.ts';
+import { loadOversized, type OversizedCounts, saveOversized } from '../records/outsized.ts';
 import { type AuthTable, loadAuth } from './auth-table.ts';
-import { RecentCounts } from './recent-counts.ts';
-import { RecentValues } from './recent-values.ts';
+import { CountCache } from './recent-counts.ts';
+import { ValueCache } from './recent-values.ts';
 import { loadSessions, type Sessions, saveSessions } from './session-table.ts';
 import { loadV2, saveV2, type V2Table } from './v2-table.ts';
 
@@ -45,9 +45,9 @@ export type StoreState = {
   readonly map: ByteMap;
   readonly arena: Arena;
   /** Cache of the values that range reads fetched. */
-  readonly recent: RecentValues;
+  readonly recent: ValueCache;
   /** Cache of the remaining key counts of paginated lists. */
-  readonly counts: RecentCounts;
+  readonly counts: CountCache;
   /** The newest revision. An empty store is at 1. */
   revision: number;
   /** The oldest revision that can be read. */
@@ -67,7 +67,7 @@ export type StoreState = {
   /** The deletions in progress, in revision order. */
   readonly deletions: Deletion[];
   /** Finished range deletions that the caller has not collected yet. Not persisted. */
-  endedDeletions: EndedDeletion[];
+  endedDeletions: FinishedDeletion[];
   /** The active alarms. The array is replaced, never mutated. */
   alarms: readonly Alarm[];
   /** The protocol version that all members of the cluster support. */
@@ -75,7 +75,7 @@ export type StoreState = {
   /** Whether the cluster is being downgraded (records/downgrade.ts). */
   isDowngrading: boolean;
   /** Counters of the oversized data that an older release cannot accept. */
-  outsized: Outsized;
+  outsized: OversizedCounts;
   readonly limits: StoreLimits;
   /** The last entry applied. */
   applied: AppliedPosition;
@@ -101,7 +101,7 @@ export type StoreLimits = {
   /**
    * Most bytes of pairs that a write returns. Above it the write takes effect and fails with
    * AnswerForgotten. Members may differ, provided that it is at least twice
-   * SESSION_ANSWER_BYTES_MAX: a session remembers any response of that size as AnswerForgotten.
+   * SESSION_RESPONSE_BYTES_MAX: a session remembers any response of that size as AnswerForgotten.
    */
   readonly responseBytesMax: number;
   /** Most pairs that a range or deletion returns. Members may differ likewise, from 2,000 on. */
@@ -117,8 +117,8 @@ export const STORE_LIMITS: StoreLimits = {
   deleteAtOnceKeysMax: DELETE_AT_ONCE_KEYS_MAX,
   deleteStepKeysMax: DELETE_STEP_KEYS_MAX,
   txnCopiedBytesMax: TXN_COPIED_BYTES_MAX,
-  answersBytesMax: ALL_ANSWERS_BYTES_MAX,
-  answersMax: ALL_ANSWERS_MAX,
+  answersBytesMax: ALL_RESPONSES_BYTES_MAX,
+  answersMax: ALL_RESPONSES_MAX,
   v2HistoryEventsMax: V2_HISTORY_EVENTS_MAX,
   v2HistoryBytesMax: V2_HISTORY_BYTES_MAX,
   responseBytesMax: RANGE_BYTES_MAX,
@@ -147,7 +147,7 @@ const NOTHING_APPLIED: AppliedPosition = Object.freeze({
 /**
  * Reads the state of a map that was just opened. An empty map yields the initial state.
  * @param path the map's location, for error messages
- * @throws StoreError if the state is malformed or has another format version; StoreDamage
+ * @throws StoreError if the state is malformed or has another format version; StoreCorruption
  */
 export function loadState(
   map: ByteMap,
@@ -166,13 +166,13 @@ export function loadState(
   if (auth === undefined) throw malformed(path, 'names users');
   const v2 = loadV2(map, limits);
   if (v2 === undefined) throw malformed(path, 'names events of v2');
-  const outsized = loadOutsized(map);
+  const outsized = loadOversized(map);
   if (outsized === undefined) throw malformed(path, 'counts long keys');
   return {
     map,
     arena: new Arena({ keepsLarge: true }),
-    recent: new RecentValues(),
-    counts: new RecentCounts(),
+    recent: new ValueCache(),
+    counts: new CountCache(),
     revision: 1,
     compactRevision: NEVER_COMPACTED,
     sweptMain: 0,
@@ -197,7 +197,7 @@ export function loadState(
 }
 
 /** Returns the applied position and the revision of a map snapshot. */
-export function standOf(view: ByteMapSnapshot): Pick<StoreState, 'applied' | 'revision'> {
+export function positionOf(view: ByteMapSnapshot): Pick<StoreState, 'applied' | 'revision'> {
   const record = view.get(Table.Meta, STATE_KEY);
   if (record === undefined) return { applied: NOTHING_APPLIED, revision: 1 };
   const { applied, revision } = decodeState(record, 'snapshot');
@@ -214,7 +214,7 @@ export function saveState(state: StoreState): void {
   assert(!state.hasOpenEffects, 'every effect belongs to an applied entry before it is flushed');
   saveSessions(state.sessions, state.map, state.arena, 0);
   saveV2(state);
-  saveOutsized(state.map, state.outsized);
+  saveOversized(state.map, state.outsized);
   state.map.put(Table.Meta, STATE_KEY, encodeState(state));
 }
 

@@ -42,7 +42,7 @@ export type V2HistoryLimits = {
 export type RecentEvent = {
   readonly key: string;
   /** Whether the event removed a directory and its contents. */
-  readonly isDirectoryGone: boolean;
+  readonly isDirectoryRemoved: boolean;
   readonly isRefresh: boolean;
   /** The index of the first event in its block. */
   readonly block: number;
@@ -63,8 +63,8 @@ export type V2History = {
   /** The index of the newest event written to the map. */
   savedIndex: number;
   /** The events of the last block while it is not full, and their bytes. */
-  gathered: Buffer[];
-  gatheredBytes: number;
+  openBlock: Buffer[];
+  openBlockBytes: number;
 };
 
 /** The parts of the store's state that the history uses. */
@@ -83,15 +83,15 @@ export function createHistory(): V2History {
     keptBytes: 0,
     recent,
     savedIndex: 0,
-    gathered: [],
-    gatheredBytes: 0,
+    openBlock: [],
+    openBlockBytes: 0,
   };
 }
 
 /** Loads an empty history from its map. Returns false if the stored blocks are malformed. */
 export function loadHistory(state: HistoryState): boolean {
   const { map, v2 } = state;
-  let isWhole = true;
+  let isValid = true;
   map.scan(Table.V2, BLOCKS, (key, bytes) => {
     const block = readCounter(key, 1);
     if (v2.index === 0) {
@@ -99,13 +99,14 @@ export function loadHistory(state: HistoryState): boolean {
       v2.index = block - 1;
     }
     beginBlock(v2);
-    isWhole = block === v2.index + 1 && visitV2Events(bytes, (...each) => gather(v2, ...each));
-    return isWhole;
+    isValid =
+      block === v2.index + 1 && visitV2Events(bytes, (...each) => appendToBlock(v2, ...each));
+    return isValid;
   });
-  if (!isWhole) return false;
+  if (!isValid) return false;
   v2.savedIndex = v2.index;
-  if (v2.gatheredBytes >= BLOCK_BYTES) beginBlock(v2);
-  forgetOldest(state);
+  if (v2.openBlockBytes >= BLOCK_BYTES) beginBlock(v2);
+  evictOldest(state);
   return true;
 }
 
@@ -123,15 +124,15 @@ export function addEvent(state: HistoryState, event: V2Event): void {
   const record = encodeV2Event(event);
   // A large event gets its own block, so that reading a small event does not load it too.
   if (record.length >= BLOCK_BYTES) endBlock(state);
-  gather(v2, event, record);
-  if (v2.gatheredBytes >= BLOCK_BYTES) endBlock(state);
-  forgetOldest(state);
+  appendToBlock(v2, event, record);
+  if (v2.openBlockBytes >= BLOCK_BYTES) endBlock(state);
+  evictOldest(state);
 }
 
 /** Writes the last block, even if it is not full. */
 export function saveHistory({ map, v2 }: HistoryState): void {
   if (v2.savedIndex === v2.index) return;
-  map.put(Table.V2, keyOf(gatheringBlock(v2)), Buffer.concat(v2.gathered));
+  map.put(Table.V2, keyOf(openBlockIndex(v2)), Buffer.concat(v2.openBlock));
   v2.savedIndex = v2.index;
 }
 
@@ -139,11 +140,11 @@ export function saveHistory({ map, v2 }: HistoryState): void {
 export function eventAt({ map, v2 }: HistoryState, index: number): V2Event {
   const { block, offset, sizeBytes } = recentAt(v2, index);
   const record =
-    block === gatheringBlock(v2)
-      ? v2.gathered[index - block]
+    block === openBlockIndex(v2)
+      ? v2.openBlock[index - block]
       : map.get(Table.V2, keyOf(block))?.subarray(offset, offset + sizeBytes);
   const event = record === undefined ? undefined : decodeV2Event(record);
-  if (event === undefined) throw map.noteDamage(`event ${index} of v2 is not there`);
+  if (event === undefined) throw map.recordCorruption(`event ${index} of v2 is not there`);
   return event;
 }
 
@@ -155,12 +156,12 @@ export function hashHistory({ map, v2 }: HistoryState, before: number): number {
     if (index >= v2.oldestIndex) hash = crc32(record, crc32(keyOf(index), hash));
     index += 1;
   };
-  map.scan(Table.V2, { ...BLOCKS, to: keyOf(gatheringBlock(v2)) }, (key, bytes) => {
+  map.scan(Table.V2, { ...BLOCKS, to: keyOf(openBlockIndex(v2)) }, (key, bytes) => {
     index = readCounter(key, 1);
     return visitV2Events(bytes, (_, record) => add(record));
   });
-  index = gatheringBlock(v2);
-  for (const record of v2.gathered) add(record);
+  index = openBlockIndex(v2);
+  for (const record of v2.openBlock) add(record);
   return hash;
 }
 
@@ -170,24 +171,35 @@ function endBlock(state: HistoryState): void {
 }
 
 function beginBlock(history: V2History): void {
-  history.gathered = [];
-  history.gatheredBytes = 0;
+  history.openBlock = [];
+  history.openBlockBytes = 0;
 }
 
-function gather(history: V2History, { node, action, isRefresh }: V2Event, record: Buffer): void {
-  const block = gatheringBlock(history);
-  const offset = history.gatheredBytes;
+function appendToBlock(
+  history: V2History,
+  { node, action, isRefresh }: V2Event,
+  record: Buffer,
+): void {
+  const block = openBlockIndex(history);
+  const offset = history.openBlockBytes;
   const sizeBytes = record.length;
   const { key } = node;
-  const isDirectoryGone = node.isDirectory && (action === 'delete' || action === 'expire');
+  const isDirectoryRemoved = node.isDirectory && (action === 'delete' || action === 'expire');
   history.index += 1;
-  history.recent.set(history.index, { key, isDirectoryGone, isRefresh, block, offset, sizeBytes });
+  history.recent.set(history.index, {
+    key,
+    isDirectoryRemoved,
+    isRefresh,
+    block,
+    offset,
+    sizeBytes,
+  });
   history.keptBytes += sizeBytes;
-  history.gathered.push(record);
-  history.gatheredBytes += sizeBytes;
+  history.openBlock.push(record);
+  history.openBlockBytes += sizeBytes;
 }
 
-function forgetOldest({ map, v2, limits }: HistoryState): void {
+function evictOldest({ map, v2, limits }: HistoryState): void {
   while (
     v2.oldestIndex < v2.index &&
     (v2.recent.size > limits.v2HistoryEventsMax || v2.keptBytes > limits.v2HistoryBytesMax)
@@ -207,8 +219,8 @@ function recentAt({ recent }: V2History, index: number): RecentEvent {
 }
 
 /** Returns the index of the first event in the in-memory block. */
-function gatheringBlock({ index, gathered }: V2History): number {
-  return index + 1 - gathered.length;
+function openBlockIndex({ index, openBlock }: V2History): number {
+  return index + 1 - openBlock.length;
 }
 
 function keyOf(index: number): Buffer {

@@ -23,7 +23,7 @@ import {
   Table,
   type V2Time,
 } from '../../../include/kvstore.ts';
-import { bytesOfText, writeText } from '../../text.ts';
+import { utf8Length, writeText } from '../../text.ts';
 import type { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { areCounters, isCounter, readCounter, writeCounter } from '../records/key.ts';
@@ -124,12 +124,12 @@ export function saveV2(state: V2State): void {
 
 /** Returns whether the tree has any file or directory. */
 export function hasNodes(map: ByteMap): boolean {
-  let isThere = false;
+  let exists = false;
   map.scan(Table.V2, boundsOfKind(KIND.node), () => {
-    isThere = true;
+    exists = true;
     return false;
   });
-  return isThere;
+  return exists;
 }
 
 /** Clears the events, index and time of a tree that has no nodes. */
@@ -200,11 +200,12 @@ export function scanLevel(
   directory: string,
   levels: number,
   visit: (path: string, record: V2Record) => boolean,
-  behind = '',
+  afterPath = '',
 ): void {
   const bounds = levelBounds(directory, levels);
   const head = bounds.from.subarray(0, NODE_KEY_HEAD_BYTES);
-  const from = behind === '' ? bounds.from : Buffer.concat([head, Buffer.from(`${behind}\0`)]);
+  const from =
+    afterPath === '' ? bounds.from : Buffer.concat([head, Buffer.from(`${afterPath}\0`)]);
   map.scan(Table.V2, { ...bounds, from }, (key, record) =>
     visit(key.toString('utf8', NODE_KEY_HEAD_BYTES), decodeNode(record)),
   );
@@ -253,7 +254,7 @@ function levelBounds(directory: string, levels: number): ScanBounds {
   const prefix = directory === '/' ? '/' : `${directory}/`;
   const from = Buffer.allocUnsafe(NODE_KEY_HEAD_BYTES + Buffer.byteLength(prefix));
   from[0] = KIND.node;
-  from[1] = namesOf(directory) + levels;
+  from[1] = depthOf(directory) + levels;
   from.write(prefix, NODE_KEY_HEAD_BYTES);
   const to = Buffer.from(from);
   to[to.length - 1] = SLASH + 1;
@@ -262,7 +263,7 @@ function levelBounds(directory: string, levels: number): ScanBounds {
 
 function nodeKey({ arena }: V2State, path: string): Buffer {
   const offset = beginKey(arena, KIND.node, NODE_KEY_HEAD_BYTES, path);
-  arena.bytes[offset] = namesOf(path);
+  arena.bytes[offset] = depthOf(path);
   return arena.piece();
 }
 
@@ -274,7 +275,7 @@ function expirationKey({ arena }: V2State, expirationMs: number, path: string): 
 
 /** Builds a key in the arena. Returns the offset of the field between the kind and the path. */
 function beginKey(arena: Arena, kind: number, headBytes: number, path: string): number {
-  const offset = arena.reserve(headBytes + bytesOfText(path));
+  const offset = arena.reserve(headBytes + utf8Length(path));
   arena.bytes[offset] = kind;
   writeText(arena.bytes, offset + headBytes, path);
   return offset + 1;
@@ -301,9 +302,9 @@ function decodeNode(record: Buffer): V2Record {
 }
 
 /** Returns the depth of a path: its number of components. */
-function namesOf(path: string): number {
+function depthOf(path: string): number {
   if (path === '/') return 0;
-  let names = 0;
-  for (let at = 0; at < path.length; at += 1) if (path.charCodeAt(at) === SLASH) names += 1;
-  return names;
+  let depth = 0;
+  for (let at = 0; at < path.length; at += 1) if (path.charCodeAt(at) === SLASH) depth += 1;
+  return depth;
 }

@@ -27,7 +27,7 @@ import {
   scanLevel,
   type V2Record,
 } from '../state/v2-table.ts';
-import { tell } from './tree.ts';
+import { toResponseNode } from './tree.ts';
 
 /** A node counts once more against a step's budget per this many bytes of path and value. */
 const BYTES_PER_COST = 4_096;
@@ -36,68 +36,68 @@ const BYTES_PER_COST = 4_096;
 const SLICE_COST_MAX = 1_000;
 
 /** Receives each event, with awaited paths that were removed along with its directory. */
-export type TellChange = (event: V2Event, removed: readonly string[]) => void;
+export type NotifyChange = (event: V2Event, removed: readonly string[]) => void;
 
 /** The context of a change to the v2 tree. */
-export type Ground = {
+export type TreeContext = {
   readonly state: StoreState;
-  readonly tellChange: TellChange;
+  readonly notifyChange: NotifyChange;
   /** Whether a client waits for a change of exactly this path. */
   readonly isAwaited: (path: string) => boolean;
 };
 
 /** Deletes a node and starts removing its descendants. Returns the one event for all of them. */
 export function deleteSubtree(
-  ground: Ground,
+  context: TreeContext,
   path: string,
   record: V2Record,
   action: 'delete' | 'compareAndDelete',
 ): V2Event {
-  const event = removeNode(ground, path, record, action);
-  if (record.isDirectory) begin(ground, path, 0);
+  const event = removeNode(context, path, record, action);
+  if (record.isDirectory) begin(context, path, 0);
   return event;
 }
 
 /** Starts expiring the nodes that are due at the tree's time, ordered by time and then by path. */
-export function expireNodes(ground: Ground): void {
-  begin(ground, '', V2_EXPIRE_NODES_MAX);
+export function expireNodes(context: TreeContext): void {
+  begin(context, '', V2_EXPIRE_NODES_MAX);
 }
 
 /** Does one step of the removal in progress. Returns whether more is left. */
-export function removalStep(ground: Ground): boolean {
-  const { map, v2, limits } = ground.state;
+export function removalStep(context: TreeContext): boolean {
+  const { map, v2, limits } = context.state;
   if (v2.removal === undefined) return false;
-  if (advance(ground, v2.removal, limits.deleteStepKeysMax)) v2.removal = undefined;
+  if (advance(context, v2.removal, limits.deleteStepKeysMax)) v2.removal = undefined;
   saveV2Removal(map, v2.removal);
   return v2.removal !== undefined;
 }
 
-function begin(ground: Ground, directory: string, expiriesLeft: number): void {
-  const { map, v2, limits, applied, clusterVersion } = ground.state;
+function begin(context: TreeContext, directory: string, expiriesLeft: number): void {
+  const { map, v2, limits, applied, clusterVersion } = context.state;
   const removal = { logIndex: applied.index + 1, expiriesLeft, directory, level: 1, lastPath: '' };
   // An older release may still open this store, and would not finish the removal.
   const isStepped = clusterVersion >= V2_STEPPED_REMOVAL_VERSION;
   const budget = isStepped ? limits.deleteAtOnceKeysMax : Number.POSITIVE_INFINITY;
-  if (advance(ground, removal, budget)) return;
+  if (advance(context, removal, budget)) return;
   v2.removal = removal;
   saveV2Removal(map, removal);
 }
 
 /** Removes nodes until the budget is spent. Returns whether the removal has ended. */
-function advance(ground: Ground, removal: V2Removal, budget: number): boolean {
+function advance(context: TreeContext, removal: V2Removal, budget: number): boolean {
   for (let left = budget; removal.directory !== '' || removal.expiriesLeft > 0; ) {
     if (left <= 0) return false;
     left -=
       removal.directory === ''
-        ? expireNext(ground, removal)
-        : removeSlice(ground, removal, Math.min(left, SLICE_COST_MAX));
+        ? expireNext(context, removal)
+        : removeSlice(context, removal, Math.min(left, SLICE_COST_MAX));
   }
   return true;
 }
 
 /** Expires the next node if it is due. Returns the cost. */
-function expireNext(ground: Ground, removal: V2Removal): number {
-  const { state } = ground;
+function expireNext(context: TreeContext, removal: V2Removal): number {
+  const { state } = context;
   const next = nextExpiring(state);
   // Both are whole milliseconds, and a node lives until the end of its last one.
   if (next === undefined || next.expirationMs >= state.v2.time.clockMs) {
@@ -105,16 +105,16 @@ function expireNext(ground: Ground, removal: V2Removal): number {
     return 0;
   }
   const record = findNode(state, next.path);
-  if (record === undefined) throw state.map.noteDamage('what runs out in v2 is not there');
-  removeNode(ground, next.path, record, 'expire');
+  if (record === undefined) throw state.map.recordCorruption('what runs out in v2 is not there');
+  removeNode(context, next.path, record, 'expire');
   removal.expiriesLeft -= 1;
   if (record.isDirectory) removal.directory = next.path;
   return costOf(next.path, record);
 }
 
 /** Removes the next descendants on the current level, and moves on at its end. Returns the cost. */
-function removeSlice(ground: Ground, removal: V2Removal, costMax: number): number {
-  const { state, isAwaited, tellChange } = ground;
+function removeSlice(context: TreeContext, removal: V2Removal, costMax: number): number {
+  const { state, isAwaited, notifyChange } = context;
   // A scan may not change what it visits.
   const slice: (readonly [string, V2Record])[] = [];
   let cost = 0;
@@ -130,7 +130,7 @@ function removeSlice(ground: Ground, removal: V2Removal, costMax: number): numbe
   }
   const awaited = slice.map(([path]) => path).filter(isAwaited);
   // The directory's event is the newest, which the history always keeps.
-  if (awaited.length > 0) tellChange(eventAt(state, state.v2.index), awaited);
+  if (awaited.length > 0) notifyChange(eventAt(state, state.v2.index), awaited);
   if (cost >= costMax) return cost;
 
   const wasLevelEmpty = removal.lastPath === '';
@@ -146,7 +146,7 @@ function costOf(path: string, { value }: V2Record): number {
 
 /** Removes one node, and records and delivers its event. */
 function removeNode(
-  { state, tellChange }: Ground,
+  { state, notifyChange }: TreeContext,
   path: string,
   record: V2Record,
   action: 'delete' | 'compareAndDelete' | 'expire',
@@ -163,8 +163,14 @@ function removeNode(
     createdIndex,
   };
   const timeMs = state.v2.time.wallMs;
-  const event = { action, timeMs, node, prevNode: tell(state, path, record), isRefresh: false };
+  const event = {
+    action,
+    timeMs,
+    node,
+    prevNode: toResponseNode(state, path, record),
+    isRefresh: false,
+  };
   addEvent(state, event);
-  tellChange(event, []);
+  notifyChange(event, []);
   return event;
 }

@@ -1,13 +1,13 @@
 /** Reads the tree of etcd's v2 API, and converts its records to response nodes. */
 
 import {
-  V2_ANSWER_BYTES_MAX,
-  V2_ANSWER_NODES_MAX,
-  type V2Answer,
+  V2_RESPONSE_BYTES_MAX,
+  V2_RESPONSE_NODES_MAX,
   V2ErrorCode,
   type V2Node,
   type V2ReadRequest,
-  type V2Refusal,
+  type V2Rejection,
+  type V2Response,
   type V2Time,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
@@ -19,22 +19,22 @@ import { findNode, scanLevel, type V2Record } from '../state/v2-table.ts';
 type OpenNode = V2Node & { readonly nodes: V2Node[] | undefined };
 
 /** Converts a record to a response node, without children and with a wall-clock expiration. */
-export function tell({ v2 }: StoreState, key: string, record: V2Record): V2Node {
+export function toResponseNode({ v2 }: StoreState, key: string, record: V2Record): V2Node {
   const { isDirectory, value, expirationMs, modifiedIndex, createdIndex } = record;
   return {
     key,
     isDirectory,
     value: isDirectory ? undefined : value,
     nodes: undefined,
-    expirationMs: expirationMs === 0 ? undefined : wallOf(v2.time, expirationMs),
+    expirationMs: expirationMs === 0 ? undefined : toWallClockMs(v2.time, expirationMs),
     modifiedIndex,
     createdIndex,
   };
 }
 
 /** Returns the error for a missing path. It names the first missing component, or a file in it. */
-export function refuseMissing(state: StoreState, path: string): V2Refusal {
-  const missing = missingAbove(state, path);
+export function missingPathError(state: StoreState, path: string): V2Rejection {
+  const missing = missingAncestors(state, path);
   if (!Array.isArray(missing)) return missing;
   return { errorCode: V2ErrorCode.KeyNotFound, cause: missing[0] ?? path };
 }
@@ -43,7 +43,7 @@ export function refuseMissing(state: StoreState, path: string): V2Refusal {
  * Returns the missing ancestor directories of a path, from the top down.
  * @returns a NotDirectory error if an ancestor is a file
  */
-export function missingAbove(state: StoreState, path: string): string[] | V2Refusal {
+export function missingAncestors(state: StoreState, path: string): string[] | V2Rejection {
   const missing: string[] = [];
   for (let above = parentOf(path); ; above = parentOf(above)) {
     const record = findNode(state, above);
@@ -63,35 +63,35 @@ export function readTree(
   state: StoreState,
   { path, isRecursive }: V2ReadRequest,
   clockMs: number,
-): V2Answer | ErrorCode {
+): V2Response | ErrorCode {
   const head = { index: state.v2.index, logIndex: state.applied.index };
   const record = findNode(state, path);
-  if (record === undefined) return { ...head, refusal: refuseMissing(state, path), events: [] };
+  if (record === undefined) return { ...head, refusal: missingPathError(state, path), events: [] };
   const node = record.isDirectory
-    ? gather(state, path, record, isRecursive)
-    : tell(state, path, record);
+    ? collectDirectory(state, path, record, isRecursive)
+    : toResponseNode(state, path, record);
   if (node === undefined) return ErrorCode.ReplyTooLarge;
-  const timeMs = wallOf(state.v2.time, clockMs);
+  const timeMs = toWallClockMs(state.v2.time, clockMs);
   const event = { action: 'get', timeMs, node, prevNode: undefined, isRefresh: false } as const;
   return { ...head, refusal: undefined, events: [event] };
 }
 
 /** Converts a time on the tree's clock to wall-clock time. */
-function wallOf(time: V2Time, clockMs: number): number {
+function toWallClockMs(time: V2Time, clockMs: number): number {
   return clockMs + time.wallMs - time.clockMs;
 }
 
 /** Collects a directory and its contents level by level. Returns undefined if it is too large. */
-function gather(
+function collectDirectory(
   state: StoreState,
   path: string,
   record: V2Record,
   isRecursive: boolean,
 ): V2Node | undefined {
-  const top: OpenNode = { ...tell(state, path, record), nodes: [] };
+  const top: OpenNode = { ...toResponseNode(state, path, record), nodes: [] };
   let above = new Map([[path, top]]);
-  let leftBytes = Math.min(V2_ANSWER_BYTES_MAX, state.limits.responseBytesMax);
-  let leftNodes = Math.min(V2_ANSWER_NODES_MAX, state.limits.responsePairsMax);
+  let leftBytes = Math.min(V2_RESPONSE_BYTES_MAX, state.limits.responseBytesMax);
+  let leftNodes = Math.min(V2_RESPONSE_NODES_MAX, state.limits.responsePairsMax);
   const isWithin = (): boolean => leftBytes >= 0 && leftNodes >= 0;
   for (let level = 1; above.size > 0 && isWithin(); level += 1) {
     const directories = new Map<string, OpenNode>();
@@ -105,7 +105,7 @@ function gather(
       }
       if (siblings === undefined || isHiddenName(key)) return true;
       const node: OpenNode = {
-        ...tell(state, key, child),
+        ...toResponseNode(state, key, child),
         nodes: child.isDirectory && isRecursive ? [] : undefined,
       };
       siblings.push(node);

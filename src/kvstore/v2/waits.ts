@@ -10,11 +10,11 @@
  */
 
 import {
-  V2_ANSWER_BYTES_MAX,
+  V2_RESPONSE_BYTES_MAX,
   V2_WAITS_MAX,
-  type V2Answer,
   V2ErrorCode,
   type V2Event,
+  type V2Response,
   type V2Waiter,
   type V2WaitRequest,
 } from '../../../include/kvstore.ts';
@@ -43,15 +43,15 @@ export class V2Waits {
   }
 
   /** As V2Tree.wait. */
-  add(request: V2WaitRequest, waiter: V2Waiter | undefined): V2Answer | ErrorCode {
-    const answer = findEvents(this.#state(), request);
-    const isAnswered = answer.refusal !== undefined || answer.events.length > 0;
-    if (isAnswered || waiter === undefined) return answer;
+  add(request: V2WaitRequest, waiter: V2Waiter | undefined): V2Response | ErrorCode {
+    const response = findEvents(this.#state(), request);
+    const hasResponse = response.refusal !== undefined || response.events.length > 0;
+    if (hasResponse || waiter === undefined) return response;
     if (this.count >= V2_WAITS_MAX) return ErrorCode.TooManyWatches;
     const { path, isRecursive, eventsMax } = request;
-    const fromIndex = request.fromIndex || answer.index + 1;
-    this.#keep({ waiter, request: { path, isRecursive, fromIndex, eventsMax } });
-    return answer;
+    const fromIndex = request.fromIndex || response.index + 1;
+    this.#register({ waiter, request: { path, isRecursive, fromIndex, eventsMax } });
+    return response;
   }
 
   /** Removes a client's wait. */
@@ -71,22 +71,22 @@ export class V2Waits {
   }
 
   /** Delivers an event to matching waits. @param removed the paths removed with a directory */
-  tell(event: V2Event, removed: readonly string[]): void {
+  notify(event: V2Event, removed: readonly string[]): void {
     if (event.isRefresh || this.count === 0) return;
     const { key, modifiedIndex } = event.node;
-    const told: Waiting[] = [];
-    const take = (path: string, concerns: (request: V2WaitRequest) => boolean): void => {
+    const matched: Waiting[] = [];
+    const take = (path: string, matches: (request: V2WaitRequest) => boolean): void => {
       for (const waiting of this.#byPath.get(path) ?? []) {
         const { request } = waiting;
-        if (request.fromIndex <= modifiedIndex && concerns(request)) told.push(waiting);
+        if (request.fromIndex <= modifiedIndex && matches(request)) matched.push(waiting);
       }
     };
     for (let path = key; ; path = parentOf(path)) {
-      take(path, (request) => isAbout(request, key));
+      take(path, (request) => coversKey(request, key));
       if (path === '/') break;
     }
     for (const path of removed) take(path, () => true);
-    for (const { waiter } of told) this.#answer(waiter, [event]);
+    for (const { waiter } of matched) this.#respond(waiter, [event]);
   }
 
   /** Call this after a snapshot install. Sends each wait its missed events, or WatcherCleared. */
@@ -94,15 +94,15 @@ export class V2Waits {
     const state = this.#state();
     for (const { waiter, request } of [...this.#byWaiter.values()]) {
       if (request.fromIndex > state.v2.index) continue;
-      const answer = findEvents(state, request);
-      if (answer.refusal === undefined && answer.events.length === 0) continue;
+      const response = findEvents(state, request);
+      if (response.refusal === undefined && response.events.length === 0) continue;
       this.remove(waiter);
-      const refusal = answer.refusal && { errorCode: V2ErrorCode.WatcherCleared, cause: '' };
-      waiter.onAnswer({ ...answer, refusal });
+      const refusal = response.refusal && { errorCode: V2ErrorCode.WatcherCleared, cause: '' };
+      waiter.onResponse({ ...response, refusal });
     }
   }
 
-  #keep(waiting: Waiting): void {
+  #register(waiting: Waiting): void {
     const { waiter, request } = waiting;
     this.#byWaiter.set(waiter, waiting);
     const siblings = this.#byPath.get(request.path);
@@ -110,16 +110,16 @@ export class V2Waits {
     else siblings.add(waiting);
   }
 
-  #answer(waiter: V2Waiter, events: readonly V2Event[]): void {
+  #respond(waiter: V2Waiter, events: readonly V2Event[]): void {
     this.remove(waiter);
     const { v2, applied } = this.#state();
     const logIndex = v2.removal?.logIndex ?? applied.index + 1;
-    waiter.onAnswer({ index: v2.index, logIndex, refusal: undefined, events });
+    waiter.onResponse({ index: v2.index, logIndex, refusal: undefined, events });
   }
 }
 
 /** Returns the matching events in the history, starting at the request's `fromIndex`. */
-function findEvents(state: StoreState, request: V2WaitRequest): V2Answer {
+function findEvents(state: StoreState, request: V2WaitRequest): V2Response {
   const { v2, applied } = state;
   const head = { index: v2.index, logIndex: applied.index };
   const { fromIndex, eventsMax } = request;
@@ -129,10 +129,10 @@ function findEvents(state: StoreState, request: V2WaitRequest): V2Answer {
     return { ...head, refusal: { errorCode: V2ErrorCode.EventIndexCleared, cause }, events: [] };
   }
   const events: V2Event[] = [];
-  let leftBytes = Math.min(V2_ANSWER_BYTES_MAX, state.limits.responseBytesMax);
+  let leftBytes = Math.min(V2_RESPONSE_BYTES_MAX, state.limits.responseBytesMax);
   for (let index = fromIndex; index <= v2.index && events.length < eventsMax; index += 1) {
     const recent = v2.recent.get(index);
-    if (recent === undefined || !concerns(request, recent)) continue;
+    if (recent === undefined || !matches(request, recent)) continue;
     leftBytes -= recent.sizeBytes;
     if (leftBytes < 0 && events.length > 0) break;
     events.push(eventAt(state, index));
@@ -141,16 +141,16 @@ function findEvents(state: StoreState, request: V2WaitRequest): V2Answer {
 }
 
 /** Returns whether a past event matches a wait, or removed an ancestor of the wait's path. */
-function concerns(
+function matches(
   request: V2WaitRequest,
-  { key, isRefresh, isDirectoryGone }: RecentEvent,
+  { key, isRefresh, isDirectoryRemoved }: RecentEvent,
 ): boolean {
   if (isRefresh) return false;
-  return isAbout(request, key) || (isDirectoryGone && request.path.startsWith(`${key}/`));
+  return coversKey(request, key) || (isDirectoryRemoved && request.path.startsWith(`${key}/`));
 }
 
 /** Returns whether a wait covers the node at `key`. */
-function isAbout({ path, isRecursive }: V2WaitRequest, key: string): boolean {
+function coversKey({ path, isRecursive }: V2WaitRequest, key: string): boolean {
   if (path === key) return true;
   const prefix = path === '/' ? path : `${path}/`;
   return isRecursive && key.startsWith(prefix) && !key.includes('/_', prefix.length - 1);

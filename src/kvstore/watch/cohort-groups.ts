@@ -18,7 +18,7 @@ export function addToCohort(cohort: Cohort, watch: Watch): void {
   watch.slot = group.watches.length;
   group.watches.push(watch);
   cohort.count += 1;
-  if (watch.isTorn) cohort.torn.push(watch);
+  if (watch.isMidRevision) cohort.midRevision.push(watch);
 }
 
 /** Takes a watch out of its cohort, if it is in one. */

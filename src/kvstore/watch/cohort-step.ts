@@ -26,13 +26,13 @@ import {
   type WatchBatch,
   type WatchEvent,
 } from '../../../include/kvstore.ts';
-import { lastWhole } from '../reads/live-keys.ts';
+import { lastCompleteRevision } from '../reads/live-keys.ts';
 import { encodeRevisionKey, readCounter } from '../records/key.ts';
 import { storedKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { findGroups, removeFromCohort } from './cohort-groups.ts';
 import { isWanted, sizeOf, toEvent, withPrevKv } from './revision-events.ts';
-import { canTell, tell } from './tell.ts';
+import { canDeliver, deliver } from './tell.ts';
 import { type Cohort, type Group, type Pending, type Watch, WatchOption } from './watch-state.ts';
 
 /** Up to this many revisions are read by point lookups, which cost as much as starting a scan. */
@@ -62,7 +62,7 @@ class Step {
     this.#state = state;
     this.#cohort = cohort;
     this.#park = park;
-    this.#lastMain = lastWhole(state, cohort.main);
+    this.#lastMain = lastCompleteRevision(state, cohort.main);
   }
 
   run(): void {
@@ -74,7 +74,7 @@ class Step {
       cohort.sub = 0;
     }
     if (cohort.sub === 0) this.#endRevision();
-    else this.#tellPending();
+    else this.#deliverPending();
   }
 
   /**
@@ -118,11 +118,11 @@ class Step {
     const cohort = this.#cohort;
     const isNew = main !== cohort.main;
     if (isNew) {
-      if (cohort.torn.length > 0) this.#endRevision();
+      if (cohort.midRevision.length > 0) this.#endRevision();
       cohort.main = main;
       cohort.sub = 0;
     }
-    if (this.#isOver(isNew ? 1 : 2)) {
+    if (this.#isBudgetSpent(isNew ? 1 : 2)) {
       if (!isNew) cohort.sub = sub;
       return false;
     }
@@ -130,18 +130,18 @@ class Step {
     this.#visitedBytes += record.length;
     const found: Group[] = [];
     findGroups(cohort, storedKey(record).toString('latin1'), found);
-    if (found.length > 0) this.#gather(found, main, sub, record);
+    if (found.length > 0) this.#collect(found, main, sub, record);
     return true;
   }
 
-  #isOver(times: number): boolean {
+  #isBudgetSpent(times: number): boolean {
     return (
       this.#visited >= times * CATCH_UP_STEP_REVISIONS_MAX ||
       this.#visitedBytes >= times * CATCH_UP_STEP_BYTES_MAX
     );
   }
 
-  #gather(groups: readonly Group[], main: number, sub: number, record: Buffer): void {
+  #collect(groups: readonly Group[], main: number, sub: number, record: Buffer): void {
     const plain = toEvent(record, main);
     let full: WatchEvent | undefined;
     for (const group of groups) {
@@ -167,16 +167,16 @@ class Step {
       this.#touched.push(group);
     }
     if (pending.lastMain !== main) {
-      pending.wholeCount = pending.events.length;
-      pending.wholeBytes = pending.sizeBytes;
+      pending.completeCount = pending.events.length;
+      pending.completeBytes = pending.sizeBytes;
       pending.lastMain = main;
     }
     const isLong = pending.events.length >= WATCH_BATCH_EVENTS_MAX;
-    if (pending.wholeCount > 0 && (isLong || isTooLarge(pending, sizeBytes))) {
-      this.#tellWhole(group, pending);
+    if (pending.completeCount > 0 && (isLong || isTooLarge(pending, sizeBytes))) {
+      this.#deliverComplete(group, pending);
     }
     if (pending.events.length > 0 && isTooLarge(pending, sizeBytes)) {
-      this.#tellGroup(group, pending, pending.events, true);
+      this.#deliverToGroup(group, pending, pending.events, true);
       pending.events = [];
       pending.sizeBytes = 0;
       pending.fromMain = main;
@@ -187,23 +187,24 @@ class Step {
   }
 
   /** Delivers the events of complete revisions, and keeps the rest pending. */
-  #tellWhole(group: Group, pending: Pending): void {
-    this.#tellGroup(group, pending, pending.events.slice(0, pending.wholeCount), false);
-    pending.events = pending.events.slice(pending.wholeCount);
-    pending.sizeBytes -= pending.wholeBytes;
-    pending.wholeCount = 0;
-    pending.wholeBytes = 0;
+  #deliverComplete(group: Group, pending: Pending): void {
+    this.#deliverToGroup(group, pending, pending.events.slice(0, pending.completeCount), false);
+    pending.events = pending.events.slice(pending.completeCount);
+    pending.sizeBytes -= pending.completeBytes;
+    pending.completeCount = 0;
+    pending.completeBytes = 0;
     pending.fromMain = pending.lastMain;
     pending.fromSub = 0;
   }
 
-  #tellPending(): void {
+  #deliverPending(): void {
     const { main, sub } = this.#cohort;
     for (const group of this.#touched) {
       const pending = group.pending!;
       group.pending = undefined;
       const isFragment = sub > 0 && pending.lastMain === main;
-      if (pending.events.length > 0) this.#tellGroup(group, pending, pending.events, isFragment);
+      if (pending.events.length > 0)
+        this.#deliverToGroup(group, pending, pending.events, isFragment);
     }
     this.#touched = [];
   }
@@ -212,18 +213,19 @@ class Step {
   #endRevision(): void {
     const cohort = this.#cohort;
     cohort.sub = 0;
-    this.#tellPending();
-    if (cohort.torn.length === 0) return;
+    this.#deliverPending();
+    if (cohort.midRevision.length === 0) return;
     const batch: WatchBatch = { revision: this.#state.revision, events: [], isFragment: false };
-    for (const watch of cohort.torn) {
-      const isOwed = watch.isTorn && watch.group?.cohort === cohort && !watch.stream.isClosed;
+    for (const watch of cohort.midRevision) {
+      const needsFinalBatch =
+        watch.isMidRevision && watch.group?.cohort === cohort && !watch.stream.isClosed;
       // Send it even to a full sink: it is only a few bytes, once per watch.
-      if (isOwed) tell(watch, batch);
+      if (needsFinalBatch) deliver(watch, batch);
     }
-    cohort.torn = [];
+    cohort.midRevision = [];
   }
 
-  #tellGroup(
+  #deliverToGroup(
     group: Group,
     pending: Pending,
     events: readonly WatchEvent[],
@@ -237,9 +239,9 @@ class Step {
       const isAhead = watch.nextMain > firstMain;
       const own = isAhead ? fromRevision(batch, watch.nextMain) : batch;
       if (own.events.length === 0 || watch.stream.isClosed) continue;
-      if (canTell(watch.stream)) {
-        if (isFragment && !watch.isTorn) this.#cohort.torn.push(watch);
-        tell(watch, own);
+      if (canDeliver(watch.stream)) {
+        if (isFragment && !watch.isMidRevision) this.#cohort.midRevision.push(watch);
+        deliver(watch, own);
       } else {
         removeFromCohort(watch);
         if (!isAhead) {
@@ -256,8 +258,8 @@ function startPending(main: number, sub: number): Pending {
   return {
     events: [],
     sizeBytes: 0,
-    wholeCount: 0,
-    wholeBytes: 0,
+    completeCount: 0,
+    completeBytes: 0,
     lastMain: main,
     fromMain: main,
     fromSub: sub,

@@ -34,8 +34,8 @@ export function createWatch(
     nextSub: 0,
     group: undefined,
     slot: 0,
-    isTorn: false,
-    hasNews: false,
+    isMidRevision: false,
+    hasRecentEvents: false,
   };
 }
 
@@ -54,11 +54,11 @@ function optionsOf({ prevKv, noPut, noDelete }: WatchRequest): number {
 }
 
 /** Accounts for the memory of all watches. */
-export class WatchRoom {
+export class WatchMemory {
   #usedBytes = 0;
 
   /** Reserves memory for a watch. Returns false if the total would exceed `bytesMax`. */
-  take(watch: Watch, bytesMax: number): boolean {
+  reserve(watch: Watch, bytesMax: number): boolean {
     const sizeBytes = bytesOf(watch);
     if (this.#usedBytes + sizeBytes > bytesMax) return false;
     this.#usedBytes += sizeBytes;
@@ -66,7 +66,7 @@ export class WatchRoom {
   }
 
   /** Releases the memory reserved for a watch. */
-  give(watch: Watch): void {
+  release(watch: Watch): void {
     this.#usedBytes -= bytesOf(watch);
   }
 }

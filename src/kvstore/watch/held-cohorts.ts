@@ -31,7 +31,7 @@ import {
 const STEP_KEYS_MAX = 5_000;
 
 /** The progress of partitioning one cohort. */
-type Sorting = {
+type Partitioning = {
   readonly main: number;
   readonly singles: Iterator<Group, undefined>;
   /** The key whose watches are being moved. */
@@ -41,7 +41,7 @@ type Sorting = {
 /** The cohorts that wait, by the revision they wait for. */
 export class HeldCohorts {
   readonly #held = new Map<number, Cohort>();
-  readonly #sorting = new WeakMap<Cohort, Sorting>();
+  readonly #partitioning = new WeakMap<Cohort, Partitioning>();
   readonly #onHeld: (watch: Watch, from: Cohort) => void;
 
   /** @param onHeld called for each watch that is moved to a held cohort, with its old cohort */
@@ -69,15 +69,15 @@ export class HeldCohorts {
    * Does one step of moving the affected watches out of a cohort that has reached a deletion. After
    * the last step, advances the cohort past the deletion's revision.
    */
-  sortOut(state: StoreState, cohort: Cohort, deletion: Deletion): void {
-    let sorting = this.#sorting.get(cohort);
-    if (sorting?.main !== deletion.main) {
-      sorting = { main: deletion.main, singles: cohort.singles.values(), key: undefined };
-      this.#sorting.set(cohort, sorting);
+  partition(state: StoreState, cohort: Cohort, deletion: Deletion): void {
+    let partitioning = this.#partitioning.get(cohort);
+    if (partitioning?.main !== deletion.main) {
+      partitioning = { main: deletion.main, singles: cohort.singles.values(), key: undefined };
+      this.#partitioning.set(cohort, partitioning);
     }
     const left = this.#moveRanges(cohort, deletion);
-    if (left === 0 || !this.#moveSingles(state, cohort, deletion, sorting, left)) return;
-    this.#sorting.delete(cohort);
+    if (left === 0 || !this.#moveSingles(state, cohort, deletion, partitioning, left)) return;
+    this.#partitioning.delete(cohort);
     cohort.main += 1;
   }
 
@@ -85,7 +85,7 @@ export class HeldCohorts {
     let held = this.#held.get(main);
     if (held === undefined) {
       held = createCohort(main, 0);
-      held.isOwed = true;
+      held.wasHeld = true;
       this.#held.set(main, held);
     }
     return held;
@@ -109,19 +109,21 @@ export class HeldCohorts {
     state: StoreState,
     cohort: Cohort,
     deletion: Deletion,
-    sorting: Sorting,
+    partitioning: Partitioning,
     watchesMax: number,
   ): boolean {
     let left = watchesMax;
     for (let keys = 0; keys < STEP_KEYS_MAX; keys += 1) {
       const group =
-        sorting.key === undefined ? sorting.singles.next().value : cohort.singles.get(sorting.key);
-      if (group === undefined && sorting.key === undefined) return true;
-      sorting.key = undefined;
-      if (group === undefined || !concerns(state, deletion, group.key)) continue;
+        partitioning.key === undefined
+          ? partitioning.singles.next().value
+          : cohort.singles.get(partitioning.key);
+      if (group === undefined && partitioning.key === undefined) return true;
+      partitioning.key = undefined;
+      if (group === undefined || !affectsKey(state, deletion, group.key)) continue;
       left = this.#moveGroups(group, deletion, left);
       if (left > 0) continue;
-      sorting.key = group.key;
+      partitioning.key = group.key;
       return false;
     }
     return false;
@@ -145,7 +147,7 @@ export class HeldCohorts {
 }
 
 /** Returns whether the revision of a deletion may change a key. */
-function concerns(state: StoreState, deletion: Deletion, text: string): boolean {
+function affectsKey(state: StoreState, deletion: Deletion, text: string): boolean {
   if (deletion.sharesRevision) return true;
   const key = Buffer.from(text, 'latin1');
   if (!isWithin(deletion, key)) return false;

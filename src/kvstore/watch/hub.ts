@@ -39,12 +39,12 @@ import { Ring } from '../../ring.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { addToCohort, removeFromCohort, takeWatches } from './cohort-groups.ts';
 import { advance } from './cohort-step.ts';
-import { createWatch, WatchRoom } from './create-watch.ts';
+import { createWatch, WatchMemory } from './create-watch.ts';
 import { HeldCohorts } from './held-cohorts.ts';
-import { deletionAhead, tellKeyHistory } from './key-history.ts';
+import { deletionAhead, deliverKeyHistory } from './key-history.ts';
 import { isCompacted, LaggingCohorts } from './lagging-cohorts.ts';
-import { ProgressNotes } from './progress-notes.ts';
-import { canTell } from './tell.ts';
+import { ProgressNotifier } from './progress-notes.ts';
+import { canDeliver } from './tell.ts';
 import {
   type Cohort,
   countWatches,
@@ -57,7 +57,7 @@ import {
 } from './watch-state.ts';
 
 /** Most changes that one stream's queue may visit before the next stream is served. */
-const TURN_VISITS_MAX = 200;
+const STREAM_VISITS_MAX = 200;
 
 /** The hub's interface to its store. */
 export type StoreWatches = Omit<WatchHub, 'notify'> & {
@@ -75,7 +75,7 @@ export function createWatchHub(state: () => StoreState): StoreWatches {
     open: (sink) => hub.open(sink),
     notify: () => hub.notify(),
     catchUp: () => hub.catchUp(),
-    tellProgress: () => hub.tellProgress(),
+    notifyProgress: () => hub.tellProgress(),
     endAll: (code) => hub.endAll(code),
     counts: () => hub.counts(),
     storeReplaced: () => hub.storeReplaced(),
@@ -93,8 +93,8 @@ class Hub {
   readonly #due = new Ring<StreamState>();
   /** Closed streams whose watches are not all removed. */
   readonly #closing = new Set<StreamState>();
-  readonly #progress = new ProgressNotes();
-  readonly #room = new WatchRoom();
+  readonly #progress = new ProgressNotifier();
+  readonly #memory = new WatchMemory();
   #isCohortsTurn = false;
 
   constructor(state: () => StoreState) {
@@ -119,7 +119,7 @@ class Hub {
       cancel: (watchId) => this.#cancel(stream, watchId),
       whenInSync: (callback) => {
         stream.waiting.push(callback);
-        this.#settle(stream);
+        this.#runSyncCallbacks(stream);
       },
       drained: () => {
         stream.isBlocked = false;
@@ -147,7 +147,7 @@ class Hub {
       this.#advance(state, live, this.#parkLive);
       if (live.sub > 0 || live.main === main) return false;
     }
-    return !this.#lagging.owes(state.compactRevision);
+    return !this.#lagging.needsRevision(state.compactRevision);
   }
 
   catchUp(): boolean {
@@ -163,7 +163,7 @@ class Hub {
     } else {
       this.#serveStreams(state);
     }
-    const isLate = this.#live.main <= state.revision || this.#progress.isUnderWay;
+    const isLate = this.#live.main <= state.revision || this.#progress.isInProgress;
     return isLate || this.#lagging.count > 0 || this.#due.count > 0 || this.#closing.size > 0;
   }
 
@@ -187,9 +187,9 @@ class Hub {
   }
 
   storeReplaced(): void {
-    const told = this.#live;
+    const previous = this.#live;
     this.#live = createCohort(this.#state().revision + 1, 0);
-    if (told.count > 0) this.#lagging.add(told);
+    if (previous.count > 0) this.#lagging.add(previous);
     for (const stream of this.#streams) stream.laggingCount = stream.watches.size;
   }
 
@@ -198,7 +198,7 @@ class Hub {
     const state = this.#state();
     const watch = createWatch(stream, id, request, state.revision);
     if (typeof watch === 'number') return watch;
-    if (!this.#room.take(watch, state.limits.watchesBytesMax)) return ErrorCode.TooManyWatches;
+    if (!this.#memory.reserve(watch, state.limits.watchesBytesMax)) return ErrorCode.TooManyWatches;
     stream.watches.set(id, watch);
     if (request.progressNotify) this.#progress.add(watch);
     this.#skipUnwatched(state);
@@ -216,7 +216,7 @@ class Hub {
     const watch = stream.isClosed ? undefined : stream.watches.get(id);
     if (watch === undefined) return false;
     this.#leave(watch);
-    this.#settle(stream);
+    this.#runSyncCallbacks(stream);
     return true;
   }
 
@@ -225,20 +225,20 @@ class Hub {
     const { stream, id } = watch;
     this.#leave(watch);
     stream.sink.cancelled(id, code, compactRevision);
-    this.#settle(stream);
+    this.#runSyncCallbacks(stream);
   }
 
   /** Removes a watch from a stream that stays open. */
   #leave(watch: Watch): void {
     const isLagging = watch.group?.cohort !== this.#live;
-    this.#forget(watch);
+    this.#remove(watch);
     if (isLagging) watch.stream.laggingCount -= 1;
   }
 
-  #forget(watch: Watch): void {
+  #remove(watch: Watch): void {
     const { stream, id } = watch;
     removeFromCohort(watch);
-    this.#room.give(watch);
+    this.#memory.release(watch);
     stream.queue.delete(watch);
     stream.watches.delete(id);
     this.#progress.delete(watch);
@@ -257,7 +257,7 @@ class Hub {
     for (const stream of this.#closing) {
       for (const watch of stream.watches.values()) {
         if (left === 0) return;
-        this.#forget(watch);
+        this.#remove(watch);
         left -= 1;
       }
       this.#closing.delete(stream);
@@ -277,7 +277,7 @@ class Hub {
     const deletion = state.deletions.find(({ main }) => main === cohort.main);
     if (deletion === undefined) advance(state, cohort, park);
     // A cohort may be partway through this revision from before a snapshot install. It then waits.
-    else if (cohort.sub === 0) this.#held.sortOut(state, cohort, deletion);
+    else if (cohort.sub === 0) this.#held.partition(state, cohort, deletion);
   }
 
   #releaseHeld(state: StoreState): void {
@@ -304,7 +304,7 @@ class Hub {
     this.#due.push(stream);
   }
 
-  #settle(stream: StreamState): void {
+  #runSyncCallbacks(stream: StreamState): void {
     if (stream.laggingCount > 0 || stream.waiting.length === 0) return;
     this.#skipUnwatched(this.#state());
     const callbacks = stream.waiting;
@@ -319,7 +319,7 @@ class Hub {
     watch.nextSub = 0;
     addToCohort(this.#live, watch);
     stream.laggingCount -= 1;
-    this.#settle(stream);
+    this.#runSyncCallbacks(stream);
   }
 
   #serveStreams(state: StoreState): void {
@@ -337,13 +337,13 @@ class Hub {
   #serve(state: StoreState, stream: StreamState): number {
     let visits = 1;
     for (const watch of stream.queue) {
-      if (visits >= TURN_VISITS_MAX || stream.isClosed || !canTell(stream)) break;
-      visits += this.#goOn(state, watch);
+      if (visits >= STREAM_VISITS_MAX || stream.isClosed || !canDeliver(stream)) break;
+      visits += this.#advanceWatch(state, watch);
     }
     return visits;
   }
 
-  #goOn(state: StoreState, watch: Watch): number {
+  #advanceWatch(state: StoreState, watch: Watch): number {
     if (isCompacted(state, watch.nextMain)) {
       this.#end(watch, ErrorCode.Compacted, state.compactRevision);
       return 1;
@@ -352,14 +352,14 @@ class Hub {
       this.#join(watch);
       return 1;
     }
-    if (watch.end === SINGLE_KEY) return this.#goOnWithKey(state, watch);
+    if (watch.end === SINGLE_KEY) return this.#advanceKeyWatch(state, watch);
     const { queue } = watch.stream;
     queue.delete(watch);
     if (!this.#lagging.take(watch)) queue.add(watch);
     return 1;
   }
 
-  #goOnWithKey(state: StoreState, watch: Watch): number {
+  #advanceKeyWatch(state: StoreState, watch: Watch): number {
     const { queue } = watch.stream;
     const deletion = deletionAhead(state, watch);
     if (deletion?.main === watch.nextMain) {
@@ -368,7 +368,7 @@ class Hub {
       return 1;
     }
     const last = deletion === undefined ? state.revision : deletion.main - 1;
-    const visits = tellKeyHistory(state, watch, last, TURN_VISITS_MAX);
+    const visits = deliverKeyHistory(state, watch, last, STREAM_VISITS_MAX);
     if (watch.nextMain > state.revision) {
       this.#join(watch);
     } else {
@@ -385,7 +385,7 @@ class Hub {
         watch.nextMain = Math.max(watch.nextMain, cohort.main);
         this.#join(watch);
       }
-    } else if (isCompacted(state, cohort.main) && !cohort.isOwed) {
+    } else if (isCompacted(state, cohort.main) && !cohort.wasHeld) {
       for (const watch of takeWatches(cohort, STEP_WATCHES_MAX)) {
         watch.nextMain = Math.max(watch.nextMain, cohort.main);
         // The watch may be ahead of its cohort, so the queue checks whether it is compacted.

@@ -7,14 +7,14 @@
  */
 
 import { Table, WATCH_BATCH_BYTES, type WatchEvent } from '../../../include/kvstore.ts';
-import { lostRevision } from '../reads/candidate.ts';
+import { missingRevisionError } from '../reads/candidate.ts';
 import { removes } from '../reads/live-keys.ts';
 import type { Deletion } from '../records/deletion.ts';
 import { chainIndexOf, encodeRevisionKey, headKey, readCounter } from '../records/key.ts';
 import { jumpKey, prevKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { isWanted, toEvent, withPrevKv } from './revision-events.ts';
-import { tell } from './tell.ts';
+import { deliver } from './tell.ts';
 import { type Watch, WatchOption } from './watch-state.ts';
 
 /** Reading this many bytes of revisions costs as much as one visit. */
@@ -29,7 +29,7 @@ type KeyHistory = {
   /** Whether there are newer changes. */
   readonly hasMore: boolean;
   /** Whether the next change has the same main revision as the last one here. */
-  readonly isTorn: boolean;
+  readonly isMidRevision: boolean;
 };
 
 /** A change, with its number in the chain and its revision key. */
@@ -41,7 +41,7 @@ type Link = KeyRevision & { readonly number: number; readonly key: Buffer };
  * @param countMax most changes to read
  * @returns the visits spent; a large change counts as several
  */
-export function tellKeyHistory(
+export function deliverKeyHistory(
   state: StoreState,
   watch: Watch,
   last: number,
@@ -60,12 +60,12 @@ export function tellKeyHistory(
     const event = toEvent(record, main);
     events.push(hasPrevKv ? withPrevKv(state, record, event) : event);
   }
-  const told = history.hasMore ? history.revisions.at(-1) : undefined;
-  watch.nextMain = told === undefined ? last + 1 : told.main;
-  watch.nextSub = told === undefined ? 0 : told.sub + 1;
-  const isFragment = history.isTorn;
-  if (events.length > 0 || (watch.isTorn && !isFragment)) {
-    tell(watch, { revision, events, isFragment });
+  const lastDelivered = history.hasMore ? history.revisions.at(-1) : undefined;
+  watch.nextMain = lastDelivered === undefined ? last + 1 : lastDelivered.main;
+  watch.nextSub = lastDelivered === undefined ? 0 : lastDelivered.sub + 1;
+  const isFragment = history.isMidRevision;
+  if (events.length > 0 || (watch.isMidRevision && !isFragment)) {
+    deliver(watch, { revision, events, isFragment });
   }
   return visits;
 }
@@ -96,7 +96,7 @@ function readKeyHistory(
   const chain = findChain(state, Buffer.from(watch.key, 'latin1'));
   const from = encodeRevisionKey(Math.max(watch.nextMain, 1), watch.nextSub);
   if (chain === undefined || headKey(chain).compare(from) < 0) {
-    return { revisions: [], hasMore: false, isTorn: false };
+    return { revisions: [], hasMore: false, isMidRevision: false };
   }
   const head = linkAt(state, headKey(chain), chainIndexOf(chain));
   const first = findFirst(state, head, from);
@@ -108,7 +108,8 @@ function readKeyHistory(
     const next = hasMore ? findNumber(state, head, number + 1) : undefined;
     const last = next === undefined ? head : linkAt(state, prevKey(next.record), number);
     const revisions = readBack(state, last, first.number, bytesMax);
-    if (revisions !== undefined) return { revisions, hasMore, isTorn: next?.main === last.main };
+    if (revisions !== undefined)
+      return { revisions, hasMore, isMidRevision: next?.main === last.main };
     count = Math.ceil(count / 4);
   }
 }
@@ -121,7 +122,7 @@ function findChain(state: StoreState, key: Buffer): Buffer | undefined {
 
 function linkAt(state: StoreState, key: Buffer, number: number): Link {
   const record = state.map.get(Table.Revisions, key);
-  if (record === undefined) throw lostRevision(state);
+  if (record === undefined) throw missingRevisionError(state);
   return { key, number, main: readCounter(key, 0), sub: key.readUInt32BE(8), record };
 }
 

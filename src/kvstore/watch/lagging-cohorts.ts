@@ -21,7 +21,7 @@ export function isCompacted({ compactRevision }: StoreState, revision: number): 
 /** The cohorts that are catching up in steps. */
 export class LaggingCohorts {
   readonly #cohorts = new Set<Cohort>();
-  #isLastsTurn = false;
+  #picksOldest = false;
 
   get count(): number {
     return this.#cohorts.size;
@@ -36,9 +36,9 @@ export class LaggingCohorts {
   }
 
   /** Returns whether a formerly held cohort still needs events at or below `revision`. */
-  owes(revision: number): boolean {
+  needsRevision(revision: number): boolean {
     for (const cohort of this.#cohorts) {
-      if (cohort.isOwed && cohort.main <= revision) return true;
+      if (cohort.wasHeld && cohort.main <= revision) return true;
     }
     return false;
   }
@@ -65,10 +65,10 @@ export class LaggingCohorts {
    * reach the others, and the one closest to catching up.
    */
   pick(): Cohort {
-    this.#isLastsTurn = !this.#isLastsTurn;
+    this.#picksOldest = !this.#picksOldest;
     let found: Cohort | undefined;
     for (const cohort of this.#cohorts) {
-      if (found === undefined || isBefore(cohort, found) === this.#isLastsTurn) found = cohort;
+      if (found === undefined || isBefore(cohort, found) === this.#picksOldest) found = cohort;
     }
     assert(found !== undefined, 'there is a cohort to pick');
     return found;

@@ -3,17 +3,17 @@
  * requested notifications and got no events since the last round. A large round runs in steps.
  */
 
-import { canTell } from './tell.ts';
+import { canDeliver } from './tell.ts';
 import { type Cohort, STEP_WATCHES_MAX, type Watch } from './watch-state.ts';
 
 /** The watches that requested progress notifications. */
-export class ProgressNotes {
+export class ProgressNotifier {
   readonly #watches = new Set<Watch>();
   /** The round in progress. */
   #round: Iterator<Watch, undefined> | undefined;
 
   /** Whether a round is in progress. */
-  get isUnderWay(): boolean {
+  get isInProgress(): boolean {
     return this.#round !== undefined;
   }
 
@@ -35,15 +35,15 @@ export class ProgressNotes {
     for (let count = 0; count < STEP_WATCHES_MAX && this.#round !== undefined; count += 1) {
       const watch = this.#round.next().value;
       if (watch === undefined) this.#round = undefined;
-      else note(watch, live);
+      else notifyProgress(watch, live);
     }
   }
 }
 
-function note(watch: Watch, live: Cohort): void {
-  const { stream, group, hasNews, nextMain } = watch;
-  watch.hasNews = false;
+function notifyProgress(watch: Watch, live: Cohort): void {
+  const { stream, group, hasRecentEvents, nextMain } = watch;
+  watch.hasRecentEvents = false;
   const isInSync = group?.cohort === live && nextMain <= live.main;
-  if (!isInSync || hasNews || stream.isClosed || !canTell(stream)) return;
+  if (!isInSync || hasRecentEvents || stream.isClosed || !canDeliver(stream)) return;
   stream.sink.progress(watch.id, live.main - 1);
 }

@@ -25,7 +25,7 @@ import { IntervalTree } from './interval-tree.ts';
 export const STEP_WATCHES_MAX = 1_000;
 
 /** A position in history: the next change to deliver is number `sub` of revision `main`. */
-export type Place = { main: number; sub: number };
+export type HistoryPosition = { main: number; sub: number };
 
 /** The watches of one connection. */
 export type StreamState = {
@@ -71,9 +71,9 @@ export type Watch = {
   /** Its index in `group.watches`. */
   slot: number;
   /** The last batch was a fragment, and the rest of that revision is still to be delivered. */
-  isTorn: boolean;
+  isMidRevision: boolean;
   /** The watch has received a batch since the last round of progress notifications. */
-  hasNews: boolean;
+  hasRecentEvents: boolean;
 };
 
 /** Watches of a cohort that get the same batches. */
@@ -94,8 +94,8 @@ export type Pending = {
   events: WatchEvent[];
   sizeBytes: number;
   /** How many of the events belong to complete revisions. */
-  wholeCount: number;
-  wholeBytes: number;
+  completeCount: number;
+  completeBytes: number;
   /** Revision of the last event. */
   lastMain: number;
   /** Where a watch resumes if it cannot accept these events: at or before the first one. */
@@ -104,23 +104,23 @@ export type Pending = {
 };
 
 /** Watches that have received all events before a position. */
-export type Cohort = Place & {
+export type Cohort = HistoryPosition & {
   /** The first group of each key. The others are linked through `sibling`. */
   readonly singles: Map<string, Group>;
   readonly ranges: IntervalTree<Group>;
   /** The number of watches. */
   count: number;
   /** Watches that have received a fragment of the cohort's current revision. */
-  torn: Watch[];
+  midRevision: Watch[];
   /** The cohort was held, and gets its events even if compacted meanwhile (held-cohorts.ts). */
-  isOwed: boolean;
+  wasHeld: boolean;
 };
 
 /** Creates an empty cohort at a position. */
 export function createCohort(main: number, sub: number): Cohort {
   const singles = new Map<string, Group>();
   const ranges = new IntervalTree<Group>();
-  return { main, sub, singles, ranges, count: 0, torn: [], isOwed: false };
+  return { main, sub, singles, ranges, count: 0, midRevision: [], wasHeld: false };
 }
 
 /** Counts the streams, their watches, and their lagging watches. */

@@ -22,8 +22,8 @@ export function setAlarm(state: StoreState, request: AlarmRequest): AlarmResult 
     state.alarms = others;
   } else {
     const { configuration } = applied;
-    const isStranger = configuration.voters.length > 0 && !isMember(configuration, nodeId);
-    if (isStranger) return ErrorCode.MemberNotFound;
+    const isNonMember = configuration.voters.length > 0 && !isMember(configuration, nodeId);
+    if (isNonMember) return ErrorCode.MemberNotFound;
     state.alarms = [...others, { nodeId, kind }].sort(
       (a, b) => a.nodeId - b.nodeId || a.kind - b.kind,
     );

@@ -39,8 +39,8 @@ export type TxnLimits = Pick<Limits, 'requestBytesMax' | 'txnOpsMax'>;
 export function checkTxn(request: TxnRequest, limits: TxnLimits): ErrorCode | 0 {
   const bytesMax = limits.requestBytesMax;
   const totals: Totals = { parts: 0, sizeBytes: REQUEST_OVERHEAD_BYTES, bytesMax };
-  const refusal = checkLevel(request, limits.txnOpsMax, 1, totals);
-  if (refusal !== 0) return refusal;
+  const errorCode = checkLevel(request, limits.txnOpsMax, 1, totals);
+  if (errorCode !== 0) return errorCode;
   if (writesTwice(request)) return ErrorCode.DuplicateKey;
   return totals.sizeBytes > bytesMax ? ErrorCode.RequestTooLarge : 0;
 }
@@ -63,15 +63,15 @@ function checkLevel(
     return ErrorCode.TooManyOperations;
   }
   for (const compare of compares) {
-    const refusal = checkCompare(compare);
-    if (refusal !== 0) return refusal;
+    const errorCode = checkCompare(compare);
+    if (errorCode !== 0) return errorCode;
     const { key, rangeEnd, value } = compare;
     totals.sizeBytes += key.length + rangeEnd.length + value.length + PART_OVERHEAD_BYTES;
   }
   for (const ops of [success, failure]) {
     for (const op of ops) {
-      const refusal = checkOp(op, opsMax - longest, depth, totals);
-      if (refusal !== 0) return refusal;
+      const errorCode = checkOp(op, opsMax - longest, depth, totals);
+      if (errorCode !== 0) return errorCode;
     }
   }
   return 0;

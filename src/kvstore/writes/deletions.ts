@@ -13,10 +13,10 @@
  */
 
 import {
-  DELETE_ANSWER_BYTES_MAX,
+  DELETE_RESULT_BYTES_MAX,
   type DeleteRangeRequest,
   type DeleteRangeResult,
-  type DeletionUnderWay,
+  type PendingDeletion,
   type ScanBounds,
   Table,
 } from '../../../include/kvstore.ts';
@@ -30,7 +30,7 @@ import { visitsOf } from '../reads/steps.ts';
 import type { Deletion } from '../records/deletion.ts';
 import { hasLeaseKeys, lastLeaseKey, scanLeaseKeys } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { rememberEnd } from './sessions.ts';
+import { cacheDeletionResult } from './sessions.ts';
 import {
   beginWrite,
   deleteFound,
@@ -52,7 +52,7 @@ const STEP_BYTES_MAX = 1024 * 1024;
 export function deleteRange(
   state: StoreState,
   request: DeleteRangeRequest,
-): DeleteRangeResult | DeletionUnderWay | ErrorCode {
+): DeleteRangeResult | PendingDeletion | ErrorCode {
   const { deleteAtOnceKeysMax, responseBytesMax } = state.limits;
   const found = findKeys(state, request, deleteAtOnceKeysMax + 1);
   if (!isSingleKey(request) && isMany(found, deleteAtOnceKeysMax)) {
@@ -210,7 +210,7 @@ function keepPair(state: StoreState, deletion: Deletion, record: Buffer): number
   const kv = readHead(state, record);
   const pairBytes = kv.key.length + kv.value.length + PAIR_BYTES;
   deletion.prevBytes += pairBytes;
-  const bytesMax = Math.min(DELETE_ANSWER_BYTES_MAX, state.limits.responseBytesMax);
+  const bytesMax = Math.min(DELETE_RESULT_BYTES_MAX, state.limits.responseBytesMax);
   const isFull = deletion.prevKvs.length >= state.limits.responsePairsMax;
   if (isFull || deletion.prevBytes > bytesMax) deletion.prevKvs = undefined;
   else deletion.prevKvs.push(kv);
@@ -223,7 +223,7 @@ function end(state: StoreState, deletion: Deletion): void {
   if (lease !== 0n || deletion.isOfTxn) return;
   const answer = prevKvs === undefined ? ErrorCode.AnswerForgotten : { revision, deleted, prevKvs };
   state.endedDeletions.push({ revision, answer });
-  rememberEnd(state, deletion);
+  cacheDeletionResult(state, deletion);
 }
 
 function findLeaseKeys(
@@ -236,7 +236,8 @@ function findLeaseKeys(
   let visits = 0;
   scanLeaseKeys(state, lease, bounds, (key) => {
     const record = state.map.get(Table.Keys, key);
-    if (record === undefined) throw state.map.noteDamage('a key is gone that hangs on a lease');
+    if (record === undefined)
+      throw state.map.recordCorruption('a key is gone that hangs on a lease');
     found.push([key, record]);
     visits += visitsOf(key);
     return visits < visitsMax;

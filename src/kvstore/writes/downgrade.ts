@@ -5,24 +5,24 @@
  */
 
 import {
-  ANSWERS_BOUND_VERSION,
   DowngradeAction,
   type DowngradeRequest,
   type DowngradeResult,
   LONG_KEYS_VERSION,
+  RESPONSE_LIMITS_VERSION,
 } from '../../../include/kvstore.ts';
 import { isDowngradeTarget } from '../../../include/release.ts';
 import { ErrorCode, FrameType, sinceVersion } from '../../../include/rpc.ts';
-import { isKnownAnswer } from '../records/answer.ts';
+import { isFirstReleaseResponse } from '../records/answer.ts';
 import { saveClusterVersion } from '../records/cluster-version.ts';
 import { saveDowngrade } from '../records/downgrade.ts';
-import { dropOutsized, noOutsized } from '../records/outsized.ts';
-import { FACT, forgetAnswer, sortAnswers } from '../state/answer-order.ts';
+import { dropOversized, noOversized } from '../records/outsized.ts';
+import { evictResponse, PLACEHOLDER, sortResponses } from '../state/answer-order.ts';
 import { dropAuth } from '../state/auth-table.ts';
-import { blockOf, noteChange } from '../state/session-table.ts';
+import { blockOf, markChanged } from '../state/session-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { dropV2, hasNodes } from '../state/v2-table.ts';
-import { hasOutsized } from './outsized.ts';
+import { hasOversized } from './outsized.ts';
 
 /** Applies a downgrade request. */
 export function downgrade(
@@ -38,8 +38,8 @@ export function downgrade(
   if (!isDowngradeTarget(version, clusterVersion)) {
     return ErrorCode.DowngradeTargetInvalid;
   }
-  const refusal = whatIsNewer(state, version);
-  if (refusal !== 0) return refusal;
+  const errorCode = checkUnsupportedData(state, version);
+  if (errorCode !== 0) return errorCode;
   if (action === DowngradeAction.Enable) {
     state.clusterVersion = version;
     saveClusterVersion(state.map, version);
@@ -47,10 +47,10 @@ export function downgrade(
     if (version < sinceVersion(FrameType.Auth)) dropAuth(state);
     if (version < sinceVersion(FrameType.V2Write)) dropV2(state);
     if (version < LONG_KEYS_VERSION) {
-      state.outsized = noOutsized();
-      dropOutsized(state.map);
+      state.outsized = noOversized();
+      dropOversized(state.map);
     }
-    if (version < ANSWERS_BOUND_VERSION) dropNewerOfSessions(state);
+    if (version < RESPONSE_LIMITS_VERSION) downgradeSessions(state);
   }
   return { revision, clusterVersion };
 }
@@ -77,28 +77,28 @@ export function inferDowngrade(state: StoreState, replaced: StoreState): void {
 }
 
 /** Returns the error for user data that `version` does not support, or 0 if there is none. */
-function whatIsNewer(state: StoreState, version: number): ErrorCode | 0 {
+function checkUnsupportedData(state: StoreState, version: number): ErrorCode | 0 {
   const { auth, map } = state;
   const hasUsers = auth.status.isEnabled || auth.users.size > 0 || auth.roles.size > 0;
   if (hasUsers && version < sinceVersion(FrameType.Auth)) return ErrorCode.DowngradeHasUsers;
   if (version < sinceVersion(FrameType.V2Write) && hasNodes(map)) return ErrorCode.DowngradeHasV2;
-  if (version < LONG_KEYS_VERSION && hasOutsized(state)) return ErrorCode.DowngradeHasOutsized;
+  if (version < LONG_KEYS_VERSION && hasOversized(state)) return ErrorCode.DowngradeHasOutsized;
   return 0;
 }
 
 /** Drops session owners, the log indexes of cached responses, and responses of newer kinds. */
-function dropNewerOfSessions({ sessions }: StoreState): void {
+function downgradeSessions({ sessions }: StoreState): void {
   const { open, order } = sessions;
   for (const session of open.values()) {
-    const blocks = noteChange(sessions, session.session);
+    const blocks = markChanged(sessions, session.session);
     session.owner = undefined;
-    for (const answer of session.answers.values()) {
-      blocks.add(blockOf(answer.sequence));
-      answer.index = 0;
-      if (isKnownAnswer(answer.bytes)) continue;
-      session.answerBytes -= answer.bytes.length - FACT.length;
-      forgetAnswer(order, answer);
+    for (const response of session.responses.values()) {
+      blocks.add(blockOf(response.sequence));
+      response.index = 0;
+      if (isFirstReleaseResponse(response.bytes)) continue;
+      session.responseBytes -= response.bytes.length - PLACEHOLDER.length;
+      evictResponse(order, response);
     }
   }
-  sortAnswers(order);
+  sortResponses(order);
 }

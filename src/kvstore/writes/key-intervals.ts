@@ -17,8 +17,8 @@ export class KeyIntervals {
   add(from: string, to: string): void {
     if (to <= from) return;
     // Merge the intervals that overlap or touch the new one.
-    const first = slotAtOrBehind(this.#to, from);
-    const end = slotBehind(this.#from, to);
+    const first = lowerBound(this.#to, from);
+    const end = upperBound(this.#from, to);
     const isAlone = first === end;
     const least = isAlone || from < this.#from[first]! ? from : this.#from[first]!;
     const most = isAlone || to > this.#to[end - 1]! ? to : this.#to[end - 1]!;
@@ -35,13 +35,13 @@ export class KeyIntervals {
 
   /** Returns whether the set contains a key. */
   has(key: string): boolean {
-    const slot = slotBehind(this.#from, key) - 1;
+    const slot = upperBound(this.#from, key) - 1;
     return slot >= 0 && key < this.#to[slot]!;
   }
 }
 
 /** Returns the first slot whose bound is not less than `key`. */
-function slotAtOrBehind(bounds: readonly string[], key: string): number {
+function lowerBound(bounds: readonly string[], key: string): number {
   let low = 0;
   let high = bounds.length;
   while (low < high) {
@@ -53,7 +53,7 @@ function slotAtOrBehind(bounds: readonly string[], key: string): number {
 }
 
 /** Returns the first slot whose bound is greater than `key`. */
-function slotBehind(bounds: readonly string[], key: string): number {
+function upperBound(bounds: readonly string[], key: string): number {
   let low = 0;
   let high = bounds.length;
   while (low < high) {

@@ -41,21 +41,21 @@ import { countKeys } from '../reads/count.ts';
 import { boundsOf, isSingleKey, type KeyRange } from '../reads/key-range.ts';
 import { isWithin, liveRecord, visibleParts } from '../reads/live-keys.ts';
 import { readRange } from '../reads/range.ts';
-import { type Pace, type Steps, takeTurns, visitsOf } from '../reads/steps.ts';
-import { RecentCounts } from '../state/recent-counts.ts';
-import { RecentValues } from '../state/recent-values.ts';
+import { type StepBudget, type Steps, visitsOf, yieldIfSpent } from '../reads/steps.ts';
+import { CountCache } from '../state/recent-counts.ts';
+import { ValueCache } from '../state/recent-values.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { deferDeletion } from './deletions.ts';
 import {
-  answerBytesLeft,
   beginRun,
-  type Course,
-  checkCourse,
-  chooseCourseInSteps,
+  checkPath,
+  choosePathInSteps,
   type Run,
+  responseBytesLeft,
   revisionAsOf,
   runPut,
   spendOnPairs,
+  type TxnPath,
 } from './txn.ts';
 import { beginWrite, findInBounds, finishWrite, put, removeKey } from './write-transaction.ts';
 
@@ -85,7 +85,7 @@ export type TxnPlan = {
 
 /** A transaction that is running on the scratch state. */
 type Planning = Run & {
-  readonly pace: Pace;
+  readonly budget: StepBudget;
   /** The keys that the transaction puts, in order. */
   readonly putKeys: readonly Buffer[];
   readonly writes: PlannedWrite[];
@@ -142,24 +142,27 @@ export function scratchState(state: StoreState): StoreState {
   return {
     ...state,
     map: createScratchMap(state.map),
-    recent: new RecentValues(),
-    counts: new RecentCounts(),
+    recent: new ValueCache(),
+    counts: new CountCache(),
     deletions: [...state.deletions],
     outsized: { ...state.outsized },
   };
 }
 
 /** Plans a transaction that passed checkRequest. `pace.state()` must be a scratch state. */
-export function* planTxn(pace: Pace, request: TxnRequest): Steps<TxnPlan> {
-  const state = pace.state();
-  const course = yield* chooseCourseInSteps(pace, request);
-  const refusal = checkCourse(state, course);
-  if (refusal !== 0) return { writes: [], result: refusal };
-  const putKeys = putKeysOf(course).sort(Buffer.compare);
-  const planning: Planning = { ...beginRun(state), pace, putKeys, writes: [] };
-  const result = yield* planCourse(planning, course);
-  const isForgotten = answerBytesLeft(planning) < 0;
-  return { writes: planning.writes, result: isForgotten ? ErrorCode.AnswerForgotten : result };
+export function* planTxn(budget: StepBudget, request: TxnRequest): Steps<TxnPlan> {
+  const state = budget.state();
+  const txnPath = yield* choosePathInSteps(budget, request);
+  const errorCode = checkPath(state, txnPath);
+  if (errorCode !== 0) return { writes: [], result: errorCode };
+  const putKeys = putKeysOf(txnPath).sort(Buffer.compare);
+  const planning: Planning = { ...beginRun(state), budget, putKeys, writes: [] };
+  const result = yield* planPath(planning, txnPath);
+  const isResponseTooLarge = responseBytesLeft(planning) < 0;
+  return {
+    writes: planning.writes,
+    result: isResponseTooLarge ? ErrorCode.AnswerForgotten : result,
+  };
 }
 
 /** Applies the plan of the current entry to the store's state. */
@@ -187,16 +190,16 @@ export function commitTxn(state: StoreState, { writes, result }: TxnPlan): TxnRe
   return result;
 }
 
-function putKeysOf({ ops, nested }: Course): Buffer[] {
+function putKeysOf({ ops, nested }: TxnPath): Buffer[] {
   const own = ops.flatMap((op) => (op.kind === OpKind.Put ? [op.request.key] : []));
   return own.concat(nested.flatMap(putKeysOf));
 }
 
-function* planCourse(planning: Planning, course: Course): Steps<TxnResult> {
-  const { pace, writes } = planning;
+function* planPath(planning: Planning, txnPath: TxnPath): Steps<TxnResult> {
+  const { budget, writes } = planning;
   const results: TxnOpResult[] = [];
   let nested = 0;
-  for (const op of course.ops) {
+  for (const op of txnPath.ops) {
     switch (op.kind) {
       case OpKind.Range: {
         const result = yield* planRange(planning, op.request);
@@ -211,24 +214,24 @@ function* planCourse(planning: Planning, course: Course): Steps<TxnResult> {
         results.push({ kind: op.kind, result: yield* planDeletion(planning, op.request) });
         break;
       case OpKind.Txn: {
-        const result = yield* planCourse(planning, course.nested[nested++]!);
+        const result = yield* planPath(planning, txnPath.nested[nested++]!);
         results.push({ kind: op.kind, result });
         break;
       }
     }
-    pace.visitsLeft -= 1;
-    yield* takeTurns(pace);
+    budget.visitsLeft -= 1;
+    yield* yieldIfSpent(budget);
   }
-  return { revision: revisionAsOf(planning), succeeded: course.succeeded, results };
+  return { revision: revisionAsOf(planning), succeeded: txnPath.succeeded, results };
 }
 
 /** Returns undefined when the response is too large. */
 function* planRange(planning: Planning, request: RangeRequest): Steps<RangeResult | undefined> {
-  const bytesMax = answerBytesLeft(planning);
+  const bytesMax = responseBytesLeft(planning);
   if (bytesMax < 0) return undefined;
-  const { pace, bytesLeft: sortBytesMax } = planning;
-  const { revision } = pace.state();
-  const result = yield* readRange(pace, request, bytesMax, revision, undefined, sortBytesMax);
+  const { budget, bytesLeft: sortBytesMax } = planning;
+  const { revision } = budget.state();
+  const result = yield* readRange(budget, request, bytesMax, revision, undefined, sortBytesMax);
   if (typeof result === 'number') {
     assert(result === ErrorCode.ReplyTooLarge, 'a range of a course was checked', result);
     planning.bytesLeft = -1;
@@ -269,11 +272,11 @@ function planKeyDeletion({ write, writes }: Planning, key: Buffer): void {
 }
 
 /** Counts and masks the keys in `range` that earlier operations have not masked already. */
-function* planRangeDeletion({ pace, write, writes }: Planning, range: ScanBounds): Steps<void> {
+function* planRangeDeletion({ budget, write, writes }: Planning, range: ScanBounds): Steps<void> {
   if (isEmptyRange(range)) return;
   const { state } = write;
   for (const bounds of visibleParts(state, range, state.revision)) {
-    const count = yield* countKeys(pace, [bounds], state.revision);
+    const count = yield* countKeys(budget, [bounds], state.revision);
     assert(count !== undefined, 'the newest revision is never compacted');
     if (count === 0) continue;
     deferDeletion(write, bounds, count, true);

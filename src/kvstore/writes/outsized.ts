@@ -12,7 +12,7 @@ import type { StoreState } from '../state/store-state.ts';
  * @param known the key's previous record; undefined for none
  * @param value undefined for a deletion
  */
-export function countOutsized(
+export function countOversized(
   state: StoreState,
   main: number,
   key: Buffer,
@@ -41,7 +41,7 @@ function isLargeNow(state: StoreState, key: Buffer, known: Buffer): boolean {
  * Returns whether oversized data exists now or at any readable revision. Compacted data counts as
  * gone even if it is not swept yet, because the sweep's progress differs between members.
  */
-export function hasOutsized({ outsized, compactRevision }: StoreState): boolean {
+export function hasOversized({ outsized, compactRevision }: StoreState): boolean {
   const { longCount, largeCount, newestMain } = outsized;
   return longCount > 0 || largeCount > 0 || (newestMain > 0 && newestMain >= compactRevision);
 }

@@ -32,9 +32,9 @@ export class ReadAhead {
     if (this.#readTo(state) !== undefined) return undefined;
     const bounds = sweepBounds(state);
     const reading = state.map.readAhead(Table.Revisions, bounds, this.#revisions);
-    return reading.then((behind) => {
+    return reading.then((nextKey) => {
       this.#state = state;
-      this.#to = behind ?? bounds.to;
+      this.#to = nextKey ?? bounds.to;
     });
   }
 
@@ -44,7 +44,7 @@ export class ReadAhead {
   }
 
   /** Adjusts the prefetch size to the revisions that a step visited. */
-  note({ revisions, sizeBytes }: Swept): void {
+  adjustSize({ revisions, sizeBytes }: Swept): void {
     if (sizeBytes === 0) return;
     const count = Math.floor((READ_BYTES * revisions) / sizeBytes);
     const most = Math.min(READ_REVISIONS_MAX, GROWTH_MAX * this.#revisions);

@@ -14,12 +14,12 @@ import type { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
 import { readRange } from '../reads/range.ts';
-import type { Pace, Steps } from '../reads/steps.ts';
-import { type Course, checkRanges, chooseCourse } from './txn.ts';
+import type { StepBudget, Steps } from '../reads/steps.ts';
+import { checkRanges, choosePath, type TxnPath } from './txn.ts';
 
 /** A read-only transaction in progress. */
 type Run = {
-  readonly pace: Pace;
+  readonly budget: StepBudget;
   /** The store's revision when the transaction started. */
   readonly revision: number;
   /** Bytes by which the response may still grow. */
@@ -31,31 +31,31 @@ type Run = {
  * @param bytesMax most bytes to collect; a larger response fails with ReplyTooLarge
  */
 export function* readTxn(
-  pace: Pace,
+  budget: StepBudget,
   request: TxnRequest,
   bytesMax: number,
 ): Steps<TxnResult | ErrorCode> {
-  const state = pace.state();
-  const course = chooseCourse(state, request);
-  const refusal = checkRanges(state, course);
-  if (refusal !== 0) return refusal;
-  return yield* readCourse({ pace, revision: state.revision, bytesLeft: bytesMax }, course);
+  const state = budget.state();
+  const txnPath = choosePath(state, request);
+  const errorCode = checkRanges(state, txnPath);
+  if (errorCode !== 0) return errorCode;
+  return yield* readPath({ budget, revision: state.revision, bytesLeft: bytesMax }, txnPath);
 }
 
-function* readCourse(run: Run, course: Course): Steps<TxnResult | ErrorCode> {
-  const { pace, revision } = run;
+function* readPath(run: Run, txnPath: TxnPath): Steps<TxnResult | ErrorCode> {
+  const { budget, revision } = run;
   const results: TxnOpResult[] = [];
   let nested = 0;
-  for (const op of course.ops) {
+  for (const op of txnPath.ops) {
     if (op.kind === OpKind.Txn) {
-      const result = yield* readCourse(run, course.nested[nested++]!);
+      const result = yield* readPath(run, txnPath.nested[nested++]!);
       if (typeof result === 'number') return result;
       results.push({ kind: op.kind, result });
       continue;
     }
     assert(op.kind === OpKind.Range, 'a transaction that only reads writes nothing', op.kind);
     const result: RangeResult | ErrorCode = yield* readRange(
-      pace,
+      budget,
       op.request,
       run.bytesLeft,
       revision,
@@ -64,5 +64,5 @@ function* readCourse(run: Run, course: Course): Steps<TxnResult | ErrorCode> {
     for (const kv of result.kvs) run.bytesLeft -= kv.key.length + kv.value.length + PAIR_BYTES;
     results.push({ kind: op.kind, result });
   }
-  return { revision, succeeded: course.succeeded, results };
+  return { revision, succeeded: txnPath.succeeded, results };
 }

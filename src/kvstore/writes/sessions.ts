@@ -4,21 +4,21 @@
  * Invariant: for each applied write above `acknowledged`, a session caches the response or a
  * placeholder, so no write of an open session is applied twice.
  *
- * From ANSWERS_BOUND_VERSION on, the total size of all caches is limited. Eviction depends only on
+ * From RESPONSE_LIMITS_VERSION on, the total size of all caches is limited. Eviction depends only on
  * log order.
  */
 
 import {
-  ANSWERS_BOUND_VERSION,
-  SESSION_ANSWERS_BYTES_MAX,
-  SESSION_ANSWERS_MAX,
+  RESPONSE_LIMITS_VERSION,
+  SESSION_CACHE_BYTES_MAX,
   SESSION_LIST_MAX,
+  SESSION_RESPONSES_MAX,
   SESSION_TTL_SECONDS_MAX,
   SESSIONS_MAX,
   type Session,
   type SessionEndRequest,
   type SessionEndResult,
-  type SessionFacts,
+  type SessionInfo,
   type SessionListResult,
   type SessionMark,
   type SessionOpenRequest,
@@ -26,21 +26,21 @@ import {
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
-import { type Answer, decodeAnswer, encodeAnswer } from '../records/answer.ts';
+import { decodeResponse, encodeResponse, type WriteResponse } from '../records/answer.ts';
 import type { Deletion } from '../records/deletion.ts';
 import {
-  FACT,
-  forgetAnswer,
+  evictResponse,
   oldestLarge,
-  removeAnswer,
-  sortAnswers,
+  PLACEHOLDER,
+  removeResponse,
+  sortResponses,
 } from '../state/answer-order.ts';
 import {
-  addAnswer,
+  addResponse,
   blockOf,
   createSession,
-  dropAnswer,
-  noteChange,
+  dropResponse,
+  markChanged,
   type OpenSession,
   type Sessions,
 } from '../state/session-table.ts';
@@ -65,7 +65,7 @@ export function openSession(
   assert(!sessions.open.has(session), 'an entry opens one session', session);
   const opened = createSession(session, keptSeconds, session, 0);
   sessions.open.set(session, opened);
-  noteChange(sessions, session);
+  markChanged(sessions, session);
   return { revision, session, ttlSeconds: describe(opened).ttlSeconds };
 }
 
@@ -73,9 +73,9 @@ export function openSession(
 export function endSession({ open, order, changed }: Sessions, id: number): boolean {
   const session = open.get(id);
   if (session === undefined) return false;
-  for (const answer of session.answers.values()) removeAnswer(order, answer);
+  for (const response of session.responses.values()) removeResponse(order, response);
   open.delete(id);
-  noteChange({ open, order, changed }, id);
+  markChanged({ open, order, changed }, id);
   return true;
 }
 
@@ -103,12 +103,12 @@ export function visitSessions(state: StoreState, visit: (session: Session) => vo
 /** Lists up to SESSION_LIST_MAX sessions, starting at the ID `from`. */
 export function listSessions({ sessions }: StoreState, from: number): SessionListResult {
   const { open, order } = sessions;
-  const listed: SessionFacts[] = [];
+  const listed: SessionInfo[] = [];
   for (const [id, session] of open) {
     if (id < from) continue;
     if (listed.length === SESSION_LIST_MAX) break;
-    const { answers, answerBytes } = session;
-    listed.push({ ...describe(session), answers: answers.size, answerBytes });
+    const { responses, responseBytes } = session;
+    listed.push({ ...describe(session), answers: responses.size, answerBytes: responseBytes });
   }
   const { count: answers, sizeBytes: answerBytes } = order;
   return { count: open.size, answers, answerBytes, sessions: listed };
@@ -118,53 +118,57 @@ function describe({ session, ttlSeconds, lastIndex }: OpenSession): Session {
   return { session, ttlSeconds: Math.min(ttlSeconds, SESSION_TTL_SECONDS_MAX), lastIndex };
 }
 
-/** Starts limiting cached responses. Call it when the cluster reaches ANSWERS_BOUND_VERSION. */
-export function beginBound(state: StoreState): void {
-  sortAnswers(state.sessions.order);
-  boundAnswers(state);
+/** Starts limiting cached responses. Call it when the cluster reaches RESPONSE_LIMITS_VERSION. */
+export function startLimitingResponses(state: StoreState): void {
+  sortResponses(state.sessions.order);
+  enforceResponseLimits(state);
 }
 
 /** Applies a session's write, or returns the cached response if it was already applied. */
-export function once(state: StoreState, mark: SessionMark, apply: () => Answer): Answer {
+export function once(
+  state: StoreState,
+  mark: SessionMark,
+  apply: () => WriteResponse,
+): WriteResponse {
   state.hasOpenEffects = true;
   const session = state.sessions.open.get(mark.session);
   if (session === undefined) return ErrorCode.SessionExpired;
   session.lastIndex = state.applied.index + 1;
-  const changedBlocks = noteChange(state.sessions, mark.session);
+  const changedBlocks = markChanged(state.sessions, mark.session);
   acknowledge(state.sessions, session, mark.acknowledged, changedBlocks);
 
   const { sequence } = mark;
   if (sequence <= session.acknowledged) return ErrorCode.AnswerGiven;
-  const known = session.answers.get(sequence);
-  if (known !== undefined) return decodeAnswer(known.bytes);
-  if (sequence - session.acknowledged > SESSION_ANSWERS_MAX) return ErrorCode.SessionFull;
+  const known = session.responses.get(sequence);
+  if (known !== undefined) return decodeResponse(known.bytes);
+  if (sequence - session.acknowledged > SESSION_RESPONSES_MAX) return ErrorCode.SessionFull;
 
-  const answer = apply();
-  const isUnderWay = typeof answer === 'object' && 'isUnderWay' in answer;
-  remember(state, session, sequence, isUnderWay ? noteDeletion(state, mark) : answer);
+  const response = apply();
+  const isUnderWay = typeof response === 'object' && 'isUnderWay' in response;
+  cacheResponse(state, session, sequence, isUnderWay ? linkDeletion(state, mark) : response);
   changedBlocks.add(blockOf(sequence));
-  if (isBounded(state)) boundAnswers(state);
-  return answer;
+  if (limitsResponses(state)) enforceResponseLimits(state);
+  return response;
 }
 
-function isBounded({ clusterVersion }: StoreState): boolean {
-  return clusterVersion >= ANSWERS_BOUND_VERSION;
+function limitsResponses({ clusterVersion }: StoreState): boolean {
+  return clusterVersion >= RESPONSE_LIMITS_VERSION;
 }
 
 /**
  * Evicts the oldest responses while they exceed the byte limit, and then ends the session with the
  * oldest response while they exceed the count limit.
  */
-function boundAnswers({ sessions, limits }: StoreState): void {
+function enforceResponseLimits({ sessions, limits }: StoreState): void {
   const { open, order } = sessions;
   while (order.sizeBytes > limits.answersBytesMax) {
     const oldest = oldestLarge(order);
     if (oldest === undefined) break;
     const session = open.get(oldest.session);
     assert(session !== undefined, 'what remembers an answer is open', oldest.session);
-    session.answerBytes -= oldest.bytes.length - FACT.length;
-    forgetAnswer(order, oldest);
-    noteChange(sessions, oldest.session).add(blockOf(oldest.sequence));
+    session.responseBytes -= oldest.bytes.length - PLACEHOLDER.length;
+    evictResponse(order, oldest);
+    markChanged(sessions, oldest.session).add(blockOf(oldest.sequence));
   }
   while (order.count > limits.answersMax) {
     assert(order.oldest !== undefined, 'answers that are counted are there');
@@ -176,7 +180,10 @@ function boundAnswers({ sessions, limits }: StoreState): void {
  * Links the deletion that just began to its session. Returns the response to cache until it ends.
  * If the client requested the deleted pairs, which are many, only AnswerForgotten is cached.
  */
-function noteDeletion({ deletions }: StoreState, { session, sequence }: SessionMark): Answer {
+function linkDeletion(
+  { deletions }: StoreState,
+  { session, sequence }: SessionMark,
+): WriteResponse {
   const deletion = deletions.at(-1);
   assert(deletion !== undefined, 'a deletion that began is under way');
   if (deletion.hasPrevKvs) return ErrorCode.AnswerForgotten;
@@ -189,24 +196,24 @@ function noteDeletion({ deletions }: StoreState, { session, sequence }: SessionM
 export function isAnswered({ sessions }: StoreState, mark: SessionMark): boolean {
   const session = sessions.open.get(mark.session);
   if (session === undefined) return true;
-  return mark.sequence <= session.acknowledged || session.answers.has(mark.sequence);
+  return mark.sequence <= session.acknowledged || session.responses.has(mark.sequence);
 }
 
 /**
  * Replaces the cached in-progress response of a deletion with its result. Both have the same size,
  * because eviction must not depend on how far a member has progressed with the deletion.
  */
-export function rememberEnd({ sessions }: StoreState, deletion: Deletion): void {
+export function cacheDeletionResult({ sessions }: StoreState, deletion: Deletion): void {
   const { session: id, sequence, main: revision, sub: deleted } = deletion;
   const session = sessions.open.get(id);
-  const known = session?.answers.get(sequence);
+  const known = session?.responses.get(sequence);
   if (session === undefined || known === undefined) return;
-  const first = decodeAnswer(known.bytes);
+  const first = decodeResponse(known.bytes);
   if (typeof first === 'number') return;
-  const bytes = encodeAnswer({ revision, deleted, prevKvs: [] });
+  const bytes = encodeResponse({ revision, deleted, prevKvs: [] });
   assert(bytes?.length === known.bytes.length, 'a deletion under way has room for its answer');
   known.bytes = bytes;
-  noteChange(sessions, id).add(blockOf(sequence));
+  markChanged(sessions, id).add(blockOf(sequence));
 }
 
 /** Drops the cached responses that the client has acknowledged. */
@@ -216,32 +223,32 @@ function acknowledge(
   upTo: number,
   changedBlocks: Set<number>,
 ): void {
-  const { answers, acknowledged } = session;
+  const { responses, acknowledged } = session;
   if (upTo <= acknowledged) return;
   session.acknowledged = upTo;
   const forget = (sequence: number): void => {
-    const answer = answers.get(sequence);
-    if (answer === undefined) return;
-    dropAnswer(sessions, session, answer);
+    const response = responses.get(sequence);
+    if (response === undefined) return;
+    dropResponse(sessions, session, response);
     changedBlocks.add(blockOf(sequence));
   };
   // `upTo` may be far ahead of any write, so iterate over whichever set is smaller.
-  if (upTo - acknowledged <= answers.size) {
+  if (upTo - acknowledged <= responses.size) {
     for (let sequence = acknowledged + 1; sequence <= upTo; sequence += 1) forget(sequence);
   } else {
-    for (const sequence of answers.keys()) if (sequence <= upTo) forget(sequence);
+    for (const sequence of responses.keys()) if (sequence <= upTo) forget(sequence);
   }
 }
 
 /** Caches a response, or the placeholder if it is too large or the session's cache is full. */
-function remember(
+function cacheResponse(
   state: StoreState,
-  { session, answerBytes }: OpenSession,
+  { session, responseBytes }: OpenSession,
   sequence: number,
-  answer: Answer,
+  response: WriteResponse,
 ): void {
-  const whole = encodeAnswer(answer);
-  const isKept = whole !== undefined && answerBytes + whole.length <= SESSION_ANSWERS_BYTES_MAX;
-  const index = isBounded(state) ? state.applied.index + 1 : 0;
-  addAnswer(state.sessions, { session, sequence, index, bytes: isKept ? whole : FACT });
+  const whole = encodeResponse(response);
+  const isKept = whole !== undefined && responseBytes + whole.length <= SESSION_CACHE_BYTES_MAX;
+  const index = limitsResponses(state) ? state.applied.index + 1 : 0;
+  addResponse(state.sessions, { session, sequence, index, bytes: isKept ? whole : PLACEHOLDER });
 }

@@ -21,7 +21,7 @@ import {
   type RangeResult,
   SortTarget,
   Table,
-  TXN_ANSWER_BYTES_MAX,
+  TXN_RESULT_BYTES_MAX,
   type TxnOp,
   type TxnOpResult,
   type TxnRequest,
@@ -32,7 +32,7 @@ import { assert } from '../../assert.ts';
 import { holds, holdsInSteps } from '../reads/compare.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
 import { range } from '../reads/range.ts';
-import type { Pace, Steps } from '../reads/steps.ts';
+import type { StepBudget, Steps } from '../reads/steps.ts';
 import { hasLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import {
@@ -46,43 +46,43 @@ import {
 } from './write-transaction.ts';
 
 /** The operations of the branches taken. */
-export type Course = {
+export type TxnPath = {
   readonly succeeded: boolean;
   readonly ops: readonly TxnOp[];
   /** The courses of its nested transactions, in their order. */
-  readonly nested: readonly Course[];
+  readonly nested: readonly TxnPath[];
 };
 
 /** A transaction that is being executed. */
 export type Run = {
   readonly write: WriteTransaction;
-  /** What is left of TXN_ANSWER_BYTES_MAX, which is the same on every member. */
+  /** What is left of TXN_RESULT_BYTES_MAX, which is the same on every member. */
   bytesLeft: number;
 };
 
 /** Applies a transaction that passed checkRequest. */
 export function txn(state: StoreState, request: TxnRequest): TxnResult | ErrorCode {
   state.hasOpenEffects = true;
-  const course = chooseCourse(state, request);
-  const refusal = checkCourse(state, course);
-  if (refusal !== 0) return refusal;
+  const txnPath = choosePath(state, request);
+  const errorCode = checkPath(state, txnPath);
+  if (errorCode !== 0) return errorCode;
   const run = beginRun(state);
-  const result = runCourse(run, course);
+  const result = runPath(run, txnPath);
   finishWrite(run.write);
-  return answerBytesLeft(run) < 0 ? ErrorCode.AnswerForgotten : result;
+  return responseBytesLeft(run) < 0 ? ErrorCode.AnswerForgotten : result;
 }
 
 /** Starts the writes of a transaction. */
 export function beginRun(state: StoreState): Run {
-  return { write: beginWrite(state), bytesLeft: TXN_ANSWER_BYTES_MAX };
+  return { write: beginWrite(state), bytesLeft: TXN_RESULT_BYTES_MAX };
 }
 
 /**
  * Returns how many bytes the response may still grow by on this member. Once that is negative,
  * nothing more is collected.
  */
-export function answerBytesLeft({ write, bytesLeft }: Run): number {
-  return bytesLeft - Math.max(0, TXN_ANSWER_BYTES_MAX - write.state.limits.responseBytesMax);
+export function responseBytesLeft({ write, bytesLeft }: Run): number {
+  return bytesLeft - Math.max(0, TXN_RESULT_BYTES_MAX - write.state.limits.responseBytesMax);
 }
 
 /** Counts pairs that were added to the response. */
@@ -91,15 +91,15 @@ export function spendOnPairs(run: Run, kvs: readonly KeyValue[]): void {
 }
 
 /** Returns the error that the operations of a course are rejected with, or 0. */
-export function checkCourse(state: StoreState, course: Course): ErrorCode | 0 {
-  return checkPuts(state, course) || checkRanges(state, course) || checkCopies(state, course);
+export function checkPath(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
+  return checkPuts(state, txnPath) || checkRanges(state, txnPath) || checkCopies(state, txnPath);
 }
 
 /** Rejects a course whose puts would copy too many bytes of stored values. Their keys exist. */
-function checkCopies(state: StoreState, course: Course): ErrorCode | 0 {
+function checkCopies(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
   if (state.clusterVersion < COPIED_BYTES_VERSION) return 0;
   let bytesLeft = state.limits.txnCopiedBytesMax;
-  return checkOps(course, (op) => {
+  return checkOps(txnPath, (op) => {
     if (op.kind !== OpKind.Put || !op.request.ignoreValue) return 0;
     const record = state.map.get(Table.Keys, op.request.key);
     assert(record !== undefined, 'checkPuts found the key whose value is copied');
@@ -109,24 +109,24 @@ function checkCopies(state: StoreState, course: Course): ErrorCode | 0 {
 }
 
 /** Evaluates the compares against the current state, and returns the selected operations. */
-export function chooseCourse(state: StoreState, request: TxnRequest): Course {
+export function choosePath(state: StoreState, request: TxnRequest): TxnPath {
   const succeeded = request.compares.every((compare) => holds(state, compare));
   const ops = succeeded ? request.success : request.failure;
-  const nested: Course[] = [];
+  const nested: TxnPath[] = [];
   for (const op of ops) {
-    if (op.kind === OpKind.Txn) nested.push(chooseCourse(state, op.request));
+    if (op.kind === OpKind.Txn) nested.push(choosePath(state, op.request));
   }
   return { succeeded, ops, nested };
 }
 
-/** Like chooseCourse, in steps. No entry may be applied until it has finished. */
-export function* chooseCourseInSteps(pace: Pace, request: TxnRequest): Steps<Course> {
+/** Like choosePath, in steps. No entry may be applied until it has finished. */
+export function* choosePathInSteps(budget: StepBudget, request: TxnRequest): Steps<TxnPath> {
   let succeeded = true;
-  for (const compare of request.compares) succeeded &&= yield* holdsInSteps(pace, compare);
+  for (const compare of request.compares) succeeded &&= yield* holdsInSteps(budget, compare);
   const ops = succeeded ? request.success : request.failure;
-  const nested: Course[] = [];
+  const nested: TxnPath[] = [];
   for (const op of ops) {
-    if (op.kind === OpKind.Txn) nested.push(yield* chooseCourseInSteps(pace, op.request));
+    if (op.kind === OpKind.Txn) nested.push(yield* choosePathInSteps(budget, op.request));
   }
   return { succeeded, ops, nested };
 }
@@ -137,9 +137,9 @@ export function* chooseCourseInSteps(pace: Pace, request: TxnRequest): Steps<Cou
  * A put may follow a deletion of its key only if that deletion is open-ended (duplicate-keys.ts).
  * The key then has no value or lease to keep. (etcd 3.4 crashes on such a put.)
  */
-function checkPuts(state: StoreState, course: Course): ErrorCode | 0 {
+function checkPuts(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
   let deletedFrom: Buffer | undefined;
-  return checkOps(course, (op) => {
+  return checkOps(txnPath, (op) => {
     if (op.kind === OpKind.Put) return checkPut(state, op.request, deletedFrom);
     if (op.kind !== OpKind.DeleteRange || !op.request.rangeEnd.equals(FROM_KEY)) return 0;
     const { key } = op.request;
@@ -156,15 +156,15 @@ function checkPut(
 ): ErrorCode | 0 {
   if (request.ignoreValue || request.ignoreLease) {
     const isDeleted = deletedFrom !== undefined && request.key.compare(deletedFrom) >= 0;
-    const isThere = !isDeleted && state.map.get(Table.Keys, request.key) !== undefined;
-    if (!isThere) return ErrorCode.KeyNotFound;
+    const exists = !isDeleted && state.map.get(Table.Keys, request.key) !== undefined;
+    if (!exists) return ErrorCode.KeyNotFound;
   }
   return request.lease !== 0n && !hasLease(state, request.lease) ? ErrorCode.LeaseNotFound : 0;
 }
 
 /** Returns the error for the ranges of a course, or 0. */
-export function checkRanges(state: StoreState, course: Course): ErrorCode | 0 {
-  return checkOps(course, (op) => (op.kind === OpKind.Range ? checkRange(state, op.request) : 0));
+export function checkRanges(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
+  return checkOps(txnPath, (op) => (op.kind === OpKind.Range ? checkRange(state, op.request) : 0));
 }
 
 /** As in etcd, a negative revision means the newest one only outside transactions. */
@@ -175,19 +175,20 @@ function checkRange(state: StoreState, { revision }: RangeRequest): ErrorCode | 
 }
 
 /** Checks the operations in execution order, including nested ones. Returns the first error. */
-function checkOps(course: Course, check: (op: TxnOp) => ErrorCode | 0): ErrorCode | 0 {
+function checkOps(txnPath: TxnPath, check: (op: TxnOp) => ErrorCode | 0): ErrorCode | 0 {
   let nested = 0;
-  for (const op of course.ops) {
-    const refusal = op.kind === OpKind.Txn ? checkOps(course.nested[nested++]!, check) : check(op);
-    if (refusal !== 0) return refusal;
+  for (const op of txnPath.ops) {
+    const errorCode =
+      op.kind === OpKind.Txn ? checkOps(txnPath.nested[nested++]!, check) : check(op);
+    if (errorCode !== 0) return errorCode;
   }
   return 0;
 }
 
-function runCourse(run: Run, course: Course): TxnResult {
+function runPath(run: Run, txnPath: TxnPath): TxnResult {
   const results: TxnOpResult[] = [];
   let nested = 0;
-  for (const op of course.ops) {
+  for (const op of txnPath.ops) {
     switch (op.kind) {
       case OpKind.Range: {
         const result = runRange(run, op.request);
@@ -201,11 +202,11 @@ function runCourse(run: Run, course: Course): TxnResult {
         results.push({ kind: op.kind, result: runDeletion(run, op.request) });
         break;
       case OpKind.Txn:
-        results.push({ kind: op.kind, result: runCourse(run, course.nested[nested++]!) });
+        results.push({ kind: op.kind, result: runPath(run, txnPath.nested[nested++]!) });
         break;
     }
   }
-  return { revision: revisionAsOf(run), succeeded: course.succeeded, results };
+  return { revision: revisionAsOf(run), succeeded: txnPath.succeeded, results };
 }
 
 /** Returns the revision for an operation's response: the transaction's own once it has written. */
@@ -215,9 +216,9 @@ export function revisionAsOf({ write }: Run): number {
 
 /** Returns undefined if the response is too large. */
 function runRange(run: Run, request: RangeRequest): RangeResult | undefined {
-  if (answerBytesLeft(run) < 0) return undefined;
+  if (responseBytesLeft(run) < 0) return undefined;
   // A sort counts keys that the response leaves out, so its limit must be the same on every member.
-  const bytesMax = request.sortTarget === SortTarget.Key ? answerBytesLeft(run) : run.bytesLeft;
+  const bytesMax = request.sortTarget === SortTarget.Key ? responseBytesLeft(run) : run.bytesLeft;
   const result = range(run.write.state, request, bytesMax);
   if (typeof result === 'number') {
     assert(result === ErrorCode.ReplyTooLarge, 'a range of a course was checked', result);
@@ -230,20 +231,20 @@ function runRange(run: Run, request: RangeRequest): RangeResult | undefined {
 
 function runDeletion(run: Run, request: DeleteRangeRequest): DeleteRangeResult {
   const found = findKeys(run.write.state, request, Number.POSITIVE_INFINITY);
-  const prevKvs = deleteFound(run.write, found, request.prevKv, answerBytesLeft(run));
+  const prevKvs = deleteFound(run.write, found, request.prevKv, responseBytesLeft(run));
   if (prevKvs === undefined) run.bytesLeft = -1;
   else spendOnPairs(run, prevKvs);
   return { revision: revisionAsOf(run), deleted: found.length, prevKvs: prevKvs ?? [] };
 }
 
-/** Runs a put of a course that passed checkCourse. */
+/** Runs a put of a course that passed checkPath. */
 export function runPut(run: Run, request: PutRequest): PutResult {
   // Once the response is too large, previous values are not even read.
-  const isPrevDropped = request.prevKv && answerBytesLeft(run) < 0;
+  const isPrevDropped = request.prevKv && responseBytesLeft(run) < 0;
   const done = put(run.write, isPrevDropped ? { ...request, prevKv: false } : request);
   assert(typeof done !== 'number', 'a put of a course was checked', done);
   const { prevKv } = done;
   if (prevKv !== undefined) run.bytesLeft -= prevKv.key.length + prevKv.value.length + PAIR_BYTES;
-  const isKept = prevKv !== undefined && answerBytesLeft(run) >= 0;
+  const isKept = prevKv !== undefined && responseBytesLeft(run) >= 0;
   return { revision: revisionAsOf(run), prevKv: isKept ? prevKv : undefined };
 }

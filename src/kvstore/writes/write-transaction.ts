@@ -40,7 +40,7 @@ import {
 } from '../records/revision.ts';
 import { attachKey, detachKey, hasLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { countOutsized } from './outsized.ts';
+import { countOversized } from './outsized.ts';
 
 /** Writes of one main revision. */
 export type WriteTransaction = {
@@ -161,7 +161,7 @@ function writeKey(
   const { state, main, sub } = transaction;
   const { map, arena } = state;
   const chain = known ?? takeTombstone(state, key);
-  const startsAnew = chain !== undefined && headMain(chain) <= transaction.compactRevision;
+  const restartsChain = chain !== undefined && headMain(chain) <= transaction.compactRevision;
   const change: KeyChange = {
     main,
     sub,
@@ -169,11 +169,11 @@ function writeKey(
     version: known === undefined ? 1 : versionOf(known) + 1,
     lease,
   };
-  countOutsized(state, main, key, known, value);
+  countOversized(state, main, key, known, value);
   const kind = RevisionKind.Put;
-  const revision = encodeRevision(arena, kind, chain, startsAnew, change, key, value);
+  const revision = encodeRevision(arena, kind, chain, restartsChain, change, key, value);
   map.put(Table.Revisions, encodeRevisionKey(main, sub), revision);
-  map.put(Table.Keys, key, encodeKeyRecord(arena, chain, startsAnew, change));
+  map.put(Table.Keys, key, encodeKeyRecord(arena, chain, restartsChain, change));
   if (known === undefined) state.keyCount += 1;
   const leaseBefore = known === undefined ? 0n : leaseOf(known);
   if (lease !== leaseBefore) {
@@ -187,13 +187,13 @@ function writeKey(
 export function removeKey(transaction: WriteTransaction, key: Buffer, known: Buffer): void {
   const { state, main, sub } = transaction;
   const { map, arena } = state;
-  const startsAnew = headMain(known) <= transaction.compactRevision;
+  const restartsChain = headMain(known) <= transaction.compactRevision;
   const change: KeyChange = { main, sub, createRevision: 0, version: 0, lease: 0n };
-  countOutsized(state, main, key, known, undefined);
+  countOversized(state, main, key, known, undefined);
   const kind = RevisionKind.Deletion;
-  const revision = encodeRevision(arena, kind, known, startsAnew, change, key, NO_VALUE);
+  const revision = encodeRevision(arena, kind, known, restartsChain, change, key, NO_VALUE);
   map.put(Table.Revisions, encodeRevisionKey(main, sub), revision);
-  map.put(Table.Tombstones, key, encodeKeyRecord(arena, known, startsAnew, change));
+  map.put(Table.Tombstones, key, encodeKeyRecord(arena, known, restartsChain, change));
   map.delete(Table.Keys, key);
   state.keyCount -= 1;
   state.tombstoneCount += 1;

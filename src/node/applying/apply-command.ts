@@ -1,6 +1,6 @@
 /** Applies log entries to the store. Deterministic: every member gets the same result. */
 
-import type { Asker, SessionOpenRequest, WriteResult } from '../../../include/kvstore.ts';
+import type { Principal, SessionOpenRequest, WriteResult } from '../../../include/kvstore.ts';
 import {
   type Command,
   ErrorCode,
@@ -8,11 +8,11 @@ import {
   type InternalCommand,
   type LoggedCommand,
 } from '../../../include/rpc.ts';
-import { checkAccess, checkV2Write } from '../../kvstore/auth/check-access.ts';
+import { authorize, checkV2Write } from '../../kvstore/auth/check-access.ts';
 import { hasKeyRange } from '../../kvstore/reads/key-range.ts';
 import type { Store } from '../../kvstore/store.ts';
-import { isFull, isGrowth } from './full-store.ts';
-import { writeOf } from './write-of.ts';
+import { growsStore, hasNoSpaceAlarm } from './full-store.ts';
+import { unwrapCommand } from './write-of.ts';
 
 /** The result of applying a command. For a leader's internal command it is only the revision. */
 export type ApplyResult = WriteResult | ErrorCode;
@@ -22,14 +22,16 @@ export type ApplyResult = WriteResult | ErrorCode;
  * write returns its original result even if permissions have changed, because it did take effect.
  */
 export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
-  const asker = logged.type === FrameType.As ? logged.asker : undefined;
+  const principal = logged.type === FrameType.As ? logged.responder : undefined;
   const command = logged.type === FrameType.As ? logged.command : logged;
   switch (command.type) {
     case FrameType.Once: {
       const { mark, command: inner } = command;
       const { auth } = store;
-      const refusal = auth.status().isEnabled ? auth.claimSession(asker, mark.session) : 0;
-      return refusal !== 0 ? refusal : store.once(mark, () => applyWrite(store, inner, asker));
+      const rejection = auth.status().isEnabled ? auth.claimSession(principal, mark.session) : 0;
+      return rejection !== 0
+        ? rejection
+        : store.once(mark, () => applyWrite(store, inner, principal));
     }
     case FrameType.Expire:
     case FrameType.LeaseCheckpoint:
@@ -38,7 +40,7 @@ export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
     case FrameType.V2Expire:
       return applyInternal(store, command);
     default:
-      return applyWrite(store, command, asker);
+      return applyWrite(store, command, principal);
   }
 }
 
@@ -47,24 +49,25 @@ export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
  * Returns whether the command is ready. Skips the reading for a transaction that will not run.
  */
 export function prepareCommand(store: Store, logged: LoggedCommand): boolean {
-  const write = writeOf(logged);
+  const write = unwrapCommand(logged);
   if (write.type !== FrameType.Txn || !hasKeyRange(write.body)) return true;
-  const asker = logged.type === FrameType.As ? logged.asker : undefined;
+  const principal = logged.type === FrameType.As ? logged.responder : undefined;
   const command = logged.type === FrameType.As ? logged.command : logged;
-  if (command.type === FrameType.Once && store.deletions.isAnswered(command.mark)) return true;
-  return refusalOf(store, write, asker) !== 0 || store.prepareTxn(write.body);
+  if (command.type === FrameType.Once && store.deletions.hasCachedResponse(command.mark))
+    return true;
+  return rejectionOf(store, write, principal) !== 0 || store.prepareTxn(write.body);
 }
 
 /** Returns the error that permissions or a full store reject a write with, or 0. */
-function refusalOf(store: Store, command: Command, asker: Asker): ErrorCode | 0 {
-  const refusal = store.auth.status().isEnabled ? judge(store, command, asker) : 0;
-  if (refusal !== 0) return refusal;
-  return isFull(store) && isGrowth(command) ? ErrorCode.NoSpace : 0;
+function rejectionOf(store: Store, command: Command, principal: Principal): ErrorCode | 0 {
+  const rejection = store.auth.status().isEnabled ? judge(store, command, principal) : 0;
+  if (rejection !== 0) return rejection;
+  return hasNoSpaceAlarm(store) && growsStore(command) ? ErrorCode.NoSpace : 0;
 }
 
-function applyWrite(store: Store, command: Command, asker: Asker): ApplyResult {
-  const refusal = refusalOf(store, command, asker);
-  if (refusal !== 0) return refusal;
+function applyWrite(store: Store, command: Command, principal: Principal): ApplyResult {
+  const rejection = rejectionOf(store, command, principal);
+  if (rejection !== 0) return rejection;
   switch (command.type) {
     case FrameType.Put:
       return store.put(command.body);
@@ -79,7 +82,7 @@ function applyWrite(store: Store, command: Command, asker: Asker): ApplyResult {
     case FrameType.LeaseRevoke:
       return store.leaseRevoke(command.body);
     case FrameType.SessionOpen:
-      return openSession(store, command.body, asker);
+      return openSession(store, command.body, principal);
     case FrameType.SessionEnd:
       return store.sessionEnd(command.body);
     case FrameType.AlarmSet:
@@ -97,20 +100,20 @@ function applyWrite(store: Store, command: Command, asker: Asker): ApplyResult {
  * Authorizes a command and returns the error, or 0. Only its owner or root may end a session. An
  * operation on a v2 directory counts as an operation on everything in it.
  */
-function judge({ auth, v2 }: Store, command: Command, asker: Asker): ErrorCode | 0 {
+function judge({ auth, v2 }: Store, command: Command, principal: Principal): ErrorCode | 0 {
   if (command.type === FrameType.V2Write) {
     const { body } = command;
-    return auth.judge(() => checkV2Write(auth, asker, body, v2.isDirectory(body.path)));
+    return auth.runCheck(() => checkV2Write(auth, principal, body, v2.isDirectory(body.path)));
   }
-  const refusal = auth.judge(() => checkAccess(auth, asker, command));
-  if (refusal !== 0 || command.type !== FrameType.SessionEnd) return refusal;
-  return auth.claimSession(asker, command.body.session) && auth.checkRoot(asker);
+  const rejection = auth.runCheck(() => authorize(auth, principal, command));
+  if (rejection !== 0 || command.type !== FrameType.SessionEnd) return rejection;
+  return auth.claimSession(principal, command.body.session) && auth.checkRoot(principal);
 }
 
 /** Opens a session and records the principal as its owner. */
-function openSession(store: Store, request: SessionOpenRequest, asker: Asker): ApplyResult {
+function openSession(store: Store, request: SessionOpenRequest, principal: Principal): ApplyResult {
   const result = store.sessionOpen(request);
-  if (typeof result === 'object') store.auth.claimSession(asker, result.session);
+  if (typeof result === 'object') store.auth.claimSession(principal, result.session);
   return result;
 }
 

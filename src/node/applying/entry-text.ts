@@ -10,7 +10,7 @@ import {
 } from '../../../include/rpc.ts';
 import { decodeConfiguration } from '../../configuration.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
-import { writeOf } from './write-of.ts';
+import { unwrapCommand } from './write-of.ts';
 
 /** Summaries of commands that have no key. */
 const TEXTS: Readonly<Record<number, string>> = {
@@ -30,10 +30,10 @@ const TEXTS: Readonly<Record<number, string>> = {
 };
 
 /** Returns the first key that an entry writes, truncated, or else its kind in parentheses. */
-export function entryText({ type, data }: Entry): string {
+export function summarizeEntry({ type, data }: Entry): string {
   if (type === EntryType.Empty) return '(leader)';
   if (type === EntryType.Configuration) return membersText(data);
-  return writeText(writeOf(decodeCommand(data)));
+  return writeText(unwrapCommand(decodeCommand(data)));
 }
 
 /** Marks a joint configuration, which needs both majorities, differently from a simple one. */

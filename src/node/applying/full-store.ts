@@ -14,12 +14,12 @@ import {
 import { type Command, FrameType } from '../../../include/rpc.ts';
 
 /** Returns whether any member has a NOSPACE alarm. */
-export function isFull(store: Pick<Store, 'alarms'>): boolean {
+export function hasNoSpaceAlarm(store: Pick<Store, 'alarms'>): boolean {
   return store.alarms().some(({ kind }) => kind === AlarmKind.NoSpace);
 }
 
 /** Returns whether a write would grow the store. */
-export function isGrowth(command: Command): boolean {
+export function growsStore(command: Command): boolean {
   switch (command.type) {
     case FrameType.Put:
     case FrameType.LeaseGrant:
@@ -27,7 +27,7 @@ export function isGrowth(command: Command): boolean {
     case FrameType.Txn:
       return hasPut(command.body);
     case FrameType.V2Write:
-      return isTreeGrowth(command.body);
+      return growsV2Store(command.body);
     default:
       return false;
   }
@@ -41,7 +41,7 @@ function hasPut({ success, failure }: TxnRequest): boolean {
 }
 
 /** Returns whether a v2 write grows the store. Refreshing the TTL of an existing node does not. */
-function isTreeGrowth({ method, isRefresh, prevExist }: V2WriteRequest): boolean {
-  const isMoreTime = method === V2Method.Put && isRefresh && prevExist !== false;
-  return method !== V2Method.Delete && !isMoreTime;
+function growsV2Store({ method, isRefresh, prevExist }: V2WriteRequest): boolean {
+  const isTtlRefresh = method === V2Method.Put && isRefresh && prevExist !== false;
+  return method !== V2Method.Delete && !isTtlRefresh;
 }

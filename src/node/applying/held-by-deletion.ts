@@ -16,14 +16,14 @@ import { type Command, FrameType, type LoggedCommand } from '../../../include/rp
 import type { Store } from '../../kvstore/store.ts';
 
 /** Returns whether a command must wait, which also blocks all later entries. */
-export function isHeldUp(store: Store, logged: LoggedCommand): boolean {
+export function isBlockedByDeletion(store: Store, logged: LoggedCommand): boolean {
   const { deletions } = store;
   if (deletions.count() === 0) return false;
   switch (logged.type) {
     case FrameType.As:
-      return isHeldUp(store, logged.command);
+      return isBlockedByDeletion(store, logged.command);
     case FrameType.Once:
-      return !deletions.isAnswered(logged.mark) && isWriteHeldUp(store, logged.command);
+      return !deletions.hasCachedResponse(logged.mark) && isWriteBlocked(store, logged.command);
     case FrameType.Expire:
       return (
         deletions.count() >= DELETIONS_MAX ||
@@ -36,23 +36,23 @@ export function isHeldUp(store: Store, logged: LoggedCommand): boolean {
     case FrameType.V2Expire:
       return store.v2.isRemoving();
     default:
-      return isWriteHeldUp(store, logged);
+      return isWriteBlocked(store, logged);
   }
 }
 
-function isWriteHeldUp({ deletions, v2 }: Store, command: Command): boolean {
-  const isFull = deletions.count() >= DELETIONS_MAX;
+function isWriteBlocked({ deletions, v2 }: Store, command: Command): boolean {
+  const isAtLimit = deletions.count() >= DELETIONS_MAX;
   switch (command.type) {
     case FrameType.Put:
       return deletions.touches({ key: command.body.key, rangeEnd: NO_RANGE_END });
     case FrameType.DeleteRange:
-      return isFull || deletions.touches(command.body);
+      return isAtLimit || deletions.touches(command.body);
     case FrameType.Txn:
-      return isTxnHeldUp(deletions, command.body);
+      return isTxnBlocked(deletions, command.body);
     case FrameType.LeaseGrant:
       return deletions.touchesLease(command.body.id);
     case FrameType.LeaseRevoke:
-      return isFull || deletions.touchesLease(command.body.id);
+      return isAtLimit || deletions.touchesLease(command.body.id);
     case FrameType.Downgrade:
       // The result depends on which keys exist, and deletion progress differs between members.
       return true;
@@ -68,11 +68,11 @@ function isWriteHeldUp({ deletions, v2 }: Store, command: Command): boolean {
 }
 
 /** Returns whether an operation in either branch must wait. */
-function isTxnHeldUp(deletions: Deletions, { success, failure }: TxnRequest): boolean {
-  return [...success, ...failure].some((op) => isOpHeldUp(deletions, op));
+function isTxnBlocked(deletions: Deletions, { success, failure }: TxnRequest): boolean {
+  return [...success, ...failure].some((op) => isOpBlocked(deletions, op));
 }
 
-function isOpHeldUp(deletions: Deletions, op: TxnOp): boolean {
+function isOpBlocked(deletions: Deletions, op: TxnOp): boolean {
   switch (op.kind) {
     case OpKind.Range:
       return false;
@@ -82,6 +82,6 @@ function isOpHeldUp(deletions: Deletions, op: TxnOp): boolean {
       if (op.request.rangeEnd.length > 0 && deletions.count() >= DELETIONS_MAX) return true;
       return deletions.touches(op.request);
     case OpKind.Txn:
-      return isTxnHeldUp(deletions, op.request);
+      return isTxnBlocked(deletions, op.request);
   }
 }

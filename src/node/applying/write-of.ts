@@ -8,7 +8,7 @@ import {
 } from '../../../include/rpc.ts';
 
 /** Returns the write without its principal (As) and session sequence number (Once) wrappers. */
-export function writeOf(logged: LoggedCommand): Command | InternalCommand {
-  const said = logged.type === FrameType.As ? logged.command : logged;
-  return said.type === FrameType.Once ? said.command : said;
+export function unwrapCommand(logged: LoggedCommand): Command | InternalCommand {
+  const inner = logged.type === FrameType.As ? logged.command : logged;
+  return inner.type === FrameType.Once ? inner.command : inner;
 }

@@ -21,7 +21,7 @@ import {
 } from '../../../include/node.ts';
 import type { Clock, Timer } from '../../clock.ts';
 import type { AuditTrail } from './audit-notes.ts';
-import { AuditText } from './audit-text.ts';
+import { AuditBuffer } from './audit-text.ts';
 
 /** Only the file's owner may read the keys that it names. */
 const FILE_MODE = 0o600;
@@ -54,16 +54,16 @@ export class AuditFile implements AuditTrail {
   #file: FileHandle;
   #sizeBytes: number;
   /** Lines buffered for the next write. `#lineCount` counts them. */
-  #text = new AuditText();
+  #text = new AuditBuffer();
   /** Lines that are being written. Empty between writes. */
-  #leaving = new AuditText();
+  #writingText = new AuditBuffer();
   #lineCount = 0;
   #timer: Timer | undefined;
   #writing: Promise<void> | undefined;
   /** See AuditTrail. */
   droppedCount = 0;
   /** How many of the dropped lines have been reported in the audit log. */
-  #toldCount = 0;
+  #reportedCount = 0;
   #isFailing = false;
   /** The file ends in the middle of a line. */
   #isTorn = false;
@@ -80,9 +80,9 @@ export class AuditFile implements AuditTrail {
     this.#sizeBytes = size;
   }
 
-  begin(): AuditText | undefined {
+  begin(): AuditBuffer | undefined {
     if (this.#text.length > AUDIT_QUEUED_BYTES_MAX) {
-      if (this.droppedCount === this.#toldCount) this.#warn('its disk is too slow');
+      if (this.droppedCount === this.#reportedCount) this.#warn('its disk is too slow');
       this.droppedCount += 1;
       return undefined;
     }
@@ -136,7 +136,7 @@ export class AuditFile implements AuditTrail {
     const { bytes } = this.#text;
     const lineCount = this.#lineCount;
     this.#lineCount = 0;
-    [this.#text, this.#leaving] = [this.#leaving, this.#text];
+    [this.#text, this.#writingText] = [this.#writingText, this.#text];
     let offset = 0;
     try {
       if (this.#isTorn) await this.#file.write('\n');
@@ -145,22 +145,22 @@ export class AuditFile implements AuditTrail {
       }
       this.#isTorn = false;
       this.#sizeBytes += offset;
-      if (this.#sizeBytes >= this.#settings.fileBytesMax) await this.#putAside();
+      if (this.#sizeBytes >= this.#settings.fileBytesMax) await this.#rotate();
     } catch (cause) {
-      this.#lose(bytes.subarray(0, offset), lineCount);
+      this.#countDropped(bytes.subarray(0, offset), lineCount);
       if (!this.#isFailing) this.#warn(reasonOf(cause));
       this.#isFailing = true;
       return false;
     } finally {
-      this.#leaving.clear();
+      this.#writingText.clear();
     }
     this.#isFailing = false;
-    this.#tellDropped();
+    this.#reportDropped();
     return true;
   }
 
   /** Counts the lines that a failed write did not complete as dropped. */
-  #lose(written: Buffer, lineCount: number): void {
+  #countDropped(written: Buffer, lineCount: number): void {
     this.#sizeBytes += written.length;
     if (written.length > 0) this.#isTorn = written.at(-1) !== LINE_FEED;
     const kept = written.reduce((count, byte) => count + (byte === LINE_FEED ? 1 : 0), 0);
@@ -168,17 +168,17 @@ export class AuditFile implements AuditTrail {
   }
 
   /** Reports the number of dropped lines, once writes succeed and the buffer has space. */
-  #tellDropped(): void {
-    const dropped = this.droppedCount - this.#toldCount;
+  #reportDropped(): void {
+    const dropped = this.droppedCount - this.#reportedCount;
     if (dropped === 0 || this.#text.length > AUDIT_QUEUED_BYTES_MAX) return;
-    this.#toldCount = this.droppedCount;
+    this.#reportedCount = this.droppedCount;
     this.begin()?.ascii(`,"dropped":${dropped}`);
     this.end();
     this.#log.warn('audit log written again', { path: this.#settings.path, dropped });
   }
 
   /** Rotates the file. On failure, keeps the current file until it has grown by the limit again. */
-  async #putAside(): Promise<void> {
+  async #rotate(): Promise<void> {
     const { path } = this.#settings;
     this.#sizeBytes = 0;
     try {

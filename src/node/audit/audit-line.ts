@@ -13,11 +13,11 @@ import {
   V2Method,
 } from '../../../include/kvstore.ts';
 import { type Command, FrameType, type OwnRequest, type Reply } from '../../../include/rpc.ts';
-import type { AuditText } from './audit-text.ts';
+import type { AuditBuffer } from './audit-text.ts';
 
 /** Appends the fields of a request. @param reply shows which branch a transaction took */
 export function describeRequest(
-  out: AuditText,
+  out: AuditBuffer,
   request: OwnRequest,
   reply: Reply | undefined,
 ): void {
@@ -125,7 +125,7 @@ const CHANGES: Readonly<Record<AuthAction, string>> = {
   [AuthAction.TokenEnd]: 'token-end',
 };
 
-function describeChange(out: AuditText, request: AuthRequest): void {
+function describeChange(out: AuditBuffer, request: AuthRequest): void {
   out.ascii(`,"method":"${CHANGES[request.action]}"`);
   if ('user' in request) out.member('name', request.user);
   if ('role' in request) out.member('role', request.role);
@@ -141,7 +141,7 @@ function describeChange(out: AuditText, request: AuthRequest): void {
 }
 
 /** Appends the operations of the branch taken, or of both if the transaction did not run. */
-function addBranches(out: AuditText, txn: TxnRequest, reply: Reply | undefined): void {
+function addBranches(out: AuditBuffer, txn: TxnRequest, reply: Reply | undefined): void {
   if (reply?.type !== FrameType.Txn) return addOps(out, [...txn.success, ...txn.failure]);
   const { succeeded } = reply.body;
   out.ascii(`,"succeeded":${succeeded}`);
@@ -149,17 +149,17 @@ function addBranches(out: AuditText, txn: TxnRequest, reply: Reply | undefined):
 }
 
 /** Appends operations. Each starts with its number, so all other members can follow a comma. */
-function addOps(out: AuditText, ops: readonly TxnOp[]): void {
+function addOps(out: AuditBuffer, ops: readonly TxnOp[]): void {
   out.ascii(',"ops":[');
-  for (const [place, op] of ops.entries()) {
-    out.ascii(`${place === 0 ? '' : ','}{"op":${place + 1}`);
+  for (const [position, op] of ops.entries()) {
+    out.ascii(`${position === 0 ? '' : ','}{"op":${position + 1}`);
     describeOp(out, op);
     out.ascii('}');
   }
   out.ascii(']');
 }
 
-function describeOp(out: AuditText, op: TxnOp): void {
+function describeOp(out: AuditBuffer, op: TxnOp): void {
   switch (op.kind) {
     case OpKind.Put:
       return describeRequest(out, { type: FrameType.Put, body: op.request }, undefined);
@@ -205,11 +205,11 @@ function hasWrites({ success, failure }: TxnRequest, succeeded: boolean): boolea
   );
 }
 
-function addLease(out: AuditText, id: bigint): void {
+function addLease(out: AuditBuffer, id: bigint): void {
   out.ascii(`,"lease":"${id.toString(16)}"`);
 }
 
-function addKeys(out: AuditText, { key, rangeEnd }: KeySpan): void {
+function addKeys(out: AuditBuffer, { key, rangeEnd }: KeySpan): void {
   out.key('key', key);
   if (rangeEnd.length > 0) out.key('range_end', rangeEnd);
 }

@@ -6,7 +6,7 @@
  * response.
  */
 
-import { CLUSTER, type Asker as Who } from '../../../include/kvstore.ts';
+import { CLUSTER, type Principal } from '../../../include/kvstore.ts';
 import type { AuditLevel } from '../../../include/node.ts';
 import {
   ERRORS,
@@ -16,13 +16,13 @@ import {
   type Reply,
 } from '../../../include/rpc.ts';
 import { describeRequest, isChange } from './audit-line.ts';
-import type { AuditText } from './audit-text.ts';
+import type { AuditBuffer } from './audit-text.ts';
 
 /** The destination of audit lines. */
 export type AuditTrail = {
   readonly level: AuditLevel;
   /** Starts a line; append JSON members, each after a comma. Undefined if the line is dropped. */
-  readonly begin: () => AuditText | undefined;
+  readonly begin: () => AuditBuffer | undefined;
   /** Lines dropped since start-up. */
   readonly droppedCount: number;
   readonly end: () => void;
@@ -31,19 +31,23 @@ export type AuditTrail = {
 };
 
 /** An in-flight request. `request` is undefined if it was rejected before it was decoded. */
-type Note = { readonly request: OwnRequest | undefined; readonly who: Who; readonly from: string };
+type PendingRequest = {
+  readonly request: OwnRequest | undefined;
+  readonly principal: Principal;
+  readonly from: string;
+};
 
 /** The in-flight requests of one connection. */
-export class AuditNotes {
+export class ConnectionAudit {
   readonly #trail: AuditTrail;
   readonly #remote: string;
-  readonly #notes: Map<number, Note> = new Map();
+  readonly #pending: Map<number, PendingRequest> = new Map();
   /** The session that the connection opened most recently. */
   #session = 0;
   /** The user and origin of the previous line, and their cached JSON encoding. */
   #user: string | undefined = '';
   #from = '';
-  #asker = askerMembers('', '');
+  #principalJson = encodePrincipal('', '');
 
   /** @param remote the connection's remote address */
   constructor(trail: AuditTrail, remote: string) {
@@ -52,29 +56,33 @@ export class AuditNotes {
   }
 
   /** Records a new request. @param from the client's address, if it is not the connection's */
-  begin(id: number, request: OwnRequest, who: Who, from = this.#remote): void {
-    this.#notes.set(id, { request, who, from });
+  begin(id: number, request: OwnRequest, principal: Principal, from = this.#remote): void {
+    this.#pending.set(id, { request, principal, from });
   }
 
-  answered(id: number, reply: Reply): void {
+  responded(id: number, reply: Reply): void {
     const { level } = this.#trail;
-    const note = this.#take(id);
+    const pending = this.#take(id);
     if (reply.type === FrameType.SessionOpen) this.#session = reply.body.session;
-    if (note?.request === undefined || level === 'refusals') return;
-    if (level === 'writes' && !this.#isChange(note.request, reply)) return;
-    this.#add(note, reply, 'ok');
+    if (pending?.request === undefined || level === 'refusals') return;
+    if (level === 'writes' && !this.#isChange(pending.request, reply)) return;
+    this.#add(pending, reply, 'ok');
   }
 
   /** Logs a rejected request, even if it was rejected before it was decoded. */
-  refused(id: number, code: ErrorCode): void {
+  rejected(id: number, code: ErrorCode): void {
     const outcome = ERRORS.get(code)?.name ?? String(code);
-    const note = this.#take(id) ?? { request: undefined, who: undefined, from: this.#remote };
-    this.#add(note, undefined, outcome);
+    const pending = this.#take(id) ?? {
+      request: undefined,
+      principal: undefined,
+      from: this.#remote,
+    };
+    this.#add(pending, undefined, outcome);
   }
 
   /** Forgets a redirected request. The member that serves it logs it. */
   redirected(id: number): void {
-    this.#notes.delete(id);
+    this.#pending.delete(id);
   }
 
   /** Like isChange, but ignores the automatic end of the connection's own session. */
@@ -85,22 +93,26 @@ export class AuditNotes {
     return isChange(request, reply);
   }
 
-  #take(id: number): Note | undefined {
-    const note = this.#notes.get(id);
-    if (note !== undefined) this.#notes.delete(id);
-    return note;
+  #take(id: number): PendingRequest | undefined {
+    const pending = this.#pending.get(id);
+    if (pending !== undefined) this.#pending.delete(id);
+    return pending;
   }
 
-  #add({ request, who, from }: Note, reply: Reply | undefined, outcome: string): void {
+  #add(
+    { request, principal, from }: PendingRequest,
+    reply: Reply | undefined,
+    outcome: string,
+  ): void {
     const out = this.#trail.begin();
     if (out === undefined) return;
-    const user = userOf(request, who);
+    const user = userOf(request, principal);
     if (from !== this.#from || user !== this.#user) {
       this.#from = from;
       this.#user = user;
-      this.#asker = askerMembers(user, from);
+      this.#principalJson = encodePrincipal(user, from);
     }
-    out.copy(this.#asker);
+    out.copy(this.#principalJson);
     if (request !== undefined) describeRequest(out, request, reply);
     if (reply !== undefined) {
       out.ascii(',"revision":');
@@ -114,13 +126,13 @@ export class AuditNotes {
 }
 
 /** Returns the user (for a login, the claimed one): '' if anonymous, undefined for the cluster. */
-function userOf(request: OwnRequest | undefined, who: Who): string | undefined {
+function userOf(request: OwnRequest | undefined, principal: Principal): string | undefined {
   if (request?.type === FrameType.Login) return 'user' in request.body ? request.body.user : '';
-  return who === CLUSTER ? undefined : (who?.user ?? '');
+  return principal === CLUSTER ? undefined : (principal?.user ?? '');
 }
 
-function askerMembers(user: string | undefined, from: string): Buffer {
+function encodePrincipal(user: string | undefined, from: string): Buffer {
   const named = user === '' ? '' : `,"user":${JSON.stringify(user)}`;
-  const who = user === undefined ? ',"cluster":true' : named;
-  return Buffer.from(`${who},"from":${JSON.stringify(from)}`);
+  const principal = user === undefined ? ',"cluster":true' : named;
+  return Buffer.from(`${principal},"from":${JSON.stringify(from)}`);
 }

@@ -16,7 +16,7 @@ const BACKSLASH = 0x5c;
 const HIDDEN = /[\p{Cc}\p{Cf}]/u;
 
 /** An append-only text buffer. */
-export class AuditText {
+export class AuditBuffer {
   #bytes = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   #length = 0;
 
@@ -39,7 +39,7 @@ export class AuditText {
 
   /** Appends ASCII text without escaping. Use it only for literals and numbers. */
   ascii(text: string): void {
-    const bytes = this.#room(text.length);
+    const bytes = this.#reserve(text.length);
     const start = this.#length;
     for (let at = 0; at < text.length; at += 1) bytes[start + at] = text.charCodeAt(at);
     this.#length = start + text.length;
@@ -49,7 +49,7 @@ export class AuditText {
   count(number: number): void {
     let digits = 1;
     for (let rest = number; rest >= 10; rest /= 10) digits += 1;
-    const bytes = this.#room(digits);
+    const bytes = this.#reserve(digits);
     this.#length += digits;
     let rest = number;
     for (let at = this.#length - 1; digits > 0; at -= 1, digits -= 1) {
@@ -60,7 +60,7 @@ export class AuditText {
 
   /** Appends text that is already encoded. */
   copy(text: Buffer): void {
-    const bytes = this.#room(text.length);
+    const bytes = this.#reserve(text.length);
     bytes.set(text, this.#length);
     this.#length += text.length;
   }
@@ -69,7 +69,7 @@ export class AuditText {
   string(text: string): void {
     const json = JSON.stringify(text);
     // A UTF-16 code unit takes at most three bytes in UTF-8.
-    const bytes = this.#room(json.length * 3);
+    const bytes = this.#reserve(json.length * 3);
     this.#length += bytes.write(json, this.#length);
   }
 
@@ -95,7 +95,7 @@ export class AuditText {
 
   /** Appends the key if no byte needs JSON escaping, and returns whether it did. */
   #plain(key: Buffer): boolean {
-    const bytes = this.#room(key.length);
+    const bytes = this.#reserve(key.length);
     const start = this.#length;
     for (let at = 0; at < key.length; at += 1) {
       const byte = key[at]!;
@@ -106,7 +106,7 @@ export class AuditText {
     return true;
   }
 
-  #room(count: number): Buffer {
+  #reserve(count: number): Buffer {
     const least = this.#length + count;
     if (least > this.#bytes.length) {
       const larger = Buffer.allocUnsafeSlow(Math.max(least, 2 * this.#bytes.length));

@@ -18,11 +18,11 @@ export type Write = { readonly data: Buffer; readonly command: Command | OnceCom
  */
 export function completeWrite(member: Member, write: Write): Write | undefined {
   const { data, command } = write;
-  const asked = command.type === FrameType.Once ? command.command : command;
+  const requested = command.type === FrameType.Once ? command.command : command;
   const { v2Clock } = member.serving;
-  if (asked.type === FrameType.V2Write && !v2Clock.isLeading) return undefined;
-  const inner = complete(member, data, asked);
-  if (inner === asked) return write;
+  if (requested.type === FrameType.V2Write && !v2Clock.isLeading) return undefined;
+  const inner = complete(member, data, requested);
+  if (inner === requested) return write;
   const completed: Command | OnceCommand =
     command.type === FrameType.Once ? { ...command, command: inner } : inner;
   const isStamped = inner.type === FrameType.V2Write;
@@ -40,7 +40,7 @@ function complete(member: Member, data: Buffer, command: Command): Command {
   const { id, ttlSeconds } = command.body;
   if (id !== 0n && ttlSeconds >= leaseTtlSecondsMin) return command;
   const body = {
-    id: id === 0n ? drawLeaseId(member) : id,
+    id: id === 0n ? generateLeaseId(member) : id,
     ttlSeconds: Math.max(ttlSeconds, leaseTtlSecondsMin),
   };
   return { type: FrameType.LeaseGrant, body };
@@ -51,7 +51,7 @@ function complete(member: Member, data: Buffer, command: Command): Command {
  * the id as a number (CoreDNS uses the low 32 bits as a TTL). A collision with an in-flight grant
  * is very unlikely, and is rejected at apply time like a duplicate client-chosen id.
  */
-function drawLeaseId({ options: { random }, store }: Member): bigint {
+function generateLeaseId({ options: { random }, store }: Member): bigint {
   for (;;) {
     const id = (BigInt(random.below(2 ** 31)) << 32n) | BigInt(random.below(2 ** 32));
     if (id !== 0n && store.lease(id) === undefined) return id;

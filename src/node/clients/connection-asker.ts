@@ -5,11 +5,7 @@
  * the id is reused. A CANCEL that crosses the response therefore has no effect.
  */
 
-import {
-  type Identity,
-  STALLED_ALARM_VERSION,
-  type Asker as Who,
-} from '../../../include/kvstore.ts';
+import { type Identity, type Principal, STALLED_ALARM_VERSION } from '../../../include/kvstore.ts';
 import {
   CLIENT_INFLIGHT_MAX,
   CLIENT_QUEUED_BYTES_PAUSE,
@@ -23,39 +19,39 @@ import { writeError, writeRedirect } from '../../rpc/codecs/connection.ts';
 import { writeReply } from '../../rpc/codecs/reply.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { isLargeReply, LargeReply } from '../../rpc/connections/large-reply.ts';
-import { AuditNotes, type AuditTrail } from '../audit/audit-notes.ts';
+import { type AuditTrail, ConnectionAudit } from '../audit/audit-notes.ts';
 import type { Member } from '../member/member.ts';
-import type { Asker } from '../requests/asker.ts';
+import type { Responder } from '../requests/asker.ts';
 import type { Joiner } from './joiner.ts';
 
 /** The responder and login state of one client connection. */
-export class ClientAsker implements Asker {
+export class ClientResponder implements Responder {
   readonly #member: Member;
   readonly connection: Connection;
   readonly #cancelled: Set<number> = new Set();
   /** The user that has logged in. */
   identity: Identity | undefined;
   /** Returns whether the login is still valid. A token login ends when its token does. */
-  holds: () => boolean = () => true;
+  isLoginValid: () => boolean = () => true;
   /** The client is a gateway and may act on behalf of users. */
   isGateway = false;
   /** Set after a login as a joining server. */
   joiner: Joiner | undefined;
   /** The connection's requests for the audit log. Undefined if there is no audit log. */
-  readonly notes: AuditNotes | undefined;
+  readonly audit: ConnectionAudit | undefined;
 
   constructor(member: Member, connection: Connection, trail: AuditTrail | undefined) {
     this.#member = member;
     this.connection = connection;
-    this.notes = trail && new AuditNotes(trail, connection.remote);
+    this.audit = trail && new ConnectionAudit(trail, connection.remote);
   }
 
   /** The principal: the logged-in user, else the client certificate's CN, else undefined. */
-  get who(): Who {
+  get principal(): Principal {
     if (this.identity !== undefined) return this.identity;
-    const { guest } = this.connection;
+    const { accepted } = this.connection;
     // A peer certificate names no user. The members' gateways log in instead.
-    const user = guest?.isPeer === true ? '' : (guest?.certificate?.commonName ?? '');
+    const user = accepted?.isPeer === true ? '' : (accepted?.certificate?.commonName ?? '');
     const { isEnabled, revision } = this.#member.store.auth.status();
     if (user === '' || !isEnabled) return undefined;
     return { user, authRevision: revision, isVouchedFor: false };
@@ -68,13 +64,13 @@ export class ClientAsker implements Asker {
   }
 
   /** Returns the responder for a request that a gateway makes on behalf of a principal. */
-  as(who: Who, from: string | undefined): Asker {
+  onBehalfOf(principal: Principal, from: string | undefined): Responder {
     return {
-      ...{ who, from },
+      ...{ principal, from },
       isGone: (id) => this.isGone(id),
       isFull: () => this.isFull(),
-      answer: (id, reply) => this.answer(id, reply),
-      refuse: (id, code, detail) => this.refuse(id, code, detail),
+      respond: (id, reply) => this.respond(id, reply),
+      reject: (id, code, detail) => this.reject(id, code, detail),
       redirect: (id, to) => this.redirect(id, to),
     };
   }
@@ -100,8 +96,8 @@ export class ClientAsker implements Asker {
   }
 
   /** Sends a response. Safe to call after the connection has closed. */
-  answer(id: number, reply: Reply): void {
-    this.notes?.answered(id, reply);
+  respond(id: number, reply: Reply): void {
+    this.audit?.responded(id, reply);
     if (reply.type === FrameType.Range && isLargeReply(reply.body)) {
       const isGone = (): boolean => this.isGone(id);
       const large = new LargeReply(this.connection, id, reply.body, isGone);
@@ -117,16 +113,16 @@ export class ClientAsker implements Asker {
     }
   }
 
-  refuse(id: number, code: ErrorCode, detail: string | undefined): void {
-    this.notes?.refused(id, code);
+  reject(id: number, code: ErrorCode, detail: string | undefined): void {
+    this.audit?.rejected(id, code);
     this.begin(id);
-    if (code === ErrorCode.TooManyRequests) this.#member.metrics.refusedRequests += 1;
+    if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
     const text = detail ?? new KvorumError(code).message;
     writeError(this.connection.writer, id, code, text);
   }
 
   redirect(id: number, to: Redirect): void {
-    this.notes?.redirected(id);
+    this.audit?.redirected(id);
     this.begin(id);
     writeRedirect(this.connection.writer, id, to);
   }

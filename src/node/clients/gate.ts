@@ -7,15 +7,15 @@
  */
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { AuthAction, CLUSTER, type Identity, type Asker as Who } from '../../../include/kvstore.ts';
+import { AuthAction, CLUSTER, type Identity, type Principal } from '../../../include/kvstore.ts';
 import { Role } from '../../../include/node.ts';
 import {
   ErrorCode,
+  type ForwardedPrincipal,
   FrameType,
   LoginMethod,
   type LoginRequest,
   type LoginResult,
-  type SpokenFor,
   TOKEN_BYTES_MAX,
 } from '../../../include/rpc.ts';
 import type { Timer } from '../../clock.ts';
@@ -24,22 +24,22 @@ import { encodeCommand } from '../../rpc/codecs/command.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import type { AuditTrail } from '../audit/audit-notes.ts';
-import type { Jwt, Proof } from '../identity/jwt.ts';
+import type { Jwt, VerifiedToken } from '../identity/jwt.ts';
 import { Logins } from '../identity/logins.ts';
-import { digestOf, TOKEN_TICKS, TOKEN_TTL_MS, TokenClock } from '../identity/token-clock.ts';
+import { digestOf, TOKEN_TICKS, TOKEN_TTL_MS, TokenExpiry } from '../identity/token-clock.ts';
 import type { Member } from '../member/member.ts';
-import { type Asker, PATIENT } from '../requests/asker.ts';
-import type { ClientAsker } from './connection-asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../requests/asker.ts';
+import type { ClientResponder } from './connection-asker.ts';
 import { admitJoiner, configurationFor, type Joiner } from './joiner.ts';
-import { requestRead } from './requests.ts';
+import { handleRead } from './requests.ts';
 
 /** Random bytes in a token: 128 bits. */
-const TOKEN_DRAWN_BYTES = 16;
+const TOKEN_RANDOM_BYTES = 16;
 
 const NO_SECRET = Buffer.alloc(0);
 
 /** A node's authentication and audit settings. */
-export type GateOptions = {
+export type AuthenticatorOptions = {
   /** The secret that the node's own gateways log in with. If omitted, they cannot. */
   readonly gatewaySecret?: Buffer | undefined;
   /** Default: TOKEN_TTL_MS. */
@@ -51,29 +51,29 @@ export type GateOptions = {
   /** The bcrypt cost of new password hashes. Default: BCRYPT_COST. */
   readonly bcryptCost?: number | undefined;
   /** The password verifier. A simulator replaces it. */
-  readonly passwords?: Pick<Passwords, 'isRight' | 'close'>;
+  readonly passwords?: Pick<Passwords, 'verify' | 'close'>;
 };
 
 /** A login by name and password. */
-type Password = Extract<LoginRequest, { readonly method: typeof LoginMethod.Password }>;
+type PasswordLogin = Extract<LoginRequest, { readonly method: typeof LoginMethod.Password }>;
 
 /** Receives a token's user, and a function that returns whether the token is still valid. */
-type OnOwner = (who: Identity, holds: () => boolean) => void;
+type OnAuthenticated = (principal: Identity, isValid: () => boolean) => void;
 
 /** The authenticator of one member. */
-export class Gate {
+export class Authenticator {
   readonly #member: Member;
-  readonly #options: GateOptions;
+  readonly #options: AuthenticatorOptions;
   readonly #tls: PortTls | undefined;
-  readonly #passwords: Pick<Passwords, 'isRight' | 'close'>;
+  readonly #passwords: Pick<Passwords, 'verify' | 'close'>;
   readonly #logins: Logins;
-  readonly #tokens: TokenClock;
+  readonly #tokens: TokenExpiry;
   /** Connections that have logged in. */
-  readonly #known: WeakSet<Connection> = new WeakSet();
+  readonly #authenticated: WeakSet<Connection> = new WeakSet();
   readonly #timers: readonly Timer[];
 
   /** @param tls how the member's port verifies peers; undefined for plaintext */
-  constructor(member: Member, options: GateOptions = {}, tls?: PortTls) {
+  constructor(member: Member, options: AuthenticatorOptions = {}, tls?: PortTls) {
     const { store, raft } = member;
     const { clock, log, transport } = member.options;
     const ttlMs = options.tokenTtlMs ?? TOKEN_TTL_MS;
@@ -84,10 +84,10 @@ export class Gate {
     this.#logins = new Logins({
       auth: store.auth,
       clock,
-      isRight: (password, hash) => this.#passwords.isRight(password, hash),
+      isRight: (password, hash) => this.#passwords.verify(password, hash),
       bcryptCost: options.bcryptCost ?? BCRYPT_COST,
     });
-    this.#tokens = new TokenClock({
+    this.#tokens = new TokenExpiry({
       auth: store.auth,
       raft,
       nowMs: () => clock.nowMs(),
@@ -98,7 +98,9 @@ export class Gate {
     const ticker = clock.every(Math.ceil(ttlMs / TOKEN_TICKS), () => {
       if (!member.isStopped && !member.isInstalling) this.#tokens.tick();
     });
-    this.#timers = [ticker, options.jwt?.follow(clock, log)].filter((timer) => timer !== undefined);
+    this.#timers = [ticker, options.jwt?.watchKeyFiles(clock, log)].filter(
+      (timer) => timer !== undefined,
+    );
   }
 
   /** The audit log, if there is one. */
@@ -107,18 +109,18 @@ export class Gate {
   }
 
   /** Returns whether a connection may see cluster details: it has logged in, or auth is off. */
-  mayKnow(connection: Connection): boolean {
-    return !this.#member.store.auth.status().isEnabled || this.#known.has(connection);
+  maySeeCluster(connection: Connection): boolean {
+    return !this.#member.store.auth.status().isEnabled || this.#authenticated.has(connection);
   }
 
   /** Returns whether a client's login is still valid. Always true if auth is disabled. */
-  mayGoOn(asker: ClientAsker): boolean {
-    return asker.holds() || !this.#member.store.auth.status().isEnabled;
+  isLoginValid(responder: ClientResponder): boolean {
+    return responder.isLoginValid() || !this.#member.store.auth.status().isEnabled;
   }
 
   /** Records the token uses that another member reports. */
-  hear(digests: readonly Buffer[]): void {
-    this.#tokens.hear(digests);
+  recordTokenUses(digests: readonly Buffer[]): void {
+    this.#tokens.recordPeerUses(digests);
   }
 
   /** Stops the timers and pending password checks, and closes the audit log. */
@@ -129,89 +131,96 @@ export class Gate {
   }
 
   /** Authenticates a connection and sends the response. */
-  logIn(asker: ClientAsker, id: number, login: LoginRequest): void {
+  logIn(responder: ClientResponder, id: number, login: LoginRequest): void {
     const { store, isStopped } = this.#member;
-    if (isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-    if (login.method === LoginMethod.Gateway) return this.#admitGateway(asker, id, login.secret);
+    if (isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+    if (login.method === LoginMethod.Gateway)
+      return this.#admitGateway(responder, id, login.secret);
     const { isEnabled } = store.auth.status();
-    if (!isEnabled) return asker.refuse(id, ErrorCode.AuthNotEnabled, undefined);
-    if (login.method === LoginMethod.Password) return this.#checkPassword(asker, id, login);
-    if (login.method === LoginMethod.Joiner) return this.#admitJoiner(asker, id, login);
-    this.whoHas(
+    if (!isEnabled) return responder.reject(id, ErrorCode.AuthNotEnabled, undefined);
+    if (login.method === LoginMethod.Password) return this.#checkPassword(responder, id, login);
+    if (login.method === LoginMethod.Joiner) return this.#admitJoiner(responder, id, login);
+    this.resolveToken(
       login.token,
-      (who, holds) => this.#settle(asker, id, who, holds),
-      (refusal) => asker.refuse(id, refusal, undefined),
+      (principal, isValid) => this.#completeLogin(responder, id, principal, isValid),
+      (rejection) => responder.reject(id, rejection, undefined),
     );
   }
 
   /** Answers a joiner's MEMBER_LIST with its own member. */
-  listJoiner(asker: Asker, id: number, joiner: Joiner): void {
+  listJoiner(responder: Responder, id: number, joiner: Joiner): void {
     const { store } = this.#member;
     const configuration = configurationFor(joiner, store.applied().configuration);
-    if (configuration === undefined) return asker.refuse(id, ErrorCode.MemberNotFound, undefined);
+    if (configuration === undefined)
+      return responder.reject(id, ErrorCode.MemberNotFound, undefined);
     const body = { ...this.#member.header(store.revision()), configuration };
-    asker.answer(id, { type: FrameType.MemberList, body });
+    responder.respond(id, { type: FrameType.MemberList, body });
   }
 
   /** Resolves a token to its user, catching up first if necessary. Rejects an invalid token. */
-  whoHas(token: string, then: OnOwner, refuse: (code: ErrorCode) => void): void {
-    if (token.length > TOKEN_BYTES_MAX) return refuse(ErrorCode.InvalidAuthToken);
+  resolveToken(token: string, then: OnAuthenticated, reject: (code: ErrorCode) => void): void {
+    if (token.length > TOKEN_BYTES_MAX) return reject(ErrorCode.InvalidAuthToken);
     const { jwt } = this.#options;
-    if (jwt !== undefined) return this.#whoIsNamed(jwt, token, then, refuse);
+    if (jwt !== undefined) return this.#resolveJwt(jwt, token, then, reject);
     const digest = digestOf(token);
-    const holds = (): boolean => this.#ownerOf(digest) !== undefined;
+    const isValid = (): boolean => this.#ownerOf(digest) !== undefined;
     const found = this.#ownerOf(digest);
-    if (found !== undefined) return then(found, holds);
-    this.#catchUp((refusal) => {
-      const owner = refusal === 0 ? this.#ownerOf(digest) : undefined;
-      if (owner !== undefined) then(owner, holds);
-      else refuse(refusal || ErrorCode.InvalidAuthToken);
+    if (found !== undefined) return then(found, isValid);
+    this.#catchUp((rejection) => {
+      const owner = rejection === 0 ? this.#ownerOf(digest) : undefined;
+      if (owner !== undefined) then(owner, isValid);
+      else reject(rejection || ErrorCode.InvalidAuthToken);
     });
   }
 
-  #whoIsNamed(jwt: Jwt, token: string, then: OnOwner, refuse: (code: ErrorCode) => void): void {
+  #resolveJwt(
+    jwt: Jwt,
+    token: string,
+    then: OnAuthenticated,
+    reject: (code: ErrorCode) => void,
+  ): void {
     const { clock } = this.#member.options;
-    const settle = (proof: Proof | undefined): void => {
+    const settle = (proof: VerifiedToken | undefined): void => {
       const { auth } = this.#member.store;
-      const refusal = proof && auth.checkUser(proof.identity);
-      if (proof !== undefined && refusal === 0) {
-        then(proof.identity, () => jwt.holds(proof, clock.wallMs()));
-      } else refuse(refusal || ErrorCode.InvalidAuthToken);
+      const rejection = proof && auth.checkUser(proof.identity);
+      if (proof !== undefined && rejection === 0) {
+        then(proof.identity, () => jwt.isValid(proof, clock.wallMs()));
+      } else reject(rejection || ErrorCode.InvalidAuthToken);
       this.#member.schedulePump();
     };
-    const known = jwt.known(token, clock.wallMs());
+    const known = jwt.cached(token, clock.wallMs());
     if (known === undefined) void jwt.read(token, clock.wallMs()).then(settle);
     else settle(known);
   }
 
-  /** Returns the principal that a gateway names directly. `whoHas` resolves tokens. */
-  whoIs(asker: Exclude<SpokenFor, { readonly token: string }>): Who {
-    if (asker === CLUSTER) return CLUSTER;
-    if (asker.user === '') return undefined;
-    const authRevision = asker.authRevision || this.#member.store.auth.status().revision;
-    return { user: asker.user, authRevision, isVouchedFor: true };
+  /** Returns the principal that a gateway names directly. `resolveToken` resolves tokens. */
+  resolvePrincipal(responder: Exclude<ForwardedPrincipal, { readonly token: string }>): Principal {
+    if (responder === CLUSTER) return CLUSTER;
+    if (responder.user === '') return undefined;
+    const authRevision = responder.authRevision || this.#member.store.auth.status().revision;
+    return { user: responder.user, authRevision, isVouchedFor: true };
   }
 
   #ownerOf(digest: Buffer): Identity | undefined {
     const { auth } = this.#member.store;
     const user = auth.tokenUser(digest);
     if (user === undefined) return undefined;
-    this.#tokens.used(digest);
+    this.#tokens.recordUse(digest);
     return { user, authRevision: auth.status().revision, isVouchedFor: false };
   }
 
-  #checkPassword(asker: ClientAsker, id: number, login: Password): void {
+  #checkPassword(responder: ClientResponder, id: number, login: PasswordLogin): void {
     const { auth } = this.#member.store;
     const { user, password, wantsToken } = login;
     // Read the revision before the hash, so that a concurrent password change ends this login.
     const authRevision = auth.status().revision;
     const identity = { user, authRevision, isVouchedFor: false };
-    const end = (refusal: ErrorCode | 0): void => {
-      if (refusal !== 0) asker.refuse(id, refusal, undefined);
-      else if (wantsToken) this.#grantToken(asker, id, identity);
-      else this.#settle(asker, id, identity);
+    const end = (rejection: ErrorCode | 0): void => {
+      if (rejection !== 0) responder.reject(id, rejection, undefined);
+      else if (wantsToken) this.#grantToken(responder, id, identity);
+      else this.#completeLogin(responder, id, identity);
     };
-    const origin = asker.isGateway ? login.origin : asker.origin;
+    const origin = responder.isGateway ? login.origin : responder.origin;
     this.#logins.check({ user, password, origin }, (then) => this.#catchUp(then), end);
   }
 
@@ -219,63 +228,72 @@ export class Gate {
    * Issues a token. A stored token is valid on every member once its entry is applied. A follower
    * redirects the client only after it has verified the password.
    */
-  #grantToken(asker: ClientAsker, id: number, identity: Identity): void {
+  #grantToken(responder: ClientResponder, id: number, identity: Identity): void {
     const { jwt } = this.#options;
     if (jwt !== undefined) {
       void jwt.sign(identity, this.#member.options.clock.wallMs()).then((token = '') => {
         const { user, authRevision } = identity;
-        if (token === '') asker.refuse(id, ErrorCode.InvalidAuthManagement, undefined);
-        else this.#answer(asker, id, { user, authRevision, token, secret: NO_SECRET });
+        if (token === '') responder.reject(id, ErrorCode.InvalidAuthManagement, undefined);
+        else this.#respond(responder, id, { user, authRevision, token, secret: NO_SECRET });
       });
       return;
     }
     const { raft, proposer } = this.#member;
-    if (raft.role !== Role.Leader) return this.#member.redirect(asker, id);
-    const token = randomBytes(TOKEN_DRAWN_BYTES).toString('base64url');
+    if (raft.role !== Role.Leader) return this.#member.redirect(responder, id);
+    const token = randomBytes(TOKEN_RANDOM_BYTES).toString('base64url');
     const { user, authRevision } = identity;
     const digest = digestOf(token);
     const body = { action: AuthAction.TokenGrant, user, authRevision, digest } as const;
     const command = {
       type: FrameType.As,
-      asker: CLUSTER,
+      responder: CLUSTER,
       command: { type: FrameType.Auth, body },
     } as const;
-    const granted: Asker = {
-      isGone: (of) => asker.isGone(of),
-      isFull: () => asker.isFull(),
-      answer: () => this.#answer(asker, id, { user, authRevision, token, secret: NO_SECRET }),
-      refuse: (of, code, detail) => asker.refuse(of, code, detail),
-      redirect: (of, to) => asker.redirect(of, to),
+    const granted: Responder = {
+      isGone: (of) => responder.isGone(of),
+      isFull: () => responder.isFull(),
+      respond: () => this.#respond(responder, id, { user, authRevision, token, secret: NO_SECRET }),
+      reject: (of, code, detail) => responder.reject(of, code, detail),
+      redirect: (of, to) => responder.redirect(of, to),
     };
     proposer.proposeFor(granted, id, encodeCommand(command), command);
   }
 
-  #admitGateway(asker: ClientAsker, id: number, secret: Buffer): void {
+  #admitGateway(responder: ClientResponder, id: number, secret: Buffer): void {
     const { auth } = this.#member.store;
-    const isOwn = isSame(secret, this.#options.gatewaySecret);
-    if (!isOwn && !isSame(secret, auth.secret())) {
-      return asker.refuse(id, ErrorCode.AuthFailed, undefined);
+    const isOwn = secretsMatch(secret, this.#options.gatewaySecret);
+    if (!isOwn && !secretsMatch(secret, auth.secret())) {
+      return responder.reject(id, ErrorCode.AuthFailed, undefined);
     }
-    asker.isGateway = true;
-    this.#known.add(asker.connection);
+    responder.isGateway = true;
+    this.#authenticated.add(responder.connection);
     const known = isOwn ? auth.secret() : undefined;
-    this.#answer(asker, id, { user: '', authRevision: 0, token: '', secret: known ?? NO_SECRET });
+    this.#respond(responder, id, {
+      user: '',
+      authRevision: 0,
+      token: '',
+      secret: known ?? NO_SECRET,
+    });
   }
 
   /** The reply's header has the cluster id, so it is sent only if the joiner has a member. */
-  #admitJoiner(asker: ClientAsker, id: number, place: Pick<Joiner, 'address' | 'port'>): void {
-    const joiner = admitJoiner(place, asker.connection.guest, this.#tls);
+  #admitJoiner(
+    responder: ClientResponder,
+    id: number,
+    place: Pick<Joiner, 'address' | 'port'>,
+  ): void {
+    const joiner = admitJoiner(place, responder.connection.accepted, this.#tls);
     if (joiner === undefined) {
-      const why = 'kvorum: joining needs a peer certificate that is valid for the peer address';
-      return asker.refuse(id, ErrorCode.PermissionDenied, why);
+      const reason = 'kvorum: joining needs a peer certificate that is valid for the peer address';
+      return responder.reject(id, ErrorCode.PermissionDenied, reason);
     }
-    this.#catchUp((refusal) => {
-      if (refusal !== 0) return asker.refuse(id, refusal, undefined);
+    this.#catchUp((rejection) => {
+      if (rejection !== 0) return responder.reject(id, rejection, undefined);
       if (configurationFor(joiner, this.#member.store.applied().configuration) === undefined) {
-        return asker.refuse(id, ErrorCode.MemberNotFound, undefined);
+        return responder.reject(id, ErrorCode.MemberNotFound, undefined);
       }
-      asker.joiner = joiner;
-      this.#answer(asker, id, { user: '', authRevision: 0, token: '', secret: NO_SECRET });
+      responder.joiner = joiner;
+      this.#respond(responder, id, { user: '', authRevision: 0, token: '', secret: NO_SECRET });
     });
   }
 
@@ -283,38 +301,43 @@ export class Gate {
    * Completes a login. A gateway only verifies credentials, so its connection keeps its identity.
    * @param holds returns whether the credentials are still valid; always true if omitted
    */
-  #settle(asker: ClientAsker, id: number, identity: Identity, holds = (): boolean => true): void {
-    if (!asker.isGateway) {
-      asker.identity = identity;
-      asker.holds = holds;
+  #completeLogin(
+    responder: ClientResponder,
+    id: number,
+    identity: Identity,
+    isValid = (): boolean => true,
+  ): void {
+    if (!responder.isGateway) {
+      responder.identity = identity;
+      responder.isLoginValid = isValid;
     }
-    this.#known.add(asker.connection);
+    this.#authenticated.add(responder.connection);
     const { user, authRevision } = identity;
-    this.#answer(asker, id, { user, authRevision, token: '', secret: NO_SECRET });
+    this.#respond(responder, id, { user, authRevision, token: '', secret: NO_SECRET });
   }
 
-  #answer(asker: Asker, id: number, result: LoginResult): void {
+  #respond(responder: Responder, id: number, result: LoginResult): void {
     const header = this.#member.header(this.#member.store.revision());
-    asker.answer(id, { type: FrameType.Login, body: { ...header, ...result } });
+    responder.respond(id, { type: FrameType.Login, body: { ...header, ...result } });
     this.#member.schedulePump();
   }
 
   /** Waits until this member has applied all acknowledged writes. Passes on the error, or 0. */
-  #catchUp(then: (refusal: ErrorCode | 0) => void): void {
+  #catchUp(then: (rejection: ErrorCode | 0) => void): void {
     const request = { type: FrameType.MemberList, body: { serializable: false } } as const;
-    const waiting: Asker = {
-      ...PATIENT,
-      who: CLUSTER,
-      answer: () => then(0),
+    const waiting: Responder = {
+      ...NO_FLOW_CONTROL,
+      principal: CLUSTER,
+      respond: () => then(0),
       // Drop the detail, which names unreachable members: the client is not authenticated yet.
-      refuse: (_id, code) => then(code),
+      reject: (_id, code) => then(code),
       redirect: () => then(ErrorCode.NoLeader),
     };
-    requestRead(this.#member, waiting, 0, request);
+    handleRead(this.#member, waiting, 0, request);
   }
 }
 
-function isSame(secret: Buffer, expected: Buffer | undefined): boolean {
+function secretsMatch(secret: Buffer, expected: Buffer | undefined): boolean {
   if (expected === undefined || expected.length === 0) return false;
   return secret.length === expected.length && timingSafeEqual(secret, expected);
 }

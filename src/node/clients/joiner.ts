@@ -8,7 +8,7 @@
 
 import type { Configuration } from '../../../include/node.ts';
 import { ClientCertificates } from '../../../include/tls.ts';
-import type { Guest } from '../../tls/door.ts';
+import type { AcceptedConnection } from '../../tls/door.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { isAt } from '../peers/roster.ts';
 
@@ -28,13 +28,13 @@ export type Joiner = {
  */
 export function admitJoiner(
   { address, port }: Pick<Joiner, 'address' | 'port'>,
-  guest: Guest | undefined,
+  guest: AcceptedConnection | undefined,
   tls: PortTls | undefined,
 ): Joiner | undefined {
   if (tls?.peer === undefined || tls.peer.clientCertificates === ClientCertificates.Ignored) {
     return { address, port, isVerified: false };
   }
-  const isVerified = guest?.isPeer === true && (!tls.arePeersNamed || guest.isValidFor(address));
+  const isVerified = guest?.isPeer === true && (!tls.checksPeerNames || guest.isValidFor(address));
   return isVerified || tls.isPlainAllowed ? { address, port, isVerified } : undefined;
 }
 

@@ -17,7 +17,7 @@ import { listAlarms } from '../../alarms.ts';
 import { counter, gauge, histogram } from '../../metrics.ts';
 import type { Member } from '../member/member.ts';
 import { REQUEST_NAMES } from '../metrics/node-metrics.ts';
-import { timeFamilies } from './time-families.ts';
+import { latencyFamilies } from './time-families.ts';
 
 /** Returns all metric families of a member except the network and process ones. */
 export function memberFamilies(member: Member, status: NodeStatus): MetricFamily[] {
@@ -31,13 +31,13 @@ export function memberFamilies(member: Member, status: NodeStatus): MetricFamily
     ...leaseFamilies(member),
     ...scrubFamilies(member),
     ...loadFamilies(member),
-    ...timeFamilies(member),
+    ...latencyFamilies(member),
   ];
 }
 
 function membershipFamilies({ metrics }: Member, status: NodeStatus): MetricFamily[] {
   const alarms = listAlarms(status);
-  const refused = [...metrics.promotionsRefused].map(([code, value]) => ({
+  const rejected = [...metrics.promotionsRejected].map(([code, value]) => ({
     labels: [['Reason', ERRORS.get(code)!.text] as const],
     value,
   }));
@@ -52,14 +52,14 @@ function membershipFamilies({ metrics }: Member, status: NodeStatus): MetricFami
       'Learners that got a vote while this member led.',
       metrics.learnersPromoted,
     ),
-    counter('etcd_server_learner_promote_failures', 'Promotions it refused, by why.', refused),
+    counter('etcd_server_learner_promote_failures', 'Promotions it refused, by why.', rejected),
     gauge('etcd_debugging_server_alarms', 'Alarms that are raised.', raised),
   ];
 }
 
 /** Reports the etcd feature gates that have an equivalent in kvorum. */
-function featureFamily({ options: { upkeep } }: Member): MetricFamily {
-  const compares = upkeep.corruptCheckMs > 0;
+function featureFamily({ options: { maintenance } }: Member): MetricFamily {
+  const compares = maintenance.corruptCheckMs > 0;
   const features = [
     ['CompactHashCheck', compares],
     ['InitialCorruptCheck', compares],
@@ -125,7 +125,7 @@ function clusterFamilies(member: Member, status: NodeStatus): MetricFamily[] {
     counter(
       'kvorum_members_healed_total',
       'Corrupt members that are sound again, healed while this one led.',
-      metrics.membersHealed,
+      metrics.membersRepaired,
     ),
     counter(
       'kvorum_states_replaced_total',
@@ -165,9 +165,9 @@ function diskFamilies({ metrics, options: { wal } }: Member): MetricFamily[] {
 /** Returns the metrics of the scrub, which verifies the whole store file. */
 function scrubFamilies({ store, serving }: Member): MetricFamily[] {
   const { readBytes, count, ageSeconds } = serving.scrub;
-  const isDamaged = store.damage() !== undefined;
+  const isCorrupt = store.corruption() !== undefined;
   return [
-    gauge('kvorum_store_damaged', "Whether damage was found in the store's file.", isDamaged),
+    gauge('kvorum_store_damaged', "Whether damage was found in the store's file.", isCorrupt),
     gauge('kvorum_store_scrub_bytes', 'Read by the scrub under way.', readBytes),
     counter('kvorum_store_scrubs_total', 'Scrubs of the store that ended.', count),
     gauge('kvorum_store_scrub_age_seconds', 'Since the last scrub ended; 0 before.', ageSeconds),
@@ -219,10 +219,10 @@ function writeFamilies({ metrics }: Member): MetricFamily[] {
 }
 
 function leaseFamilies({ metrics }: Member): MetricFamily[] {
-  const { leaseTimes, leasesRevoked, leasesExpired } = metrics.writes;
+  const { leaseTtls, leasesRevoked, leasesExpired } = metrics.writes;
   const renewed = metrics.requests.of(FrameType.LeaseKeepAlive)!.count;
   return [
-    counter('etcd_debugging_lease_granted_total', 'Leases granted.', leaseTimes.count),
+    counter('etcd_debugging_lease_granted_total', 'Leases granted.', leaseTtls.count),
     counter('etcd_debugging_lease_revoked_total', 'Leases revoked.', leasesRevoked),
     counter('etcd_debugging_lease_renewed_total', 'Renewals answered here.', renewed),
     counter('etcd_debugging_server_lease_expired_total', 'Leases expired.', leasesExpired),
@@ -230,7 +230,7 @@ function leaseFamilies({ metrics }: Member): MetricFamily[] {
       'etcd_debugging_lease_ttl_total',
       'Seconds that leases were granted.',
       LEASE_SECONDS_BOUNDS,
-      [leaseTimes.sample()],
+      [leaseTtls.sample()],
     ),
   ];
 }
@@ -246,22 +246,22 @@ function loadFamilies({ metrics, raft, reads, serving }: Member): MetricFamily[]
     counter(
       'etcd_server_slow_read_indexes_total',
       'Linearizable reads given up: nobody said in time how far the log is.',
-      metrics.readsLate,
+      metrics.readsTimedOut,
     ),
     counter(
       'etcd_server_read_indexes_failed_total',
       'Rounds of linearizable reads that came to nothing: the leader was lost.',
-      metrics.readRoundsRefused,
+      metrics.readRoundsRejected,
     ),
     counter('kvorum_slow_requests_total', 'Requests slow to answer.', metrics.slowRequests),
     counter(
       'kvorum_refused_requests_total',
       'Requests refused since too many waited.',
-      metrics.refusedRequests,
+      metrics.rejectedRequests,
     ),
     gauge('kvorum_apply_backlog', 'Committed entries that wait to be applied.', serving.backlog),
     gauge('kvorum_reads_waiting', 'Reads that wait for a read index.', reads.count),
-    gauge('kvorum_reads_under_way', 'Reads that take several turns.', serving.readingsCount),
+    gauge('kvorum_reads_under_way', 'Reads that take several turns.', serving.longReadCount),
     histogram(
       'kvorum_event_loop_delay_seconds',
       'By how much the loop is woken late.',

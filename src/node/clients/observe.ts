@@ -2,17 +2,17 @@
 
 import { TICK_MS } from '../../../include/node.ts';
 import { FrameType, OBSERVED_ENTRIES_MAX, type Observation } from '../../../include/rpc.ts';
-import { entryText } from '../applying/entry-text.ts';
+import { summarizeEntry } from '../applying/entry-text.ts';
 import type { Member } from '../member/member.ts';
 import * as core from '../raft/raft.ts';
-import type { Asker } from '../requests/asker.ts';
-import { refuseWhileInstalling } from './requests.ts';
+import type { Responder } from '../requests/asker.ts';
+import { rejectWhileInstalling } from './requests.ts';
 
 /** Serves an Observe request. */
-export function requestObserve(member: Member, asker: Asker, id: number): void {
-  if (member.isInstalling) return refuseWhileInstalling(asker, id);
+export function handleObserve(member: Member, responder: Responder, id: number): void {
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
   const body = { ...member.header(member.store.revision()), ...observe(member) };
-  asker.answer(id, { type: FrameType.Observe, body });
+  responder.respond(id, { type: FrameType.Observe, body });
 }
 
 /** Returns the member's current Raft state and peer traffic. */
@@ -31,13 +31,13 @@ export function observe({ raft, store, ticker, options }: Member): Observation {
     readRounds: raft.reads.sequence,
     entries: core
       .newestEntries(raft, OBSERVED_ENTRIES_MAX)
-      .map((entry) => ({ index: entry.index, term: entry.term, text: entryText(entry) })),
+      .map((entry) => ({ index: entry.index, term: entry.term, text: summarizeEntry(entry) })),
     unreached: peers.filter(({ isOnline }) => !isOnline).map(({ id }) => id),
     snapshots: peers
       .filter(({ snapshotSizeBytes }) => snapshotSizeBytes > 0)
       .map(({ id: to, snapshotSentBytes: sentBytes, snapshotSizeBytes: sizeBytes }) => {
         return { to, sentBytes, sizeBytes };
       }),
-    traffic: transport.traffic.look(),
+    traffic: transport.traffic.observe(),
   };
 }

@@ -21,37 +21,37 @@ import { decodeCancel } from '../../rpc/codecs/connection.ts';
 import { openEnvelope } from '../../rpc/codecs/login.ts';
 import { decodeRequest } from '../../rpc/codecs/request.ts';
 import { writeSnapshotChunk, writeSnapshotSizes } from '../../rpc/codecs/snapshot.ts';
-import { writeV2Told } from '../../rpc/codecs/v2.ts';
+import { writeV2WaitResult } from '../../rpc/codecs/v2.ts';
 import {
-  tellWatch,
+  sendWatchBatch,
   writeWatchCancelled,
   writeWatchEvents,
   writeWatchNote,
 } from '../../rpc/codecs/watch.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
-import { takingRequests, WATCHER_LIMITS } from '../../rpc/connections/limits.ts';
+import { WATCHER_LIMITS, withRequestLimit } from '../../rpc/connections/limits.ts';
 import type { Member } from '../member/member.ts';
-import type { Asker } from '../requests/asker.ts';
+import type { Responder } from '../requests/asker.ts';
 import type { SnapshotSink } from '../serving/snapshot-exports.ts';
-import { ClientAsker } from './connection-asker.ts';
-import { Gate } from './gate.ts';
-import { requestObserve } from './observe.ts';
+import { ClientResponder } from './connection-asker.ts';
+import { Authenticator } from './gate.ts';
+import { handleObserve } from './observe.ts';
 import {
-  isNobody,
-  isRefused,
-  refuseWhileInstalling,
-  requestAuth,
-  requestHash,
-  requestLeaseList,
-  requestLogLevel,
-  requestLogTail,
-  requestMemberChange,
-  requestMetrics,
-  requestMoveLeader,
-  requestRead,
-  requestSessionList,
-  requestStatus,
-  requestWrite,
+  handleAuthQuery,
+  handleHashKv,
+  handleLeaseList,
+  handleLogLevel,
+  handleLogTail,
+  handleMemberChange,
+  handleMetrics,
+  handleMoveLeader,
+  handleRead,
+  handleSessionList,
+  handleStatus,
+  handleWrite,
+  isAnonymous,
+  rejectIfDenied,
+  rejectWhileInstalling,
 } from './requests.ts';
 import { ClientV2Waits } from './v2-waits.ts';
 import { ClientWatches } from './watches.ts';
@@ -59,31 +59,35 @@ import { ClientWatches } from './watches.ts';
 /** The state needed to serve one client connection. */
 type Client = {
   readonly member: Member;
-  readonly gate: Gate;
+  readonly authenticator: Authenticator;
   readonly connection: Connection;
-  readonly asker: ClientAsker;
+  readonly responder: ClientResponder;
   readonly watches: ClientWatches;
   readonly v2Waits: ClientV2Waits;
 };
 
 /** Starts serving a client connection. */
-export function serveClient(member: Member, connection: Connection, gate = new Gate(member)): void {
-  const asker = new ClientAsker(member, connection, gate.audit);
+export function serveClient(
+  member: Member,
+  connection: Connection,
+  authenticator = new Authenticator(member),
+): void {
+  const responder = new ClientResponder(member, connection, authenticator.audit);
   const v2Waits = serveV2Waits(member, connection);
   const watches = serveWatches(member, connection, v2Waits);
-  const client = { member, gate, connection, asker, watches, v2Waits };
+  const client = { member, authenticator, connection, responder, watches, v2Waits };
   connection.onFrame = (_connection, type, id, buffer, start, end) => {
     if (type === FrameType.Cancel) {
       decodeCancel(buffer, start, end);
-      return asker.cancel(id);
+      return responder.cancel(id);
     }
-    asker.begin(id);
-    if (type !== FrameType.Login && !gate.mayGoOn(asker)) {
-      const unseen = { type, buffer, start, end };
-      return refuseUnseen(asker, id, ErrorCode.InvalidAuthToken, unseen, undefined);
+    responder.begin(id);
+    if (type !== FrameType.Login && !authenticator.isLoginValid(responder)) {
+      const raw = { type, buffer, start, end };
+      return rejectUnauthenticated(responder, id, ErrorCode.InvalidAuthToken, raw, undefined);
     }
     if (type === FrameType.As) serveEnvelope(client, id, buffer, start, end);
-    else serveFrame(client, asker, type, id, buffer, start, end);
+    else serveFrame(client, responder, type, id, buffer, start, end);
   };
 }
 
@@ -95,35 +99,50 @@ function serveEnvelope(
   start: number,
   end: number,
 ): void {
-  const { member, asker, gate } = client;
-  const { asker: said, origin, type, start: bodyStart } = openEnvelope(buffer, start, end);
-  const isFit = type !== FrameType.As && type !== FrameType.Login;
-  if (!isFit) throw new KvorumError(ErrorCode.FrameUnknown, 'an envelope has a request in it');
+  const { member, responder, authenticator } = client;
+  const { asker: claimed, origin, type, start: bodyStart } = openEnvelope(buffer, start, end);
+  const isAllowedType = type !== FrameType.As && type !== FrameType.Login;
+  if (!isAllowedType)
+    throw new KvorumError(ErrorCode.FrameUnknown, 'an envelope has a request in it');
   if (!member.store.auth.status().isEnabled) {
-    const party = origin === undefined ? asker : asker.as(undefined, origin);
-    return serveFrame(client, party, type, id, buffer, bodyStart, end);
+    const anonymous = origin === undefined ? responder : responder.onBehalfOf(undefined, origin);
+    return serveFrame(client, anonymous, type, id, buffer, bodyStart, end);
   }
   // The gateway must log in first, whatever principal and origin the envelope claims.
-  if (!asker.isGateway) {
-    const unseen = { type, buffer, start: bodyStart, end };
-    return refuseUnseen(asker, id, ErrorCode.UserEmpty, unseen, undefined);
+  if (!responder.isGateway) {
+    const raw = { type, buffer, start: bodyStart, end };
+    return rejectUnauthenticated(responder, id, ErrorCode.UserEmpty, raw, undefined);
   }
-  if (said === CLUSTER || !('token' in said)) {
-    return serveFrame(client, asker.as(gate.whoIs(said), origin), type, id, buffer, bodyStart, end);
+  if (claimed === CLUSTER || !('token' in claimed)) {
+    return serveFrame(
+      client,
+      responder.onBehalfOf(authenticator.resolvePrincipal(claimed), origin),
+      type,
+      id,
+      buffer,
+      bodyStart,
+      end,
+    );
   }
   let body: Buffer | undefined;
   let isKnown = false;
-  gate.whoHas(
-    said.token,
+  authenticator.resolveToken(
+    claimed.token,
     (identity) => {
       isKnown = true;
-      const as = asker.as({ ...identity, isVouchedFor: true }, origin);
+      const as = responder.onBehalfOf({ ...identity, isVouchedFor: true }, origin);
       if (body === undefined) serveFrame(client, as, type, id, buffer, bodyStart, end);
       else serveFrame(client, as, type, id, body, 0, body.length);
     },
     (code) => {
       const kept = body && { type, buffer: body, start: 0, end: body.length };
-      refuseUnseen(asker, id, code, kept ?? { type, buffer, start: bodyStart, end }, origin);
+      rejectUnauthenticated(
+        responder,
+        id,
+        code,
+        kept ?? { type, buffer, start: bodyStart, end },
+        origin,
+      );
     },
   );
   // Copy the body, because the frame's buffer is invalid by the time this member has caught up.
@@ -131,7 +150,7 @@ function serveEnvelope(
 }
 
 /** A request that has not been decoded. */
-type Unseen = {
+type RawRequest = {
   readonly type: number;
   readonly buffer: Buffer;
   readonly start: number;
@@ -139,20 +158,20 @@ type Unseen = {
 };
 
 /** Rejects a request that failed authentication. Decodes it only for the audit log. */
-function refuseUnseen(
-  asker: ClientAsker,
+function rejectUnauthenticated(
+  responder: ClientResponder,
   id: number,
   code: ErrorCode,
-  { type, buffer, start, end }: Unseen,
+  { type, buffer, start, end }: RawRequest,
   from: string | undefined,
 ): void {
-  const request = asker.notes && readUnseen(type, buffer, start, end);
-  if (request !== undefined) asker.notes?.begin(id, request, asker.who, from);
-  asker.refuse(id, code, undefined);
+  const request = responder.audit && decodeForAudit(type, buffer, start, end);
+  if (request !== undefined) responder.audit?.begin(id, request, responder.principal, from);
+  responder.reject(id, code, undefined);
 }
 
 /** Decodes a rejected request for the audit log. Returns undefined if it is malformed. */
-function readUnseen(
+function decodeForAudit(
   type: number,
   buffer: Buffer,
   start: number,
@@ -171,7 +190,7 @@ function readUnseen(
 /** Decodes and serves one request, authenticated or anonymous. */
 function serveFrame(
   client: Client,
-  asker: Asker,
+  responder: Responder,
   type: number,
   id: number,
   buffer: Buffer,
@@ -182,91 +201,100 @@ function serveFrame(
   if (isWriteType(type)) {
     const data = commandFromFrame(type, buffer, start, end);
     const command = decodeWrite(data);
-    client.asker.notes?.begin(id, command, asker.who, asker.from);
+    client.responder.audit?.begin(id, command, responder.principal, responder.from);
     const isRead = command.type === FrameType.Txn && isReadOnly(command.body);
-    if (isRead) requestRead(member, asker, id, command);
-    else requestWrite(member, asker, id, data, command);
+    if (isRead) handleRead(member, responder, id, command);
+    else handleWrite(member, responder, id, data, command);
   } else {
     const isWatch = type === FrameType.WatchCreate || type === FrameType.V2Wait;
     const { requestBytesMax } = member.options.limits;
-    if (isWatch) connection.setLimits(takingRequests(WATCHER_LIMITS, requestBytesMax));
+    if (isWatch) connection.setLimits(withRequestLimit(WATCHER_LIMITS, requestBytesMax));
     // The request outlives the frame, so copy its bytes.
     const body = Buffer.from(buffer.subarray(start, end));
     const request = decodeRequest(type, body, 0, body.length);
     if (request.type !== FrameType.As)
-      client.asker.notes?.begin(id, request, asker.who, asker.from);
-    serveRequest(client, asker, id, request);
+      client.responder.audit?.begin(id, request, responder.principal, responder.from);
+    serveRequest(client, responder, id, request);
   }
 }
 
 /** Serves a request that is not a write. */
-function serveRequest(client: Client, asker: Asker, id: number, request: Request): void {
+function serveRequest(client: Client, responder: Responder, id: number, request: Request): void {
   const { member, watches, v2Waits } = client;
-  const { joiner } = client.asker;
-  if (joiner !== undefined && request.type === FrameType.MemberList && isNobody(member, asker)) {
-    return client.gate.listJoiner(asker, id, joiner);
+  const { joiner } = client.responder;
+  if (
+    joiner !== undefined &&
+    request.type === FrameType.MemberList &&
+    isAnonymous(member, responder)
+  ) {
+    return client.authenticator.listJoiner(responder, id, joiner);
   }
   switch (request.type) {
     case FrameType.Login:
-      return client.gate.logIn(client.asker, id, request.body);
+      return client.authenticator.logIn(client.responder, id, request.body);
     case FrameType.Range:
     case FrameType.LeaseKeepAlive:
     case FrameType.LeaseTimeToLive:
     case FrameType.AlarmList:
     case FrameType.MemberList:
     case FrameType.V2Read:
-      return requestRead(member, asker, id, request);
+      return handleRead(member, responder, id, request);
     case FrameType.WatchCancel:
       v2Waits.cancel(request.body.watchId);
-      if (client.asker.isGateway) return watches.request(asker, id, request);
+      if (client.responder.isGateway) return watches.request(responder, id, request);
       break;
     case FrameType.WatchProgress:
       // A gateway requests progress for watches that it holds on behalf of users.
-      if (client.asker.isGateway) return watches.request(asker, id, request);
+      if (client.responder.isGateway) return watches.request(responder, id, request);
   }
-  if (isRefused(member, asker, id, request)) return;
+  if (rejectIfDenied(member, responder, id, request)) return;
   switch (request.type) {
     case FrameType.AuthAsk:
-      return requestAuth(member, asker, id, request.body);
+      return handleAuthQuery(member, responder, id, request.body);
     case FrameType.WatchCreate:
     case FrameType.WatchCancel:
     case FrameType.WatchProgress:
-      return watches.request(asker, id, request);
+      return watches.request(responder, id, request);
     case FrameType.V2Wait:
-      return v2Waits.request(asker, id, request.body);
+      return v2Waits.request(responder, id, request.body);
     case FrameType.LeaseList:
-      return requestLeaseList(member, asker, id);
+      return handleLeaseList(member, responder, id);
     case FrameType.SessionList:
-      return requestSessionList(member, asker, id, request.body.from);
+      return handleSessionList(member, responder, id, request.body.from);
     case FrameType.HashKv:
-      return requestHash(member, asker, id, request.body.revision);
+      return handleHashKv(member, responder, id, request.body.revision);
     case FrameType.Status:
-      return requestStatus(member, asker, id);
+      return handleStatus(member, responder, id);
     case FrameType.SnapshotSave:
-      return serveSnapshot(member, client.connection, asker, id);
+      return serveSnapshot(member, client.connection, responder, id);
     case FrameType.Metrics:
-      return requestMetrics(member, asker, id);
+      return handleMetrics(member, responder, id);
     case FrameType.Observe:
-      return requestObserve(member, asker, id);
+      return handleObserve(member, responder, id);
     case FrameType.LogLevel:
-      return requestLogLevel(member, asker, id, request.body.level);
+      return handleLogLevel(member, responder, id, request.body.level);
     case FrameType.LogTail:
-      return requestLogTail(member, asker, id);
+      return handleLogTail(member, responder, id);
     case FrameType.MoveLeader:
-      return requestMoveLeader(member, asker, id, request.body.target);
+      return handleMoveLeader(member, responder, id, request.body.target);
     case FrameType.MemberChange:
-      return requestMemberChange(member, asker, id, request.body);
+      return handleMemberChange(member, responder, id, request.body);
     default:
       assert(false, 'a write is not served here', request.type);
   }
 }
 
 /** Streams a snapshot as frames with the request's id, followed by the reply. */
-function serveSnapshot(member: Member, connection: Connection, asker: Asker, id: number): void {
-  if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-  if (member.isInstalling) return refuseWhileInstalling(asker, id);
+function serveSnapshot(
+  member: Member,
+  connection: Connection,
+  responder: Responder,
+  id: number,
+): void {
+  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
   const sink: SnapshotSink = {
-    isClosed: () => asker.isGone(id),
+    isClosed: () => responder.isGone(id),
     queuedBytes: () => connection.queuedBytes,
     sizes: (sizes) => {
       const version = connection.hello?.version ?? 0;
@@ -277,18 +305,18 @@ function serveSnapshot(member: Member, connection: Connection, asker: Asker, id:
     end: (totals, revision) => {
       const body = { ...member.header(revision), ...totals };
       member.options.log.info('backup sent', { revision, bytes: totals.bytes });
-      asker.answer(id, { type: FrameType.SnapshotSave, body });
+      responder.respond(id, { type: FrameType.SnapshotSave, body });
     },
   };
-  const isTakenBack = (): void => {
-    if (asker.isGone(id)) asker.refuse(id, ErrorCode.Cancelled, undefined);
+  const rejectIfCancelled = (): void => {
+    if (responder.isGone(id)) responder.reject(id, ErrorCode.Cancelled, undefined);
   };
-  member.serving.snapshots.stream(sink).then(isTakenBack, (cause: unknown) => {
+  member.serving.snapshots.stream(sink).then(rejectIfCancelled, (cause: unknown) => {
     if (!(cause instanceof KvorumError)) return connection.close();
     if (cause.code === ErrorCode.SnapshotFailed) {
       member.options.log.warn('backup failed', { reason: cause.message });
     }
-    asker.refuse(id, cause.code, cause.message);
+    responder.reject(id, cause.code, cause.message);
   });
 }
 
@@ -297,7 +325,7 @@ function serveV2Waits(member: Member, connection: Connection): ClientV2Waits {
   const { writer } = connection;
   return new ClientV2Waits(member, {
     isFull: () => connection.queuedBytes >= WATCH_QUEUED_BYTES_MAX,
-    told: (watchId, answer) => writeV2Told(writer, watchId, answer),
+    deliver: (watchId, answer) => writeV2WaitResult(writer, watchId, answer),
     cancelled: (watchId, code) =>
       writeWatchCancelled(writer, watchId, { code, compactRevision: 0 }),
   });
@@ -310,19 +338,19 @@ function serveWatches(
   v2Waits: ClientV2Waits,
 ): ClientWatches {
   const { writer } = connection;
-  let isHeldBack = false;
-  let toldNumber = 0;
+  let isPaused = false;
+  let sentBatchNumber = 0;
   const sink: WatchSink = {
     isFull: () => {
       if (connection.queuedBytes < WATCH_QUEUED_BYTES_MAX) return false;
-      isHeldBack = true;
+      isPaused = true;
       return true;
     },
     events: (watchId, batch) => {
       member.metrics.watchEvents += batch.events.length;
       const version = connection.hello?.version ?? 0;
       if (version < sinceVersion(FrameType.WatchAgain)) writeWatchEvents(writer, watchId, batch);
-      else toldNumber = tellWatch(writer, watchId, batch, toldNumber);
+      else sentBatchNumber = sendWatchBatch(writer, watchId, batch, sentBatchNumber);
     },
     progress: (watchId, revision) => writeWatchNote(writer, watchId, revision),
     cancelled: (watchId, code, compactRevision) =>
@@ -330,19 +358,19 @@ function serveWatches(
   };
   const watches = new ClientWatches(member, sink);
   // Long reads resume when the connection drains, and end when it closes.
-  const goOn = (): void => {
-    if (member.serving.readingsCount > 0) member.schedulePump();
+  const resumeReads = (): void => {
+    if (member.serving.longReadCount > 0) member.schedulePump();
   };
   connection.onDrain = () => {
-    if (isHeldBack) watches.drained();
-    isHeldBack = false;
+    if (isPaused) watches.drained();
+    isPaused = false;
     v2Waits.drained();
-    goOn();
+    resumeReads();
   };
   connection.onClose = () => {
     watches.close();
     v2Waits.close();
-    goOn();
+    resumeReads();
   };
   return watches;
 }

@@ -25,11 +25,11 @@ import {
   type Request,
 } from '../../../include/rpc.ts';
 import { reportAlarms } from '../../alarms.ts';
-import { checkAccess } from '../../kvstore/auth/check-access.ts';
+import { authorize } from '../../kvstore/auth/check-access.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
 import type { Member } from '../member/member.ts';
 import * as core from '../raft/raft.ts';
-import type { Asker } from '../requests/asker.ts';
+import type { Responder } from '../requests/asker.ts';
 import type { ReadRequest } from '../requests/reads.ts';
 import { completeWrite } from './complete-write.ts';
 import { memberFamilies } from './metric-families.ts';
@@ -39,41 +39,41 @@ import { memberFamilies } from './metric-families.ts';
  *
  * @param data the encoding of `command` as entry data; the log takes ownership of it
  */
-export function requestWrite(
+export function handleWrite(
   member: Member,
-  asker: Asker,
+  responder: Responder,
   id: number,
   data: Buffer,
   command: Command | OnceCommand,
 ): void {
-  if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
+  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
   const { limits } = member.options;
-  const refusal = checkRequest(command, limits);
-  if (refusal !== 0) return asker.refuse(id, refusal, undefined);
-  if (isNobody(member, asker)) return asker.refuse(id, ErrorCode.UserEmpty, undefined);
+  const rejection = checkRequest(command, limits);
+  if (rejection !== 0) return responder.reject(id, rejection, undefined);
+  if (isAnonymous(member, responder)) return responder.reject(id, ErrorCode.UserEmpty, undefined);
   // Alarms can still be disarmed: if all members are corrupt, no other member could do it.
   if (member.serving.isCorrupt && command.type !== FrameType.AlarmSet) {
-    return asker.refuse(id, ErrorCode.CorruptCluster, undefined);
+    return responder.reject(id, ErrorCode.CorruptCluster, undefined);
   }
-  if (member.raft.role !== Role.Leader) return member.redirect(asker, id);
+  if (member.raft.role !== Role.Leader) return member.redirect(responder, id);
   if (limits !== LIMITS && !member.serving.versions.admitsVersion(LARGER_REQUESTS_VERSION)) {
     const early = checkRequest(command);
-    if (early !== 0) return asker.refuse(id, early, undefined);
+    if (early !== 0) return responder.reject(id, early, undefined);
   }
   if (command.type === FrameType.Downgrade) {
-    const early = member.serving.versions.refusalOf(command.body);
-    if (early !== 0) return asker.refuse(id, early, undefined);
+    const early = member.serving.versions.checkDowngrade(command.body);
+    if (early !== 0) return responder.reject(id, early, undefined);
   }
   // Permissions are checked at apply time. This check keeps invalid users from filling the log.
-  const denial = member.store.auth.checkUser(asker.who);
-  if (denial !== 0) return asker.refuse(id, denial, undefined);
+  const denial = member.store.auth.checkUser(responder.principal);
+  if (denial !== 0) return responder.reject(id, denial, undefined);
   const shortage = member.serving.fitness.admit(command, data.length);
-  if (shortage !== 0) return asker.refuse(id, shortage, undefined);
-  if (isFull(member)) return asker.refuse(id, ErrorCode.TooManyRequests, undefined);
+  if (shortage !== 0) return responder.reject(id, shortage, undefined);
+  if (isOverloaded(member)) return responder.reject(id, ErrorCode.TooManyRequests, undefined);
   const write = completeWrite(member, { data, command });
   // A new leader does not know the v2 time until it has applied the first entry of its term.
-  if (write === undefined) return asker.refuse(id, ErrorCode.NoLeader, undefined);
-  member.proposer.proposeFor(asker, id, write.data, write.command);
+  if (write === undefined) return responder.reject(id, ErrorCode.NoLeader, undefined);
+  member.proposer.proposeFor(responder, id, write.data, write.command);
 }
 
 /**
@@ -81,51 +81,65 @@ export function requestWrite(
  * caller learns nothing, not even the leader. A user that a gateway vouches for is exempt, because
  * another member may already know that user.
  */
-export function isNobody({ store: { auth } }: Member, { who }: Asker): boolean {
-  if (!auth.status().isEnabled || who === CLUSTER) return false;
-  return who === undefined || (!who.isVouchedFor && auth.user(who.user) === undefined);
+export function isAnonymous({ store: { auth } }: Member, { principal }: Responder): boolean {
+  if (!auth.status().isEnabled || principal === CLUSTER) return false;
+  return (
+    principal === undefined || (!principal.isVouchedFor && auth.user(principal.user) === undefined)
+  );
 }
 
 /** Rejects a request that the locally known permissions deny. Returns whether it did. */
-export function isRefused(member: Member, asker: Asker, id: number, request: Request): boolean {
+export function rejectIfDenied(
+  member: Member,
+  responder: Responder,
+  id: number,
+  request: Request,
+): boolean {
   const { auth } = member.store;
   if (!auth.status().isEnabled || request.type === FrameType.As) return false;
-  const refusal = isNobody(member, asker)
+  const rejection = isAnonymous(member, responder)
     ? ErrorCode.UserEmpty
-    : checkAccess(auth, asker.who, request);
-  if (refusal !== 0) asker.refuse(id, refusal, undefined);
-  return refusal !== 0;
+    : authorize(auth, responder.principal, request);
+  if (rejection !== 0) responder.reject(id, rejection, undefined);
+  return rejection !== 0;
 }
 
 /** Returns whether the member is so overloaded that another write would only time out. */
-function isFull({ serving, proposals, isLate }: Member): boolean {
-  return isLate || proposals.count >= WRITES_WAITING_MAX || serving.backlog >= APPLY_BACKLOG_MAX;
+function isOverloaded({ serving, proposals, isWriteOverdue }: Member): boolean {
+  return (
+    isWriteOverdue || proposals.count >= WRITES_WAITING_MAX || serving.backlog >= APPLY_BACKLOG_MAX
+  );
 }
 
 /** Serves a read: at once if it may be stale, otherwise after a ReadIndex round. */
-export function requestRead(member: Member, asker: Asker, id: number, request: ReadRequest): void {
-  if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-  const refusal = checkRequest(request, member.options.limits);
-  if (refusal !== 0) return asker.refuse(id, refusal, undefined);
-  if (isNobody(member, asker)) return asker.refuse(id, ErrorCode.UserEmpty, undefined);
+export function handleRead(
+  member: Member,
+  responder: Responder,
+  id: number,
+  request: ReadRequest,
+): void {
+  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+  const rejection = checkRequest(request, member.options.limits);
+  if (rejection !== 0) return responder.reject(id, rejection, undefined);
+  if (isAnonymous(member, responder)) return responder.reject(id, ErrorCode.UserEmpty, undefined);
   const { raft } = member;
-  const isOfLeader =
+  const needsLeader =
     request.type === FrameType.LeaseKeepAlive || request.type === FrameType.LeaseTimeToLive;
-  if (isOfLeader && raft.role !== Role.Leader) return member.redirect(asker, id);
+  if (needsLeader && raft.role !== Role.Leader) return member.redirect(responder, id);
   if (!isLocal(request)) {
     // This member accepts no more entries, so it would never reach the read index.
-    if (raft.isContradicted) return asker.refuse(id, ErrorCode.CorruptCluster, undefined);
+    if (raft.isContradicted) return responder.reject(id, ErrorCode.CorruptCluster, undefined);
     if (member.reads.count >= READS_WAITING_MAX) {
-      return asker.refuse(id, ErrorCode.TooManyRequests, undefined);
+      return responder.reject(id, ErrorCode.TooManyRequests, undefined);
     }
     const receivedMs = member.options.clock.nowMs();
-    member.reads.add({ asker, id, request, term: raft.term, receivedMs });
+    member.reads.add({ responder, id, request, term: raft.term, receivedMs });
     member.schedulePump();
   } else if (member.isInstalling) {
-    refuseWhileInstalling(asker, id);
+    rejectWhileInstalling(responder, id);
   } else {
-    const receivedMs = member.times.beginLocal(request);
-    member.serving.answerRead({ asker, id, request, term: raft.term, receivedMs });
+    const receivedMs = member.latency.beginLocal(request);
+    member.serving.serveRead({ responder, id, request, term: raft.term, receivedMs });
   }
 }
 
@@ -142,88 +156,120 @@ function isLocal(request: ReadRequest): boolean {
 }
 
 /** Lists all leases from local state, without a ReadIndex round. */
-export function requestLeaseList(member: Member, asker: Asker, id: number): void {
-  if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-  if (member.isInstalling) return refuseWhileInstalling(asker, id);
-  member.serving.answerLeaseList(asker, id);
+export function handleLeaseList(member: Member, responder: Responder, id: number): void {
+  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
+  member.serving.serveLeaseList(responder, id);
 }
 
 /** Lists sessions from local state, without a ReadIndex round. */
-export function requestSessionList(member: Member, asker: Asker, id: number, from: number): void {
-  if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-  if (member.isInstalling) return refuseWhileInstalling(asker, id);
+export function handleSessionList(
+  member: Member,
+  responder: Responder,
+  id: number,
+  from: number,
+): void {
+  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
   const { store } = member;
   const body = { ...member.header(store.revision()), ...store.listSessions(from) };
-  asker.answer(id, { type: FrameType.SessionList, body });
+  responder.respond(id, { type: FrameType.SessionList, body });
 }
 
 /** Serves a query about users and roles from local state. */
-export function requestAuth(member: Member, asker: Asker, id: number, query: AuthQuery): void {
-  if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-  if (member.isInstalling) return refuseWhileInstalling(asker, id);
+export function handleAuthQuery(
+  member: Member,
+  responder: Responder,
+  id: number,
+  query: AuthQuery,
+): void {
+  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
   const { store } = member;
-  const answer = store.auth.ask(asker.who, query);
-  if (typeof answer === 'number') return asker.refuse(id, answer, undefined);
-  const body = { ...member.header(store.revision()), ...answer };
-  asker.answer(id, { type: FrameType.AuthAsk, body });
+  const result = store.auth.runQuery(responder.principal, query);
+  if (typeof result === 'number') return responder.reject(id, result, undefined);
+  const body = { ...member.header(store.revision()), ...result };
+  responder.respond(id, { type: FrameType.AuthAsk, body });
 }
 
 /** Hashes this member's key-value history (HashKV). */
-export function requestHash(member: Member, asker: Asker, id: number, revision: number): void {
-  if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-  if (member.isInstalling) return refuseWhileInstalling(asker, id);
-  member.serving.answerHash(asker, id, revision);
+export function handleHashKv(
+  member: Member,
+  responder: Responder,
+  id: number,
+  revision: number,
+): void {
+  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
+  member.serving.serveHash(responder, id, revision);
 }
 
 /** Rejects a request because the store is unavailable while a snapshot is being installed. */
-export function refuseWhileInstalling(asker: Asker, id: number): void {
-  asker.refuse(id, ErrorCode.TooManyRequests, 'kvorum: a snapshot is being installed: ask again');
+export function rejectWhileInstalling(responder: Responder, id: number): void {
+  responder.reject(
+    id,
+    ErrorCode.TooManyRequests,
+    'kvorum: a snapshot is being installed: ask again',
+  );
 }
 
 /** Serves a Status request. */
-export function requestStatus(member: Member, asker: Asker, id: number): void {
-  if (member.isInstalling) return refuseWhileInstalling(asker, id);
-  asker.answer(id, { type: FrameType.Status, body: statusOf(member) });
+export function handleStatus(member: Member, responder: Responder, id: number): void {
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
+  responder.respond(id, { type: FrameType.Status, body: statusOf(member) });
 }
 
 /** Serves a Metrics request. */
-export function requestMetrics(member: Member, asker: Asker, id: number): void {
-  if (member.isInstalling) return refuseWhileInstalling(asker, id);
-  const families = [...memberFamilies(member, statusOf(member)), ...member.options.measureOthers()];
+export function handleMetrics(member: Member, responder: Responder, id: number): void {
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
+  const families = [
+    ...memberFamilies(member, statusOf(member)),
+    ...member.options.collectExternalMetrics(),
+  ];
   const body = { ...member.header(member.store.revision()), families };
-  asker.answer(id, { type: FrameType.Metrics, body });
+  responder.respond(id, { type: FrameType.Metrics, body });
 }
 
 /** Sets this member's log level. */
-export function requestLogLevel(member: Member, asker: Asker, id: number, level: LogLevel): void {
+export function handleLogLevel(
+  member: Member,
+  responder: Responder,
+  id: number,
+  level: LogLevel,
+): void {
   const { log } = member.options;
   log.setLevel(level);
   log.warn('log level set', { to: level });
-  asker.answer(id, { type: FrameType.LogLevel, body: member.header(member.store.revision()) });
+  responder.respond(id, { type: FrameType.LogLevel, body: member.header(member.store.revision()) });
 }
 
 /** Responds with this member's most recent log events. */
-export function requestLogTail(member: Member, asker: Asker, id: number): void {
+export function handleLogTail(member: Member, responder: Responder, id: number): void {
   const body = { ...member.header(member.store.revision()), ...member.options.log.tail() };
-  asker.answer(id, { type: FrameType.LogTail, body });
+  responder.respond(id, { type: FrameType.LogTail, body });
 }
 
 /** Starts a leadership transfer. */
-export function requestMoveLeader(member: Member, asker: Asker, id: number, target: number): void {
-  if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-  member.transfers.begin(asker, id, target);
+export function handleMoveLeader(
+  member: Member,
+  responder: Responder,
+  id: number,
+  target: number,
+): void {
+  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+  member.transfers.begin(responder, id, target);
   member.schedulePump();
 }
 
 /** Starts a membership change. */
-export function requestMemberChange(
+export function handleMemberChange(
   member: Member,
-  asker: Asker,
+  responder: Responder,
   id: number,
   request: MemberChangeRequest,
 ): void {
-  if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-  member.membership.change(asker, id, request);
+  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+  member.membership.change(responder, id, request);
   member.schedulePump();
 }
 
@@ -247,7 +293,7 @@ export function statusOf(member: Member): NodeStatus {
     revision: store.revision(),
     compactRevision: Math.max(0, store.compactRevision()),
     ...store.size(),
-    quotaBytes: options.upkeep.quotaBytes,
+    quotaBytes: options.maintenance.quotaBytes,
     ...reportAlarms(member.serving.alarms),
     peers: options.transport.peers(),
   };

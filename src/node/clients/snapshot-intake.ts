@@ -12,7 +12,7 @@ import type { Member } from '../member/member.ts';
 import type { SnapshotEnded } from '../metrics/peer-snapshots.ts';
 
 /** Receives a member's incoming snapshots. */
-export class SnapshotIntake {
+export class IncomingSnapshots {
   readonly #member: Member;
   #current: object | undefined;
   #writer: SnapshotWriter | undefined;
@@ -35,7 +35,7 @@ export class SnapshotIntake {
         log.info('receiving a snapshot', { from, index: meta.index, term: meta.term });
         this.#current = stream;
         ended = metrics.snapshotsReceived.begin(from, clock);
-        this.#member.isHealing = this.#member.serving.isCorrupt;
+        this.#member.isRepairing = this.#member.serving.isCorrupt;
         this.#writer = await this.#member.store.importSnapshot();
       },
       onChunk: (chunk) => this.#writerOf(stream).write(chunk),
@@ -68,7 +68,7 @@ export class SnapshotIntake {
   #end(): void {
     this.#current = undefined;
     this.#writer = undefined;
-    this.#member.isHealing = false;
+    this.#member.isRepairing = false;
   }
 
   #writerOf(stream: object): SnapshotWriter {

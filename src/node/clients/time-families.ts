@@ -24,7 +24,7 @@ const ETCD_NAMES: ReadonlyMap<FrameType, string> = new Map<FrameType, string>([
 const V2_TYPES: readonly FrameType[] = [FrameType.V2Write, FrameType.V2Expire];
 
 /** Returns the latency metric families. */
-export function timeFamilies(member: Member): MetricFamily[] {
+export function latencyFamilies(member: Member): MetricFamily[] {
   return [...requestFamilies(member), ...compactionFamilies(member), ...stateFamilies(member)];
 }
 
@@ -92,7 +92,7 @@ function stateFamilies({ metrics }: Member): MetricFamily[] {
       'etcd_mvcc_hash_rev_duration_seconds',
       'Hashes of keys up to a revision, for whoever asked.',
       DISK_SECONDS_BOUNDS,
-      [metrics.hashesAsked.sample()],
+      [metrics.clientHashes.sample()],
     ),
     histogram(
       'etcd_disk_backend_snapshot_duration_seconds',

@@ -6,25 +6,25 @@
  * events that it missed are then taken from the event history.
  */
 
-import type { V2Answer, V2Waiter } from '../../../include/kvstore.ts';
+import type { V2Response, V2Waiter } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type V2WatchRequest } from '../../../include/rpc.ts';
-import { checkAccess } from '../../kvstore/auth/check-access.ts';
+import { authorize } from '../../kvstore/auth/check-access.ts';
 import type { Member } from '../member/member.ts';
-import type { Asker } from '../requests/asker.ts';
-import { refuseWhileInstalling } from './requests.ts';
+import type { Responder } from '../requests/asker.ts';
+import { rejectWhileInstalling } from './requests.ts';
 
 /** The destination of wait results. */
 export type V2WaitSink = {
   /** Returns whether the client has too much unread output to receive more. */
   readonly isFull: () => boolean;
   /** Delivers the result, which ends the wait. */
-  readonly told: (watchId: number, answer: V2Answer) => void;
+  readonly deliver: (watchId: number, result: V2Response) => void;
   /** Ends the wait with an error. */
   readonly cancelled: (watchId: number, code: ErrorCode) => void;
 };
 
 /** A pending wait. */
-type Waiting = V2Waiter & { readonly asker: Asker; request: V2WatchRequest };
+type Waiting = V2Waiter & { readonly responder: Responder; request: V2WatchRequest };
 
 /** The waits of one client. */
 export class ClientV2Waits {
@@ -32,7 +32,7 @@ export class ClientV2Waits {
   readonly #sink: V2WaitSink;
   readonly #waiting: Map<number, Waiting> = new Map();
   /** Waits whose delivery was postponed by backpressure. */
-  readonly #heldBack: Set<Waiting> = new Set();
+  readonly #postponed: Set<Waiting> = new Set();
 
   constructor(member: Member, sink: V2WaitSink) {
     this.#member = member;
@@ -40,20 +40,24 @@ export class ClientV2Waits {
   }
 
   /** Responds to a request, and registers a wait if it has a watch id and no result yet. */
-  request(asker: Asker, id: number, request: V2WatchRequest): void {
+  request(responder: Responder, id: number, request: V2WatchRequest): void {
     const { store, serving, isStopped, isInstalling } = this.#member;
     const { watchId } = request;
-    if (isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-    if (isInstalling) return refuseWhileInstalling(asker, id);
-    if (serving.isCorrupt) return asker.refuse(id, ErrorCode.CorruptCluster, undefined);
-    if (this.#waiting.has(watchId)) return asker.refuse(id, ErrorCode.WatchExists, undefined);
-    const waiting: Waiting = { asker, request, onAnswer: (answer) => this.#tell(waiting, answer) };
-    const answer = store.v2.wait(request, watchId === 0 ? undefined : waiting);
-    if (typeof answer === 'number') return asker.refuse(id, answer, undefined);
-    const isWaiting = watchId !== 0 && !isAnswered(answer);
-    if (isWaiting) this.#keep(waiting, answer.index);
-    const body = { ...this.#member.header(store.revision()), ...answer };
-    asker.answer(id, { type: FrameType.V2Wait, body });
+    if (isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+    if (isInstalling) return rejectWhileInstalling(responder, id);
+    if (serving.isCorrupt) return responder.reject(id, ErrorCode.CorruptCluster, undefined);
+    if (this.#waiting.has(watchId)) return responder.reject(id, ErrorCode.WatchExists, undefined);
+    const waiting: Waiting = {
+      responder,
+      request,
+      onResponse: (result) => this.#deliver(waiting, result),
+    };
+    const result = store.v2.wait(request, watchId === 0 ? undefined : waiting);
+    if (typeof result === 'number') return responder.reject(id, result, undefined);
+    const isWaiting = watchId !== 0 && !hasResult(result);
+    if (isWaiting) this.#register(waiting, result.index);
+    const body = { ...this.#member.header(store.revision()), ...result };
+    responder.respond(id, { type: FrameType.V2Wait, body });
   }
 
   /** Cancels the wait with this id, if there is one. */
@@ -67,13 +71,13 @@ export class ClientV2Waits {
   /** Resumes postponed waits after the client has read its output. */
   drained(): void {
     const { store, isInstalling } = this.#member;
-    if (this.#heldBack.size === 0 || isInstalling) return;
-    for (const waiting of this.#heldBack) {
+    if (this.#postponed.size === 0 || isInstalling) return;
+    for (const waiting of this.#postponed) {
       if (this.#sink.isFull()) return;
-      this.#heldBack.delete(waiting);
-      const answer = store.v2.wait(waiting.request, waiting);
-      if (typeof answer === 'number') this.#end(waiting, answer);
-      else if (isAnswered(answer)) this.#tell(waiting, answer);
+      this.#postponed.delete(waiting);
+      const result = store.v2.wait(waiting.request, waiting);
+      if (typeof result === 'number') this.#end(waiting, result);
+      else if (hasResult(result)) this.#deliver(waiting, result);
     }
   }
 
@@ -82,28 +86,28 @@ export class ClientV2Waits {
     for (const watchId of this.#waiting.keys()) this.cancel(watchId);
   }
 
-  #keep(waiting: Waiting, index: number): void {
+  #register(waiting: Waiting, index: number): void {
     const { request } = waiting;
     waiting.request = { ...request, fromIndex: request.fromIndex || index + 1 };
     this.#waiting.set(request.watchId, waiting);
   }
 
   /** Delivers a result. Authorizes again, because the user may have lost permission meanwhile. */
-  #tell(waiting: Waiting, answer: V2Answer): void {
+  #deliver(waiting: Waiting, result: V2Response): void {
     const { store, serving } = this.#member;
-    const { asker, request } = waiting;
+    const { responder, request } = waiting;
     const type = FrameType.V2Wait;
     const denial = store.auth.status().isEnabled
-      ? checkAccess(store.auth, asker.who, { type, body: request })
+      ? authorize(store.auth, responder.principal, { type, body: request })
       : 0;
     if (serving.isCorrupt) return this.#end(waiting, ErrorCode.CorruptCluster);
     if (denial !== 0) return this.#end(waiting, denial);
     if (this.#sink.isFull()) {
-      this.#heldBack.add(waiting);
+      this.#postponed.add(waiting);
       return;
     }
     this.#forget(waiting);
-    this.#sink.told(request.watchId, answer);
+    this.#sink.deliver(request.watchId, result);
   }
 
   #end(waiting: Waiting, code: ErrorCode): void {
@@ -113,10 +117,10 @@ export class ClientV2Waits {
 
   #forget(waiting: Waiting): void {
     this.#waiting.delete(waiting.request.watchId);
-    this.#heldBack.delete(waiting);
+    this.#postponed.delete(waiting);
   }
 }
 
-function isAnswered({ refusal, events }: V2Answer): boolean {
+function hasResult({ refusal, events }: V2Response): boolean {
   return refusal !== undefined || events.length > 0;
 }

@@ -11,12 +11,12 @@
  *   A watch that has an event before then is reauthorized first.
  */
 
-import type { AuthStatus, WatchSink, WatchStream, Asker as Who } from '../../../include/kvstore.ts';
+import type { AuthStatus, Principal, WatchSink, WatchStream } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type ReplyHeader, type Request } from '../../../include/rpc.ts';
 import { checkWatch } from '../../kvstore/auth/check-access.ts';
 import type { Member } from '../member/member.ts';
-import type { Asker } from '../requests/asker.ts';
-import { refuseWhileInstalling } from './requests.ts';
+import type { Responder } from '../requests/asker.ts';
+import { rejectWhileInstalling } from './requests.ts';
 
 /** A request about watches. */
 export type WatchOperation = Extract<
@@ -35,12 +35,12 @@ export class ClientWatches {
   readonly #sink: WatchSink;
   #stream: WatchStream | undefined;
   /** The principal of each watch. Watches created while auth was disabled have no entry. */
-  readonly #askers: Map<number, Who> = new Map();
+  readonly #principals: Map<number, Principal> = new Map();
   /** Watches that were denied a delivery. They are cancelled when reauthorization reaches them. */
-  readonly #refused: Map<number, ErrorCode> = new Map();
+  readonly #denied: Map<number, ErrorCode> = new Map();
   /** The auth state against which all watches were last authorized. */
-  #rights: AuthStatus | undefined;
-  readonly #look = (): Iterator<void> => this.#lookAtAll();
+  #authStatus: AuthStatus | undefined;
+  readonly #reauthorize = (): Iterator<void> => this.#reauthorizeAll();
 
   /** @param sink receives the watch events; not used before the first request */
   constructor(member: Member, sink: WatchSink) {
@@ -49,29 +49,30 @@ export class ClientWatches {
   }
 
   /** Serves a watch request. Retains its key and range end. */
-  request(asker: Asker, id: number, operation: WatchOperation): void {
+  request(responder: Responder, id: number, operation: WatchOperation): void {
     const member = this.#member;
-    if (member.isStopped) return asker.refuse(id, ErrorCode.Stopped, undefined);
-    if (member.isInstalling) return refuseWhileInstalling(asker, id);
+    if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+    if (member.isInstalling) return rejectWhileInstalling(responder, id);
     if (operation.type === FrameType.WatchCreate && member.serving.isCorrupt) {
-      return asker.refuse(id, ErrorCode.CorruptCluster, undefined);
+      return responder.reject(id, ErrorCode.CorruptCluster, undefined);
     }
     this.#stream ??= this.#open();
     const { type } = operation;
     switch (type) {
       case FrameType.WatchCreate: {
-        const refusal = this.#stream.create(operation.body.watchId, operation.body);
-        if (refusal !== 0) return asker.refuse(id, refusal, undefined);
-        if (asker.who !== undefined) this.#askers.set(operation.body.watchId, asker.who);
-        asker.answer(id, { type, body: this.#head() });
+        const rejection = this.#stream.create(operation.body.watchId, operation.body);
+        if (rejection !== 0) return responder.reject(id, rejection, undefined);
+        if (responder.principal !== undefined)
+          this.#principals.set(operation.body.watchId, responder.principal);
+        responder.respond(id, { type, body: this.#header() });
         return member.schedulePump();
       }
       case FrameType.WatchCancel:
         this.#end(this.#stream, operation.body.watchId);
-        return asker.answer(id, { type, body: this.#head() });
+        return responder.respond(id, { type, body: this.#header() });
       case FrameType.WatchProgress:
         this.#stream.whenInSync((revision) =>
-          asker.answer(id, { type, body: member.header(revision) }),
+          responder.respond(id, { type, body: member.header(revision) }),
         );
         return member.schedulePump();
     }
@@ -89,26 +90,26 @@ export class ClientWatches {
     if (this.#stream === undefined) return;
     this.#stream.close();
     this.#stream = undefined;
-    this.#member.serving.rightsFollowers.delete(this.#look);
+    this.#member.serving.reauthorizers.delete(this.#reauthorize);
     this.#member.schedulePump();
   }
 
   #open(): WatchStream {
     const { serving, store } = this.#member;
-    serving.rightsFollowers.add(this.#look);
-    this.#rights = store.auth.status();
+    serving.reauthorizers.add(this.#reauthorize);
+    this.#authStatus = store.auth.status();
     const sink = this.#sink;
     return store.watches.open({
       isFull: () => sink.isFull(),
       events: (watchId, batch) => {
-        if (this.#mayTell(watchId)) sink.events(watchId, batch);
+        if (this.#mayDeliver(watchId)) sink.events(watchId, batch);
       },
       progress: (watchId, revision) => {
-        if (this.#mayTell(watchId)) sink.progress(watchId, revision);
+        if (this.#mayDeliver(watchId)) sink.progress(watchId, revision);
       },
       cancelled: (watchId, code, compactRevision) => {
-        this.#askers.delete(watchId);
-        this.#refused.delete(watchId);
+        this.#principals.delete(watchId);
+        this.#denied.delete(watchId);
         sink.cancelled(watchId, code, compactRevision);
       },
     });
@@ -116,44 +117,44 @@ export class ClientWatches {
 
   #end(stream: WatchStream, watchId: number): void {
     stream.cancel(watchId);
-    this.#askers.delete(watchId);
-    this.#refused.delete(watchId);
+    this.#principals.delete(watchId);
+    this.#denied.delete(watchId);
   }
 
   /** Reauthorizes one watch per step after a permission change, and cancels the denied ones. */
-  *#lookAtAll(): Generator<void> {
+  *#reauthorizeAll(): Generator<void> {
     const status = this.#member.store.auth.status();
     for (const watchId of this.#stream?.ids() ?? []) {
       const stream = this.#stream;
       if (stream === undefined) return;
-      const refusal = this.#refusalOf(watchId);
-      if (refusal !== 0) {
+      const rejection = this.#denialOf(watchId);
+      if (rejection !== 0) {
         this.#end(stream, watchId);
-        this.#sink.cancelled(watchId, refusal, 0);
+        this.#sink.cancelled(watchId, rejection, 0);
       }
       yield;
     }
-    this.#rights = status;
+    this.#authStatus = status;
   }
 
   /** Returns whether a watch may deliver. Runs per event, so unchanged auth state is fast. */
-  #mayTell(watchId: number): boolean {
-    if (this.#rights === this.#member.store.auth.status()) return true;
-    const refusal = this.#refusalOf(watchId);
-    if (refusal !== 0) this.#refused.set(watchId, refusal);
-    return refusal === 0;
+  #mayDeliver(watchId: number): boolean {
+    if (this.#authStatus === this.#member.store.auth.status()) return true;
+    const rejection = this.#denialOf(watchId);
+    if (rejection !== 0) this.#denied.set(watchId, rejection);
+    return rejection === 0;
   }
 
   /** Returns why a watch is denied, or 0. Denial is final, because the watch missed an event. */
-  #refusalOf(watchId: number): ErrorCode | 0 {
+  #denialOf(watchId: number): ErrorCode | 0 {
     const { auth } = this.#member.store;
-    const refusal = this.#refused.get(watchId);
-    if (refusal !== undefined) return refusal;
+    const rejection = this.#denied.get(watchId);
+    if (rejection !== undefined) return rejection;
     const keys = auth.status().isEnabled ? this.#stream?.keysOf(watchId) : undefined;
-    return keys === undefined ? 0 : checkWatch(auth, this.#askers.get(watchId), keys);
+    return keys === undefined ? 0 : checkWatch(auth, this.#principals.get(watchId), keys);
   }
 
-  #head(): ReplyHeader {
+  #header(): ReplyHeader {
     return this.#member.header(this.#member.store.revision());
   }
 }

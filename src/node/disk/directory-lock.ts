@@ -61,7 +61,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
 
 /** Listens on the socket file. Returns undefined if the file system does not support that. */
 async function listenShared(path: string): Promise<Server | undefined> {
-  if (await isAnswered(path)) throw Object.assign(new Error('in use'), { code: 'EADDRINUSE' });
+  if (await hasListener(path)) throw Object.assign(new Error('in use'), { code: 'EADDRINUSE' });
   try {
     unlinkSync(path);
   } catch {
@@ -69,7 +69,7 @@ async function listenShared(path: string): Promise<Server | undefined> {
   }
   try {
     const server = await listen(path);
-    closeToOthers(path);
+    restrictToOwner(path);
     return server;
   } catch (error) {
     if (codeOf(error) === 'EADDRINUSE') throw error;
@@ -77,7 +77,7 @@ async function listenShared(path: string): Promise<Server | undefined> {
   }
 }
 
-function closeToOthers(path: string): void {
+function restrictToOwner(path: string): void {
   try {
     chmodSync(path, FILE_MODE);
   } catch {
@@ -97,7 +97,7 @@ function listen(path: string): Promise<Server> {
   });
 }
 
-function isAnswered(path: string): Promise<boolean> {
+function hasListener(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ path });
     socket.once('connect', () => {

@@ -78,7 +78,7 @@ export class DiskSpace {
   /** Spare bytes above the threshold, as last measured. */
   #headroomBytes = Number.POSITIVE_INFINITY;
   /** Bytes needed by writes that were accepted since that measurement began. */
-  #takenBytes = 0;
+  #reservedBytes = 0;
   #isMeasuring = false;
   #measuredMs = Number.NEGATIVE_INFINITY;
   #measuredLastIndex: LogIndex = -1;
@@ -99,9 +99,9 @@ export class DiskSpace {
   }
 
   /** Counts a write that the leader accepts, so that a burst cannot outrun the measurements. */
-  take(sizeBytes: number): void {
-    this.#takenBytes += (1 + FLUSH_FACTOR) * sizeBytes;
-    if (this.#takenBytes > this.#headroomBytes) this.#isLow = true;
+  reserve(sizeBytes: number): void {
+    this.#reservedBytes += (1 + FLUSH_FACTOR) * sizeBytes;
+    if (this.#reservedBytes > this.#headroomBytes) this.#isLow = true;
   }
 
   /** Starts a measurement if one is due. Only one runs at a time, even if the disk hangs. */
@@ -121,11 +121,11 @@ export class DiskSpace {
     this.#measuredDurableIndex = durableIndex;
     this.#isMeasuring = true;
     const demand = this.#demand();
-    const countedBytes = this.#takenBytes;
+    const countedBytes = this.#reservedBytes;
     void measure().then((sample) => {
       this.#isMeasuring = false;
-      this.#takenBytes -= countedBytes;
-      this.#judge(sample, demand);
+      this.#reservedBytes -= countedBytes;
+      this.#evaluate(sample, demand);
     });
   }
 
@@ -157,7 +157,7 @@ export class DiskSpace {
     return sizeBytes;
   }
 
-  #judge(sample: SpaceSample | undefined, { sizeBytes, inUseBytes, growthBytes }: Demand): void {
+  #evaluate(sample: SpaceSample | undefined, { sizeBytes, inUseBytes, growthBytes }: Demand): void {
     if (sample === undefined) {
       // Without a measurement, only a write that fails shows that the disk is full.
       this.#isLow = false;
@@ -173,11 +173,11 @@ export class DiskSpace {
     const thresholdBytes = (marginBytes * (1 + 3 * inUseShare)) / 4;
     const hysteresisBytes = this.#isLow ? marginBytes / 16 : 0;
     this.#headroomBytes = spareBytes - thresholdBytes;
-    this.#isLow = this.#headroomBytes - this.#takenBytes < hysteresisBytes;
+    this.#isLow = this.#headroomBytes - this.#reservedBytes < hysteresisBytes;
     this.#isAmple = freeBytes >= AMPLE_BYTES;
     const isTight = spareBytes < 4 * marginBytes;
     this.#logBytesMax = isTight ? Math.ceil(marginBytes / 8) : Number.POSITIVE_INFINITY;
-    this.#logChange(freeBytes, Math.ceil(freeBytes - this.#headroomBytes + this.#takenBytes));
+    this.#logChange(freeBytes, Math.ceil(freeBytes - this.#headroomBytes + this.#reservedBytes));
   }
 
   #logChange(freeBytes: number, reserveBytes: number): void {

@@ -101,7 +101,7 @@ export function createSystemDisk(syncs = true): Disk {
         else syncDirectory(dirname(to), done);
       });
     },
-    remove: (path, done) => callbackify(removeByPieces)(path, done),
+    remove: (path, done) => callbackify(removeGradually)(path, done),
     measureSpace,
   };
 }
@@ -169,7 +169,7 @@ function without(chunks: readonly Buffer[], written: number): readonly Buffer[] 
  * Unlinks a file at once, then frees its blocks gradually, as RocksDB does. Freeing a whole segment
  * at once stalls WAL writes, and would do so on all members at the same log position.
  */
-async function removeByPieces(path: string): Promise<void> {
+async function removeGradually(path: string): Promise<void> {
   const file = await open(path, O_RDWR);
   try {
     await unlink(path);

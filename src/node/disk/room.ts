@@ -12,28 +12,28 @@
  */
 
 import type { Log } from '../../../include/log.ts';
-import { DISK_ROOM_RETRY_MS } from '../../../include/node.ts';
+import { DISK_FULL_RETRY_MS } from '../../../include/node.ts';
 import type { Clock, Timer } from '../../clock.ts';
 import type { Disk, DiskDone } from './disk.ts';
 
 /** An operation that may fail on a full disk. It calls back once. */
 type Attempt = (settled: DiskDone) => void;
 
-const NO_ROOM_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT'];
+const DISK_FULL_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT'];
 
 /** Returns whether an error means that the disk is full or the user's disk quota is exceeded. */
-export function isNoRoom(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && NO_ROOM_CODES.includes(error.code);
+export function isDiskFullError(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && DISK_FULL_CODES.includes(error.code);
 }
 
 /** Retries a node's disk operations while the disk is full. */
-export class DiskRoom {
+export class DiskFullRetry {
   readonly #clock: Clock;
   readonly #log: Log;
   /** The scheduled retries and their timers. close runs them immediately. */
   readonly #waiting: Map<() => void, Timer> = new Map();
   /** The number of operations that ran out of space and have not completed since. */
-  #hungryCount = 0;
+  #blockedCount = 0;
   #isClosed = false;
 
   constructor(clock: Clock, log: Log) {
@@ -43,27 +43,27 @@ export class DiskRoom {
 
   /** Whether an operation is waiting for free space. */
   get isFull(): boolean {
-    return this.#hungryCount > 0;
+    return this.#blockedCount > 0;
   }
 
   /** Runs an operation, retrying for as long as it fails because the disk is full. */
   run(attempt: Attempt, done: DiskDone): void {
-    let isHungry = false;
+    let isBlocked = false;
     const settled: DiskDone = (error) => {
-      if (isNoRoom(error) && !this.#isClosed) {
-        if (!isHungry) this.#noteFull(error);
-        isHungry = true;
-        this.#later(() => attempt(settled));
+      if (isDiskFullError(error) && !this.#isClosed) {
+        if (!isBlocked) this.#recordBlocked(error);
+        isBlocked = true;
+        this.#scheduleRetry(() => attempt(settled));
         return;
       }
-      if (isHungry) this.#noteRoom();
+      if (isBlocked) this.#recordUnblocked();
       done(error);
     };
     attempt(settled);
   }
 
   /** Like run, for an operation that returns a promise. */
-  until(attempt: () => Promise<void>): Promise<void> {
+  runAsync(attempt: () => Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       this.run(
         (settled) => attempt().then(() => settled(null), settled),
@@ -75,39 +75,39 @@ export class DiskRoom {
   /** Stops waiting for space: each pending operation gets one immediate, final attempt. */
   close(): void {
     this.#isClosed = true;
-    for (const [again, timer] of [...this.#waiting]) {
+    for (const [retry, timer] of [...this.#waiting]) {
       timer.cancel();
-      again();
+      retry();
     }
   }
 
-  #later(attempt: () => void): void {
-    const again = (): void => {
-      this.#waiting.delete(again);
+  #scheduleRetry(attempt: () => void): void {
+    const retry = (): void => {
+      this.#waiting.delete(retry);
       attempt();
     };
-    this.#waiting.set(again, this.#clock.after(DISK_ROOM_RETRY_MS, again));
+    this.#waiting.set(retry, this.#clock.after(DISK_FULL_RETRY_MS, retry));
   }
 
-  #noteFull(error: Error | null): void {
-    this.#hungryCount += 1;
-    if (this.#hungryCount > 1) return;
+  #recordBlocked(error: Error | null): void {
+    this.#blockedCount += 1;
+    if (this.#blockedCount > 1) return;
     this.#log.warn('disk full', { reason: error?.message, remedy: 'free some space' });
   }
 
-  #noteRoom(): void {
-    this.#hungryCount -= 1;
-    if (this.#hungryCount === 0) this.#log.info('disk has room again', {});
+  #recordUnblocked(): void {
+    this.#blockedCount -= 1;
+    if (this.#blockedCount === 0) this.#log.info('disk has room again', {});
   }
 }
 
 /** Wraps a disk so that create, write and rename wait for space. The `Now` operations do not. */
-export function withRoom(disk: Disk, room: DiskRoom): Disk {
+export function withDiskFullRetry(disk: Disk, diskRetry: DiskFullRetry): Disk {
   return {
     ...disk,
     create: (path, done) => {
       let made = -1;
-      room.run(
+      diskRetry.run(
         (settled) => {
           disk.create(path, (error, file) => {
             made = file;
@@ -118,8 +118,8 @@ export function withRoom(disk: Disk, room: DiskRoom): Disk {
       );
     },
     write: (file, chunks, offset, done) => {
-      room.run((settled) => disk.write(file, chunks, offset, settled), done);
+      diskRetry.run((settled) => disk.write(file, chunks, offset, settled), done);
     },
-    rename: (from, to, done) => room.run((settled) => disk.rename(from, to, settled), done),
+    rename: (from, to, done) => diskRetry.run((settled) => disk.rename(from, to, settled), done),
   };
 }

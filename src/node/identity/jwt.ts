@@ -16,7 +16,7 @@ import type { Log } from '../../../include/log.ts';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
 import { TLS_RELOAD_MS } from '../../../include/tls.ts';
 import type { Clock, Timer } from '../../clock.ts';
-import { FollowedFiles } from '../../tls/followed-files.ts';
+import { FilePoller } from '../../tls/followed-files.ts';
 
 /** Maximum number of cached tokens, about 300 bytes each. */
 const VERIFIED_MAX = 10_000;
@@ -52,9 +52,9 @@ export type JwtSettings = {
 };
 
 /** The result of verifying a token. */
-export type Proof = {
+export type VerifiedToken = {
   readonly identity: Identity;
-  readonly untilMs: number;
+  readonly expiresAtMs: number;
   /** The key that verified the token. */
   readonly key: KeyObject;
 };
@@ -62,20 +62,20 @@ export type Proof = {
 /** Signs and verifies tokens. */
 export class Jwt {
   readonly #settings: JwtSettings;
-  readonly #files: FollowedFiles;
+  readonly #files: FilePoller;
   #keys: Keys;
-  readonly #verified: Map<string, Proof> = new Map();
+  readonly #verified: Map<string, VerifiedToken> = new Map();
 
   /** @throws NodeFault if a key is missing, is invalid, or does not suit the signing method */
   constructor(settings: JwtSettings) {
     const { publicKey, privateKey } = settings;
     this.#settings = settings;
-    this.#files = new FollowedFiles([publicKey, privateKey].flatMap((file) => file?.path ?? []));
+    this.#files = new FilePoller([publicKey, privateKey].flatMap((file) => file?.path ?? []));
     this.#keys = keysOf(settings);
   }
 
   /** Reloads the keys whenever their files change, until the returned timer is cancelled. */
-  follow(clock: Pick<Clock, 'every'>, log: Log): Timer {
+  watchKeyFiles(clock: Pick<Clock, 'every'>, log: Log): Timer {
     return clock.every(TLS_RELOAD_MS, () => {
       if (!this.#files.hasChanged()) return;
       try {
@@ -102,35 +102,35 @@ export class Jwt {
   }
 
   /** Returns whether a verified token is still valid: not expired, and its key not replaced. */
-  holds({ untilMs, key }: Proof, wallMs: number): boolean {
-    return wallMs < untilMs && key === this.#keys.reading;
+  isValid({ expiresAtMs, key }: VerifiedToken, wallMs: number): boolean {
+    return wallMs < expiresAtMs && key === this.#keys.verifying;
   }
 
   /** Returns the cached verification of a token, if there is one and it is still valid. */
-  known(token: string, wallMs: number): Proof | undefined {
-    const known = this.#verified.get(token);
-    if (known === undefined || this.holds(known, wallMs)) return known;
+  cached(token: string, wallMs: number): VerifiedToken | undefined {
+    const cached = this.#verified.get(token);
+    if (cached === undefined || this.isValid(cached, wallMs)) return cached;
     this.#verified.delete(token);
     return undefined;
   }
 
   /** Verifies a token. Returns undefined if its signature or claims are invalid or it expired. */
-  async read(token: string, wallMs: number): Promise<Proof | undefined> {
+  async read(token: string, wallMs: number): Promise<VerifiedToken | undefined> {
     const { jwtVerify } = await import('jose');
-    const key = this.#keys.reading;
+    const key = this.#keys.verifying;
     const algorithms = [this.#settings.signMethod];
     const how = { algorithms, currentDate: new Date(wallMs), requiredClaims: ['exp'] };
     const found = await jwtVerify(token, key, how).catch(() => undefined);
     const { username, revision, exp = 0 } = found?.payload ?? {};
     if (typeof username !== 'string' || !Number.isSafeInteger(revision)) return undefined;
     const identity = { user: username, authRevision: Number(revision), isVouchedFor: false };
-    const proof = { identity, untilMs: exp * 1_000, key };
-    this.#verified.set(token, proof);
+    const verified = { identity, expiresAtMs: exp * 1_000, key };
+    this.#verified.set(token, verified);
     if (this.#verified.size > VERIFIED_MAX) {
       const [oldest] = this.#verified.keys();
       this.#verified.delete(oldest!);
     }
-    return proof;
+    return verified;
   }
 
   /** Reloads the keys. @throws NodeFault, in which case the old keys stay in use */
@@ -142,8 +142,8 @@ export class Jwt {
       privateKey: privateKey && readKeyFile('priv-key', privateKey.path),
     });
     // Rewriting a file with the same key must not invalidate tokens.
-    const isSame = keys.reading.equals(this.#keys.reading);
-    this.#keys = isSame ? { ...keys, reading: this.#keys.reading } : keys;
+    const isSame = keys.verifying.equals(this.#keys.verifying);
+    this.#keys = isSame ? { ...keys, verifying: this.#keys.verifying } : keys;
   }
 }
 
@@ -152,13 +152,13 @@ export function readKeyFile(field: 'pub-key' | 'priv-key', path: string): KeyFil
   try {
     return { path, content: readFileSync(path) };
   } catch (cause) {
-    const why = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
-    const what = `${field} ${path} cannot be read (${why})`;
+    const reason = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    const what = `${field} ${path} cannot be read (${reason})`;
     throw fault(what, 'name a file that this user may read', cause);
   }
 }
 
-type Keys = { readonly signing: KeyObject | undefined; readonly reading: KeyObject };
+type Keys = { readonly signing: KeyObject | undefined; readonly verifying: KeyObject };
 
 function keysOf(settings: JwtSettings): Keys {
   const { signMethod } = settings;
@@ -175,19 +175,19 @@ function secretOf({ signMethod, privateKey }: JwtSettings): Keys {
   const { path, content } = privateKey;
   if (content.length === 0) throw fault(`priv-key ${path} is empty`, 'put a secret into it');
   const secret = createSecretKey(content);
-  return { signing: secret, reading: secret };
+  return { signing: secret, verifying: secret };
 }
 
 function pairOf({ signMethod, publicKey, privateKey }: JwtSettings): Keys {
   const signing = privateKey && keyOf('priv-key', privateKey, signMethod, createPrivateKey);
-  const reading = publicKey && keyOf('pub-key', publicKey, signMethod, createPublicKey);
+  const verifying = publicKey && keyOf('pub-key', publicKey, signMethod, createPublicKey);
   const own = signing && createPublicKey(signing);
-  if (reading !== undefined && own !== undefined && !own.equals(reading)) {
+  if (verifying !== undefined && own !== undefined && !own.equals(verifying)) {
     const what = `pub-key ${publicKey?.path} does not belong to priv-key ${privateKey?.path}`;
     throw fault(what, 'name the two files of one key');
   }
-  const either = reading ?? own;
-  if (either !== undefined) return { signing, reading: either };
+  const either = verifying ?? own;
+  if (either !== undefined) return { signing, verifying: either };
   throw fault('pub-key and priv-key are missing', 'name the file of one of them');
 }
 

@@ -5,7 +5,7 @@
  * slows down guessing. Origins are served round-robin, so an origin that guesses the passwords of
  * many users delays the others by at most one check.
  *
- * Limits: logins beyond LOGINS_WAITING_MAX in total or LOGINS_OF_ORIGIN_MAX per origin are
+ * Limits: logins beyond LOGINS_WAITING_MAX in total or LOGINS_PER_ORIGIN_MAX per origin are
  * rejected. Failures are tracked for FAILURES_KEPT_MAX lanes; the least recent is evicted first.
  */
 
@@ -15,7 +15,7 @@ import type { Clock, Timer } from '../../clock.ts';
 export const LOGINS_WAITING_MAX = 1_000;
 
 /** Maximum number of queued logins from one origin. */
-export const LOGINS_OF_ORIGIN_MAX = 100;
+export const LOGINS_PER_ORIGIN_MAX = 100;
 
 /** Maximum number of lanes whose failures are tracked, about 200 bytes each. */
 export const FAILURES_KEPT_MAX = 10_000;
@@ -24,13 +24,13 @@ export const FAILURES_KEPT_MAX = 10_000;
 const FREE_FAILURES = 3;
 
 /** Initial backoff in milliseconds. It doubles with each further failure. */
-const REST_MIN_MS = 100;
+const BACKOFF_MIN_MS = 100;
 
 /** Maximum backoff in milliseconds. */
-const REST_MAX_MS = 10_000;
+const BACKOFF_MAX_MS = 10_000;
 
 /** Checks a password and calls `done` with whether it was correct. */
-export type PasswordCheck = (done: (isRight: boolean) => void) => void;
+export type PasswordCheck = (done: (isCorrect: boolean) => void) => void;
 
 type Waiting = { readonly lane: string; readonly origin: string; readonly check: PasswordCheck };
 type Failures = { count: number; untilMs: number };
@@ -41,7 +41,7 @@ export function laneOf(user: string, origin: string): string {
 }
 
 /** A node's queue of password checks. */
-export class LoginLanes {
+export class LoginQueue {
   readonly #clock: Pick<Clock, 'nowMs' | 'after'>;
   /** Queued checks by origin, in round-robin order. */
   readonly #waiting: Map<string, Waiting[]> = new Map();
@@ -60,7 +60,7 @@ export class LoginLanes {
   }
 
   /** Returns whether a lane is backing off after wrong passwords. */
-  isResting(lane: string): boolean {
+  isBackingOff(lane: string): boolean {
     const failures = this.#failures.get(lane);
     return failures !== undefined && failures.untilMs > this.#clock.nowMs();
   }
@@ -68,7 +68,7 @@ export class LoginLanes {
   /** Queues a check. Returns false if the queue is full. */
   add(user: string, origin: string, check: PasswordCheck): boolean {
     const ofOrigin = this.#waiting.get(origin) ?? [];
-    if (this.#count >= LOGINS_WAITING_MAX || ofOrigin.length >= LOGINS_OF_ORIGIN_MAX) return false;
+    if (this.#count >= LOGINS_WAITING_MAX || ofOrigin.length >= LOGINS_PER_ORIGIN_MAX) return false;
     ofOrigin.push({ lane: laneOf(user, origin), origin, check });
     this.#waiting.set(origin, ofOrigin);
     this.#count += 1;
@@ -86,9 +86,9 @@ export class LoginLanes {
       return;
     }
     this.#isBusy = true;
-    next.check((isRight) => {
+    next.check((isCorrect) => {
       this.#isBusy = false;
-      this.#note(next.lane, isRight);
+      this.#recordResult(next.lane, isCorrect);
       this.#next();
     });
   }
@@ -96,11 +96,11 @@ export class LoginLanes {
   /** Dequeues the next eligible check, or returns the milliseconds until a backoff ends. */
   #take(): Waiting | number {
     const nowMs = this.#clock.nowMs();
-    let restMs = REST_MAX_MS;
+    let backoffMs = BACKOFF_MAX_MS;
     for (const [origin, waiting] of this.#waiting) {
       const slot = waiting.findIndex(({ lane }) => {
         const leftMs = (this.#failures.get(lane)?.untilMs ?? 0) - nowMs;
-        if (leftMs > 0) restMs = Math.min(restMs, leftMs);
+        if (leftMs > 0) backoffMs = Math.min(backoffMs, leftMs);
         return leftMs <= 0;
       });
       if (slot < 0) continue;
@@ -111,16 +111,16 @@ export class LoginLanes {
       if (waiting.length > 0) this.#waiting.set(origin, waiting);
       return taken!;
     }
-    return restMs;
+    return backoffMs;
   }
 
-  #note(lane: string, isRight: boolean): void {
+  #recordResult(lane: string, isCorrect: boolean): void {
     const count = (this.#failures.get(lane)?.count ?? 0) + 1;
     this.#failures.delete(lane);
-    if (isRight) return;
+    if (isCorrect) return;
     const doublings = count - FREE_FAILURES - 1;
-    const restMs = doublings < 0 ? 0 : Math.min(REST_MIN_MS * 2 ** doublings, REST_MAX_MS);
-    this.#failures.set(lane, { count, untilMs: this.#clock.nowMs() + restMs });
+    const backoffMs = doublings < 0 ? 0 : Math.min(BACKOFF_MIN_MS * 2 ** doublings, BACKOFF_MAX_MS);
+    this.#failures.set(lane, { count, untilMs: this.#clock.nowMs() + backoffMs });
     if (this.#failures.size <= FAILURES_KEPT_MAX) return;
     for (const oldest of this.#failures.keys()) {
       this.#failures.delete(oldest);

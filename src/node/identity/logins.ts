@@ -14,7 +14,7 @@ import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type Auth, USERS_MAX } from '../../../include/kvstore.ts';
 import { ErrorCode, PASSWORD_BYTES_MAX } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
-import { LoginLanes, laneOf } from './login-lanes.ts';
+import { LoginQueue, laneOf } from './login-lanes.ts';
 
 /** The dependencies of Logins. */
 export type LoginsOptions = {
@@ -30,24 +30,24 @@ export type LoginsOptions = {
 export type Login = { readonly user: string; readonly password: string; readonly origin: string };
 
 /** Receives the error that rejects a login, or 0 on success. */
-export type Settle = (refusal: ErrorCode | 0) => void;
+export type LoginCallback = (rejection: ErrorCode | 0) => void;
 
 /** A node's password verifier. */
 export class Logins {
   readonly #options: LoginsOptions;
-  readonly #lanes: LoginLanes;
+  readonly #lanes: LoginQueue;
   readonly #key = randomBytes(32);
-  readonly #remembered: Map<string, { readonly hash: string; readonly mac: Buffer }> = new Map();
+  readonly #cache: Map<string, { readonly hash: string; readonly mac: Buffer }> = new Map();
   /** The number of pending logins per lane. */
-  readonly #openCounts: Map<string, number> = new Map();
+  readonly #pendingCounts: Map<string, number> = new Map();
   /** A dummy hash for unknown users, so that timing does not reveal whether a user exists. */
-  readonly #hashOfNobody: string;
+  readonly #dummyHash: string;
 
   constructor(options: LoginsOptions) {
     this.#options = options;
-    this.#lanes = new LoginLanes(options.clock);
+    this.#lanes = new LoginQueue(options.clock);
     const cost = String(options.bcryptCost).padStart(2, '0');
-    this.#hashOfNobody = `$2a$${cost}$${'.'.repeat(53)}`;
+    this.#dummyHash = `$2a$${cost}$${'.'.repeat(53)}`;
   }
 
   /**
@@ -57,60 +57,60 @@ export class Logins {
    * @param settle receives 0 on success, or AuthFailed, NoPasswordUser, PasswordTooLong,
    *   TooManyRequests or the error from `catchUp`
    */
-  check(login: Login, catchUp: (then: Settle) => void, settle: Settle): void {
+  check(login: Login, catchUp: (then: LoginCallback) => void, settle: LoginCallback): void {
     const { user, password, origin } = login;
     if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX) return settle(ErrorCode.PasswordTooLong);
     const lane = laneOf(user, origin);
-    const openCount = this.#openCounts.get(lane) ?? 0;
-    const isFree = openCount === 0 && !this.#lanes.isResting(lane);
-    if (isFree && this.#isRemembered(user, password)) return settle(0);
-    this.#openCounts.set(lane, openCount + 1);
-    const end: Settle = (refusal) => {
-      const left = (this.#openCounts.get(lane) ?? 1) - 1;
-      if (left === 0) this.#openCounts.delete(lane);
-      else this.#openCounts.set(lane, left);
-      settle(refusal);
+    const pendingCount = this.#pendingCounts.get(lane) ?? 0;
+    const isFree = pendingCount === 0 && !this.#lanes.isBackingOff(lane);
+    if (isFree && this.#isCached(user, password)) return settle(0);
+    this.#pendingCounts.set(lane, pendingCount + 1);
+    const end: LoginCallback = (rejection) => {
+      const left = (this.#pendingCounts.get(lane) ?? 1) - 1;
+      if (left === 0) this.#pendingCounts.delete(lane);
+      else this.#pendingCounts.set(lane, left);
+      settle(rejection);
     };
-    catchUp((refusal) => (refusal === 0 ? this.#queue(login, end) : end(refusal)));
+    catchUp((rejection) => (rejection === 0 ? this.#queue(login, end) : end(rejection)));
   }
 
-  #queue({ user, password, origin }: Login, settle: Settle): void {
+  #queue({ user, password, origin }: Login, settle: LoginCallback): void {
     const { auth, isRight } = this.#options;
     if (auth.user(user)?.hasPassword === false) return settle(ErrorCode.NoPasswordUser);
-    const isTaken = this.#lanes.add(user, origin, (done) => {
+    const isQueued = this.#lanes.add(user, origin, (done) => {
       const hash = auth.passwordHash(user);
-      const end = (isProven: boolean): void => {
-        if (isProven && hash !== undefined) this.#remember(user, password, hash);
-        done(isProven);
-        settle(isProven ? 0 : ErrorCode.AuthFailed);
+      const end = (isVerified: boolean): void => {
+        if (isVerified && hash !== undefined) this.#addToCache(user, password, hash);
+        done(isVerified);
+        settle(isVerified ? 0 : ErrorCode.AuthFailed);
       };
       // Concurrent logins with the correct password share the first one's bcrypt check.
-      if (this.#isRemembered(user, password)) return end(true);
-      isRight(password, hash ?? this.#hashOfNobody).then(
+      if (this.#isCached(user, password)) return end(true);
+      isRight(password, hash ?? this.#dummyHash).then(
         (isSame) => end(isSame && hash !== undefined),
         () => end(false),
       );
     });
-    if (!isTaken) settle(ErrorCode.TooManyRequests);
+    if (!isQueued) settle(ErrorCode.TooManyRequests);
   }
 
   /** Returns whether this password is cached for the user and has not been changed since. */
-  #isRemembered(user: string, password: string): boolean {
-    const remembered = this.#remembered.get(user);
-    if (remembered === undefined) return false;
-    if (remembered.hash === this.#options.auth.passwordHash(user)) {
-      return timingSafeEqual(remembered.mac, this.#macOf(password, remembered.hash));
+  #isCached(user: string, password: string): boolean {
+    const cached = this.#cache.get(user);
+    if (cached === undefined) return false;
+    if (cached.hash === this.#options.auth.passwordHash(user)) {
+      return timingSafeEqual(cached.mac, this.#macOf(password, cached.hash));
     }
-    this.#remembered.delete(user);
+    this.#cache.delete(user);
     return false;
   }
 
-  #remember(user: string, password: string, hash: string): void {
-    this.#remembered.delete(user);
-    this.#remembered.set(user, { hash, mac: this.#macOf(password, hash) });
-    if (this.#remembered.size <= USERS_MAX) return;
-    const [oldest] = this.#remembered.keys();
-    this.#remembered.delete(oldest!);
+  #addToCache(user: string, password: string, hash: string): void {
+    this.#cache.delete(user);
+    this.#cache.set(user, { hash, mac: this.#macOf(password, hash) });
+    if (this.#cache.size <= USERS_MAX) return;
+    const [oldest] = this.#cache.keys();
+    this.#cache.delete(oldest!);
   }
 
   #macOf(password: string, hash: string): Buffer {

@@ -20,8 +20,8 @@ export const TOKEN_TICKS = 10;
 /** Maximum number of tokens in one report or one log entry. */
 const BATCH_MAX = 10_000;
 
-/** What a TokenClock needs from its member. */
-export type TokenClockOptions = {
+/** What a TokenExpiry needs from its member. */
+export type TokenExpiryOptions = {
   readonly auth: Pick<Auth, 'visitTokens' | 'tokenUser'>;
   readonly raft: { readonly role: Role; readonly term: Term; readonly leader: NodeId };
   readonly nowMs: () => number;
@@ -36,34 +36,35 @@ export function digestOf(token: string): Buffer {
 }
 
 /** Tracks token use and expiry on one member. */
-export class TokenClock {
-  readonly #options: TokenClockOptions;
+export class TokenExpiry {
+  readonly #options: TokenExpiryOptions;
   /** On the leader: when each token was last used, keyed by its digest in Latin-1. */
   #usedMs: Map<string, number> = new Map();
   /** The term that `#usedMs` belongs to. */
   #term: Term = 0;
   /** On a follower: the tokens used since the last report to the leader. */
-  readonly #untold: Set<string> = new Set();
+  readonly #unreported: Set<string> = new Set();
 
-  constructor(options: TokenClockOptions) {
+  constructor(options: TokenExpiryOptions) {
     this.#options = options;
   }
 
   /** Records that a token was used on this member. */
-  used(digest: Buffer): void {
-    this.#note(digest.toString('latin1'));
+  recordUse(digest: Buffer): void {
+    this.#record(digest.toString('latin1'));
   }
 
   /** Records the uses that a peer reports. Ignores unknown digests, as the report may be false. */
-  hear(digests: readonly Buffer[]): void {
+  recordPeerUses(digests: readonly Buffer[]): void {
     for (const digest of digests) {
-      if (this.#options.auth.tokenUser(digest) !== undefined) this.#note(digest.toString('latin1'));
+      if (this.#options.auth.tokenUser(digest) !== undefined)
+        this.#record(digest.toString('latin1'));
     }
   }
 
-  #note(digest: string): void {
+  #record(digest: string): void {
     if (this.#options.raft.role !== Role.Leader) {
-      this.#untold.add(digest);
+      this.#unreported.add(digest);
       return;
     }
     this.#usedMs.delete(digest);
@@ -73,19 +74,19 @@ export class TokenClock {
   /** Reports uses or, on the leader, expires tokens. Call it TOKEN_TICKS times per TTL. */
   tick(): void {
     const { raft } = this.#options;
-    if (raft.role === Role.Leader) this.#endUnused();
-    else if (raft.leader !== NO_NODE) this.#tell(raft.leader);
+    if (raft.role === Role.Leader) this.#expireUnused();
+    else if (raft.leader !== NO_NODE) this.#reportUses(raft.leader);
   }
 
-  #tell(leader: NodeId): void {
-    const digests = [...this.#untold].slice(0, BATCH_MAX);
+  #reportUses(leader: NodeId): void {
+    const digests = [...this.#unreported].slice(0, BATCH_MAX);
     if (digests.length === 0) return;
-    for (const digest of digests) this.#untold.delete(digest);
+    for (const digest of digests) this.#unreported.delete(digest);
     const body = { digests: digests.map((digest) => Buffer.from(digest, 'latin1')) };
     this.#options.report(leader, { type: FrameType.TokenUses, body });
   }
 
-  #endUnused(): void {
+  #expireUnused(): void {
     const { raft, auth, nowMs, ttlMs, propose } = this.#options;
     const now = nowMs();
     const isNew = this.#term !== raft.term;
@@ -107,6 +108,6 @@ export class TokenClock {
       type: FrameType.Auth,
       body: { action: AuthAction.TokenEnd, digests },
     } as const;
-    propose({ type: FrameType.As, asker: CLUSTER, command });
+    propose({ type: FrameType.As, responder: CLUSTER, command });
   }
 }

@@ -21,8 +21,8 @@ import type { Random } from '../../random.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Versions } from '../peers/versions.ts';
 import * as core from '../raft/raft.ts';
-import { drawIncarnation } from './own-incarnation.ts';
-import type { Standing } from './standing.ts';
+import { generateIncarnation } from './own-incarnation.ts';
+import type { IncarnationGuard } from './standing.ts';
 
 /** What an Admission needs from its member. */
 export type AdmissionOptions = {
@@ -30,7 +30,7 @@ export type AdmissionOptions = {
   readonly store: Pick<Store, 'isDowngrading'>;
   readonly transport: Pick<Transport, 'peers'>;
   readonly versions: Pick<Versions, 'admitsVersion'>;
-  readonly standing: Pick<Standing, 'hasUpgradedDirectory'>;
+  readonly incarnationGuard: Pick<IncarnationGuard, 'hasUpgradedDirectory'>;
   /** The members, if the configuration has no roster. */
   readonly roster: Roster;
   readonly random: Random;
@@ -66,7 +66,7 @@ export class Admission {
     const kept = current?.members.filter(({ id }) => !changed.some((each) => each.id === id));
     const members = [...(kept ?? []), ...changed].sort((a, b) => a.id - b.id);
     this.#logChanges(changed);
-    return this.#change({ ...(current ?? this.#drawIdentity()), members });
+    return this.#change({ ...(current ?? this.#generateIdentity()), members });
   }
 
   #change(incarnations: Incarnations | undefined): boolean {
@@ -75,9 +75,12 @@ export class Admission {
     return core.changeIncarnations(raft, roster, incarnations) === ChangeResult.Accepted;
   }
 
-  #drawIdentity(): Omit<Incarnations, 'members'> {
-    const { random, standing } = this.#options;
-    return { cluster: drawIncarnation(random), isUpgraded: standing.hasUpgradedDirectory };
+  #generateIdentity(): Omit<Incarnations, 'members'> {
+    const { random, incarnationGuard } = this.#options;
+    return {
+      cluster: generateIncarnation(random),
+      isUpgraded: incarnationGuard.hasUpgradedDirectory,
+    };
   }
 
   #changedRecords(): IncarnationRecord[] {

@@ -10,21 +10,21 @@ export type OwnIncarnation = DirectoryClaim & {
 };
 
 /** The part of a data directory that keeps its incarnation. Writes are synchronous and durable. */
-export type IncarnationKeeper = {
+export type IncarnationStorage = {
   /** Undefined until one is written, if the directory is new or an older release wrote it. */
   readonly incarnation: () => OwnIncarnation | undefined;
   /** @throws NodeFault DirectoryUnusable */
-  readonly noteIncarnation: (own: OwnIncarnation) => void;
+  readonly saveIncarnation: (own: OwnIncarnation) => void;
   /** Sets whether the log or the store holds incarnations, which older releases cannot read. */
-  readonly noteFormat: (holdsIncarnations: boolean) => void;
+  readonly saveFormat: (holdsIncarnations: boolean) => void;
 };
 
 /** Returns a random incarnation, never NO_INCARNATION. */
-export function drawIncarnation({ below }: Random): Incarnation {
+export function generateIncarnation({ below }: Random): Incarnation {
   return below(2 ** 24) * 2 ** 24 + below(2 ** 24 - 1) + 1;
 }
 
 /** Returns the incarnation of a directory that replaces a lost or corrupt one. */
-export function drawReplacement(random: Random): OwnIncarnation {
-  return { incarnation: drawIncarnation(random), isRejoining: true, isUpgraded: false };
+export function generateReplacement(random: Random): OwnIncarnation {
+  return { incarnation: generateIncarnation(random), isRejoining: true, isUpgraded: false };
 }

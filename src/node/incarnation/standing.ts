@@ -30,7 +30,11 @@ import {
   NOT_INTRODUCED,
   revealsReplacement,
 } from './introductions.ts';
-import { drawReplacement, type IncarnationKeeper, type OwnIncarnation } from './own-incarnation.ts';
+import {
+  generateReplacement,
+  type IncarnationStorage,
+  type OwnIncarnation,
+} from './own-incarnation.ts';
 
 /** Election timeouts without a leader after which a member that is not admitted logs why. */
 const WAIT_REPORT_TIMEOUTS = 3;
@@ -49,11 +53,11 @@ const FOREIGN_REASON =
   'cluster, move its data directory away and start it again';
 
 /** What a Standing needs from its member. */
-export type StandingOptions = {
+export type IncarnationGuardOptions = {
   readonly raft: core.Raft;
   readonly store: Pick<Store, 'clusterVersion' | 'revision'>;
   readonly transport: Transport;
-  readonly directory: IncarnationKeeper & { readonly path: string };
+  readonly directory: IncarnationStorage & { readonly path: string };
   readonly random: Random;
   readonly log: Log;
   /** Called after the Raft core has learned of a directory, because it may have work to do. */
@@ -64,23 +68,23 @@ export type StandingOptions = {
 };
 
 /** The standing of one member. Inactive if its protocol version has no incarnations. */
-export class Standing {
-  readonly #options: StandingOptions;
+export class IncarnationGuard {
+  readonly #options: IncarnationGuardOptions;
   /** The last introduction of each peer. */
-  readonly #heard: Map<NodeId, Introduction> = new Map();
+  readonly #introductions: Map<NodeId, Introduction> = new Map();
   /** The cluster identity last announced to the peers. */
   #cluster = NO_INCARNATION;
   #isAdmitted = true;
   #isWaitReported = false;
   #divergedUnder: { readonly term: number; readonly sinceMs: number } | undefined;
 
-  constructor(options: StandingOptions) {
+  constructor(options: IncarnationGuardOptions) {
     this.#options = options;
     const { raft } = options;
     if (raft.claim === undefined) return;
     this.#cluster = this.#committedCluster();
     core.awaitPeers(raft, core.lastIndex(raft) === 0);
-    if (raft.configuration.incarnations !== undefined) options.directory.noteFormat(true);
+    if (raft.configuration.incarnations !== undefined) options.directory.saveFormat(true);
   }
 
   /** Whether this release created the directory, and no leader has set a cluster version yet. */
@@ -92,7 +96,9 @@ export class Standing {
 
   /** Whether an older release created this directory or that of a peer. */
   get hasUpgradedDirectory(): boolean {
-    return this.#own.isUpgraded || [...this.#heard.values()].some((peer) => peer.isUpgraded);
+    return (
+      this.#own.isUpgraded || [...this.#introductions.values()].some((peer) => peer.isUpgraded)
+    );
   }
 
   /** Returns this member's introduction to a peer. */
@@ -101,23 +107,23 @@ export class Standing {
   }
 
   /** Handles a peer's introduction (Introducer). @throws KvorumError to refuse the connection */
-  hear(peer: NodeId, sent: Introduction | undefined, isDialled: boolean): void {
+  handleIntroduction(peer: NodeId, sent: Introduction | undefined, isDialled: boolean): void {
     const introduction = sent ?? NOT_INTRODUCED;
     const { raft, transport, onChanged } = this.#options;
     const own = this.introduce(peer);
-    if (areForeign(own, introduction)) throw this.#refuseForeign(peer, introduction);
-    const known = this.#heard.get(peer) ?? introduction;
+    if (areForeign(own, introduction)) throw this.#rejectForeign(peer, introduction);
+    const known = this.#introductions.get(peer) ?? introduction;
     if (known.incarnation !== introduction.incarnation) {
       // The member is the process that answers at its address.
-      const why = `another process with another data directory answers as node ${peer}`;
-      const error = new KvorumError(ErrorCode.AlreadyConnected, why);
+      const reason = `another process with another data directory answers as node ${peer}`;
+      const error = new KvorumError(ErrorCode.AlreadyConnected, reason);
       if (isDialled) transport.disconnect((id) => id === peer, error);
       else if (transport.probe(peer)) throw error;
     }
     this.#remember(peer, introduction);
     core.meet(raft, peer, introduction);
     if (!own.isRejoining && revealsReplacement(own, introduction)) {
-      this.#become({ ...this.#own, isRejoining: true });
+      this.#setIncarnation({ ...this.#own, isRejoining: true });
     }
     onChanged();
   }
@@ -127,19 +133,19 @@ export class Standing {
    *
    * @returns whether this member is empty, and so a lost member of that cluster
    */
-  hearRestored(): boolean {
+  handleRestoredPeer(): boolean {
     const { raft } = this.#options;
     if (raft.claim === undefined || core.lastIndex(raft) > 0) return false;
-    if (!this.#own.isRejoining) this.#become({ ...this.#own, isRejoining: true });
+    if (!this.#own.isRejoining) this.#setIncarnation({ ...this.#own, isRejoining: true });
     return true;
   }
 
   /** Handles a Raft event, before the Ready that contains it is processed. */
-  notice(event: RaftEvent): void {
+  handleRaftEvent(event: RaftEvent): void {
     const { raft, directory } = this.#options;
     if (event.kind === 'configuration') {
-      if (event.of.incarnations !== undefined) directory.noteFormat(true);
-      for (const [peer, introduction] of this.#heard) core.meet(raft, peer, introduction);
+      if (event.of.incarnations !== undefined) directory.saveFormat(true);
+      for (const [peer, introduction] of this.#introductions) core.meet(raft, peer, introduction);
     } else if (event.kind === 'rolled-back') {
       if (event.incarnation === (raft.claim?.incarnation ?? NO_INCARNATION)) this.#renew(event);
     }
@@ -157,9 +163,9 @@ export class Standing {
     const { raft } = this.#options;
     if (raft.isDiverged) this.#watchLeader(nowMs);
     if (raft.claim === undefined) return;
-    this.#report();
+    this.#logAdmission();
     if (this.#own.isRejoining && this.#hasRejoined()) {
-      this.#become({ ...this.#own, isRejoining: false });
+      this.#setIncarnation({ ...this.#own, isRejoining: false });
     }
     if (this.#cluster !== this.#committedCluster()) this.#announceCluster();
   }
@@ -173,32 +179,33 @@ export class Standing {
   }
 
   #remember(peer: NodeId, introduction: Introduction): void {
-    if (this.#heard.size >= INTRODUCTIONS_MAX) {
+    if (this.#introductions.size >= INTRODUCTIONS_MAX) {
       const { progress } = this.#options.raft;
-      for (const id of this.#heard.keys()) if (!progress.has(id)) this.#heard.delete(id);
+      for (const id of this.#introductions.keys())
+        if (!progress.has(id)) this.#introductions.delete(id);
     }
-    this.#heard.set(peer, introduction);
+    this.#introductions.set(peer, introduction);
   }
 
-  #become(own: OwnIncarnation): void {
+  #setIncarnation(own: OwnIncarnation): void {
     const { raft, directory, transport, onFatal } = this.#options;
     const isSame = own.incarnation === this.#own.incarnation;
     try {
-      directory.noteIncarnation(own);
+      directory.saveIncarnation(own);
     } catch (cause) {
       return onFatal(cause);
     }
     core.meet(raft, raft.id, own);
-    this.#report();
+    this.#logAdmission();
     if (isSame) return transport.introduce();
-    const why = `node ${raft.id} has a new incarnation`;
-    transport.disconnect(() => true, new KvorumError(ErrorCode.AlreadyConnected, why));
+    const reason = `node ${raft.id} has a new incarnation`;
+    transport.disconnect(() => true, new KvorumError(ErrorCode.AlreadyConnected, reason));
   }
 
   /** A rolled-back log is a valid prefix of the leader's, so the member keeps its data. */
   #renew({ from, index }: RaftEvent & { kind: 'rolled-back' }): void {
     const { raft, directory, random, log, onFatal } = this.#options;
-    const leader = this.#heard.get(from) ?? NOT_INTRODUCED;
+    const leader = this.#introductions.get(from) ?? NOT_INTRODUCED;
     if (raft.claim === undefined || leader.incarnation === NO_INCARNATION) {
       const what = `the log lacks entry ${index}, which this member acknowledged to node ${from}`;
       const remedy = 'upgrade all members, or remove this member and add it again';
@@ -211,7 +218,7 @@ export class Standing {
       acknowledgedIndex: index,
       lastIndex: core.lastIndex(raft),
     });
-    this.#become(drawReplacement(random));
+    this.#setIncarnation(generateReplacement(random));
   }
 
   #hasRejoined(): boolean {
@@ -219,7 +226,7 @@ export class Standing {
     const committed = committedConfiguration(raft);
     if (committed.incarnations !== undefined) return core.isAdmitted(committed, raft.id, this.#own);
     // A cluster without incarnations admits nobody. Catching up is the best that can be done.
-    const isLeaderWithout = this.#heard.get(raft.leader)?.cluster === NO_INCARNATION;
+    const isLeaderWithout = this.#introductions.get(raft.leader)?.cluster === NO_INCARNATION;
     return isLeaderWithout && core.isCommitOfTerm(raft);
   }
 
@@ -228,21 +235,21 @@ export class Standing {
     const { transport } = this.#options;
     this.#cluster = this.#committedCluster();
     const isForeign = (id: NodeId): boolean =>
-      areForeign(this.introduce(id), this.#heard.get(id) ?? NOT_INTRODUCED);
+      areForeign(this.introduce(id), this.#introductions.get(id) ?? NOT_INTRODUCED);
     const error = new KvorumError(ErrorCode.ClusterMismatch, `the two nodes ${FOREIGN_REASON}`);
     transport.disconnect(isForeign, error);
     transport.introduce();
   }
 
-  #refuseForeign(peer: NodeId, introduction: Introduction): KvorumError {
+  #rejectForeign(peer: NodeId, introduction: Introduction): KvorumError {
     const { raft, store, onDiscard } = this.#options;
     // The first member of a cluster that grew from one node founds a new cluster when it is wiped.
     const isAlone = raft.progress.size === 1 && raft.progress.has(raft.id);
     if (isAlone && store.revision() <= 1 && introduction.recorded !== NO_INCARNATION) {
       onDiscard(`node ${peer} belongs to an older cluster of which this node is a member`);
     }
-    const why = `nodes ${peer} and ${raft.id} ${FOREIGN_REASON}`;
-    return new KvorumError(ErrorCode.ClusterMismatch, why);
+    const reason = `nodes ${peer} and ${raft.id} ${FOREIGN_REASON}`;
+    return new KvorumError(ErrorCode.ClusterMismatch, reason);
   }
 
   #watchLeader(nowMs: number): void {
@@ -257,7 +264,7 @@ export class Standing {
     }
   }
 
-  #report(): void {
+  #logAdmission(): void {
     const { raft, log } = this.#options;
     const isAdmitted = core.isSelfAdmitted(raft) && !this.#own.isRejoining;
     if (isAdmitted !== this.#isAdmitted) {

@@ -24,12 +24,12 @@ export type LevelledLog = Log & {
 /** Creates a logger that forwards events of `level` and above to `log`. */
 export function createLevelledLog(log: Log, level: LogLevel, wallMs: () => number): LevelledLog {
   const memory = new LogTail(wallMs);
-  let least = LOG_LEVELS.indexOf(level);
+  let minLevel = LOG_LEVELS.indexOf(level);
   const from = (each: LogLevel): LogEvent => {
-    const place = LOG_LEVELS.indexOf(each);
+    const rank = LOG_LEVELS.indexOf(each);
     return (event, fields) => {
-      if (each !== 'debug') memory.note(each, event, fields);
-      if (place >= least) log[each](event, fields);
+      if (each !== 'debug') memory.record(each, event, fields);
+      if (rank >= minLevel) log[each](event, fields);
     };
   };
   return {
@@ -38,11 +38,11 @@ export function createLevelledLog(log: Log, level: LogLevel, wallMs: () => numbe
     warn: from('warn'),
     error: from('error'),
     setLevel: (next) => {
-      least = LOG_LEVELS.indexOf(next);
+      minLevel = LOG_LEVELS.indexOf(next);
     },
     memory,
     tail: () => {
-      return { nowMs: Math.floor(wallMs()), level: LOG_LEVELS[least]!, events: memory.events() };
+      return { nowMs: Math.floor(wallMs()), level: LOG_LEVELS[minLevel]!, events: memory.events() };
     },
   };
 }

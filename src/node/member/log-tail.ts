@@ -17,22 +17,22 @@ import {
 const FIELDS_CHARACTERS_MAX = 4_096;
 
 /** A buffered event. Its fields become JSON on request; those of a restored event already are. */
-type Remembered = Omit<LoggedEvent, 'fields'> & { readonly fields: LogFields | string };
+type BufferedEvent = Omit<LoggedEvent, 'fields'> & { readonly fields: LogFields | string };
 
 /** A buffer of recent log events. */
 export class LogTail {
-  readonly #kinds: Map<string, Remembered[]> = new Map();
+  readonly #kinds: Map<string, BufferedEvent[]> = new Map();
   readonly #wallMs: () => number;
   /** Called for each recorded event. */
-  onNoted: ((level: LogLevel) => void) | undefined;
+  onRecorded: ((level: LogLevel) => void) | undefined;
 
   constructor(wallMs: () => number) {
     this.#wallMs = wallMs;
   }
 
-  note(level: LogLevel, event: string, fields: LogFields = {}): void {
+  record(level: LogLevel, event: string, fields: LogFields = {}): void {
     this.#add({ atMs: Math.floor(this.#wallMs()), level, event, fields });
-    this.onNoted?.(level);
+    this.onRecorded?.(level);
   }
 
   /** Inserts events saved by an earlier run before the current ones. @param events oldest first */
@@ -42,8 +42,8 @@ export class LogTail {
     for (const each of [...events, ...since]) this.#add(each);
   }
 
-  #add(remembered: Remembered): void {
-    const { event } = remembered;
+  #add(buffered: BufferedEvent): void {
+    const { event } = buffered;
     let kind = this.#kinds.get(event);
     if (kind === undefined) {
       if (this.#kinds.size >= LOG_TAIL_KINDS_MAX) return;
@@ -51,7 +51,7 @@ export class LogTail {
       this.#kinds.set(event, kind);
     }
     if (kind.length >= LOG_TAIL_EACH_MAX) kind.shift();
-    kind.push(remembered);
+    kind.push(buffered);
   }
 
   /** Returns the buffered events, oldest first. */

@@ -22,10 +22,10 @@ import * as core from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
 
 /** How much of the log is kept. Tests use smaller values. */
-export type LogKept = { readonly entriesMax: number; readonly bytesMax: number };
+export type LogRetention = { readonly entriesMax: number; readonly bytesMax: number };
 
 /** What a node keeps by default. */
-export const LOG_KEPT: LogKept = {
+export const LOG_RETENTION: LogRetention = {
   entriesMax: LOG_KEPT_ENTRIES_MAX,
   bytesMax: LOG_KEPT_BYTES_MAX,
 };
@@ -35,7 +35,7 @@ export type LogTrimOptions = {
   readonly raft: core.Raft;
   readonly wal: Wal;
   readonly store: Store;
-  readonly logKept: LogKept;
+  readonly logKept: LogRetention;
   readonly space: Pick<DiskSpace, 'logBytesMax'>;
   /** With little memory, fewer bytes are kept than `logKept` allows. */
   readonly limits: Pick<Limits, 'memoryBytes'>;
@@ -50,7 +50,7 @@ export class LogTrim {
   readonly #limits: core.CompactionLimits;
   #trimmedMs = 0;
   /** During a downgrade, the index up to which all entries must be discarded. Otherwise 0. */
-  #wallIndex: LogIndex = 0;
+  #barrierIndex: LogIndex = 0;
 
   constructor(options: LogTrimOptions) {
     this.#options = options;
@@ -76,29 +76,29 @@ export class LogTrim {
     wal.limitSegments(space.logBytesMax);
     const bytesMax = Math.min(this.#limits.bytesMax, space.logBytesMax);
     core.compactTo(raft, { ...this.#limits, bytesMax }, store.durableApplied());
-    this.#trimToWall();
+    this.#trimToBarrier();
     const index = core.startIndex(raft);
     if (index > wal.baseIndex) {
       const term = core.startTerm(raft);
-      wal.cutBefore({ index, term, configuration: core.configurationAt(raft, index) });
+      wal.markCompacted({ index, term, configuration: core.configurationAt(raft, index) });
     }
   }
 
   /** The lowest protocol version that a peer needs to receive the entries in the log. */
   get versionMin(): number {
     const { raft, store, protocolVersion } = this.#options;
-    const isReadable = this.#wallIndex > 0 && core.startIndex(raft) >= this.#wallIndex;
+    const isReadable = this.#barrierIndex > 0 && core.startIndex(raft) >= this.#barrierIndex;
     return store.isDowngrading() && !isReadable ? protocolVersion : store.clusterVersion();
   }
 
-  #trimToWall(): void {
+  #trimToBarrier(): void {
     const { raft, store } = this.#options;
-    if (!store.isDowngrading()) this.#wallIndex = 0;
-    else if (this.#wallIndex === 0 && isReadableLater(raft, store)) {
-      this.#wallIndex = store.applied().index;
+    if (!store.isDowngrading()) this.#barrierIndex = 0;
+    else if (this.#barrierIndex === 0 && isReadableLater(raft, store)) {
+      this.#barrierIndex = store.applied().index;
     }
-    if (core.startIndex(raft) >= this.#wallIndex) return;
-    core.compact(raft, Math.min(this.#wallIndex, store.durableApplied()));
+    if (core.startIndex(raft) >= this.#barrierIndex) return;
+    core.compact(raft, Math.min(this.#barrierIndex, store.durableApplied()));
   }
 }
 

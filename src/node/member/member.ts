@@ -26,24 +26,24 @@ import { assert } from '../../assert.ts';
 import type { Timer } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { Admission } from '../incarnation/admission.ts';
-import { Standing } from '../incarnation/standing.ts';
+import { IncarnationGuard } from '../incarnation/standing.ts';
 import { Membership } from '../membership/membership.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { FirstElection } from '../peers/first-election.ts';
 import * as core from '../raft/raft.ts';
-import type { Asker } from '../requests/asker.ts';
+import type { Responder } from '../requests/asker.ts';
 import { Proposals } from '../requests/proposals.ts';
 import { Proposer } from '../requests/proposer.ts';
-import { type Read, Reads } from '../requests/reads.ts';
-import { explain, redirect } from '../requests/redirect.ts';
-import { RequestTimes } from '../requests/request-times.ts';
-import { Transfers } from '../requests/transfers.ts';
+import { type Read, ReadIndexQueue } from '../requests/reads.ts';
+import { describeWithUnreachable, redirect } from '../requests/redirect.ts';
+import { RequestLatency } from '../requests/request-times.ts';
+import { LeaderTransfers } from '../requests/transfers.ts';
 import { Serving } from '../serving/serving.ts';
 import { DurableWrites } from './durable-writes.ts';
 import { logRaftEvent } from './event-log.ts';
 import { LogTrim } from './log-trim.ts';
 import type { MemberOptions } from './options.ts';
-import { StoreSwap } from './store-swap.ts';
+import { SnapshotInstaller } from './store-swap.ts';
 import { Ticker } from './ticker.ts';
 
 /** A running member. Client requests reach it through clients/requests.ts. */
@@ -52,48 +52,48 @@ export class Member {
   readonly raft: core.Raft;
   readonly store: Store;
   readonly proposals = new Proposals();
-  readonly reads: Reads;
+  readonly reads: ReadIndexQueue;
   readonly metrics: NodeMetrics;
-  readonly times: RequestTimes;
+  readonly latency: RequestLatency;
   readonly proposer: Proposer;
-  readonly transfers: Transfers;
+  readonly transfers: LeaderTransfers;
   readonly serving: Serving;
   readonly membership: Membership;
-  readonly standing: Standing;
+  readonly incarnationGuard: IncarnationGuard;
   readonly #admission: Admission;
   readonly #writes: DurableWrites;
   readonly logTrim: LogTrim;
   readonly #firstElection: FirstElection;
   readonly ticker: Ticker;
-  readonly #swap: StoreSwap;
+  readonly #installer: SnapshotInstaller;
   /** A snapshot is arriving to replace a corrupt store, so the entries after it must be kept. */
-  isHealing = false;
+  isRepairing = false;
   #isPumpScheduled = false;
-  #isReadRefused = false;
+  #isReadRejected = false;
   #isStopped = false;
   #progressTimer: Timer | undefined;
   #deadlinesCheckedMs = 0;
-  #isLate = false;
+  #isWriteOverdue = false;
 
   constructor(options: MemberOptions) {
     this.options = options;
     this.raft = options.raft;
     this.store = options.store;
-    this.reads = new Reads(options.clock);
+    this.reads = new ReadIndexQueue(options.clock);
     this.metrics = options.metrics;
-    this.times = new RequestTimes(options);
+    this.latency = new RequestLatency(options);
     this.proposer = new Proposer({
       ...options,
       proposals: this.proposals,
-      redirect: (asker, id) => this.redirect(asker, id),
+      redirect: (responder, id) => this.redirect(responder, id),
       schedulePump: () => this.schedulePump(),
       admits: (command) => this.serving.versions.admits(command),
-      isGuarded: () => options.store.auth.status().isEnabled,
+      isAuthEnabled: () => options.store.auth.status().isEnabled,
     });
-    this.transfers = new Transfers({
+    this.transfers = new LeaderTransfers({
       raft: options.raft,
       clock: options.clock,
-      redirect: (asker, id) => this.redirect(asker, id),
+      redirect: (responder, id) => this.redirect(responder, id),
       header: () => this.header(this.store.revision()),
     });
     this.#writes = new DurableWrites(options.transport.send);
@@ -108,7 +108,7 @@ export class Member {
       roster,
       applied: () => store.applied().configuration,
       header: () => this.header(store.revision()),
-      redirect: (asker, id) => this.redirect(asker, id),
+      redirect: (responder, id) => this.redirect(responder, id),
       onRemoved,
     });
     this.serving = this.#createServing(options);
@@ -117,18 +117,21 @@ export class Member {
       clock,
       // A rejected ReadIndex round is retried on the next tick.
       ticksToDue: () => (this.reads.isRoundDue ? 1 : this.serving.ticksToDue()),
-      onWoken: (lateMs) => this.metrics.woken(lateMs, raft),
+      onWoken: (lateMs) => this.metrics.recordWakeUp(lateMs, raft),
       onDue: () => this.#onTick(),
     });
     const schedulePump = (): void => this.schedulePump();
     const { serving, membership } = this;
-    const swapping = { serving, membership, isStopped: () => this.#isStopped, schedulePump };
-    this.#swap = new StoreSwap({ ...options, ...swapping });
-    this.standing = new Standing({ ...options, onChanged: () => this.#scheduleAdmission() });
+    const installing = { serving, membership, isStopped: () => this.#isStopped, schedulePump };
+    this.#installer = new SnapshotInstaller({ ...options, ...installing });
+    this.incarnationGuard = new IncarnationGuard({
+      ...options,
+      onChanged: () => this.#scheduleAdmission(),
+    });
     this.#admission = new Admission({
       ...options,
       versions: serving.versions,
-      standing: this.standing,
+      incarnationGuard: this.incarnationGuard,
     });
   }
 
@@ -137,13 +140,13 @@ export class Member {
       ...options,
       proposals: this.proposals,
       reads: this.reads,
-      times: this.times,
+      latency: this.latency,
       isOpen: () => !this.#isStopped && !this.isInstalling,
       header: (revision) => this.header(revision),
-      redirect: (asker, id) => this.redirect(asker, id),
+      redirect: (responder, id) => this.redirect(responder, id),
       proposer: this.proposer,
       onConfiguration: (entry, now) => this.membership.applied(entry, now),
-      answerMembers: (asker, id) => this.membership.answer(asker, id),
+      listMembers: (responder, id) => this.membership.listMembers(responder, id),
       schedulePump: () => this.schedulePump(),
     });
   }
@@ -153,9 +156,9 @@ export class Member {
     this.schedulePump();
   }
 
-  #hurryFirstElection(): void {
-    this.standing.checkPeers();
-    this.#firstElection.hurry();
+  #triggerFirstElection(): void {
+    this.incarnationGuard.checkPeers();
+    this.#firstElection.trigger();
   }
 
   /** Starts the member's timers. */
@@ -163,10 +166,10 @@ export class Member {
     assert(this.#progressTimer === undefined, 'a member starts once');
     const { clock, watchProgressMs = WATCH_PROGRESS_MS } = this.options;
     this.#progressTimer = clock.every(watchProgressMs, () => {
-      this.serving.tellProgress();
+      this.serving.notifyProgress();
       this.schedulePump();
     });
-    this.#hurryFirstElection();
+    this.#triggerFirstElection();
     this.ticker.start();
     this.schedulePump();
   }
@@ -176,9 +179,9 @@ export class Member {
     this.#isStopped = true;
     this.ticker.stop();
     this.#progressTimer?.cancel();
-    this.proposals.drain(({ asker, id }) => asker.refuse(id, ErrorCode.Stopped, undefined));
-    this.reads.expire(Number.POSITIVE_INFINITY, ({ asker, id }) =>
-      asker.refuse(id, ErrorCode.Stopped, undefined),
+    this.proposals.drain(({ responder, id }) => responder.reject(id, ErrorCode.Stopped, undefined));
+    this.reads.expire(Number.POSITIVE_INFINITY, ({ responder, id }) =>
+      responder.reject(id, ErrorCode.Stopped, undefined),
     );
     this.membership.stop();
     this.options.transport.flush();
@@ -190,13 +193,13 @@ export class Member {
   }
 
   /** Whether the oldest pending write has waited so long that new writes should be rejected. */
-  get isLate(): boolean {
-    return this.#isLate;
+  get isWriteOverdue(): boolean {
+    return this.#isWriteOverdue;
   }
 
   /** Whether a snapshot is being installed. The store serves no requests meanwhile. */
   get isInstalling(): boolean {
-    return this.#swap.isUnderWay;
+    return this.#installer.isInProgress;
   }
 
   /** Returns a reply header for a revision. */
@@ -218,8 +221,8 @@ export class Member {
   }
 
   /** Handles a peer's report about itself. Ignores reports from non-members. */
-  hear(from: NodeId, report: MemberReport): void {
-    if (!this.#isStopped && this.raft.progress.has(from)) this.serving.hear(from, report);
+  handleReport(from: NodeId, report: MemberReport): void {
+    if (!this.#isStopped && this.raft.progress.has(from)) this.serving.handleReport(from, report);
   }
 
   /** Handles a broken connection to a peer, whose process may have died. */
@@ -235,15 +238,15 @@ export class Member {
     if (this.#isStopped) return;
     this.ticker.catchUp();
     core.peerUnreachable(this.raft, id);
-    this.serving.peerIsBack();
-    this.#hurryFirstElection();
+    this.serving.peerReconnected();
+    this.#triggerFirstElection();
     this.schedulePump();
   }
 
   /** Handles the completed WAL sync of `ticket` and all earlier tickets. */
   synced(ticket: number): void {
     const writeNumber = this.#writes.release(ticket);
-    this.times.synced(ticket);
+    this.latency.synced(ticket);
     if (this.#isStopped) return;
     if (writeNumber > 0) core.persisted(this.raft, writeNumber);
     this.schedulePump();
@@ -257,7 +260,7 @@ export class Member {
   snapshotArrived(from: NodeId, meta: SnapshotMeta): void {
     if (this.#isStopped) return;
     this.schedulePump();
-    this.#swap.arrived(from, meta);
+    this.#installer.arrived(from, meta);
   }
 
   /** Advances the member by one tick. */
@@ -289,14 +292,14 @@ export class Member {
 
   readonly #pump = (): void => {
     try {
-      this.ticker.visit();
+      this.ticker.poll();
       if (this.#isStopped) return;
       this.#isPumpScheduled = false;
-      this.#carryOutAll();
+      this.#processAllReady();
       // Send to peers first, so that they work while this member applies.
       this.options.transport.flush();
       if (!this.isInstalling) {
-        if (!this.isHealing) this.logTrim.run();
+        if (!this.isRepairing) this.logTrim.run();
         this.serving.run();
         if (this.#admission.run()) this.schedulePump();
       }
@@ -307,23 +310,23 @@ export class Member {
     }
   };
 
-  #carryOutAll(): void {
-    this.#isReadRefused = false;
+  #processAllReady(): void {
+    this.#isReadRejected = false;
     for (;;) {
       // Do not retry a rejected round in the same pump, because nothing would have changed.
-      const round = this.#isReadRefused ? 0 : this.reads.beginRound();
+      const round = this.#isReadRejected ? 0 : this.reads.beginRound();
       if (round > 0) core.readIndex(this.raft, round);
       if (this.isInstalling || !core.hasReady(this.raft)) return;
-      this.#carryOut(core.ready(this.raft));
+      this.#processReady(core.ready(this.raft));
     }
   }
 
-  #carryOut(ready: Ready): void {
+  #processReady(ready: Ready): void {
     const { transport, log } = this.options;
     // Log before sending, so that the logs of several nodes show events in causal order.
     for (const event of ready.events) {
       logRaftEvent(log, event);
-      this.standing.notice(event);
+      this.incarnationGuard.handleRaftEvent(event);
     }
     for (let slot = 0; slot < ready.messages.length; slot += 1)
       transport.send(ready.messages[slot]!);
@@ -332,27 +335,27 @@ export class Member {
     if (ready.snapshot === undefined) this.#persist(ready);
     else this.#install(ready, ready.snapshot);
     this.serving.add(ready.committed);
-    this.times.committed(ready.committed);
+    this.latency.committed(ready.committed);
     for (const grant of ready.reads) this.reads.grant(grant);
-    for (const round of ready.readsRefused) this.#refuseRound(round);
+    for (const round of ready.readsRefused) this.#rejectRound(round);
     for (const wanted of ready.snapshotsWanted) this.#sendSnapshot(wanted.to);
     for (const event of ready.events) {
       if (event.kind === 'leader' && event.leader !== NO_NODE) this.metrics.leaderChanges += 1;
       this.transfers.settle(event);
-      if (event.kind === 'configuration') this.membership.follow();
+      if (event.kind === 'configuration') this.membership.updatePeers();
       if (event.kind === 'leader') this.#admission.schedule();
     }
   }
 
   /** Handles a failed ReadIndex round: retries it if there is a leader, else fails its reads. */
-  #refuseRound(round: number): void {
-    this.#isReadRefused = true;
-    this.metrics.readRoundsRefused += 1;
-    this.reads.refuse(round);
+  #rejectRound(round: number): void {
+    this.#isReadRejected = true;
+    this.metrics.readRoundsRejected += 1;
+    this.reads.requeue(round);
     if (this.raft.leader !== NO_NODE) return;
-    const detail = explain(ErrorCode.NoLeader, this.options.transport);
-    for (const { asker, id } of this.reads.takeGathering()) {
-      asker.refuse(id, ErrorCode.NoLeader, detail);
+    const detail = describeWithUnreachable(ErrorCode.NoLeader, this.options.transport);
+    for (const { responder, id } of this.reads.takeQueued()) {
+      responder.reject(id, ErrorCode.NoLeader, detail);
     }
   }
 
@@ -362,7 +365,7 @@ export class Member {
     if (hardState !== undefined || entries.length > 0) {
       ticket = this.options.wal.append(hardState, entries, mustSync);
       if (mustSync) this.#newestTicket = ticket;
-      this.times.appended(entries, ticket);
+      this.latency.appended(entries, ticket);
     }
     this.#writes.add(ready, ticket);
   }
@@ -371,7 +374,7 @@ export class Member {
   #newestTicket = 0;
 
   #install(ready: Ready, meta: SnapshotMeta): void {
-    this.#swap.begin(meta, () => {
+    this.#installer.begin(meta, () => {
       this.#newestTicket = this.options.wal.saveSnapshot(meta);
       this.#persist(ready);
     });
@@ -389,30 +392,34 @@ export class Member {
   }
 
   #expire(nowMs: number): void {
-    this.#isLate = nowMs - this.proposals.oldestMs >= WRITE_WAIT_MAX_MS;
-    const giveUp = ({ asker, id }: Pick<Read, 'asker' | 'id'>): void =>
-      asker.refuse(id, ErrorCode.TimedOut, explain(ErrorCode.TimedOut, this.options.transport));
+    this.#isWriteOverdue = nowMs - this.proposals.oldestMs >= WRITE_WAIT_MAX_MS;
+    const timeOut = ({ responder, id }: Pick<Read, 'responder' | 'id'>): void =>
+      responder.reject(
+        id,
+        ErrorCode.TimedOut,
+        describeWithUnreachable(ErrorCode.TimedOut, this.options.transport),
+      );
     this.proposals.expire(nowMs, (proposal) => {
       this.metrics.proposalsFailed += 1;
-      this.times.gaveUpWrite(proposal, nowMs);
-      giveUp(proposal);
+      this.latency.recordWriteTimeout(proposal, nowMs);
+      timeOut(proposal);
     });
     this.reads.expire(nowMs, (read, stage) => {
-      this.metrics.readsLate += 1;
-      this.times.gaveUpRead(read, stage, nowMs);
-      giveUp(read);
+      this.metrics.readsTimedOut += 1;
+      this.latency.recordReadTimeout(read, stage, nowMs);
+      timeOut(read);
     });
     this.transfers.expire(nowMs);
     this.membership.tick(nowMs);
-    if (this.raft.isAwaitingPeers) this.#hurryFirstElection();
-    this.standing.tick(nowMs);
+    if (this.raft.isAwaitingPeers) this.#triggerFirstElection();
+    this.incarnationGuard.tick(nowMs);
     this.#admission.schedule();
   }
 
   /** Redirects a client to the leader, or rejects the request if there is none. */
-  redirect(asker: Asker, id: number): void {
+  redirect(responder: Responder, id: number): void {
     const { id: self, leader } = this.raft;
     const record = (of: NodeId) => this.membership.record(of);
-    redirect(asker, id, { self, leader }, { record, transport: this.options.transport });
+    redirect(responder, id, { self, leader }, { record, transport: this.options.transport });
   }
 }

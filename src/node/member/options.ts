@@ -2,19 +2,19 @@
 
 import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
-import type { Roster, Upkeep } from '../../../include/node.ts';
+import type { MaintenanceSettings, Roster } from '../../../include/node.ts';
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Random } from '../../random.ts';
-import type { StateMark } from '../../rpc/connections/state-mark.ts';
+import type { StateVersion } from '../../rpc/connections/state-mark.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
-import type { StandingOptions } from '../incarnation/standing.ts';
+import type { IncarnationGuardOptions } from '../incarnation/standing.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { LevelledLog } from './levelled-log.ts';
-import type { LogKept } from './log-trim.ts';
+import type { LogRetention } from './log-trim.ts';
 
 /** The components and settings that a member is built from. */
 export type MemberOptions = {
@@ -28,7 +28,7 @@ export type MemberOptions = {
   readonly wal: Wal;
   readonly store: Store;
   readonly transport: Transport;
-  readonly directory: StandingOptions['directory'];
+  readonly directory: IncarnationGuardOptions['directory'];
   readonly clock: Clock;
   /** Generates lease ids and incarnations. */
   readonly random: Random;
@@ -37,7 +37,7 @@ export type MemberOptions = {
   /** Threshold in milliseconds for logging a slow request with its latency breakdown. */
   readonly slowRequestMs: number;
   /** Returns the network and process metrics, which are collected outside the member. */
-  readonly measureOthers: () => readonly MetricFamily[];
+  readonly collectExternalMetrics: () => readonly MetricFamily[];
   /** Minimum lease TTL in seconds. */
   readonly leaseTtlSecondsMin: number;
   /** Milliseconds between progress notifications of an idle watch. Default: WATCH_PROGRESS_MS. */
@@ -45,12 +45,12 @@ export type MemberOptions = {
   /** Returns whether the disk is full, in which case client writes are rejected. */
   readonly isDiskFull: () => boolean;
   readonly space: DiskSpace;
-  readonly upkeep: Upkeep;
+  readonly maintenance: MaintenanceSettings;
   /** Signals state changes to threads that cache responses. */
-  readonly mark: StateMark;
+  readonly mark: StateVersion;
   readonly limits: Limits;
   /** How much of the log is kept for lagging followers. */
-  readonly logKept: LogKept;
+  readonly logKept: LogRetention;
   /** The member was removed from the cluster and must be stopped. May be called repeatedly. */
   readonly onRemoved: () => void;
   /** Its log and store must be moved aside, and the node restarted. May be called repeatedly. */

@@ -10,29 +10,29 @@ import * as core from '../raft/raft.ts';
 import type { Serving } from '../serving/serving.ts';
 import type { MemberOptions } from './options.ts';
 
-/** What a StoreSwap needs from its member. */
-export type StoreSwapOptions = Pick<
+/** What a SnapshotInstaller needs from its member. */
+export type SnapshotInstallerOptions = Pick<
   MemberOptions,
   'raft' | 'store' | 'log' | 'metrics' | 'onFatal'
 > & {
   readonly serving: Serving;
-  readonly membership: Pick<Membership, 'replaced'>;
+  readonly membership: Pick<Membership, 'snapshotInstalled'>;
   readonly isStopped: () => boolean;
   readonly schedulePump: () => void;
 };
 
 /** Installs snapshots on one member. */
-export class StoreSwap {
-  readonly #options: StoreSwapOptions;
-  #isUnderWay = false;
+export class SnapshotInstaller {
+  readonly #options: SnapshotInstallerOptions;
+  #isInProgress = false;
 
-  constructor(options: StoreSwapOptions) {
+  constructor(options: SnapshotInstallerOptions) {
     this.#options = options;
   }
 
   /** Whether a snapshot is being installed. */
-  get isUnderWay(): boolean {
-    return this.#isUnderWay;
+  get isInProgress(): boolean {
+    return this.#isInProgress;
   }
 
   /**
@@ -48,27 +48,27 @@ export class StoreSwap {
     const { isCorrupt } = serving;
     core.stepSnapshot(raft, from, raft.term, meta);
     if (!isCorrupt) return;
-    const takesLogToo = raft.outbox.snapshot !== undefined;
-    if (!takesLogToo && !core.handOutAgain(raft, meta)) {
+    const replacesLog = raft.outbox.snapshot !== undefined;
+    if (!replacesLog && !core.handOutAgain(raft, meta)) {
       throw new KvorumError(ErrorCode.SnapshotFailed, 'the log does not go on behind the snapshot');
     }
     log.warn('replacing a corrupt state', { from, index: meta.index });
     metrics.statesReplaced += 1;
-    if (!takesLogToo) this.begin(meta, () => {});
+    if (!replacesLog) this.begin(meta, () => {});
   }
 
   /** Installs the snapshot. @param onSwapped called once the new store is in place, before use */
-  begin({ index, term }: SnapshotMeta, onSwapped: () => void): void {
+  begin({ index, term }: SnapshotMeta, onInstalled: () => void): void {
     const { store, log, serving, membership, isStopped, schedulePump, onFatal } = this.#options;
-    this.#isUnderWay = true;
+    this.#isInProgress = true;
     serving.clear();
     log.info('installing a snapshot', { index, term });
     store.installSnapshot().then(() => {
       if (isStopped()) return;
-      onSwapped();
-      this.#isUnderWay = false;
-      serving.replaced();
-      membership.replaced(index);
+      onInstalled();
+      this.#isInProgress = false;
+      serving.snapshotInstalled();
+      membership.snapshotInstalled(index);
       log.info('snapshot installed', { index, revision: store.revision() });
       schedulePump();
     }, onFatal);

@@ -35,7 +35,7 @@ export class Ticker {
   /** Ticks from `#sinceMs` until the timer fires. */
   #plannedTicks = 0;
   /** When `onDue` was last called. */
-  #lookedMs = 0;
+  #checkedMs = 0;
   #isStopped = false;
 
   constructor(options: TickerOptions) {
@@ -65,9 +65,9 @@ export class Ticker {
     const nowMs = this.#options.clock.nowMs();
     core.tellTime(this.#options.raft, nowMs);
     if (this.#timer === undefined) return;
-    const goneTicks = Math.floor((nowMs - this.#sinceMs) / TICK_MS);
+    const elapsedTicks = Math.floor((nowMs - this.#sinceMs) / TICK_MS);
     // The timer counts the last planned tick.
-    const count = Math.min(goneTicks, this.#plannedTicks - 1);
+    const count = Math.min(elapsedTicks, this.#plannedTicks - 1);
     if (count <= 0) return;
     this.#sinceMs += count * TICK_MS;
     this.#plannedTicks -= count;
@@ -79,13 +79,13 @@ export class Ticker {
    * have passed since the last call. A member that other events wake often enough then needs no
    * wake-ups of its own.
    */
-  visit(): void {
+  poll(): void {
     this.catchUp();
     const nowMs = this.#options.clock.nowMs();
-    if (this.#timer === undefined || nowMs - this.#lookedMs < DEADLINE_CHECK_MS) return;
+    if (this.#timer === undefined || nowMs - this.#checkedMs < DEADLINE_CHECK_MS) return;
     this.#timer.cancel();
     this.#timer = undefined;
-    this.#lookedMs = nowMs;
+    this.#checkedMs = nowMs;
     // The timer is cancelled, so discard here any time that the process slept beyond its plan.
     this.#sinceMs = Math.max(this.#sinceMs, nowMs - TICK_MS);
     this.#options.onDue();
@@ -104,10 +104,10 @@ export class Ticker {
     this.#plannedTicks = ticks;
     const delayMs = this.#sinceMs + ticks * TICK_MS - clock.nowMs();
     // Timers have millisecond resolution and may fire one millisecond early.
-    this.#timer = clock.after(Math.max(0, Math.floor(delayMs) + 1), this.#ring);
+    this.#timer = clock.after(Math.max(0, Math.floor(delayMs) + 1), this.#onTimer);
   }
 
-  readonly #ring = (): void => {
+  readonly #onTimer = (): void => {
     const { clock, onWoken, onDue } = this.#options;
     const nowMs = clock.nowMs();
     core.tellTime(this.#options.raft, nowMs);
@@ -116,7 +116,7 @@ export class Ticker {
     this.#timer = undefined;
     this.#sinceMs = nowMs;
     this.#plannedTicks = 0;
-    this.#lookedMs = nowMs;
+    this.#checkedMs = nowMs;
     this.#count(count);
     onWoken(Math.max(0, lateMs));
     onDue();

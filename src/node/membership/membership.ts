@@ -37,8 +37,8 @@ import { recordOf, wasRemoved } from '../peers/roster.ts';
 import { chooseSuccessor } from '../peers/successor.ts';
 import type { Transport } from '../peers/transport.ts';
 import * as core from '../raft/raft.ts';
-import { type Asker, PATIENT } from '../requests/asker.ts';
-import type { Transfers } from '../requests/transfers.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../requests/asker.ts';
+import type { LeaderTransfers } from '../requests/transfers.ts';
 import { type Health, nextStep, type Plan, planChange } from './plan-change.ts';
 
 /** What a Membership needs from its member. */
@@ -46,7 +46,7 @@ export type MembershipOptions = {
   readonly raft: core.Raft;
   readonly clock: Clock;
   readonly transport: Transport;
-  readonly transfers: Transfers;
+  readonly transfers: LeaderTransfers;
   readonly metrics: NodeMetrics;
   /** Maximum number of permanent learners. */
   readonly learnersMax: number;
@@ -57,14 +57,14 @@ export type MembershipOptions = {
   /** Returns a reply header for the current revision. */
   readonly header: () => ReplyHeader;
   /** Redirects a client to the leader. */
-  readonly redirect: (asker: Asker, id: number) => void;
+  readonly redirect: (responder: Responder, id: number) => void;
   /** This member was removed from the cluster. May be called repeatedly. */
   readonly onRemoved: () => void;
 };
 
 /** A change that a client waits for. */
 type WaitingChange = {
-  readonly asker: Asker;
+  readonly responder: Responder;
   readonly id: number;
   readonly added: readonly NodeId[];
   /** The index of the entry that began the change. */
@@ -85,7 +85,7 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options;
     this.#learners = options.applied().learners;
-    this.follow();
+    this.updatePeers();
   }
 
   /** Returns a member's record in the newest configuration, or undefined for a non-member. */
@@ -94,39 +94,39 @@ export class Membership {
   }
 
   /** Updates the transport's peers. Call it whenever the configuration may have changed. */
-  follow(): void {
+  updatePeers(): void {
     const { transport, raft } = this.#options;
-    transport.follow(this.#roster.members, raft.configuration.learners);
+    transport.setPeers(this.#roster.members, raft.configuration.learners);
   }
 
   /** Starts a membership change, or rejects or redirects the request. */
-  change(asker: Asker, id: number, request: MemberChangeRequest): void {
+  change(responder: Responder, id: number, request: MemberChangeRequest): void {
     const { raft, redirect, metrics, learnersMax } = this.#options;
-    if (raft.role !== Role.Leader) return redirect(asker, id);
-    if (!this.#isSettled) return asker.refuse(id, ErrorCode.ChangeUnderWay, undefined);
+    if (raft.role !== Role.Leader) return redirect(responder, id);
+    if (!this.#isSettled) return responder.reject(id, ErrorCode.ChangeUnderWay, undefined);
     const plan = planChange(this.#current, request, this.#health(), learnersMax);
     if ('code' in plan) {
       if (request.steps.some(({ kind }) => kind === MemberStepKind.Promote)) {
-        const { promotionsRefused: counts } = metrics;
+        const { promotionsRejected: counts } = metrics;
         counts.set(plan.code, (counts.get(plan.code) ?? 0) + 1);
       }
-      return asker.refuse(id, plan.code, plan.detail);
+      return responder.reject(id, plan.code, plan.detail);
     }
     const successor = this.#successorIn(plan.target);
-    if (successor !== undefined) return this.#handOver(asker, id, successor);
-    this.#begin(asker, id, plan);
+    if (successor !== undefined) return this.#handOver(responder, id, successor);
+    this.#begin(responder, id, plan);
   }
 
   /**
    * Responds with the applied member list. A joining member that has no list yet redirects the
    * client to the leader.
    */
-  answer(asker: Asker, id: number): void {
+  listMembers(responder: Responder, id: number): void {
     const { header, redirect } = this.#options;
     const configuration = this.#applied();
-    if (configuration.roster.members.length === 0) return redirect(asker, id);
+    if (configuration.roster.members.length === 0) return redirect(responder, id);
     const body = { ...header(), configuration };
-    asker.answer(id, { type: FrameType.MemberList, body });
+    responder.respond(id, { type: FrameType.MemberList, body });
   }
 
   /** Handles an applied configuration entry. */
@@ -151,9 +151,9 @@ export class Membership {
   }
 
   /** Fails the changes up to the index of an installed snapshot, which hides their outcome. */
-  replaced(index: LogIndex): void {
-    for (const { asker, id } of this.#take((waiting) => waiting.index <= index)) {
-      asker.refuse(id, ErrorCode.LeaderChanged, undefined);
+  snapshotInstalled(index: LogIndex): void {
+    for (const { responder, id } of this.#take((waiting) => waiting.index <= index)) {
+      responder.reject(id, ErrorCode.LeaderChanged, undefined);
     }
   }
 
@@ -165,8 +165,8 @@ export class Membership {
 
   /** Times out waiting requests and, on the leader, promotes learners that have caught up. */
   tick(nowMs: number): void {
-    for (const { asker, id } of this.#take(({ deadlineMs }) => deadlineMs <= nowMs)) {
-      asker.refuse(id, ErrorCode.TimedOut, undefined);
+    for (const { responder, id } of this.#take(({ deadlineMs }) => deadlineMs <= nowMs)) {
+      responder.reject(id, ErrorCode.TimedOut, undefined);
     }
     const { raft, transfers } = this.#options;
     if (raft.role !== Role.Leader || !this.#isSettled) return;
@@ -174,13 +174,13 @@ export class Membership {
     if (target === undefined) return;
     const successor = this.#successorIn(target);
     if (successor === undefined) core.changeConfiguration(raft, target);
-    else transfers.begin(NOBODY, 0, successor);
+    else transfers.begin(NO_RESPONDER, 0, successor);
   }
 
   /** Fails the waiting requests with Stopped. */
   stop(): void {
-    for (const { asker, id } of this.#take(() => true)) {
-      asker.refuse(id, ErrorCode.Stopped, undefined);
+    for (const { responder, id } of this.#take(() => true)) {
+      responder.reject(id, ErrorCode.Stopped, undefined);
     }
   }
 
@@ -204,38 +204,42 @@ export class Membership {
     return { roster: this.#options.roster, ...this.#options.applied() };
   }
 
-  #begin(asker: Asker, id: number, { target, added }: Plan): void {
+  #begin(responder: Responder, id: number, { target, added }: Plan): void {
     const { raft, clock, redirect } = this.#options;
     switch (core.changeConfiguration(raft, target)) {
       case ChangeResult.NotLeader:
-        return redirect(asker, id);
+        return redirect(responder, id);
       case ChangeResult.Transferring:
       case ChangeResult.Pending:
-        return asker.refuse(id, ErrorCode.ChangeUnderWay, undefined);
+        return responder.reject(id, ErrorCode.ChangeUnderWay, undefined);
       case ChangeResult.Accepted: {
         const { term } = raft;
         const index = core.lastIndex(raft);
         const deadlineMs = clock.nowMs() + MEMBER_TIMEOUT_MS;
-        this.#waiting.push({ asker, id, added, index, term, deadlineMs, isJoint: false });
+        this.#waiting.push({ responder, id, added, index, term, deadlineMs, isJoint: false });
       }
     }
   }
 
   /** Responds if the change's own entry was applied. Redirects if it was overwritten. */
   #settle(waiting: WaitingChange, index: LogIndex, term: Term): void {
-    const { asker, id, added, isJoint } = waiting;
+    const { responder, id, added, isJoint } = waiting;
     const isDone = isJoint || (waiting.index === index && waiting.term === term);
-    if (!isDone) return this.#options.redirect(asker, id);
+    if (!isDone) return this.#options.redirect(responder, id);
     const body = { ...this.#options.header(), added, configuration: this.#applied() };
-    asker.answer(id, { type: FrameType.MemberChange, body });
+    responder.respond(id, { type: FrameType.MemberChange, body });
   }
 
   /** Transfers leadership and redirects the client, so that the successor makes the change. */
-  #handOver(asker: Asker, id: number, successor: NodeId): void {
+  #handOver(responder: Responder, id: number, successor: NodeId): void {
     const { transfers, redirect } = this.#options;
-    const pointOn = (): void => redirect(asker, id);
-    const refuse: Asker['refuse'] = (_id, code, detail) => asker.refuse(id, code, detail);
-    transfers.begin({ ...PATIENT, answer: pointOn, redirect: pointOn, refuse }, 0, successor);
+    const redirectClient = (): void => redirect(responder, id);
+    const reject: Responder['reject'] = (_id, code, detail) => responder.reject(id, code, detail);
+    transfers.begin(
+      { ...NO_FLOW_CONTROL, respond: redirectClient, redirect: redirectClient, reject },
+      0,
+      successor,
+    );
   }
 
   /** Returns the member that must take over first, if this leader is not a voter in `target`. */
@@ -263,11 +267,16 @@ export class Membership {
     };
   }
 
-  #take(isMeant: (waiting: WaitingChange) => boolean): WaitingChange[] {
-    const taken = this.#waiting.filter(isMeant);
-    if (taken.length > 0) this.#waiting = this.#waiting.filter((waiting) => !isMeant(waiting));
+  #take(matches: (waiting: WaitingChange) => boolean): WaitingChange[] {
+    const taken = this.#waiting.filter(matches);
+    if (taken.length > 0) this.#waiting = this.#waiting.filter((waiting) => !matches(waiting));
     return taken;
   }
 }
 
-const NOBODY: Asker = { ...PATIENT, answer: () => {}, refuse: () => {}, redirect: () => {} };
+const NO_RESPONDER: Responder = {
+  ...NO_FLOW_CONTROL,
+  respond: () => {},
+  reject: () => {},
+  redirect: () => {},
+};

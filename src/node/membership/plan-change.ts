@@ -47,7 +47,7 @@ export type Plan = {
 };
 
 /** A rejected change. */
-export type Refusal = { readonly code: ErrorCode; readonly detail: string | undefined };
+export type Rejection = { readonly code: ErrorCode; readonly detail: string | undefined };
 
 /** A mutable configuration under construction. */
 type Draft = {
@@ -69,11 +69,11 @@ export function planChange(
   request: MemberChangeRequest,
   health: Health,
   learnersMax: number = LEARNERS_MAX,
-): Plan | Refusal {
+): Plan | Rejection {
   const draft = draftOf(configuration);
   for (const step of request.steps) {
-    const refusal = takeStep(draft, step, request.force, health);
-    if (refusal !== undefined) return refusal;
+    const rejection = applyStep(draft, step, request.force, health);
+    if (rejection !== undefined) return rejection;
   }
   const removed = request.steps.filter(({ kind }) => kind === MemberStepKind.Remove);
   settleRemovals(
@@ -81,11 +81,11 @@ export function planChange(
     removed.map(({ id }) => id),
   );
   const target = finish(draft);
-  const refusal =
-    refuseSizes(target, learnersMax) ??
-    refuseLearners(configuration.roster, target.roster, learnersMax) ??
-    refuseRisk(configuration, target, request.force, health);
-  return refusal ?? { target, added: draft.added };
+  const rejection =
+    checkSizes(target, learnersMax) ??
+    checkLearners(configuration.roster, target.roster, learnersMax) ??
+    checkQuorumRisk(configuration, target, request.force, health);
+  return rejection ?? { target, added: draft.added };
 }
 
 /**
@@ -108,7 +108,7 @@ export function nextStep(
   }
   const target = finish(draft);
   if (target.voters.length === 0) return undefined;
-  return refuseRisk(configuration, target, false, health) === undefined ? target : undefined;
+  return checkQuorumRisk(configuration, target, false, health) === undefined ? target : undefined;
 }
 
 function draftOf({ voters, learners, roster }: Configuration & { roster: Roster }): Draft {
@@ -121,18 +121,18 @@ function draftOf({ voters, learners, roster }: Configuration & { roster: Roster 
   };
 }
 
-function takeStep(
+function applyStep(
   draft: Draft,
   step: MemberStep,
   force: boolean,
   health: Health,
-): Refusal | undefined {
+): Rejection | undefined {
   if (step.kind === MemberStepKind.Add) return add(draft, step, force);
-  if (!draft.records.has(step.id)) return refuse(ErrorCode.MemberNotFound);
+  if (!draft.records.has(step.id)) return reject(ErrorCode.MemberNotFound);
   switch (step.kind) {
     case MemberStepKind.Promote:
-      if (!draft.learners.has(step.id)) return refuse(ErrorCode.MemberNotLearner);
-      if (!force && !health.isInSync(step.id)) return refuse(ErrorCode.LearnerNotReady);
+      if (!draft.learners.has(step.id)) return reject(ErrorCode.MemberNotLearner);
+      if (!force && !health.isInSync(step.id)) return reject(ErrorCode.LearnerNotReady);
       promote(draft, step.id);
       return undefined;
     case MemberStepKind.Remove:
@@ -142,14 +142,14 @@ function takeStep(
   }
 }
 
-function add(draft: Draft, step: MemberStep, force: boolean): Refusal | undefined {
+function add(draft: Draft, step: MemberStep, force: boolean): Rejection | undefined {
   const { name, address, port, clientPort, isLearner } = step;
   const id = draft.nextId;
-  if (id > NODE_ID_MAX) return refuse(ErrorCode.TooManyMembers, 'kvorum: all node ids are used up');
+  if (id > NODE_ID_MAX) return reject(ErrorCode.TooManyMembers, 'kvorum: all node ids are used up');
   const goal = isLearner ? MemberGoal.Learner : MemberGoal.Voter;
   const record = { id, name, address, port, clientPort: clientPort || undefined, goal };
-  const refusal = refuseRecord(draft, record);
-  if (refusal !== undefined) return refusal;
+  const rejection = checkRecord(draft, record);
+  if (rejection !== undefined) return rejection;
   draft.nextId += 1;
   draft.records.set(id, record);
   draft.added.push(id);
@@ -158,7 +158,7 @@ function add(draft: Draft, step: MemberStep, force: boolean): Refusal | undefine
   return undefined;
 }
 
-function update(draft: Draft, step: MemberStep): Refusal | undefined {
+function update(draft: Draft, step: MemberStep): Rejection | undefined {
   const before = draft.records.get(step.id)!;
   const record = {
     ...before,
@@ -167,9 +167,9 @@ function update(draft: Draft, step: MemberStep): Refusal | undefined {
     port: step.port || before.port,
     clientPort: step.clientPort || before.clientPort,
   };
-  const refusal = refuseRecord(draft, record);
-  if (refusal === undefined) draft.records.set(step.id, record);
-  return refusal;
+  const rejection = checkRecord(draft, record);
+  if (rejection === undefined) draft.records.set(step.id, record);
+  return rejection;
 }
 
 function promote(draft: Draft, id: NodeId): void {
@@ -223,72 +223,73 @@ function finish({
   };
 }
 
-function refuseRecord(draft: Draft, record: MemberRecord): Refusal | undefined {
+function checkRecord(draft: Draft, record: MemberRecord): Rejection | undefined {
   const { id, name, address, port, clientPort } = record;
   if (!isAddress(address) || port < 1 || clientPort === port) {
-    return refuse(ErrorCode.InvalidPeerUrl);
+    return reject(ErrorCode.InvalidPeerUrl);
   }
   if (Buffer.byteLength(name) > MEMBER_NAME_BYTES_MAX) {
-    const why = `kvorum: a name has at most ${MEMBER_NAME_BYTES_MAX} bytes`;
-    return refuse(ErrorCode.InvalidPeerUrl, why);
+    const reason = `kvorum: a name has at most ${MEMBER_NAME_BYTES_MAX} bytes`;
+    return reject(ErrorCode.InvalidPeerUrl, reason);
   }
   for (const other of draft.records.values()) {
     if (other.id === id || other.address.toLowerCase() !== address.toLowerCase()) continue;
-    if (other.port === port) return refuse(ErrorCode.PeerUrlExists);
+    if (other.port === port) return reject(ErrorCode.PeerUrlExists);
   }
   return undefined;
 }
 
 /** Enforces the limit on permanent learners. Learners that await promotion do not count. */
-function refuseLearners(from: Roster, to: Roster, learnersMax: number): Refusal | undefined {
+function checkLearners(from: Roster, to: Roster, learnersMax: number): Rejection | undefined {
   const countOf = ({ members }: Roster): number =>
     members.filter(({ goal }) => goal === MemberGoal.Learner).length;
   const count = countOf(to);
   return count > countOf(from) && count > learnersMax
-    ? refuse(ErrorCode.TooManyLearners)
+    ? reject(ErrorCode.TooManyLearners)
     : undefined;
 }
 
-function refuseSizes(
+function checkSizes(
   { voters, learners }: Configuration,
   learnersMax: number,
-): Refusal | undefined {
-  if (voters.length === 0) return refuse(ErrorCode.NotEnoughStarted);
+): Rejection | undefined {
+  if (voters.length === 0) return reject(ErrorCode.NotEnoughStarted);
   if (learners.length > Math.max(LEARNERS_MAX, learnersMax))
-    return refuse(ErrorCode.TooManyLearners);
-  if (voters.length + learners.length > MEMBERS_MAX) return refuse(ErrorCode.TooManyMembers);
+    return reject(ErrorCode.TooManyLearners);
+  if (voters.length + learners.length > MEMBERS_MAX) return reject(ErrorCode.TooManyMembers);
   return undefined;
 }
 
-function refuseRisk(
+function checkQuorumRisk(
   from: Configuration,
   to: Configuration,
   force: boolean,
   { isHealthy }: Health,
-): Refusal | undefined {
+): Rejection | undefined {
   if (from.voters.join() === to.voters.join()) return undefined;
   const down = to.voters.filter((id) => !isHealthy(id));
-  const spareAfter = spareOf(to.voters, isHealthy);
-  if (spareAfter < 0) {
-    const why = `${down.length} of ${to.voters.length} voters would be down: ${down.join(', ')}`;
-    return refuse(ErrorCode.NotEnoughStarted, withWhy(ErrorCode.NotEnoughStarted, why));
+  const toleranceAfter = faultToleranceOf(to.voters, isHealthy);
+  if (toleranceAfter < 0) {
+    const reason = `${down.length} of ${to.voters.length} voters would be down: ${down.join(', ')}`;
+    return reject(ErrorCode.NotEnoughStarted, withReason(ErrorCode.NotEnoughStarted, reason));
   }
-  const isBearable = down.length === 0 || spareAfter >= spareOf(from.voters, isHealthy);
-  if (force || isBearable) return undefined;
-  const why = `fewer could fail while ${down.join(', ')} is down: start or remove it first`;
-  return refuse(ErrorCode.UnhealthyCluster, withWhy(ErrorCode.UnhealthyCluster, why));
+  const isTolerable =
+    down.length === 0 || toleranceAfter >= faultToleranceOf(from.voters, isHealthy);
+  if (force || isTolerable) return undefined;
+  const reason = `fewer could fail while ${down.join(', ')} is down: start or remove it first`;
+  return reject(ErrorCode.UnhealthyCluster, withReason(ErrorCode.UnhealthyCluster, reason));
 }
 
 /** Returns how many more voters can fail without losing quorum. Negative if it is already lost. */
-function spareOf(voters: readonly NodeId[], isHealthy: (id: NodeId) => boolean): number {
+function faultToleranceOf(voters: readonly NodeId[], isHealthy: (id: NodeId) => boolean): number {
   const healthyCount = voters.filter(isHealthy).length;
   return healthyCount - (Math.floor(voters.length / 2) + 1);
 }
 
-function withWhy(code: ErrorCode, why: string): string {
-  return `${ERRORS.get(code)?.text}: ${why}`;
+function withReason(code: ErrorCode, reason: string): string {
+  return `${ERRORS.get(code)?.text}: ${reason}`;
 }
 
-function refuse(code: ErrorCode, detail?: string): Refusal {
+function reject(code: ErrorCode, detail?: string): Rejection {
   return { code, detail };
 }

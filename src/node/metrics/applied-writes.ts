@@ -23,7 +23,7 @@ export class AppliedWrites {
   leasesRevoked = 0;
   leasesExpired = 0;
   /** The TTL of each granted lease, in seconds. */
-  readonly leaseTimes = new Histogram(LEASE_SECONDS_BOUNDS);
+  readonly leaseTtls = new Histogram(LEASE_SECONDS_BOUNDS);
 
   /** Counts an applied write. */
   add(write: Command | InternalCommand, result: ApplyResult): void {
@@ -39,7 +39,7 @@ export class AppliedWrites {
         this.txns += 1;
         return this.#countOperations(write.body, result);
       case FrameType.LeaseGrant:
-        return this.leaseTimes.observe(write.body.ttlSeconds);
+        return this.leaseTtls.observe(write.body.ttlSeconds);
       case FrameType.LeaseRevoke:
         this.leasesRevoked += 1;
         return;
@@ -50,12 +50,13 @@ export class AppliedWrites {
 
   #countOperations(txn: TxnRequest, { succeeded, results }: TxnResult): void {
     const operations = succeeded ? txn.success : txn.failure;
-    for (const [slot, answer] of results.entries()) {
+    for (const [slot, response] of results.entries()) {
       const operation = operations[slot]!;
       if (operation.kind === OpKind.Put) this.#countPut(operation.request);
       else if (operation.kind === OpKind.DeleteRange) this.deletions += 1;
       else if (operation.kind === OpKind.Range) this.ranges += 1;
-      else if (answer.kind === OpKind.Txn) this.#countOperations(operation.request, answer.result);
+      else if (response.kind === OpKind.Txn)
+        this.#countOperations(operation.request, response.result);
     }
   }
 

@@ -17,7 +17,7 @@ import type { Raft } from '../raft/raft.ts';
 import { AppliedWrites } from './applied-writes.ts';
 import { CompactionTimes } from './compaction-times.ts';
 import { PeerSnapshots } from './peer-snapshots.ts';
-import { TypedTimes } from './typed-times.ts';
+import { LatencyByType } from './typed-times.ts';
 
 /** The request types whose latency is measured, with their label values. */
 export const REQUEST_NAMES: readonly (readonly [type: FrameType, name: string])[] = [
@@ -53,7 +53,7 @@ export class NodeMetrics {
   /** Seconds per hash of the whole store. */
   readonly hashes = new Histogram(DISK_SECONDS_BOUNDS);
   /** Seconds per hash requested by a client. */
-  readonly hashesAsked = new Histogram(DISK_SECONDS_BOUNDS);
+  readonly clientHashes = new Histogram(DISK_SECONDS_BOUNDS);
   /** Seconds per backup taken by a client. */
   readonly backups = new Histogram(LONG_SECONDS_BOUNDS);
   readonly snapshotsSent = new PeerSnapshots();
@@ -65,13 +65,13 @@ export class NodeMetrics {
   leaderChanges = 0;
   proposalsFailed = 0;
   /** Reads that timed out waiting for a read index. */
-  readsLate = 0;
+  readsTimedOut = 0;
   /** ReadIndex rounds that failed because there was no leader or the leader changed. */
-  readRoundsRefused = 0;
+  readRoundsRejected = 0;
   slowApplies = 0;
   slowRequests = 0;
   /** Requests rejected with TooManyRequests. */
-  refusedRequests = 0;
+  rejectedRequests = 0;
 
   /** Heartbeats that the leader sent at least one interval late. */
   lateHeartbeats = 0;
@@ -79,17 +79,17 @@ export class NodeMetrics {
   /** Learners promoted while this member was the leader. */
   learnersPromoted = 0;
   /** Promotions that this member rejected, by error code. */
-  readonly promotionsRefused: Map<ErrorCode, number> = new Map();
+  readonly promotionsRejected: Map<ErrorCode, number> = new Map();
 
   readonly writes = new AppliedWrites();
   /** Seconds per applied entry. */
-  readonly applies = new TypedTimes(REQUEST_SECONDS_BOUNDS, APPLIED_TYPES);
+  readonly applies = new LatencyByType(REQUEST_SECONDS_BOUNDS, APPLIED_TYPES);
   /** Seconds that range requests spent reading the store. */
-  readonly rangeTimes = new TypedTimes(REQUEST_SECONDS_BOUNDS, [FrameType.Range]);
+  readonly rangeTimes = new LatencyByType(REQUEST_SECONDS_BOUNDS, [FrameType.Range]);
   ranges = 0;
 
   /** Corrupt members that this member repaired as the leader. */
-  membersHealed = 0;
+  membersRepaired = 0;
   /** Times that this member's corrupt store was replaced by a snapshot. */
   statesReplaced = 0;
 
@@ -97,13 +97,13 @@ export class NodeMetrics {
   watchEvents = 0;
 
   /** Seconds from a request to its response. */
-  readonly requests = new TypedTimes(
+  readonly requests = new LatencyByType(
     REQUEST_SECONDS_BOUNDS,
     REQUEST_NAMES.map(([type]) => type),
   );
 
   /** Records a late wake-up of the event loop, which also delays a leader's heartbeats. */
-  woken(lateMs: number, { role, settings }: Pick<Raft, 'role' | 'settings'>): void {
+  recordWakeUp(lateMs: number, { role, settings }: Pick<Raft, 'role' | 'settings'>): void {
     this.loopDelays.observe(lateMs / 1_000);
     const isLate = lateMs >= settings.heartbeatTicks * TICK_MS;
     if (role === Role.Leader && isLate) this.lateHeartbeats += 1;

@@ -6,10 +6,10 @@ import type { Clock } from '../../clock.ts';
 import { counter, gauge, Histogram, histogram } from '../../metrics.ts';
 
 /** The snapshot counters for one peer. */
-type Snapshots = { arrived: number; failed: number; underWay: number; readonly times: Histogram };
+type Snapshots = { delivered: number; failed: number; inFlight: number; readonly times: Histogram };
 
 /** Records the outcome of a snapshot transfer. Further calls are ignored. */
-export type SnapshotEnded = (hasArrived: boolean) => void;
+export type SnapshotEnded = (isDelivered: boolean) => void;
 
 /** The snapshot metrics of one direction. */
 export class PeerSnapshots {
@@ -19,17 +19,17 @@ export class PeerSnapshots {
   begin(peer: NodeId, clock: Pick<Clock, 'nowMs'>): SnapshotEnded {
     const counts = this.#of(peer);
     const beganMs = clock.nowMs();
-    let isUnderWay = true;
-    counts.underWay += 1;
-    return (hasArrived) => {
-      if (!isUnderWay) return;
-      isUnderWay = false;
-      counts.underWay -= 1;
-      if (!hasArrived) {
+    let isInFlight = true;
+    counts.inFlight += 1;
+    return (isDelivered) => {
+      if (!isInFlight) return;
+      isInFlight = false;
+      counts.inFlight -= 1;
+      if (!isDelivered) {
         counts.failed += 1;
         return;
       }
-      counts.arrived += 1;
+      counts.delivered += 1;
       counts.times.observe((clock.nowMs() - beganMs) / 1_000);
     };
   }
@@ -51,7 +51,7 @@ export class PeerSnapshots {
       counter(
         `${name}_success`,
         'Snapshots that arrived.',
-        each(({ arrived }) => arrived),
+        each(({ delivered }) => delivered),
       ),
       counter(
         `${name}_failures`,
@@ -61,7 +61,7 @@ export class PeerSnapshots {
       gauge(
         `${name}_inflights_total`,
         'Snapshots under way.',
-        each(({ underWay }) => underWay),
+        each(({ inFlight }) => inFlight),
       ),
       histogram(
         `${name}_total_duration_seconds`,
@@ -76,7 +76,7 @@ export class PeerSnapshots {
     const known = this.#byPeer.get(peer);
     if (known !== undefined) return known;
     const times = new Histogram(LONG_SECONDS_BOUNDS);
-    const counts = { arrived: 0, failed: 0, underWay: 0, times };
+    const counts = { delivered: 0, failed: 0, inFlight: 0, times };
     this.#byPeer.set(peer, counts);
     return counts;
   }

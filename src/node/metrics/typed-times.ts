@@ -11,15 +11,15 @@ import { Histogram } from '../../metrics.ts';
 const TYPES_MAX = 256;
 
 /** Latency histograms for a fixed set of types. Other types are ignored. */
-export class TypedTimes {
+export class LatencyByType {
   readonly #types: readonly FrameType[];
   readonly #all: readonly (Histogram | undefined)[];
-  readonly #refused: readonly (Histogram | undefined)[];
+  readonly #rejected: readonly (Histogram | undefined)[];
 
   constructor(bounds: readonly number[], types: readonly FrameType[]) {
     this.#types = types;
     this.#all = histograms(bounds, types);
-    this.#refused = histograms(bounds, types);
+    this.#rejected = histograms(bounds, types);
   }
 
   /** Records a request, successful or rejected, with a weight of `times`. */
@@ -28,8 +28,8 @@ export class TypedTimes {
   }
 
   /** Marks a request that was already passed to `observe` as rejected. */
-  refused(type: FrameType, seconds: number, times = 1): void {
-    this.#refused[type]?.observe(seconds, times);
+  rejected(type: FrameType, seconds: number, times = 1): void {
+    this.#rejected[type]?.observe(seconds, times);
   }
 
   /** Returns the histogram of all requests of a type. */
@@ -41,13 +41,13 @@ export class TypedTimes {
   samples(labelsOf: (type: FrameType) => readonly MetricLabel[]): HistogramSample[] {
     return this.#types.flatMap((type) => {
       const all = this.#all[type]!.sample(labelsOf(type));
-      const refused = this.#refused[type]!.sample([...all.labels, ['success', 'false']]);
+      const rejected = this.#rejected[type]!.sample([...all.labels, ['success', 'false']]);
       const done = {
         labels: [...all.labels, ['success', 'true']] as const,
-        counts: all.counts.map((count, slot) => count - refused.counts[slot]!),
-        sum: Math.max(0, all.sum - refused.sum),
+        counts: all.counts.map((count, slot) => count - rejected.counts[slot]!),
+        sum: Math.max(0, all.sum - rejected.sum),
       };
-      return [done, refused].filter(({ counts }) => counts.some((count) => count > 0));
+      return [done, rejected].filter(({ counts }) => counts.some((count) => count > 0));
     });
   }
 }

@@ -8,7 +8,7 @@ import type { Transport } from './transport.ts';
 export class FirstElection {
   readonly #raft: core.Raft;
   readonly #transport: Pick<Transport, 'peers'>;
-  #hasHurried = false;
+  #hasTriggered = false;
 
   constructor(raft: core.Raft, transport: Pick<Transport, 'peers'>) {
     this.#raft = raft;
@@ -16,13 +16,13 @@ export class FirstElection {
   }
 
   /** Triggers the election if a majority is reachable. Call it when a peer comes online. */
-  hurry(): void {
-    if (this.#hasHurried || this.#raft.isAwaitingPeers) return;
+  trigger(): void {
+    if (this.#hasTriggered || this.#raft.isAwaitingPeers) return;
     const { voters } = this.#raft.configuration;
     const others = this.#transport.peers().filter((peer) => voters.includes(peer.id));
     const missing = others.filter((peer) => !peer.isOnline);
     if (others.length - missing.length + 1 <= voters.length / 2) return;
-    this.#hasHurried = true;
+    this.#hasTriggered = true;
     // This member may have heard from a leader before its own link to that leader is up.
     if (this.#raft.leader !== NO_NODE) return;
     for (const { id } of missing) core.peerLost(this.#raft, id);

@@ -42,10 +42,10 @@ export function parseNodesConf(path: string, text: string): ClusterConfig {
   }
   const nodes: NodeConfig[] = [];
   for (const [slot, line] of text.split(/\r?\n/).entries()) {
-    const words = line.replace(/#.*/, '').trim().split(/\s+/);
-    if (words[0] === '') continue;
-    const node = parseLine(path, slot + 1, words);
-    refuseClash(path, nodes, node);
+    const fields = line.replace(/#.*/, '').trim().split(/\s+/);
+    if (fields[0] === '') continue;
+    const node = parseLine(path, slot + 1, fields);
+    rejectDuplicate(path, nodes, node);
     nodes.push(node);
   }
   if (nodes.length > NODES_MAX) {
@@ -70,18 +70,18 @@ export function nodeOf(config: ClusterConfig, id: number): NodeConfig {
   throw fault(config.path, `no node with id ${id}`, `choose one of ${known}`);
 }
 
-function parseLine(path: string, line: number, words: readonly string[]): NodeConfig {
-  const refuse = (why: string): never => {
-    throw fault(`${path}:${line}`, why, LINE_FORM);
+function parseLine(path: string, line: number, fields: readonly string[]): NodeConfig {
+  const reject = (reason: string): never => {
+    throw fault(`${path}:${line}`, reason, LINE_FORM);
   };
-  const [idWord = '', address = '', portWord = '', ...attributes] = words;
-  if (words.length < 3) refuse(`${words.length} of 3 fields`);
-  if (!/^\d{1,10}$/.test(idWord) || Number(idWord) > NODE_ID_MAX) {
-    refuse(`"${idWord}" is not a node id, a number from 0 to ${NODE_ID_MAX}`);
+  const [idField = '', address = '', portField = '', ...attributes] = fields;
+  if (fields.length < 3) reject(`${fields.length} of 3 fields`);
+  if (!/^\d{1,10}$/.test(idField) || Number(idField) > NODE_ID_MAX) {
+    reject(`"${idField}" is not a node id, a number from 0 to ${NODE_ID_MAX}`);
   }
-  if (!isAddress(address)) refuse(`"${address}" is not an IP address or host name`);
+  if (!isAddress(address)) reject(`"${address}" is not an IP address or host name`);
   const port =
-    parsePort(portWord) ?? refuse(`"${portWord}" is not a port, a number from 1 to 65535`);
+    parsePort(portField) ?? reject(`"${portField}" is not a port, a number from 1 to 65535`);
 
   let role: NodeConfig['role'] = 'voter';
   let clientPort: number | undefined;
@@ -89,16 +89,16 @@ function parseLine(path: string, line: number, words: readonly string[]): NodeCo
   for (const attribute of attributes) {
     const [name, value = ''] = attribute.split('=', 2);
     if (name === 'role' && (value === 'voter' || value === 'learner')) role = value;
-    else if (name === 'role') refuse(`role "${value}" is neither voter nor learner`);
+    else if (name === 'role') reject(`role "${value}" is neither voter nor learner`);
     else if (name === 'client' && /^unix:\/\/./.test(value)) clientPath = value.slice(7);
     else if (name === 'client') {
       clientPort =
-        parsePort(value, 0) ?? refuse(`client port "${value}" is not a number from 0 to 65535`);
-    } else refuse(`unknown attribute "${attribute}"`);
+        parsePort(value, 0) ?? reject(`client port "${value}" is not a number from 0 to 65535`);
+    } else reject(`unknown attribute "${attribute}"`);
   }
-  if (clientPort === port) refuse(`port ${port} is given twice`);
+  if (clientPort === port) reject(`port ${port} is given twice`);
   const socket = clientPath === undefined ? {} : { clientPath };
-  return { id: Number(idWord), address, port, role, clientPort, ...socket, line };
+  return { id: Number(idField), address, port, role, clientPort, ...socket, line };
 }
 
 /** Returns whether a string is an IP address or a host name. */
@@ -116,25 +116,25 @@ function isHostName(address: string): boolean {
 }
 
 /** Parses a port number. @param portMin 0 if the operating system may choose the port */
-function parsePort(word: string, portMin = 1): number | undefined {
-  if (!/^\d{1,5}$/.test(word)) return undefined;
-  const port = Number(word);
+function parsePort(field: string, portMin = 1): number | undefined {
+  if (!/^\d{1,5}$/.test(field)) return undefined;
+  const port = Number(field);
   return port >= portMin && port <= 65_535 ? port : undefined;
 }
 
-function refuseClash(path: string, nodes: readonly NodeConfig[], node: NodeConfig): void {
+function rejectDuplicate(path: string, nodes: readonly NodeConfig[], node: NodeConfig): void {
   for (const other of nodes) {
-    const refuse = (what: string): never => {
-      const why = `${what} is that of line ${other.line} already`;
-      throw fault(`${path}:${node.line}`, why, 'give each node its own');
+    const reject = (what: string): never => {
+      const reason = `${what} is that of line ${other.line} already`;
+      throw fault(`${path}:${node.line}`, reason, 'give each node its own');
     };
-    if (other.id === node.id) refuse(`id ${node.id}`);
+    if (other.id === node.id) reject(`id ${node.id}`);
     if (other.address.toLowerCase() !== node.address.toLowerCase()) continue;
     const taken = new Set([other.port, other.clientPort]);
-    if (taken.has(node.port)) refuse(`port ${node.port} of ${node.address}`);
+    if (taken.has(node.port)) reject(`port ${node.port} of ${node.address}`);
     // Port 0 never clashes, because the operating system picks a free port each time.
     if (node.clientPort !== undefined && node.clientPort > 0 && taken.has(node.clientPort)) {
-      refuse(`client port ${node.clientPort} of ${node.address}`);
+      reject(`client port ${node.clientPort} of ${node.address}`);
     }
   }
 }

@@ -8,8 +8,8 @@ import { OBSERVED_MS, type ObservedTraffic } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../clock.ts';
 
 /** Four counters per message type: sent and received, for non-rejections and for rejections. */
-const SLOTS_A_TYPE = 4;
-const REFUSED_SLOT = 2;
+const SLOTS_PER_TYPE = 4;
+const REJECTED_SLOT = 2;
 const FIRST_TYPE = MessageType.PreVote;
 const TYPES = MessageType.Snapshot - FIRST_TYPE + 1;
 
@@ -19,7 +19,7 @@ export class Traffic {
   #counts: Map<NodeId, Float64Array> | undefined;
   #timer: Timer | undefined;
   /** Whether `look` was called since the timer last fired. */
-  #isLookedAt = false;
+  #isObserved = false;
 
   constructor(clock: Pick<Clock, 'every'>) {
     this.#clock = clock;
@@ -36,10 +36,10 @@ export class Traffic {
   }
 
   /** Returns the counts since observation began, and keeps counting for at least OBSERVED_MS. */
-  look(): readonly ObservedTraffic[] {
+  observe(): readonly ObservedTraffic[] {
     this.#counts ??= new Map();
-    this.#isLookedAt = true;
-    this.#timer ??= this.#clock.every(OBSERVED_MS, () => this.#rest());
+    this.#isObserved = true;
+    this.#timer ??= this.#clock.every(OBSERVED_MS, () => this.#stopIfUnobserved());
     return [...this.#counts].flatMap(([peer, counts]) => rowsOf(peer, counts));
   }
 
@@ -50,9 +50,9 @@ export class Traffic {
     this.#counts = undefined;
   }
 
-  #rest(): void {
-    if (!this.#isLookedAt) this.stop();
-    this.#isLookedAt = false;
+  #stopIfUnobserved(): void {
+    if (!this.#isObserved) this.stop();
+    this.#isObserved = false;
   }
 }
 
@@ -60,23 +60,23 @@ function count(
   counts: Map<NodeId, Float64Array>,
   peer: NodeId,
   { type, reject }: Message,
-  way: number,
+  direction: number,
 ): void {
   let ofPeer = counts.get(peer);
   if (ofPeer === undefined) {
-    ofPeer = new Float64Array(TYPES * SLOTS_A_TYPE);
+    ofPeer = new Float64Array(TYPES * SLOTS_PER_TYPE);
     counts.set(peer, ofPeer);
   }
-  ofPeer[(type - FIRST_TYPE) * SLOTS_A_TYPE + (reject ? REFUSED_SLOT : 0) + way]! += 1;
+  ofPeer[(type - FIRST_TYPE) * SLOTS_PER_TYPE + (reject ? REJECTED_SLOT : 0) + direction]! += 1;
 }
 
 function rowsOf(peer: NodeId, counts: Float64Array): ObservedTraffic[] {
   const rows: ObservedTraffic[] = [];
-  for (let slot = 0; slot < counts.length; slot += REFUSED_SLOT) {
+  for (let slot = 0; slot < counts.length; slot += REJECTED_SLOT) {
     const [sentCount, receivedCount] = [counts[slot]!, counts[slot + 1]!];
     if (sentCount + receivedCount === 0) continue;
-    const type = (FIRST_TYPE + Math.floor(slot / SLOTS_A_TYPE)) as MessageType;
-    const isRefusal = slot % SLOTS_A_TYPE === REFUSED_SLOT;
+    const type = (FIRST_TYPE + Math.floor(slot / SLOTS_PER_TYPE)) as MessageType;
+    const isRefusal = slot % SLOTS_PER_TYPE === REJECTED_SLOT;
     rows.push({ peer, type, isRefusal, sentCount, receivedCount });
   }
   return rows;

@@ -22,7 +22,7 @@ export type Transport = {
    * Sets the members, including this one, and which of them are learners. A message to any other
    * node is sent on that node's inbound connection, if it has one.
    */
-  readonly follow: (members: readonly MemberRecord[], learners: readonly NodeId[]) => void;
+  readonly setPeers: (members: readonly MemberRecord[], learners: readonly NodeId[]) => void;
   /** Notifies and disconnects the peers whose removal has been applied. */
   readonly dropRemoved: () => void;
   /** Returns the status of the other members, in ascending order of id. */

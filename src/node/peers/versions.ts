@@ -24,7 +24,7 @@ import { MINOR_RELEASES } from '../../../include/release.ts';
 import { ErrorCode, FrameType, type LoggedCommand, sinceVersion } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
-import { writeOf } from '../applying/write-of.ts';
+import { unwrapCommand } from '../applying/write-of.ts';
 import * as core from '../raft/raft.ts';
 import { hasLongKey } from './long-keys.ts';
 import type { Transport } from './transport.ts';
@@ -47,7 +47,7 @@ export type VersionsOptions = {
 /** Tracks the members' protocol versions, and raises the cluster version on the leader. */
 export class Versions {
   readonly #options: VersionsOptions;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #checkedMs = Number.NEGATIVE_INFINITY;
   /** The last downgrade entry found. The next two fields give the index and term of the search. */
   #downgradeIndex: LogIndex = 0;
   #searchedIndex: LogIndex = 0;
@@ -62,9 +62,9 @@ export class Versions {
     const { raft, store, clock, protocolVersion } = this.#options;
     if (raft.role !== Role.Leader || protocolVersion <= store.clusterVersion()) return;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#lookedMs < DEADLINE_CHECK_MS) return;
-    this.#lookedMs = nowMs;
-    if (!store.isDowngrading()) this.#reaches(store.clusterVersion() + 1);
+    if (nowMs - this.#checkedMs < DEADLINE_CHECK_MS) return;
+    this.#checkedMs = nowMs;
+    if (!store.isDowngrading()) this.#tryRaise(store.clusterVersion() + 1);
   }
 
   /**
@@ -75,18 +75,18 @@ export class Versions {
   admits(command: LoggedCommand): boolean {
     const wanted = versionOfCommand(command);
     if (wanted <= OLDEST_VERSION) return true;
-    const write = writeOf(command);
-    const isEnd =
+    const write = unwrapCommand(command);
+    const isCancel =
       write.type === FrameType.Downgrade && write.body.action === DowngradeAction.Cancel;
     const next = Math.max(wanted, this.#options.store.clusterVersion() + 1);
-    return (isEnd && this.#reaches(next)) || this.admitsVersion(wanted);
+    return (isCancel && this.#tryRaise(next)) || this.admitsVersion(wanted);
   }
 
   /** Like `admits`, for any feature that needs protocol version `wanted`. */
   admitsVersion(wanted: number): boolean {
     const { store } = this.#options;
-    if (wanted <= store.clusterVersion()) return !this.#isAboutToFall();
-    return !store.isDowngrading() && this.#reaches(wanted);
+    if (wanted <= store.clusterVersion()) return !this.#hasPendingDowngrade();
+    return !store.isDowngrading() && this.#tryRaise(wanted);
   }
 
   /**
@@ -95,13 +95,13 @@ export class Versions {
    * Cancel is never rejected. Clients retry it, and the leader may lack the downgrade marker: a
    * member loses it if it installs a snapshot while it runs 0.2, and a new member never had it.
    */
-  refusalOf({ action }: DowngradeRequest): ErrorCode | 0 {
+  checkDowngrade({ action }: DowngradeRequest): ErrorCode | 0 {
     if (action === DowngradeAction.Cancel) return 0;
     return this.#options.store.isDowngrading() ? ErrorCode.DowngradeUnderWay : 0;
   }
 
   /** Returns whether all members support a version, and if so proposes the new cluster version. */
-  #reaches(wanted: number): boolean {
+  #tryRaise(wanted: number): boolean {
     const version = this.#lowest();
     if (version < wanted) return false;
     this.#options.propose({ type: FrameType.ClusterVersion, body: { version } });
@@ -109,7 +109,7 @@ export class Versions {
   }
 
   /** Returns whether the log holds an unapplied downgrade, even one from another leader. */
-  #isAboutToFall(): boolean {
+  #hasPendingDowngrade(): boolean {
     const { raft, store } = this.#options;
     // The searched part of the log may have been overwritten if the term has changed.
     if (raft.term !== this.#searchedTerm) this.#searchedIndex = 0;
@@ -118,8 +118,8 @@ export class Versions {
     const last = core.lastIndex(raft);
     for (let at = Math.max(this.#searchedIndex, applied) + 1; at <= last; at += 1) {
       const { type, data } = core.entryOf(raft, at);
-      const isOne = type === EntryType.Command && data[0] === FrameType.Downgrade;
-      if (isOne && data[1] === DowngradeAction.Enable) this.#downgradeIndex = at;
+      const isDowngrade = type === EntryType.Command && data[0] === FrameType.Downgrade;
+      if (isDowngrade && data[1] === DowngradeAction.Enable) this.#downgradeIndex = at;
     }
     this.#searchedIndex = last;
     return this.#downgradeIndex > applied && this.#downgradeIndex <= last;
@@ -137,7 +137,11 @@ export class Versions {
 
 /** Returns the protocol version that a member needs to apply a logged command. */
 export function versionOfCommand(command: LoggedCommand): number {
-  const said = command.type === FrameType.As ? sinceVersion(FrameType.As) : 1;
-  const write = writeOf(command);
-  return Math.max(said, sinceVersion(write.type), hasLongKey(write) ? LONG_KEYS_VERSION : 1);
+  const envelopeVersion = command.type === FrameType.As ? sinceVersion(FrameType.As) : 1;
+  const write = unwrapCommand(command);
+  return Math.max(
+    envelopeVersion,
+    sinceVersion(write.type),
+    hasLongKey(write) ? LONG_KEYS_VERSION : 1,
+  );
 }

@@ -26,18 +26,18 @@ import {
   sumBetween,
   termAt,
 } from './log.ts';
-import { draft, post } from './message.ts';
+import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import type { Raft } from './state.ts';
 
 /** The context of an AppendReply that rejects an Append because the two logs differ in content. */
-export const CONTEXT_DIFFERS = 1;
+export const CONTEXT_LOG_MISMATCH = 1;
 
 /** Means that the sender does not compare logs. Real sums are sent with 1 added. */
 const NO_SUM = 0;
 
 /** Returns the index at which an Append's comparison starts, and the sum from there to `index`. */
-export function comparison(
+export function hashRangeFor(
   log: Log,
   progress: Progress,
   index: LogIndex,
@@ -52,7 +52,7 @@ export function comparison(
  *
  * @returns false if they differ; the Append has then been rejected
  */
-export function agrees(raft: Raft, message: Message): boolean {
+export function verifyLogHashes(raft: Raft, message: Message): boolean {
   const { log } = raft;
   const { index, hint, context, entries } = message;
   const isComparable =
@@ -62,52 +62,52 @@ export function agrees(raft: Raft, message: Message): boolean {
     const isSame = own === context - 1;
     // After a mismatch, keep rejecting until a comparison covers all locally committed entries.
     if (!isSame || (raft.isContradicted && index < log.commitIndex)) {
-      return contradict(raft, message, index, own, context - 1);
+      return rejectMismatch(raft, message, index, own, context - 1);
     }
     raft.isContradicted = false;
   }
   for (let slot = 0; slot < entries.length; slot += 1) {
     const entry = entries[slot]!;
     if (entry.index > lastIndexOf(log)) break;
-    if (!holdsOther(log, entry)) continue;
+    if (!hasDifferentContent(log, entry)) continue;
     const own = sumBetween(log, entry.index - 1, entry.index);
     if (entry.index <= log.commitIndex) {
-      return contradict(raft, message, entry.index, own, hashOf(log, entry));
+      return rejectMismatch(raft, message, entry.index, own, hashOf(log, entry));
     }
-    report(raft, message, entry.index, own, hashOf(log, entry)); // The leader's entry wins.
+    reportMismatch(raft, message, entry.index, own, hashOf(log, entry)); // The leader's entry wins.
     break;
   }
   return true;
 }
 
 /** Returns whether the log has an entry with the same index and term but different content. */
-export function holdsOther(log: Log, entry: Entry): boolean {
+export function hasDifferentContent(log: Log, entry: Entry): boolean {
   if (entry.index <= log.startIndex || entry.index > lastIndexOf(log)) return false;
   const own = entryAt(log, entry.index);
   return own.term === entry.term && !isSameContent(own, entry);
 }
 
 /** Rejects an Append because of a content mismatch, and emits an event the first time. */
-function contradict(
+function rejectMismatch(
   raft: Raft,
   message: Message,
   index: LogIndex,
   hash: number,
   otherHash: number,
 ): false {
-  if (!raft.isContradicted) report(raft, message, index, hash, otherHash);
+  if (!raft.isContradicted) reportMismatch(raft, message, index, hash, otherHash);
   raft.isContradicted = true;
-  const reply = draft(raft, MessageType.AppendReply, message.from);
+  const reply = createMessage(raft, MessageType.AppendReply, message.from);
   reply.reject = true;
   reply.index = message.index;
   reply.hint = raft.log.commitIndex;
   reply.logTerm = termAt(raft.log, raft.log.commitIndex);
-  reply.context = CONTEXT_DIFFERS;
-  post(raft, reply);
+  reply.context = CONTEXT_LOG_MISMATCH;
+  send(raft, reply);
   return false;
 }
 
-function report(
+function reportMismatch(
   raft: Raft,
   { from }: Message,
   index: LogIndex,

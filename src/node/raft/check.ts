@@ -5,7 +5,7 @@
 
 import { EntryType, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
-import { newestOf } from './configurations.ts';
+import { latestConfiguration } from './configurations.ts';
 import { checkLog, entryAt, lastIndexOf, lastTermOf, sizeOf } from './log.ts';
 import { checkProgress } from './progress.ts';
 import type { Raft } from './state.ts';
@@ -50,9 +50,9 @@ function checkRole(raft: Raft): void {
 
 function checkReads(raft: Raft): void {
   const { open, running } = raft.reads;
-  const isLost = raft.leader === NO_NODE;
-  assert(!isLost || open.length === 0, 'reads wait for a leader', open.length);
-  assert(!isLost || running.length === 0, 'reads wait for a leader', running.length);
+  const hasNoLeader = raft.leader === NO_NODE;
+  assert(!hasNoLeader || open.length === 0, 'reads wait for a leader', open.length);
+  assert(!hasNoLeader || running.length === 0, 'reads wait for a leader', running.length);
   if (raft.role === Role.Leader) return;
   const isOwn = open.every((read) => read.from === raft.id);
   assert(isOwn, 'only a leader answers others', raft.id);
@@ -72,7 +72,7 @@ function checkMembers(raft: Raft): void {
 
 function checkConfigurations(raft: Raft): void {
   const { log, configurations } = raft;
-  const { configuration } = newestOf(configurations);
+  const { configuration } = latestConfiguration(configurations);
   assert(configuration === raft.configuration, 'the last configuration is in force', raft.id);
   for (const [slot, { index }] of configurations.entries()) {
     if (slot === 0) {

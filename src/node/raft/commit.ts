@@ -11,25 +11,25 @@ import { assert } from '../../assert.ts';
 import { commitTo, entryAt, sizeOf, termAt } from './log.ts';
 import type { Progress } from './progress.ts';
 import { advanceMatch } from './progress.ts';
-import { agreedValue } from './quorum.ts';
+import { quorumValue } from './quorum.ts';
 import type { Raft } from './state.ts';
 
 /** On a leader: commits the entries that a majority has. Call it when a match index advances. */
 export function advanceCommit(raft: Raft): void {
   assert(raft.role === Role.Leader, 'a leader counts', raft.role);
   const { log } = raft;
-  const index = agreedValue(raft.voters, raft.outgoing, matchOf);
+  const index = quorumValue(raft.voters, raft.outgoing, matchOf);
   if (index <= log.commitIndex) return;
   if (termAt(log, index) !== raft.term) return;
 
   // Members compare logs before they acknowledge, so a majority holds this leader's entries.
   raft.isContradicted = false;
-  settleUncommitted(raft, index);
+  releaseUncommitted(raft, index);
   commitTo(log, index);
 }
 
 /** On a leader: advances its own match index to the last entry that it has synced. */
-export function countOwnCopy(raft: Raft): void {
+export function advanceOwnMatch(raft: Raft): void {
   const own = raft.progress.get(raft.id);
   if (own === undefined) return; // The leader is being removed from the cluster (thesis 4.2.2).
   if (advanceMatch(own, raft.writes.persistedIndex)) advanceCommit(raft);
@@ -40,7 +40,7 @@ function matchOf(progress: Progress): LogIndex {
 }
 
 /** Stops counting the newly committed entries against uncommittedBytesMax. */
-function settleUncommitted(raft: Raft, index: LogIndex): void {
+function releaseUncommitted(raft: Raft, index: LogIndex): void {
   for (let i = raft.log.commitIndex + 1; i <= index; i += 1) {
     raft.uncommittedBytes -= sizeOf(entryAt(raft.log, i));
   }

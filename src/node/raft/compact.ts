@@ -5,9 +5,9 @@
 
 import type { LogIndex } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
-import { forgetBefore } from './configurations.ts';
+import { compactConfigurations } from './configurations.ts';
 import { dropUpTo, entryAt, sizeOf } from './log.ts';
-import { NOT_KEPT } from './progress.ts';
+import { NOT_RETAINED } from './progress.ts';
 import type { Raft } from './state.ts';
 
 /** Drops the entries up to `index`, or as many of them as can safely be dropped. */
@@ -34,12 +34,12 @@ export function compactTo(raft: Raft, limits: CompactionLimits, indexMax: LogInd
   assert(entriesMax >= 0, 'a count is no debt', entriesMax);
   const { log } = raft;
   const reachable = Math.min(droppableIndex(raft), indexMax);
-  const kept = keptFrom(raft);
+  const retainedFrom = lowestRetainedIndex(raft);
   let index = log.startIndex;
   let count = log.entries.length - log.head;
   let sizeBytes = log.sizeBytes;
   while (index < reachable && (count > entriesMax || sizeBytes > bytesMax)) {
-    if (index >= kept && sizeBytes <= catchUpBytesMax) break;
+    if (index >= retainedFrom && sizeBytes <= catchUpBytesMax) break;
     index += 1;
     count -= 1;
     sizeBytes -= sizeOf(entryAt(log, index));
@@ -49,12 +49,12 @@ export function compactTo(raft: Raft, limits: CompactionLimits, indexMax: LogInd
 
 function drop(raft: Raft, index: LogIndex): void {
   dropUpTo(raft.log, index);
-  forgetBefore(raft.configurations, index);
+  compactConfigurations(raft.configurations, index);
 }
 
 /** Returns the lowest index after which entries are retained for a member that is catching up. */
-function keptFrom(raft: Raft): LogIndex {
-  let index = NOT_KEPT;
+function lowestRetainedIndex(raft: Raft): LogIndex {
+  let index = NOT_RETAINED;
   for (const progress of raft.others) index = Math.min(index, progress.keptFrom);
   return index;
 }

@@ -17,13 +17,13 @@ import { assert } from '../../assert.ts';
 import { decodeConfiguration } from '../../configuration.ts';
 
 /** A configuration and the log index that it came from. */
-export type PlacedConfiguration = {
+export type IndexedConfiguration = {
   readonly index: LogIndex;
   readonly configuration: Configuration;
 };
 
 /** The configurations of a log, in ascending index order. */
-export type Configurations = PlacedConfiguration[];
+export type Configurations = IndexedConfiguration[];
 
 /** Creates the list for a log that has `configuration` at `index`, followed by `entries`. */
 export function createConfigurations(
@@ -32,12 +32,12 @@ export function createConfigurations(
   entries: readonly Entry[],
 ): Configurations {
   const configurations = [{ index, configuration }];
-  for (const entry of entries) noteEntry(configurations, entry);
+  for (const entry of entries) trackConfiguration(configurations, entry);
   return configurations;
 }
 
 /** Returns the latest configuration, which is the active one. */
-export function newestOf(configurations: Configurations): PlacedConfiguration {
+export function latestConfiguration(configurations: Configurations): IndexedConfiguration {
   const newest = configurations[configurations.length - 1];
   assert(newest !== undefined, 'a configuration is in force');
   return newest;
@@ -53,21 +53,26 @@ export function configurationAsOf(configurations: Configurations, index: LogInde
 }
 
 /** Records an appended entry. A configuration entry becomes the active configuration. */
-export function noteEntry(configurations: Configurations, entry: Entry): void {
+export function trackConfiguration(configurations: Configurations, entry: Entry): void {
   if (entry.type !== EntryType.Configuration) return;
   const configuration = decodeConfiguration(entry.data);
   assert(configuration !== undefined, 'only configurations that are ones are appended');
-  assert(newestOf(configurations).index < entry.index, 'entries are appended', entry.index);
+  assert(
+    latestConfiguration(configurations).index < entry.index,
+    'entries are appended',
+    entry.index,
+  );
   configurations.push({ index: entry.index, configuration });
 }
 
 /** Drops the configurations from `index` on after a truncation, reactivating the previous one. */
-export function forgetFrom(configurations: Configurations, index: LogIndex): void {
-  while (configurations.length > 1 && newestOf(configurations).index >= index) configurations.pop();
+export function truncateConfigurations(configurations: Configurations, index: LogIndex): void {
+  while (configurations.length > 1 && latestConfiguration(configurations).index >= index)
+    configurations.pop();
 }
 
 /** Drops the configurations that are no longer needed once the log starts after `startIndex`. */
-export function forgetBefore(configurations: Configurations, startIndex: LogIndex): void {
+export function compactConfigurations(configurations: Configurations, startIndex: LogIndex): void {
   let count = 0;
   while (count + 1 < configurations.length && configurations[count + 1]!.index <= startIndex) {
     count += 1;

@@ -10,12 +10,12 @@ import type { Message, NodeId } from '../../../include/node.ts';
 import { MessageType, NO_INCARNATION, NO_NODE, Role } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import { lastIndexOf, lastTermOf } from './log.ts';
-import { draft, post } from './message.ts';
-import { Verdict, verdictOf } from './quorum.ts';
-import { isBound } from './read-lease.ts';
+import { createMessage, send } from './message.ts';
+import { tallyVotes, VoteResult } from './quorum.ts';
+import { isBoundByPromise } from './read-lease.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './role.ts';
 import type { Raft } from './state.ts';
-import { drawElectionTimeout, mayCampaign } from './state.ts';
+import { mayCampaign, randomizeElectionTimeout } from './state.ts';
 
 /** The context of a Vote that is part of a leadership transfer (thesis 3.10). */
 export const CONTEXT_TRANSFER = 1;
@@ -23,7 +23,7 @@ export const CONTEXT_TRANSFER = 1;
 /** Starts a pre-vote: asks the voters whether they would vote for this member. */
 export function startPreVote(raft: Raft, reason: string): void {
   assert(mayCampaign(raft), 'only voters campaign', raft.id);
-  assert(!isBound(raft), 'a promise is kept', raft.lease.boundUntilMs);
+  assert(!isBoundByPromise(raft), 'a promise is kept', raft.lease.boundUntilMs);
   if (raft.hastyCampaignsLeft > 0) raft.hastyCampaignsLeft -= 1;
   becomePreCandidate(raft, reason);
   requestVotes(raft, MessageType.PreVote, 0);
@@ -56,20 +56,21 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
   const isPreVote = message.type === MessageType.PreVote;
   // A learner votes too, and the candidate decides whether that counts. An entry that the learner
   // lacks may have promoted it, and every election might need its vote (thesis 4.2.1).
-  const isFree = raft.vote === NO_NODE && raft.leader === NO_NODE;
-  const mayVote = raft.vote === message.from || isFree || (isPreVote && message.term > raft.term);
+  const hasNoVoteOrLeader = raft.vote === NO_NODE && raft.leader === NO_NODE;
+  const mayVote =
+    raft.vote === message.from || hasNoVoteOrLeader || (isPreVote && message.term > raft.term);
   // Only a leadership transfer releases a member from its read-lease promise.
-  const isOrdered = !isPreVote && message.context === CONTEXT_TRANSFER;
-  const isFaithful = isOrdered || !isBound(raft);
+  const isTransfer = !isPreVote && message.context === CONTEXT_TRANSFER;
+  const isLeaseRespected = isTransfer || !isBoundByPromise(raft);
   const isGranted =
-    mayVote && isFaithful && isUpToDate(raft, message) && !wouldMiscount(raft, message.from);
+    mayVote && isLeaseRespected && isUpToDate(raft, message) && !wouldMiscount(raft, message.from);
   if (isGranted && !isPreVote) castVote(raft, message.from);
 
   const type = isPreVote ? MessageType.PreVoteReply : MessageType.VoteReply;
-  const reply = draft(raft, type, message.from);
+  const reply = createMessage(raft, type, message.from);
   reply.reject = !isGranted;
   if (isGranted) reply.term = message.term;
-  post(raft, reply);
+  send(raft, reply);
   raft.outbox.events.push({
     kind: 'vote',
     candidate: message.from,
@@ -83,8 +84,8 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
 export function handleVoteReply(raft: Raft, message: Message): void {
   const isPreVote = message.type === MessageType.PreVoteReply;
   if (raft.role !== (isPreVote ? Role.PreCandidate : Role.Candidate)) return;
-  const isOfCampaign = message.term === raft.term + (isPreVote && !message.reject ? 1 : 0);
-  if (!isOfCampaign) return;
+  const isCurrentCampaign = message.term === raft.term + (isPreVote && !message.reject ? 1 : 0);
+  if (!isCurrentCampaign) return;
   const voter = raft.progress.get(message.from);
   if (voter === undefined || voter.isLearner || raft.votes.has(message.from)) return;
   raft.votes.set(message.from, !message.reject);
@@ -93,13 +94,13 @@ export function handleVoteReply(raft: Raft, message: Message): void {
 
 function countVotes(raft: Raft): void {
   const { voters, outgoing } = raft.configuration;
-  const verdict = verdictOf(voters, outgoing, raft.votes);
-  if (verdict === Verdict.Lost) {
+  const result = tallyVotes(voters, outgoing, raft.votes);
+  if (result === VoteResult.Lost) {
     // Retries after the newly randomized timeout, which is short during a hinted election.
     becomeFollower(raft, raft.term, NO_NODE, 'a majority refused');
     return;
   }
-  if (verdict === Verdict.Pending) return;
+  if (result === VoteResult.Pending) return;
   if (raft.role === Role.PreCandidate) {
     startElection(raft, 'a majority would vote for it', 0);
   } else if (raft.votes.get(raft.id) === true) {
@@ -111,12 +112,12 @@ function countVotes(raft: Raft): void {
 function requestVotes(raft: Raft, type: MessageType, context: number): void {
   for (const peer of raft.others) {
     if (peer.isLearner) continue;
-    const message = draft(raft, type, peer.id);
+    const message = createMessage(raft, type, peer.id);
     if (type === MessageType.PreVote) message.term = raft.term + 1;
     message.index = lastIndexOf(raft.log);
     message.logTerm = lastTermOf(raft.log);
     message.context = context;
-    post(raft, message);
+    send(raft, message);
   }
 }
 
@@ -141,5 +142,5 @@ function castVote(raft: Raft, candidate: NodeId): void {
   raft.vote = candidate;
   raft.electionElapsedTicks = 0;
   raft.hastyCampaignsLeft = 0; // Give the candidate a full election timeout.
-  drawElectionTimeout(raft);
+  randomizeElectionTimeout(raft);
 }

@@ -12,7 +12,7 @@
  * log is behind, or the vote splits. It is then retried after a random delay of 1 to 1 + voters
  * stagger intervals instead of an election timeout. An election that is merely slow is not retried
  * early (campaignTicks). These fast retries ("hasty campaigns") are bounded: normal timeouts, and
- * with them Raft's normal liveness, return after HASTY_CAMPAIGNS_MAX campaigns, after a vote for
+ * with them Raft's normal liveness, return after FAST_CAMPAIGNS_MAX campaigns, after a vote for
  * another member, or on contact with a leader. They cannot depose a healthy leader either: members
  * that hear from it do not vote (election.ts), and a pre-vote changes no term.
  *
@@ -24,13 +24,13 @@
  */
 
 import type { NodeId } from '../../../include/node.ts';
-import { HASTY_CAMPAIGNS_MAX, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
+import { FAST_CAMPAIGNS_MAX, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
 import { startPreVote } from './election.ts';
 import { lastIndexOf } from './log.ts';
 import type { Progress } from './progress.ts';
-import { becomeProbe, NOT_KEPT } from './progress.ts';
-import { refuseRunning } from './read-index.ts';
-import { boundTicks } from './read-lease.ts';
+import { becomeProbe, NOT_RETAINED } from './progress.ts';
+import { rejectRunningReads } from './read-index.ts';
+import { promiseTicksLeft } from './read-lease.ts';
 import { sendHeartbeat } from './replicate.ts';
 import { followLeader } from './role.ts';
 import type { Raft } from './state.ts';
@@ -43,9 +43,9 @@ export function peerLost(raft: Raft, id: NodeId): void {
   if (progress === undefined || id === raft.id) return;
   raft.lostPeers.add(id);
   if (raft.role === Role.Leader) {
-    loseFollower(raft, progress);
+    handleFollowerLost(raft, progress);
   } else if (raft.leader === id) {
-    loseLeader(raft);
+    handleLeaderLost(raft);
   }
 }
 
@@ -55,7 +55,7 @@ export function peerUnreachable(raft: Raft, id: NodeId): void {
   raft.lostPeers.delete(id);
   if (raft.role !== Role.Leader) {
     // The dropped messages may include a ReadIndex request.
-    if (raft.leader === id && raft.reads.running.length > 0) refuseRunning(raft);
+    if (raft.leader === id && raft.reads.running.length > 0) rejectRunningReads(raft);
     return;
   }
   const progress = raft.progress.get(id);
@@ -76,7 +76,7 @@ export function snapshotSent(raft: Raft, to: NodeId, ok: boolean, index: number)
   if (raft.role !== Role.Leader || progress === undefined) return;
   if (progress.state !== ProgressState.Snapshot) return;
   const sentIndex = ok ? Math.min(index, lastIndexOf(raft.log)) : 0;
-  if (!ok) progress.keptFrom = NOT_KEPT;
+  if (!ok) progress.keptFrom = NOT_RETAINED;
   becomeProbe(progress, sentIndex + 1);
   // Replication resumes on the snapshot's acknowledgement or the next heartbeat reply.
   progress.isProbeSent = true;
@@ -91,25 +91,25 @@ export function snapshotSent(raft: Raft, to: NodeId, ok: boolean, index: number)
 export function electSoon(raft: Raft): void {
   if (raft.role !== Role.Follower || raft.leader !== NO_NODE || !mayCampaign(raft)) return;
   if (raft.hastyCampaignsLeft > 0) return;
-  raft.hastyCampaignsLeft = HASTY_CAMPAIGNS_MAX;
+  raft.hastyCampaignsLeft = FAST_CAMPAIGNS_MAX;
   raft.electionElapsedTicks = 0;
-  raft.electionTimeoutTicks = 1 + ticksToTurn(raft);
+  raft.electionTimeoutTicks = 1 + staggerDelayTicks(raft);
 }
 
-function loseFollower(raft: Raft, progress: Progress): void {
+function handleFollowerLost(raft: Raft, progress: Progress): void {
   progress.isActive = false;
   if (progress.state !== ProgressState.Snapshot) {
     becomeProbe(progress, progress.match + 1);
-    progress.keptFrom = NOT_KEPT;
+    progress.keptFrom = NOT_RETAINED;
   }
   if (raft.transferTarget === progress.id) abortTransfer(raft, 'the target was lost');
 }
 
-function loseLeader(raft: Raft): void {
+function handleLeaderLost(raft: Raft): void {
   followLeader(raft, NO_NODE);
   if (!mayCampaign(raft)) return;
-  raft.hastyCampaignsLeft = HASTY_CAMPAIGNS_MAX;
-  const waitTicks = ticksToTurn(raft);
+  raft.hastyCampaignsLeft = FAST_CAMPAIGNS_MAX;
+  const waitTicks = staggerDelayTicks(raft);
   if (waitTicks === 0) {
     startPreVote(raft, 'the leader was lost');
     return;
@@ -122,8 +122,8 @@ function loseLeader(raft: Raft): void {
  * Returns the ticks until this member's turn to campaign: the delay for its rank, plus the time
  * until its read-lease promise expires, plus a tick for members that promised slightly later.
  */
-function ticksToTurn(raft: Raft): number {
-  const promisedTicks = boundTicks(raft);
+function staggerDelayTicks(raft: Raft): number {
+  const promisedTicks = promiseTicksLeft(raft);
   const freeTicks = promisedTicks === 0 ? 0 : promisedTicks + 1;
   return rankOf(raft) * raft.settings.lostLeaderStaggerTicks + freeTicks;
 }

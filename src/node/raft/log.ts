@@ -25,7 +25,7 @@ import { assert } from '../../assert.ts';
 export const TERM_UNKNOWN = -1;
 
 /** Fills the slots of compacted entries. */
-const GONE: Entry = { index: 0, term: 0, type: EntryType.Empty, data: Buffer.alloc(0) };
+const COMPACTED_ENTRY: Entry = { index: 0, term: 0, type: EntryType.Empty, data: Buffer.alloc(0) };
 
 /** The log in memory. */
 export type Log = {
@@ -217,12 +217,12 @@ export function commitTo(log: Log, index: LogIndex): void {
 export function dropUpTo(log: Log, index: LogIndex): void {
   assert(index > log.startIndex, 'a compaction moves on', index, log.startIndex);
   assert(index <= log.commitIndex, 'only what is committed is compacted', index, log.commitIndex);
-  const headNow = log.head + index - log.startIndex;
-  log.startTerm = log.entries[headNow - 1]!.term;
-  log.startSum = log.sums[headNow - 1]!;
-  for (let slot = log.head; slot < headNow; slot += 1) log.sizeBytes -= sizeOf(log.entries[slot]!);
-  log.entries.fill(GONE, log.head, headNow);
-  log.head = headNow;
+  const newHead = log.head + index - log.startIndex;
+  log.startTerm = log.entries[newHead - 1]!.term;
+  log.startSum = log.sums[newHead - 1]!;
+  for (let slot = log.head; slot < newHead; slot += 1) log.sizeBytes -= sizeOf(log.entries[slot]!);
+  log.entries.fill(COMPACTED_ENTRY, log.head, newHead);
+  log.head = newHead;
   log.startIndex = index;
   if (log.head * 2 < log.entries.length) return;
   log.entries = log.entries.slice(log.head);

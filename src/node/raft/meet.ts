@@ -4,7 +4,7 @@ import { type DirectoryClaim, NO_NODE, type NodeId, Role } from '../../../includ
 import { lastIndexOf } from './log.ts';
 import { type Progress, resetProgress } from './progress.ts';
 import { becomeFollower } from './role.ts';
-import { assignSeats, isSelfAdmitted, type Raft } from './state.ts';
+import { isSelfAdmitted, type Raft, rebuildVoterSets } from './state.ts';
 import { abortTransfer } from './transfer.ts';
 
 /**
@@ -19,7 +19,7 @@ export function meet(raft: Raft, id: NodeId, claim: DirectoryClaim): void {
   if (progress === undefined) return;
   const isReplaced = (progress.claim ?? claim).incarnation !== claim.incarnation;
   progress.claim = claim;
-  assignSeats(raft);
+  rebuildVoterSets(raft);
   if (id !== raft.id && isReplaced) forgetDirectory(raft, progress);
   if (id === raft.transferTarget && progress.isLearner) {
     abortTransfer(raft, 'the target has a new data directory');

@@ -22,16 +22,16 @@ import { ChangeResult, EntryType, MessageType, NO_NODE, Role } from '../../../in
 import { assert } from '../../assert.ts';
 import { encodeConfiguration, isMember, withoutIncarnations } from '../../configuration.ts';
 import { advanceCommit } from './commit.ts';
-import { configurationAsOf, newestOf } from './configurations.ts';
+import { configurationAsOf, latestConfiguration } from './configurations.ts';
 import { lastIndexOf } from './log.ts';
-import { draft, post } from './message.ts';
+import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
-import { appendOwn } from './propose.ts';
-import { confirmRound } from './read-index.ts';
+import { appendAsLeader } from './propose.ts';
+import { confirmReadRound } from './read-index.ts';
 import { flushAppends } from './replicate.ts';
 import { becomeFollower } from './role.ts';
 import type { Raft } from './state.ts';
-import { enforceConfiguration, isVoter } from './state.ts';
+import { activateConfiguration, isVoter } from './state.ts';
 import { abortTransfer } from './transfer.ts';
 
 /**
@@ -77,7 +77,7 @@ export function mayChange(raft: Raft): ChangeResult {
   if (raft.role !== Role.Leader) return ChangeResult.NotLeader;
   if (raft.transferTarget !== NO_NODE) return ChangeResult.Transferring;
   const { configuration, log } = raft;
-  const isSettled = newestOf(raft.configurations).index <= log.commitIndex;
+  const isSettled = latestConfiguration(raft.configurations).index <= log.commitIndex;
   // A leader does not know the commit index until it commits an entry of its term (thesis 6.4).
   const isReady = log.commitIndex >= raft.termStartIndex;
   if (!isSettled || !isReady || configuration.outgoing.length > 0) return ChangeResult.Pending;
@@ -93,7 +93,7 @@ export function configurationAt(raft: Raft, index: LogIndex): Configuration {
 export function isChangeDue(raft: Raft): boolean {
   if (raft.role !== Role.Leader) return false;
   if (raft.configuration.outgoing.length === 0 && isVoter(raft)) return false;
-  return newestOf(raft.configurations).index <= raft.log.commitIndex;
+  return latestConfiguration(raft.configurations).index <= raft.log.commitIndex;
 }
 
 /** Takes the next step of a membership change. isChangeDue must be true. */
@@ -109,9 +109,9 @@ function appendConfiguration(
   next: Configuration,
   incarnations: Incarnations | undefined,
 ): void {
-  const configuration = withRecords(next, incarnations);
-  appendOwn(raft, EntryType.Configuration, encodeConfiguration(configuration));
-  enforceConfiguration(raft);
+  const configuration = withMemberIncarnations(next, incarnations);
+  appendAsLeader(raft, EntryType.Configuration, encodeConfiguration(configuration));
+  activateConfiguration(raft);
   const target = raft.progress.get(raft.transferTarget);
   const isTargetGone = target === undefined || target.isLearner;
   if (raft.transferTarget !== NO_NODE && isTargetGone) {
@@ -119,11 +119,14 @@ function appendConfiguration(
   }
   // The new configuration may need a smaller majority, which may already have been reached.
   advanceCommit(raft);
-  confirmRound(raft);
+  confirmReadRound(raft);
 }
 
 /** Attaches the incarnations of the target's members, and drops those of removed members. */
-function withRecords(target: Configuration, incarnations: Incarnations | undefined): Configuration {
+function withMemberIncarnations(
+  target: Configuration,
+  incarnations: Incarnations | undefined,
+): Configuration {
   if (incarnations === undefined) return withoutIncarnations(target);
   const members = incarnations.members.filter(({ id }) => isMember(target, id));
   return { ...target, incarnations: { ...incarnations, members } };
@@ -160,14 +163,14 @@ function resign(raft: Raft): void {
   for (const peer of raft.others) peer.isAppendOwed = true;
   flushAppends(raft);
   const successor = bestSuccessor(raft);
-  if (successor !== undefined) post(raft, draft(raft, MessageType.TimeoutNow, successor));
+  if (successor !== undefined) send(raft, createMessage(raft, MessageType.TimeoutNow, successor));
   becomeFollower(raft, raft.term, NO_NODE, 'it is no voter any more');
 }
 
 /** Returns an active voter that has this leader's whole log, if any. Others could not win. */
 function bestSuccessor(raft: Raft): NodeId | undefined {
-  const isWhole = (voter: Progress): boolean => voter.match === lastIndexOf(raft.log);
-  return raft.voters.find((voter) => voter.isActive && isWhole(voter))?.id;
+  const isCaughtUp = (voter: Progress): boolean => voter.match === lastIndexOf(raft.log);
+  return raft.voters.find((voter) => voter.isActive && isCaughtUp(voter))?.id;
 }
 
 function isSameList(a: readonly NodeId[], b: readonly NodeId[]): boolean {

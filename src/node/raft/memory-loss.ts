@@ -21,7 +21,7 @@ export function checkCommitted(raft: Raft, index: LogIndex, term: Term): boolean
   if (index > log.commitIndex) return true;
   const own = termAt(log, index);
   if (own === TERM_UNKNOWN ? term <= log.startTerm : term === own) return true;
-  diverge(raft, index);
+  markDiverged(raft, index);
   return false;
 }
 
@@ -40,7 +40,7 @@ export function checkAcknowledged(raft: Raft, index: LogIndex, term: Term): bool
 }
 
 /** Marks this member as diverged, which excludes it from Raft until its data is replaced. */
-export function diverge(raft: Raft, index: LogIndex): void {
+export function markDiverged(raft: Raft, index: LogIndex): void {
   raft.isDiverged = true;
   raft.isContradicted = true;
   raft.outbox.events.push({ kind: 'committed-conflict', from: raft.leader, index });

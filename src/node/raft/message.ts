@@ -15,10 +15,10 @@ import { assert } from '../../assert.ts';
 import type { Raft } from './state.ts';
 
 /** A mutable message under construction. */
-export type Draft = { -readonly [Field in keyof Message]: Message[Field] };
+export type MutableMessage = { -readonly [Field in keyof Message]: Message[Field] };
 
 /** Creates a message in the current term, with all other fields empty. */
-export function draft(raft: Raft, type: MessageType, to: NodeId): Draft {
+export function createMessage(raft: Raft, type: MessageType, to: NodeId): MutableMessage {
   return {
     type,
     from: raft.id,
@@ -35,10 +35,10 @@ export function draft(raft: Raft, type: MessageType, to: NodeId): Draft {
 }
 
 /** Queues a message for sending and takes ownership of the draft. */
-export function post(raft: Raft, message: Draft): void {
+export function send(raft: Raft, message: MutableMessage): void {
   assert(message.to !== raft.id, 'nobody writes to himself', raft.id, message.type);
   if (raft.isDiverged) return;
-  if (!isPromise(message)) {
+  if (!needsSync(message)) {
     raft.outbox.messages.push(message);
     return;
   }
@@ -53,7 +53,7 @@ export function post(raft: Raft, message: Draft): void {
   messagesAfterSync.push(message);
 }
 
-function isPromise(message: Message): boolean {
+function needsSync(message: Message): boolean {
   if (message.type === Type.Vote) return true;
   return !message.reject && (message.type === Type.VoteReply || message.type === Type.AppendReply);
 }

@@ -51,7 +51,7 @@ export type Progress = {
   readEcho: number;
   /** The member will elect no other leader before this time on the leader's clock (read lease). */
   promisedUntilMs: number;
-  /** Entries after this index are retained while it catches up from a snapshot; or NOT_KEPT. */
+  /** Entries after this index are retained while it catches up from a snapshot; or NOT_RETAINED. */
   keptFrom: LogIndex;
   /** The start index of the member's in-memory log, as it last reported (agreement.ts). */
   heldFrom: LogIndex;
@@ -61,7 +61,7 @@ export type Progress = {
 };
 
 /** The value of Progress.keptFrom when no entries are retained for the member. */
-export const NOT_KEPT = Number.POSITIVE_INFINITY;
+export const NOT_RETAINED = Number.POSITIVE_INFINITY;
 
 /** Creates the progress of a member about which nothing is known yet. */
 export function createProgress(
@@ -83,7 +83,7 @@ export function createProgress(
     isActive: false,
     readEcho: 0,
     promisedUntilMs: 0,
-    keptFrom: NOT_KEPT,
+    keptFrom: NOT_RETAINED,
     heldFrom: 0,
     differs: false,
     inflights: createInflights(inflightMessagesMax, inflightBytesMax),
@@ -102,7 +102,7 @@ export function resetProgress(progress: Progress, lastIndex: LogIndex): void {
   progress.isActive = false;
   progress.readEcho = 0;
   progress.promisedUntilMs = 0;
-  progress.keptFrom = NOT_KEPT;
+  progress.keptFrom = NOT_RETAINED;
   progress.heldFrom = 0;
   progress.differs = false;
   clearInflights(progress.inflights);
@@ -149,15 +149,19 @@ export function advanceMatch(progress: Progress, index: LogIndex): boolean {
  * @param hint the highest index that may still match, given both logs
  * @returns false if the rejection is stale
  */
-export function retreat(progress: Progress, refused: LogIndex, hint: LogIndex): boolean {
+export function decrementNext(
+  progress: Progress,
+  rejectedIndex: LogIndex,
+  hint: LogIndex,
+): boolean {
   if (progress.state === ProgressState.Snapshot) return false;
   if (progress.state === ProgressState.Replicate) {
-    if (refused <= progress.match || refused >= progress.next) return false;
+    if (rejectedIndex <= progress.match || rejectedIndex >= progress.next) return false;
     becomeProbe(progress, progress.match + 1);
     return true;
   }
-  if (refused !== progress.next - 1) return false;
-  progress.next = Math.max(Math.min(refused, hint + 1), progress.match + 1);
+  if (rejectedIndex !== progress.next - 1) return false;
+  progress.next = Math.max(Math.min(rejectedIndex, hint + 1), progress.match + 1);
   progress.isProbeSent = false;
   return true;
 }

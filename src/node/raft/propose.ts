@@ -15,7 +15,7 @@ import {
   Role,
 } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
-import { noteEntry } from './configurations.ts';
+import { trackConfiguration } from './configurations.ts';
 import { appendEntry, entryAt, lastIndexOf, sizeOf } from './log.ts';
 import type { Raft } from './state.ts';
 
@@ -37,27 +37,27 @@ export function propose(raft: Raft, type: EntryType, data: Buffer): ProposeResul
   if (!isFirst && raft.uncommittedBytes + sizeBytes > raft.settings.uncommittedBytesMax) {
     return ProposeResult.Full;
   }
-  appendOwn(raft, type, data);
+  appendAsLeader(raft, type, data);
   return ProposeResult.Accepted;
 }
 
 /** Starts a leader's term: counts the uncommitted bytes it inherits and appends an Empty entry. */
-export function openTerm(raft: Raft): void {
+export function beginLeaderTerm(raft: Raft): void {
   const { log } = raft;
   raft.uncommittedBytes = 0;
   for (let index = log.commitIndex + 1; index <= lastIndexOf(log); index += 1) {
     raft.uncommittedBytes += sizeOf(entryAt(log, index));
   }
-  appendOwn(raft, EntryType.Empty, NO_DATA);
+  appendAsLeader(raft, EntryType.Empty, NO_DATA);
   raft.termStartIndex = lastIndexOf(log);
 }
 
 /** Appends an entry in the leader's term. The caller must activate a configuration entry. */
-export function appendOwn(raft: Raft, type: EntryType, data: Buffer): void {
+export function appendAsLeader(raft: Raft, type: EntryType, data: Buffer): void {
   assert(raft.role === Role.Leader, 'a leader appends', raft.role);
   const entry: Entry = { index: lastIndexOf(raft.log) + 1, term: raft.term, type, data };
   appendEntry(raft.log, entry);
-  noteEntry(raft.configurations, entry);
+  trackConfiguration(raft.configurations, entry);
   raft.uncommittedBytes += sizeOf(entry);
   raft.areAppendsDue = true;
 }

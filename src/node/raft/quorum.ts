@@ -7,9 +7,9 @@
  */
 
 /** The outcome of an election, given the votes counted so far. */
-export const Verdict = { Pending: 0, Won: 1, Lost: 2 } as const;
+export const VoteResult = { Pending: 0, Won: 1, Lost: 2 } as const;
 /** One of the values of Verdict. */
-export type Verdict = (typeof Verdict)[keyof typeof Verdict];
+export type VoteResult = (typeof VoteResult)[keyof typeof VoteResult];
 
 /** Returns the size of a majority of `count` members. */
 export function majorityOf(count: number): number {
@@ -44,7 +44,7 @@ export function majorityValue(values: number[]): number {
  * @param outgoing the voters of the configuration being left; empty outside a change
  * @param measure returns the value that a member has reached
  */
-export function agreedValue<T>(
+export function quorumValue<T>(
   voters: readonly T[],
   outgoing: readonly T[],
   measure: (member: T) => number,
@@ -60,20 +60,20 @@ export function agreedValue<T>(
  * @param voters the voters' ids; `outgoing` has those of the configuration being left
  * @param votes the replies so far, by id; replies from non-voters are ignored
  */
-export function verdictOf(
+export function tallyVotes(
   voters: readonly number[],
   outgoing: readonly number[],
   votes: ReadonlyMap<number, boolean>,
-): Verdict {
-  const incoming = verdictOfList(voters, votes);
-  const leaving = verdictOfList(outgoing, votes);
-  if (incoming === Verdict.Lost || leaving === Verdict.Lost) return Verdict.Lost;
-  if (incoming === Verdict.Won && leaving === Verdict.Won) return Verdict.Won;
-  return Verdict.Pending;
+): VoteResult {
+  const incoming = tallyVoterSet(voters, votes);
+  const leaving = tallyVoterSet(outgoing, votes);
+  if (incoming === VoteResult.Lost || leaving === VoteResult.Lost) return VoteResult.Lost;
+  if (incoming === VoteResult.Won && leaving === VoteResult.Won) return VoteResult.Won;
+  return VoteResult.Pending;
 }
 
-function verdictOfList(ids: readonly number[], votes: ReadonlyMap<number, boolean>): Verdict {
-  if (ids.length === 0) return Verdict.Won;
+function tallyVoterSet(ids: readonly number[], votes: ReadonlyMap<number, boolean>): VoteResult {
+  if (ids.length === 0) return VoteResult.Won;
   let granted = 0;
   let missing = 0;
   for (const id of ids) {
@@ -82,6 +82,6 @@ function verdictOfList(ids: readonly number[], votes: ReadonlyMap<number, boolea
     else if (vote) granted += 1;
   }
   const needed = majorityOf(ids.length);
-  if (granted >= needed) return Verdict.Won;
-  return granted + missing < needed ? Verdict.Lost : Verdict.Pending;
+  if (granted >= needed) return VoteResult.Won;
+  return granted + missing < needed ? VoteResult.Lost : VoteResult.Pending;
 }

@@ -26,11 +26,11 @@
 import type { LogIndex, Message } from '../../../include/node.ts';
 import { MessageType, NO_NODE, READS_WAITING_MAX, Role } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
-import { draft, post } from './message.ts';
+import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
-import { agreedValue } from './quorum.ts';
+import { quorumValue } from './quorum.ts';
 import { hasReadLease } from './read-lease.ts';
-import { oweCommit, sendHeartbeat } from './replicate.ts';
+import { scheduleCommitUpdate, sendHeartbeat } from './replicate.ts';
 import type { PendingRead, Raft } from './state.ts';
 
 /**
@@ -39,8 +39,8 @@ import type { PendingRead, Raft } from './state.ts';
  * @param id the caller's id for the read, returned unchanged
  */
 export function readIndex(raft: Raft, id: number): void {
-  const isLost = raft.role !== Role.Leader && raft.leader === NO_NODE;
-  if (isLost || raft.reads.open.length >= READS_WAITING_MAX) {
+  const hasNoLeader = raft.role !== Role.Leader && raft.leader === NO_NODE;
+  if (hasNoLeader || raft.reads.open.length >= READS_WAITING_MAX) {
     raft.outbox.readsRefused.push(id);
     return;
   }
@@ -48,45 +48,45 @@ export function readIndex(raft: Raft, id: number): void {
 }
 
 /** Returns whether the next Ready starts a round of reads. */
-export function isRoundDue(raft: Raft): boolean {
+export function isReadRoundDue(raft: Raft): boolean {
   const { open, running } = raft.reads;
   if (open.length === 0 || running.length > 0) return false;
   return raft.role !== Role.Leader || raft.log.commitIndex >= raft.termStartIndex;
 }
 
 /** Starts a round with all open reads. isRoundDue must be true. */
-export function startRound(raft: Raft): void {
+export function startReadRound(raft: Raft): void {
   const { reads } = raft;
-  assert(isRoundDue(raft), 'rounds do not overlap', reads.open.length, reads.running.length);
+  assert(isReadRoundDue(raft), 'rounds do not overlap', reads.open.length, reads.running.length);
   reads.running = reads.open;
   reads.open = [];
   reads.sequence += 1;
   reads.runningTicks = 0;
-  if (raft.role === Role.Leader) askMajority(raft);
-  else askLeader(raft);
+  if (raft.role === Role.Leader) confirmLeadership(raft);
+  else sendReadIndex(raft);
 }
 
 /** On a leader: grants the running round if a majority has echoed it. */
-export function confirmRound(raft: Raft): void {
+export function confirmReadRound(raft: Raft): void {
   const { reads } = raft;
   if (reads.running.length === 0) return;
-  if (agreedValue(raft.voters, raft.outgoing, echoOf) < reads.sequence) return;
-  grantRunning(raft, reads.runningIndex);
+  if (quorumValue(raft.voters, raft.outgoing, ackedReadSequenceOf) < reads.sequence) return;
+  grantRunningReads(raft, reads.runningIndex);
 }
 
 /** On a leader: queues another member's ReadIndex request. */
-export function takeRemoteRead(raft: Raft, message: Message): void {
+export function handleReadIndex(raft: Raft, message: Message): void {
   assert(raft.role === Role.Leader, 'a leader answers reads', raft.role);
   if (raft.reads.open.length >= READS_WAITING_MAX) {
-    refuseRemote(raft, message);
+    rejectRemoteRead(raft, message);
     return;
   }
   raft.reads.open.push({ from: message.from, id: message.context });
 }
 
 /** Rejects another member's ReadIndex request. */
-export function refuseRemote(raft: Raft, asked: Message): void {
-  replyTo(raft, { from: asked.from, id: asked.context }, undefined);
+export function rejectRemoteRead(raft: Raft, request: Message): void {
+  replyTo(raft, { from: request.from, id: request.context }, undefined);
 }
 
 /** On a follower: handles the leader's reply to a round. Replies to older rounds are ignored. */
@@ -94,8 +94,8 @@ export function handleReadIndexReply(raft: Raft, message: Message): void {
   const { reads } = raft;
   if (message.from !== raft.leader || message.context !== reads.sequence) return;
   if (reads.running.length === 0) return;
-  if (message.reject) refuseRunning(raft);
-  else grantRunning(raft, message.index);
+  if (message.reject) rejectRunningReads(raft);
+  else grantRunningReads(raft, message.index);
 }
 
 /** On a follower: advances the running round's timeout by one tick. */
@@ -103,33 +103,33 @@ export function tickReads(raft: Raft): void {
   const { reads, settings } = raft;
   if (reads.running.length === 0) return;
   reads.runningTicks += 1;
-  if (reads.runningTicks >= settings.electionTicks) refuseRunning(raft);
+  if (reads.runningTicks >= settings.electionTicks) rejectRunningReads(raft);
 }
 
 /** Rejects the reads of the running round. Their callers must retry. */
-export function refuseRunning(raft: Raft): void {
-  const refused = raft.reads.running;
+export function rejectRunningReads(raft: Raft): void {
+  const rejected = raft.reads.running;
   raft.reads.running = [];
-  for (const read of refused) refuse(raft, read);
+  for (const read of rejected) rejectRead(raft, read);
 }
 
 /** Rejects all waiting reads, because the role, term or leader is changing. */
-export function refuseReads(raft: Raft): void {
-  if (raft.reads.running.length > 0) refuseRunning(raft);
+export function rejectAllReads(raft: Raft): void {
+  if (raft.reads.running.length > 0) rejectRunningReads(raft);
   if (raft.reads.open.length === 0) return;
-  const refused = raft.reads.open;
+  const rejected = raft.reads.open;
   raft.reads.open = [];
-  for (const read of refused) refuse(raft, read);
+  for (const read of rejected) rejectRead(raft, read);
 }
 
 /** Asks the voters to confirm leadership. A sole voter confirms the round immediately. */
-function askMajority(raft: Raft): void {
+function confirmLeadership(raft: Raft): void {
   const { reads, lease } = raft;
   reads.runningIndex = raft.log.commitIndex;
   lease.readMs = lease.nowMs;
   if (hasReadLease(raft)) {
     lease.leasedRounds += 1;
-    grantRunning(raft, reads.runningIndex);
+    grantRunningReads(raft, reads.runningIndex);
     return;
   }
   for (const progress of raft.others) {
@@ -137,17 +137,17 @@ function askMajority(raft: Raft): void {
   }
   const own = raft.progress.get(raft.id);
   if (own !== undefined) own.readEcho = reads.sequence;
-  confirmRound(raft);
+  confirmReadRound(raft);
 }
 
-function askLeader(raft: Raft): void {
+function sendReadIndex(raft: Raft): void {
   assert(raft.leader !== NO_NODE, 'without a leader reads are refused', raft.role);
-  const message = draft(raft, MessageType.ReadIndex, raft.leader);
+  const message = createMessage(raft, MessageType.ReadIndex, raft.leader);
   message.context = raft.reads.sequence;
-  post(raft, message);
+  send(raft, message);
 }
 
-function grantRunning(raft: Raft, index: LogIndex): void {
+function grantRunningReads(raft: Raft, index: LogIndex): void {
   const granted = raft.reads.running;
   raft.reads.running = [];
   for (const read of granted) {
@@ -157,25 +157,25 @@ function grantRunning(raft: Raft, index: LogIndex): void {
     }
     replyTo(raft, read, index);
     // The follower can serve the read only once it knows that the index is committed.
-    const asker = raft.progress.get(read.from);
-    if (asker !== undefined) oweCommit(raft, asker);
+    const requester = raft.progress.get(read.from);
+    if (requester !== undefined) scheduleCommitUpdate(raft, requester);
   }
 }
 
-function refuse(raft: Raft, read: PendingRead): void {
+function rejectRead(raft: Raft, read: PendingRead): void {
   if (read.from === raft.id) raft.outbox.readsRefused.push(read.id);
   else replyTo(raft, read, undefined);
 }
 
 /** Sends a ReadIndexReply. An undefined `index` rejects the read. */
 function replyTo(raft: Raft, read: PendingRead, index: LogIndex | undefined): void {
-  const message = draft(raft, MessageType.ReadIndexReply, read.from);
+  const message = createMessage(raft, MessageType.ReadIndexReply, read.from);
   message.context = read.id;
   message.reject = index === undefined;
   message.index = index ?? 0;
-  post(raft, message);
+  send(raft, message);
 }
 
-function echoOf(progress: Progress): number {
+function ackedReadSequenceOf(progress: Progress): number {
   return progress.readEcho;
 }

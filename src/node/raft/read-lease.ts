@@ -18,9 +18,9 @@
 
 import type { Message } from '../../../include/node.ts';
 import { CLOCK_RATIO_MAX, LEASE_KEPT_MS, TICK_MS } from '../../../include/node.ts';
-import type { Draft } from './message.ts';
+import type { MutableMessage } from './message.ts';
 import type { Progress } from './progress.ts';
-import { agreedValue } from './quorum.ts';
+import { quorumValue } from './quorum.ts';
 import type { Raft } from './state.ts';
 
 /** Sets the core's clock. Call it before passing any other input to the core. */
@@ -29,17 +29,21 @@ export function tellTime(raft: Raft, nowMs: number): void {
 }
 
 /** Returns whether this member is still bound by a promise not to elect another leader. */
-export function isBound({ lease }: Raft): boolean {
+export function isBoundByPromise({ lease }: Raft): boolean {
   return lease.nowMs < lease.boundUntilMs;
 }
 
 /** Returns the ticks until this member's promise expires, or 0 if it is not bound. */
-export function boundTicks({ lease }: Raft): number {
+export function promiseTicksLeft({ lease }: Raft): number {
   return Math.max(0, Math.ceil((lease.boundUntilMs - lease.nowMs) / TICK_MS));
 }
 
 /** On a leader: adds a request for a promise to a heartbeat. Returns false if none is needed. */
-export function askPromise({ lease }: Raft, { isLearner }: Progress, heartbeat: Draft): boolean {
+export function requestPromise(
+  { lease }: Raft,
+  { isLearner }: Progress,
+  heartbeat: MutableMessage,
+): boolean {
   if (lease.promiseMs === 0 || isLearner || lease.nowMs - lease.readMs > LEASE_KEPT_MS) {
     return false;
   }
@@ -49,7 +53,7 @@ export function askPromise({ lease }: Raft, { isLearner }: Progress, heartbeat: 
 }
 
 /** On a follower: promises the requested duration, up to its own limit, in a heartbeat reply. */
-export function givePromise({ lease }: Raft, heartbeat: Message, reply: Draft): void {
+export function givePromise({ lease }: Raft, heartbeat: Message, reply: MutableMessage): void {
   const promisedMs = Math.min(heartbeat.hint, lease.promiseMs);
   if (promisedMs === 0) return;
   lease.boundUntilMs = Math.max(lease.boundUntilMs, lease.nowMs + promisedMs);
@@ -58,7 +62,7 @@ export function givePromise({ lease }: Raft, heartbeat: Message, reply: Draft): 
 }
 
 /** On a leader: records the promise in a heartbeat reply, if there is one. */
-export function takePromise({ lease }: Raft, progress: Progress, reply: Message): void {
+export function recordPromise({ lease }: Raft, progress: Progress, reply: Message): void {
   const promisedMs = Math.min(reply.hint, lease.promiseMs);
   if (promisedMs === 0 || reply.index > lease.nowMs) return;
   const untilMs = reply.index + promisedMs / CLOCK_RATIO_MAX;
@@ -68,7 +72,7 @@ export function takePromise({ lease }: Raft, progress: Progress, reply: Message)
 /** On a leader: returns whether it holds a read lease, so that no other leader can exist now. */
 export function hasReadLease({ lease, voters, outgoing }: Raft): boolean {
   if (lease.promiseMs === 0 || lease.isGivenUp) return false;
-  return agreedValue(voters, outgoing, promiseOf) > lease.nowMs;
+  return quorumValue(voters, outgoing, promiseOf) > lease.nowMs;
 }
 
 function promiseOf(progress: Progress): number {

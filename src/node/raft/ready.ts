@@ -9,11 +9,11 @@
 
 import type { Entry, HardState, LogIndex, Ready, SnapshotMeta } from '../../../include/node.ts';
 import { COMMITTED_BYTES_MAX, NO_ENTRIES, Role } from '../../../include/node.ts';
-import { countOwnCopy } from './commit.ts';
+import { advanceOwnMatch } from './commit.ts';
 import { countOwnVote } from './election.ts';
 import { boundSlice, lastIndexOf, sliceLog, termAt } from './log.ts';
 import { continueChange, isChangeDue } from './members.ts';
-import { isRoundDue, startRound } from './read-index.ts';
+import { isReadRoundDue, startReadRound } from './read-index.ts';
 import { flushAppends } from './replicate.ts';
 import type { Outbox, Raft } from './state.ts';
 import { finishWrites, startWrite } from './writes.ts';
@@ -38,13 +38,13 @@ const IDLE: Ready = Object.freeze({
 
 /** Returns whether there may be work to do. False positives are possible, false negatives not. */
 export function hasReady(raft: Raft): boolean {
-  return raft.areAppendsDue || isChangeDue(raft) || isRoundDue(raft) || hasOutput(raft);
+  return raft.areAppendsDue || isChangeDue(raft) || isReadRoundDue(raft) || hasOutput(raft);
 }
 
 /** Returns all pending work. The Ready type documents the order in which to do it. */
 export function ready(raft: Raft): Ready {
   if (isChangeDue(raft)) continueChange(raft);
-  if (isRoundDue(raft)) startRound(raft);
+  if (isReadRoundDue(raft)) startReadRound(raft);
   if (raft.areAppendsDue) flushAppends(raft);
   if (!hasOutput(raft)) return IDLE;
 
@@ -82,7 +82,7 @@ export function ready(raft: Raft): Ready {
  */
 export function persisted(raft: Raft, writeNumber: number): void {
   finishWrites(raft.writes, writeNumber);
-  if (raft.role === Role.Leader) countOwnCopy(raft);
+  if (raft.role === Role.Leader) advanceOwnMatch(raft);
   else countOwnVote(raft);
 }
 

@@ -11,13 +11,13 @@
 import type { Entry, LogIndex } from '../../../include/node.ts';
 import { MessageType, NO_ENTRIES, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
-import { comparison } from './agreement.ts';
+import { hashRangeFor } from './agreement.ts';
 import { addInflight, isFull } from './inflights.ts';
 import { boundSlice, lastIndexOf, sizeOf, sliceLog, termAt } from './log.ts';
-import { draft, post } from './message.ts';
+import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import { becomeSnapshot } from './progress.ts';
-import { askPromise } from './read-lease.ts';
+import { requestPromise } from './read-lease.ts';
 import type { Raft } from './state.ts';
 
 /** The entries of one Append. Peers at the same index share the array, so it is sliced once. */
@@ -47,7 +47,7 @@ export function flushAppends(raft: Raft): void {
  * index normally goes out with the next entries. It is sent alone only if none follow within a tick
  * or a read on the peer waits for it, so a single put costs each follower one exchange, not two.
  */
-export function oweCommit(raft: Raft, progress: Progress): void {
+export function scheduleCommitUpdate(raft: Raft, progress: Progress): void {
   if (progress.state !== ProgressState.Replicate) return;
   if (progress.commitSent >= raft.log.commitIndex) return;
   progress.isAppendOwed = true;
@@ -56,18 +56,18 @@ export function oweCommit(raft: Raft, progress: Progress): void {
 
 /** Sends a peer a heartbeat with the commit index and the latest read sequence number. */
 export function sendHeartbeat(raft: Raft, progress: Progress): void {
-  const message = draft(raft, MessageType.Heartbeat, progress.id);
-  message.reject = !askPromise(raft, progress, message) && !isAnswerNeeded(raft, progress);
+  const message = createMessage(raft, MessageType.Heartbeat, progress.id);
+  message.reject = !requestPromise(raft, progress, message) && !isReplyNeeded(raft, progress);
   // Cap it at match: the peer's log is only known to agree up to there.
   message.commit = Math.min(progress.match, raft.log.commitIndex);
   message.logTerm = Math.max(0, termAt(raft.log, message.commit));
   message.context = raft.reads.sequence;
   progress.commitSent = Math.max(progress.commitSent, message.commit);
-  post(raft, message);
+  send(raft, message);
 }
 
 /** Returns whether the leader needs a heartbeat reply. Skipping it lets both sides stay idle. */
-function isAnswerNeeded(raft: Raft, { isActive, state, match }: Progress): boolean {
+function isReplyNeeded(raft: Raft, { isActive, state, match }: Progress): boolean {
   if (!isActive || raft.reads.running.length > 0 || raft.transferTarget !== NO_NODE) return true;
   return state !== ProgressState.Replicate || match < lastIndexOf(raft.log);
 }
@@ -75,22 +75,22 @@ function isAnswerNeeded(raft: Raft, { isActive, state, match }: Progress): boole
 function probe(raft: Raft, progress: Progress, chunk: Chunk): void {
   if (progress.isProbeSent) return;
   if (isBehindLog(raft, progress)) {
-    wantSnapshot(raft, progress);
+    requestSnapshot(raft, progress);
     return;
   }
-  cutChunk(raft, progress.next, chunk);
+  fillChunk(raft, progress.next, chunk);
   sendAppend(raft, progress, progress.differs ? NO_ENTRIES : chunk.entries);
   progress.isProbeSent = true;
 }
 
 function pipeline(raft: Raft, progress: Progress, chunk: Chunk): void {
   if (isBehindLog(raft, progress)) {
-    wantSnapshot(raft, progress);
+    requestSnapshot(raft, progress);
     return;
   }
   const lastIndex = lastIndexOf(raft.log);
   while (progress.next <= lastIndex && !isFull(progress.inflights)) {
-    cutChunk(raft, progress.next, chunk);
+    fillChunk(raft, progress.next, chunk);
     sendAppend(raft, progress, chunk.entries);
     progress.next += chunk.entries.length;
     addInflight(progress.inflights, progress.next - 1, chunk.sizeBytes);
@@ -103,32 +103,32 @@ function isBehindLog(raft: Raft, progress: Progress): boolean {
 }
 
 /** Requests a snapshot for a peer, but only if it is active: a dead peer would waste a transfer. */
-function wantSnapshot(raft: Raft, progress: Progress): void {
+function requestSnapshot(raft: Raft, progress: Progress): void {
   if (!progress.isActive) return;
   becomeSnapshot(progress, raft.log.startIndex);
   raft.outbox.snapshotsWanted.push({ to: progress.id });
 }
 
 function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): void {
-  const message = draft(raft, MessageType.Append, progress.id);
+  const message = createMessage(raft, MessageType.Append, progress.id);
   message.index = progress.next - 1;
   message.logTerm = termAt(raft.log, message.index);
   message.commit = raft.log.commitIndex;
   // Heartbeats reveal the loss of committed entries, and this flag the loss of the others.
   const isProbe = progress.state === ProgressState.Probe;
   message.reject = isProbe && message.index === progress.match && message.index > message.commit;
-  const { hint, context } = comparison(raft.log, progress, message.index);
+  const { hint, context } = hashRangeFor(raft.log, progress, message.index);
   message.hint = hint;
   message.context = context;
   message.entries = entries;
   progress.commitSent = message.commit;
   progress.isAppendOwed = false;
   assert(message.logTerm >= 0, 'what precedes an Append is in the log', message.index);
-  post(raft, message);
+  send(raft, message);
 }
 
 /** Fills `chunk` with the entries from `from` that fit in one Append, unless it has them. */
-function cutChunk(raft: Raft, from: LogIndex, chunk: Chunk): void {
+function fillChunk(raft: Raft, from: LogIndex, chunk: Chunk): void {
   if (chunk.from === from) return;
   const { log, settings } = raft;
   const lastIndex = lastIndexOf(log);

@@ -13,13 +13,13 @@
 import type { NodeId, Term } from '../../../include/node.ts';
 import { NO_NODE, Role } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
-import { countOwnCopy } from './commit.ts';
+import { advanceOwnMatch } from './commit.ts';
 import { lastIndexOf } from './log.ts';
 import { resetProgress } from './progress.ts';
-import { openTerm } from './propose.ts';
-import { refuseReads } from './read-index.ts';
+import { beginLeaderTerm } from './propose.ts';
+import { rejectAllReads } from './read-index.ts';
 import type { Raft } from './state.ts';
-import { drawElectionTimeout } from './state.ts';
+import { randomizeElectionTimeout } from './state.ts';
 
 /** Becomes a follower of `leader` in `term`. `leader` is NO_NODE if it is not known yet. */
 export function becomeFollower(raft: Raft, term: Term, leader: NodeId, reason: string): void {
@@ -32,7 +32,7 @@ export function becomeFollower(raft: Raft, term: Term, leader: NodeId, reason: s
     raft.vote = NO_NODE;
   }
   if (isNewRole) enterRole(raft, Role.Follower, reason);
-  if (isNewTerm || isNewRole) refuseReads(raft);
+  if (isNewTerm || isNewRole) rejectAllReads(raft);
   // If the same member leads the new term, clear it first so that a leader event is emitted.
   if (isNewTerm && raft.leader === leader) raft.leader = NO_NODE;
   followLeader(raft, leader);
@@ -45,18 +45,18 @@ export function followLeader(raft: Raft, leader: NodeId): void {
     raft.silentTicks = 0;
   }
   if (raft.leader === leader) return;
-  refuseReads(raft);
+  rejectAllReads(raft);
   setLeader(raft, leader);
   if (leader === NO_NODE) return;
   raft.hastyCampaignsLeft = 0;
-  drawElectionTimeout(raft);
+  randomizeElectionTimeout(raft);
 }
 
 /** Becomes a pre-candidate, leaving the term and vote unchanged (thesis 9.6). */
 export function becomePreCandidate(raft: Raft, reason: string): void {
   assert(raft.role !== Role.Leader, 'a leader does not campaign', raft.term);
   enterRole(raft, Role.PreCandidate, reason);
-  refuseReads(raft);
+  rejectAllReads(raft);
   setLeader(raft, NO_NODE);
 }
 
@@ -66,7 +66,7 @@ export function becomeCandidate(raft: Raft, reason: string): void {
   raft.term += 1;
   raft.vote = raft.id;
   enterRole(raft, Role.Candidate, reason);
-  refuseReads(raft);
+  rejectAllReads(raft);
   setLeader(raft, NO_NODE);
 }
 
@@ -87,8 +87,8 @@ export function becomeLeader(raft: Raft): void {
     own.promisedUntilMs = Number.POSITIVE_INFINITY; // For as long as it leads.
   }
   raft.lease.isGivenUp = false;
-  openTerm(raft);
-  countOwnCopy(raft);
+  beginLeaderTerm(raft);
+  advanceOwnMatch(raft);
 }
 
 function enterRole(raft: Raft, role: Role, reason: string): void {
@@ -99,7 +99,7 @@ function enterRole(raft: Raft, role: Role, reason: string): void {
   raft.areAppendsDue = false;
   raft.uncommittedBytes = 0;
   raft.electionElapsedTicks = 0;
-  drawElectionTimeout(raft);
+  randomizeElectionTimeout(raft);
   raft.outbox.events.push({ kind: 'role', role, term: raft.term, reason });
 }
 

@@ -23,7 +23,7 @@ import type {
 import { NO_NODE, Role, TERM_MAX } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import type { Configurations } from './configurations.ts';
-import { configurationAsOf, createConfigurations, newestOf } from './configurations.ts';
+import { configurationAsOf, createConfigurations, latestConfiguration } from './configurations.ts';
 import { isAdmitted } from './incarnations.ts';
 import type { Log } from './log.ts';
 import { createLog, lastIndexOf, lastTermOf } from './log.ts';
@@ -108,7 +108,7 @@ export type Raft = {
   configuration: Configuration;
   /** All members by id, this one included. */
   readonly progress: Map<NodeId, Progress>;
-  /** The peers in ascending id order, then the progress that counts per voter (assignSeats). */
+  /** The peers in ascending id order, then the progress that counts per voter (rebuildVoterSets). */
   others: Progress[];
   voters: Progress[];
   outgoing: Progress[];
@@ -169,7 +169,7 @@ export function createRaft(options: RaftOptions): Raft {
   const { id, snapshot, hardState, entries, applied, readLease, claim, ...settings } = options;
   const log = createLog(snapshot, entries, hardState.commit, applied, settings.checksum);
   const configurations = createConfigurations(snapshot.index, snapshot.configuration, entries);
-  const { configuration } = newestOf(configurations);
+  const { configuration } = latestConfiguration(configurations);
   const isTorn = lastTermOf(log) > hardState.term;
   const raft: Raft = {
     id,
@@ -211,7 +211,7 @@ export function createRaft(options: RaftOptions): Raft {
     outbox: createOutbox(),
   };
   installConfiguration(raft, configuration);
-  drawElectionTimeout(raft);
+  randomizeElectionTimeout(raft);
   return raft;
 }
 
@@ -236,7 +236,7 @@ export function mayCampaign(raft: Raft): boolean {
   if (!isSelfAdmitted(raft)) return false;
   if (isVoter(raft)) return true;
   const { configurations, log, id } = raft;
-  if (newestOf(configurations).index <= log.commitIndex) return false;
+  if (latestConfiguration(configurations).index <= log.commitIndex) return false;
   const { voters, outgoing } = configurationAsOf(configurations, log.commitIndex);
   return voters.includes(id) || outgoing.includes(id);
 }
@@ -246,13 +246,13 @@ export function mayCampaign(raft: Raft): boolean {
  * the same time (thesis 3.4). After a hint that the leader is lost, a limited number of campaigns
  * use a shorter range of one stagger interval per voter; see hints.ts.
  */
-export function drawElectionTimeout(raft: Raft): void {
+export function randomizeElectionTimeout(raft: Raft): void {
   const { electionTicks, lostLeaderStaggerTicks, randomBelow } = raft.settings;
   const staggerTicks = Math.max(1, lostLeaderStaggerTicks);
-  const hastyTicks = staggerTicks * (1 + raft.voters.length);
+  const fastRetryTicks = staggerTicks * (1 + raft.voters.length);
   raft.electionTimeoutTicks =
-    raft.hastyCampaignsLeft > 0 && hastyTicks < electionTicks
-      ? staggerTicks + randomBelow(hastyTicks - staggerTicks)
+    raft.hastyCampaignsLeft > 0 && fastRetryTicks < electionTicks
+      ? staggerTicks + randomBelow(fastRetryTicks - staggerTicks)
       : electionTicks + randomBelow(electionTicks);
 }
 
@@ -273,8 +273,8 @@ function awaitsVotes({ role, votes, id }: Raft): boolean {
 }
 
 /** Activates the latest configuration in the log, unless it is already active. */
-export function enforceConfiguration(raft: Raft): void {
-  const { index, configuration } = newestOf(raft.configurations);
+export function activateConfiguration(raft: Raft): void {
+  const { index, configuration } = latestConfiguration(raft.configurations);
   if (configuration === raft.configuration) return;
   installConfiguration(raft, configuration);
   raft.outbox.events.push({ kind: 'configuration', index, of: configuration });
@@ -300,14 +300,14 @@ function installConfiguration(raft: Raft, configuration: Configuration): void {
     progress.isActive = raft.role === Role.Leader;
     raft.progress.set(id, progress);
   }
-  assignSeats(raft);
+  rebuildVoterSets(raft);
 }
 
 /**
  * Decides whose progress counts towards majorities. A voter that is not admitted still raises the
  * size of a majority, but its seat holds an empty progress that never advances.
  */
-export function assignSeats(raft: Raft): void {
+export function rebuildVoterSets(raft: Raft): void {
   const { configuration } = raft;
   const { voters, outgoing } = configuration;
   const members = [...raft.progress.values()].sort((a, b) => a.id - b.id);
@@ -315,11 +315,11 @@ export function assignSeats(raft: Raft): void {
     const isListed = voters.includes(member.id) || outgoing.includes(member.id);
     member.isLearner = !isListed || !isAdmitted(configuration, member.id, member.claim);
   }
-  const seatOf = (member: Progress): Progress =>
+  const countedProgressOf = (member: Progress): Progress =>
     member.isLearner ? createProgress(member.id, 1, 1) : member;
   raft.others = members.filter((member) => member.id !== raft.id);
-  raft.voters = members.filter((member) => voters.includes(member.id)).map(seatOf);
-  raft.outgoing = members.filter((member) => outgoing.includes(member.id)).map(seatOf);
+  raft.voters = members.filter((member) => voters.includes(member.id)).map(countedProgressOf);
+  raft.outgoing = members.filter((member) => outgoing.includes(member.id)).map(countedProgressOf);
 }
 
 function createReads(settings: RaftSettings): Reads {

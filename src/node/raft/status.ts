@@ -9,7 +9,7 @@ import type {
   Term,
 } from '../../../include/node.ts';
 import { Role } from '../../../include/node.ts';
-import { newestOf } from './configurations.ts';
+import { latestConfiguration } from './configurations.ts';
 import { entryAt, lastIndexOf, lastTermOf, sliceLog, termAt } from './log.ts';
 import type { Raft } from './state.ts';
 import { campaignTicks, isSelfAdmitted, isVoter, mayCampaign } from './state.ts';
@@ -93,7 +93,7 @@ export function raftStatus(raft: Raft): RaftStatus {
     uncommittedBytes: raft.uncommittedBytes,
     transferTarget: raft.transferTarget,
     configuration: raft.configuration,
-    configurationIndex: newestOf(raft.configurations).index,
+    configurationIndex: latestConfiguration(raft.configurations).index,
     progress: isLeader(raft) ? progressOf(raft) : [],
   };
 }

@@ -9,8 +9,12 @@ import type { Entry, LogIndex, Message, SnapshotMeta } from '../../../include/no
 import { EntryType, MessageType, Role, TERM_MAX } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import { decodeConfiguration } from '../../configuration.ts';
-import { agrees, holdsOther } from './agreement.ts';
-import { forgetFrom, noteEntry, restoreConfigurations } from './configurations.ts';
+import { hasDifferentContent, verifyLogHashes } from './agreement.ts';
+import {
+  restoreConfigurations,
+  trackConfiguration,
+  truncateConfigurations,
+} from './configurations.ts';
 import { CONTEXT_TRANSFER, startElection } from './election.ts';
 import {
   appendEntry,
@@ -21,13 +25,13 @@ import {
   termAt,
   truncateLog,
 } from './log.ts';
-import { checkAcknowledged, checkCommitted, diverge } from './memory-loss.ts';
-import { draft, post } from './message.ts';
+import { checkAcknowledged, checkCommitted, markDiverged } from './memory-loss.ts';
+import { createMessage, send } from './message.ts';
 import { handleReadIndexReply } from './read-index.ts';
 import { givePromise } from './read-lease.ts';
 import type { Raft } from './state.ts';
-import { enforceConfiguration, mayCampaign } from './state.ts';
-import { forgetWritesFrom } from './writes.ts';
+import { activateConfiguration, mayCampaign } from './state.ts';
+import { truncateWrites } from './writes.ts';
 
 /** Handles a message from the leader of the current term. */
 export function stepFollower(
@@ -65,22 +69,22 @@ function handleAppend(raft: Raft, message: Message): void {
   if (!isWellFormed(message)) return;
   if (message.reject && !checkAcknowledged(raft, message.index, message.logTerm)) return;
   if (message.index > log.commitIndex && termAt(log, message.index) !== message.logTerm) {
-    refuseAppend(raft, message);
+    rejectAppend(raft, message);
     return;
   }
   if (!checkCommitted(raft, message.index, message.logTerm)) return;
   const last = message.entries.at(-1);
   if (last !== undefined && !checkCommitted(raft, last.index, last.term)) return;
-  if (!agrees(raft, message)) return;
+  if (!verifyLogHashes(raft, message)) return;
 
   const conflict = findConflict(raft, message.entries);
   if (conflict < message.entries.length) {
     const index = message.index + conflict + 1;
     if (index <= log.commitIndex) {
-      diverge(raft, index);
+      markDiverged(raft, index);
       return;
     }
-    takeEntries(raft, message.entries, conflict, index);
+    truncateAndAppend(raft, message.entries, conflict, index);
   }
   const lastNewIndex = message.index + message.entries.length;
   commitTo(log, Math.min(message.commit, lastNewIndex));
@@ -94,46 +98,51 @@ function findConflict(raft: Raft, entries: readonly Entry[]): number {
     const entry = entries[slot]!;
     if (entry.index < log.startIndex) continue; // In a snapshot, hence committed.
     if (termAt(log, entry.index) !== entry.term) return slot;
-    if (entry.index > log.commitIndex && holdsOther(log, entry)) return slot;
+    if (entry.index > log.commitIndex && hasDifferentContent(log, entry)) return slot;
   }
   return entries.length;
 }
 
 /** Truncates the log from `index` and appends `entries` from `slot` on (thesis figure 3.1). */
-function takeEntries(raft: Raft, entries: readonly Entry[], slot: number, index: LogIndex): void {
+function truncateAndAppend(
+  raft: Raft,
+  entries: readonly Entry[],
+  slot: number,
+  index: LogIndex,
+): void {
   if (index <= lastIndexOf(raft.log)) {
-    forgetWritesFrom(raft.writes, index);
+    truncateWrites(raft.writes, index);
     truncateLog(raft.log, index);
-    forgetFrom(raft.configurations, index);
+    truncateConfigurations(raft.configurations, index);
   }
   for (let i = slot; i < entries.length; i += 1) {
     const entry = entries[i]!;
     appendEntry(raft.log, entry);
-    noteEntry(raft.configurations, entry);
+    trackConfiguration(raft.configurations, entry);
   }
-  enforceConfiguration(raft);
+  activateConfiguration(raft);
 }
 
 /**
  * Rejects an Append with a hint: the last local entry at or before the Append's index whose term is
  * not higher than the Append's logTerm. Each round trip thus skips a whole term (Raft paper 5.3).
  */
-function refuseAppend(raft: Raft, message: Message): void {
+function rejectAppend(raft: Raft, message: Message): void {
   const { log } = raft;
-  const reply = draft(raft, MessageType.AppendReply, message.from);
+  const reply = createMessage(raft, MessageType.AppendReply, message.from);
   reply.reject = true;
   reply.index = message.index;
   reply.hint = lastIndexWithin(log, log.commitIndex, message.index, message.logTerm);
   reply.logTerm = termAt(log, reply.hint);
-  post(raft, reply);
+  send(raft, reply);
 }
 
 function acknowledge(raft: Raft, index: LogIndex): void {
   assert(index <= lastIndexOf(raft.log), 'what is acknowledged is in the log', index);
-  const reply = draft(raft, MessageType.AppendReply, raft.leader);
+  const reply = createMessage(raft, MessageType.AppendReply, raft.leader);
   reply.index = index;
   reply.hint = raft.log.startIndex;
-  post(raft, reply);
+  send(raft, reply);
 }
 
 function handleHeartbeat(raft: Raft, message: Message): void {
@@ -141,10 +150,10 @@ function handleHeartbeat(raft: Raft, message: Message): void {
   if (!checkAcknowledged(raft, message.commit, message.logTerm)) return;
   if (!raft.isContradicted) commitTo(raft.log, message.commit);
   if (message.reject) return;
-  const reply = draft(raft, MessageType.HeartbeatReply, message.from);
+  const reply = createMessage(raft, MessageType.HeartbeatReply, message.from);
   reply.context = message.context;
   givePromise(raft, message, reply);
-  post(raft, reply);
+  send(raft, reply);
 }
 
 function handleSnapshot(raft: Raft, message: Message, snapshot: SnapshotMeta): void {
@@ -160,12 +169,12 @@ function handleSnapshot(raft: Raft, message: Message, snapshot: SnapshotMeta): v
     acknowledge(raft, snapshot.index);
     return;
   }
-  forgetWritesFrom(writes, log.commitIndex + 1);
+  truncateWrites(writes, log.commitIndex + 1);
   restoreLog(log, snapshot);
   raft.isContradicted = false;
   writes.handedIndex = snapshot.index;
   restoreConfigurations(raft.configurations, snapshot.index, snapshot.configuration);
-  enforceConfiguration(raft);
+  activateConfiguration(raft);
   raft.outbox.snapshot = snapshot;
   acknowledge(raft, snapshot.index);
 }
@@ -179,8 +188,9 @@ function isWellFormed(message: Message): boolean {
   if (index + message.entries.length > TERM_MAX) return false;
   for (const entry of message.entries) {
     if (entry.index !== index + 1 || entry.term < term) return false;
-    const isOdd = entry.type === EntryType.Configuration && !decodeConfiguration(entry.data);
-    if (isOdd) return false;
+    const isUndecodable =
+      entry.type === EntryType.Configuration && !decodeConfiguration(entry.data);
+    if (isUndecodable) return false;
     index = entry.index;
     term = entry.term;
   }

@@ -7,16 +7,22 @@
 import type { Message } from '../../../include/node.ts';
 import { MessageType, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
-import { CONTEXT_DIFFERS } from './agreement.ts';
+import { CONTEXT_LOG_MISMATCH } from './agreement.ts';
 import { advanceCommit } from './commit.ts';
 import { freeInflights } from './inflights.ts';
 import { lastIndexOf, lastIndexWithin } from './log.ts';
-import { draft, post } from './message.ts';
+import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
-import { advanceMatch, becomeProbe, becomeReplicate, NOT_KEPT, retreat } from './progress.ts';
-import { agreedValue } from './quorum.ts';
-import { confirmRound, takeRemoteRead } from './read-index.ts';
-import { takePromise } from './read-lease.ts';
+import {
+  advanceMatch,
+  becomeProbe,
+  becomeReplicate,
+  decrementNext,
+  NOT_RETAINED,
+} from './progress.ts';
+import { quorumValue } from './quorum.ts';
+import { confirmReadRound, handleReadIndex } from './read-index.ts';
+import { recordPromise } from './read-lease.ts';
 import { becomeFollower } from './role.ts';
 import type { Raft } from './state.ts';
 import { continueTransfer } from './transfer.ts';
@@ -33,15 +39,16 @@ export function stepLeader(raft: Raft, message: Message): void {
   switch (message.type) {
     case MessageType.AppendReply:
       progress.hasReplied = true;
-      if (message.reject && message.context === CONTEXT_DIFFERS) takeDifference(raft, progress);
-      else if (message.reject) handleRefusal(raft, progress, message);
+      if (message.reject && message.context === CONTEXT_LOG_MISMATCH)
+        handleLogMismatch(raft, progress);
+      else if (message.reject) handleRejection(raft, progress, message);
       else handleAcknowledgement(raft, progress, message);
       return;
     case MessageType.HeartbeatReply:
       handleHeartbeatReply(raft, progress, message);
       return;
     case MessageType.ReadIndex:
-      takeRemoteRead(raft, message);
+      handleReadIndex(raft, message);
       return;
   }
 }
@@ -51,11 +58,11 @@ function handleAcknowledgement(raft: Raft, progress: Progress, message: Message)
   if (index > lastIndexOf(raft.log)) return;
   progress.heldFrom = message.hint;
   progress.differs = false;
-  const isNews = advanceMatch(progress, index);
-  if (progress.match >= raft.log.commitIndex) progress.keptFrom = NOT_KEPT;
+  const hasAdvanced = advanceMatch(progress, index);
+  if (progress.match >= raft.log.commitIndex) progress.keptFrom = NOT_RETAINED;
   switch (progress.state) {
     case ProgressState.Probe:
-      if (isNews || index === progress.match) becomeReplicate(progress);
+      if (hasAdvanced || index === progress.match) becomeReplicate(progress);
       break;
     case ProgressState.Snapshot:
       if (progress.match >= raft.log.startIndex) becomeReplicate(progress);
@@ -65,7 +72,7 @@ function handleAcknowledgement(raft: Raft, progress: Progress, message: Message)
       break;
   }
   raft.areAppendsDue = true;
-  if (!isNews) return;
+  if (!hasAdvanced) return;
   if (!progress.isLearner) advanceCommit(raft);
   continueTransfer(raft, progress);
 }
@@ -75,18 +82,19 @@ function handleAcknowledgement(raft: Raft, progress: Progress, message: Message)
  * Appends, which repeat the comparison. If a majority of voters differs, the leader is the one that
  * is wrong, and it hands leadership to one of them.
  */
-function takeDifference(raft: Raft, progress: Progress): void {
+function handleLogMismatch(raft: Raft, progress: Progress): void {
   progress.differs = true;
   becomeProbe(progress, progress.match + 1);
   progress.isProbeSent = true;
-  if (agreedValue(raft.voters, raft.outgoing, differenceOf) === 0) return;
+  if (quorumValue(raft.voters, raft.outgoing, mismatchOf) === 0) return;
   const successor = raft.voters.find((voter) => voter.differs && voter.isActive);
   raft.isContradicted = true;
-  if (successor !== undefined) post(raft, draft(raft, MessageType.TimeoutNow, successor.id));
+  if (successor !== undefined)
+    send(raft, createMessage(raft, MessageType.TimeoutNow, successor.id));
   becomeFollower(raft, raft.term, NO_NODE, 'a majority holds other entries');
 }
 
-function differenceOf(progress: Progress): number {
+function mismatchOf(progress: Progress): number {
   return progress.differs ? 1 : 0;
 }
 
@@ -94,13 +102,13 @@ function differenceOf(progress: Progress): number {
  * Handles a rejected Append. The member's hint skips terms that only its log has. Looking up the
  * hint's term in the leader's log skips terms that only the leader has.
  */
-function handleRefusal(raft: Raft, progress: Progress, message: Message): void {
+function handleRejection(raft: Raft, progress: Progress, message: Message): void {
   const { log } = raft;
   const hint =
     message.hint <= log.startIndex
       ? message.hint
       : lastIndexWithin(log, log.startIndex, message.hint, message.logTerm);
-  if (retreat(progress, message.index, hint)) raft.areAppendsDue = true;
+  if (decrementNext(progress, message.index, hint)) raft.areAppendsDue = true;
 }
 
 function handleHeartbeatReply(raft: Raft, progress: Progress, message: Message): void {
@@ -114,8 +122,8 @@ function handleHeartbeatReply(raft: Raft, progress: Progress, message: Message):
     raft.areAppendsDue = true;
   }
   continueTransfer(raft, progress);
-  takePromise(raft, progress, message);
+  recordPromise(raft, progress, message);
   if (message.context <= progress.readEcho || message.context > raft.reads.sequence) return;
   progress.readEcho = message.context;
-  confirmRound(raft);
+  confirmReadRound(raft);
 }

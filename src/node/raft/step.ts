@@ -9,11 +9,11 @@
 
 import type { Message, NodeId, SnapshotMeta, Term } from '../../../include/node.ts';
 import { MessageType, NO_NODE, Role } from '../../../include/node.ts';
-import { isHeard, isTermNear, mayBringTerm } from './admission.ts';
+import { acceptsSender, isTermPlausible, mayCarryHigherTerm } from './admission.ts';
 import { CONTEXT_TRANSFER, handleVoteReply, handleVoteRequest } from './election.ts';
-import { draft, post } from './message.ts';
-import { refuseRemote } from './read-index.ts';
-import { isBound } from './read-lease.ts';
+import { createMessage, send } from './message.ts';
+import { rejectRemoteRead } from './read-index.ts';
+import { isBoundByPromise } from './read-lease.ts';
 import { becomeFollower, followLeader } from './role.ts';
 import type { Raft } from './state.ts';
 import { stepFollower } from './step-follower.ts';
@@ -25,7 +25,7 @@ import { stepLeader } from './step-leader.ts';
  * @param message borrowed; its entries are retained without being copied
  */
 export function step(raft: Raft, message: Message): void {
-  enter(raft, message, undefined);
+  dispatch(raft, message, undefined);
 }
 
 /**
@@ -36,24 +36,24 @@ export function step(raft: Raft, message: Message): void {
  * @param term the term it was sent in
  */
 export function stepSnapshot(raft: Raft, from: NodeId, term: Term, snapshot: SnapshotMeta): void {
-  const message = draft(raft, MessageType.Snapshot, raft.id);
+  const message = createMessage(raft, MessageType.Snapshot, raft.id);
   message.from = from;
   message.term = term;
   message.index = snapshot.index;
   message.logTerm = snapshot.term;
-  enter(raft, message, snapshot);
+  dispatch(raft, message, snapshot);
 }
 
 /** Dispatches a message. A Snapshot message installs nothing unless `snapshot` is given. */
-function enter(raft: Raft, message: Message, snapshot: SnapshotMeta | undefined): void {
+function dispatch(raft: Raft, message: Message, snapshot: SnapshotMeta | undefined): void {
   if (message.to !== raft.id || message.from === raft.id) return;
-  if (!isHeard(raft, message)) return;
+  if (!acceptsSender(raft, message)) return;
   if (raft.lostPeers.size > 0) raft.lostPeers.delete(message.from);
   if (message.term < raft.term) {
-    answerEarlierTerm(raft, message);
+    rejectStaleTerm(raft, message);
     return;
   }
-  if (message.term > raft.term && !admitLaterTerm(raft, message)) return;
+  if (message.term > raft.term && !handleHigherTerm(raft, message)) return;
   switch (message.type) {
     case MessageType.PreVote:
     case MessageType.Vote:
@@ -66,7 +66,7 @@ function enter(raft: Raft, message: Message, snapshot: SnapshotMeta | undefined)
     case MessageType.Append:
     case MessageType.Heartbeat:
     case MessageType.Snapshot:
-      if (!hearLeader(raft, message)) return;
+      if (!recordLeaderContact(raft, message)) return;
       stepFollower(raft, message, snapshot);
       return;
     case MessageType.TimeoutNow:
@@ -81,23 +81,23 @@ function enter(raft: Raft, message: Message, snapshot: SnapshotMeta | undefined)
         stepLeader(raft, message);
         return;
       }
-      if (message.type === MessageType.ReadIndex) refuseRemote(raft, message);
+      if (message.type === MessageType.ReadIndex) rejectRemoteRead(raft, message);
       return;
   }
 }
 
 /** Adopts a message's higher term, except for pre-votes. Returns false to ignore the message. */
-function admitLaterTerm(raft: Raft, message: Message): boolean {
+function handleHigherTerm(raft: Raft, message: Message): boolean {
   const { type, reject } = message;
   // A PreVote and a granted reply carry a proposed term that no member has entered yet.
   const isPreVote = type === MessageType.PreVote || (type === MessageType.PreVoteReply && !reject);
-  if (!isPreVote && !mayBringTerm(message)) return false;
-  if (!isTermNear(raft, message)) return false;
+  if (!isPreVote && !mayCarryHigherTerm(message)) return false;
+  if (!isTermPlausible(raft, message)) return false;
   switch (type) {
     case MessageType.PreVote:
-      return !hasLease(raft);
+      return !isInLeaderLease(raft);
     case MessageType.Vote:
-      if (message.context !== CONTEXT_TRANSFER && hasLease(raft)) return false;
+      if (message.context !== CONTEXT_TRANSFER && isInLeaderLease(raft)) return false;
       becomeFollower(raft, message.term, NO_NODE, 'a candidate is in a later term');
       return true;
     case MessageType.PreVoteReply:
@@ -121,8 +121,8 @@ function admitLaterTerm(raft: Raft, message: Message): boolean {
  * A leader counts as hearing from itself while it passes check-quorum. A read-lease promise holds
  * even after the leader is lost.
  */
-function hasLease(raft: Raft): boolean {
-  if (isBound(raft)) return true;
+function isInLeaderLease(raft: Raft): boolean {
+  if (isBoundByPromise(raft)) return true;
   return raft.leader !== NO_NODE && raft.electionElapsedTicks < raft.settings.electionTicks;
 }
 
@@ -131,34 +131,34 @@ function hasLease(raft: Raft): boolean {
  * leader of the lower term could continue forever, while this member ignores it and is ignored by
  * its followers.
  */
-function answerEarlierTerm(raft: Raft, message: Message): void {
+function rejectStaleTerm(raft: Raft, message: Message): void {
   switch (message.type) {
     case MessageType.Append:
     case MessageType.Heartbeat:
-      sendRefusal(raft, MessageType.AppendReply, message);
+      sendRejection(raft, MessageType.AppendReply, message);
       return;
     case MessageType.PreVote:
-      sendRefusal(raft, MessageType.PreVoteReply, message);
+      sendRejection(raft, MessageType.PreVoteReply, message);
       return;
     case MessageType.Vote:
-      sendRefusal(raft, MessageType.VoteReply, message);
+      sendRejection(raft, MessageType.VoteReply, message);
       return;
     case MessageType.ReadIndex:
-      refuseRemote(raft, message);
+      rejectRemoteRead(raft, message);
       return;
     default:
       return;
   }
 }
 
-function sendRefusal(raft: Raft, type: MessageType, message: Message): void {
-  const reply = draft(raft, type, message.from);
+function sendRejection(raft: Raft, type: MessageType, message: Message): void {
+  const reply = createMessage(raft, type, message.from);
   reply.reject = true;
-  post(raft, reply);
+  send(raft, reply);
 }
 
 /** Records contact with this term's leader. Returns false if the term has a different leader. */
-function hearLeader(raft: Raft, message: Message): boolean {
+function recordLeaderContact(raft: Raft, message: Message): boolean {
   if (raft.leader !== message.from && raft.leader !== NO_NODE) return false;
   if (raft.role === Role.Follower) followLeader(raft, message.from);
   else becomeFollower(raft, raft.term, message.from, 'a leader was heard of');

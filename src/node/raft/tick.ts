@@ -8,21 +8,21 @@
 
 import { NO_NODE, ProgressState, Role } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
-import { tickTerms } from './admission.ts';
+import { tickTermWindow } from './admission.ts';
 import { startPreVote } from './election.ts';
-import { NOT_KEPT, type Progress } from './progress.ts';
-import { agreedValue } from './quorum.ts';
+import { NOT_RETAINED, type Progress } from './progress.ts';
+import { quorumValue } from './quorum.ts';
 import { tickReads } from './read-index.ts';
-import { isBound } from './read-lease.ts';
-import { oweCommit, sendHeartbeat } from './replicate.ts';
+import { isBoundByPromise } from './read-lease.ts';
+import { scheduleCommitUpdate, sendHeartbeat } from './replicate.ts';
 import { becomeFollower, followLeader } from './role.ts';
 import type { Raft } from './state.ts';
-import { campaignTicks, drawElectionTimeout, mayCampaign } from './state.ts';
+import { campaignTicks, mayCampaign, randomizeElectionTimeout } from './state.ts';
 import { tickTransfer } from './transfer.ts';
 
 /** Advances logical time by one tick. */
 export function tick(raft: Raft): void {
-  tickTerms(raft);
+  tickTermWindow(raft);
   if (raft.role === Role.Leader) {
     tickLeader(raft);
   } else {
@@ -35,7 +35,7 @@ function tickElection(raft: Raft): void {
   assert(raft.role !== Role.Leader, 'a leader counts heartbeats', raft.id, raft.term);
   raft.electionElapsedTicks += 1;
   raft.silentTicks += 1;
-  if (raft.electionElapsedTicks < campaignTicks(raft) || isBound(raft)) return;
+  if (raft.electionElapsedTicks < campaignTicks(raft) || isBoundByPromise(raft)) return;
   if (mayCampaign(raft)) {
     startPreVote(raft, 'no leader was heard of');
     return;
@@ -43,7 +43,7 @@ function tickElection(raft: Raft): void {
 
   // A learner cannot win and must not disrupt the cluster, so it only forgets the silent leader.
   raft.electionElapsedTicks = 0;
-  drawElectionTimeout(raft);
+  randomizeElectionTimeout(raft);
   followLeader(raft, NO_NODE);
 }
 
@@ -57,7 +57,7 @@ function tickLeader(raft: Raft): void {
     }
   }
   tickTransfer(raft);
-  for (const progress of raft.others) oweCommit(raft, progress);
+  for (const progress of raft.others) scheduleCommitUpdate(raft, progress);
   raft.heartbeatElapsedTicks += 1;
   if (raft.heartbeatElapsedTicks < raft.settings.heartbeatTicks) return;
   raft.heartbeatElapsedTicks = 0;
@@ -69,14 +69,14 @@ function tickLeader(raft: Raft): void {
 
 /** Returns whether a majority has responded since the last check, and resets the activity flags. */
 function checkQuorum(raft: Raft): boolean {
-  const isHeard = agreedValue(raft.voters, raft.outgoing, activityOf) >= 1;
+  const isQuorumActive = quorumValue(raft.voters, raft.outgoing, activityOf) >= 1;
   for (const progress of raft.others) {
     // The outcome of a snapshot in progress is reported by its sender (snapshotSent).
     const isSilent = !progress.isActive && progress.state !== ProgressState.Snapshot;
-    if (isSilent) progress.keptFrom = NOT_KEPT;
+    if (isSilent) progress.keptFrom = NOT_RETAINED;
     progress.isActive = false;
   }
-  return isHeard;
+  return isQuorumActive;
 }
 
 function activityOf(progress: Progress): number {

@@ -1,7 +1,7 @@
 /** Computes how many ticks can be deferred because they would only advance counters. */
 
 import { NO_NODE, ProgressState, Role } from '../../../include/node.ts';
-import { boundTicks } from './read-lease.ts';
+import { promiseTicksLeft } from './read-lease.ts';
 import { campaignTicks, type Raft } from './state.ts';
 
 /**
@@ -9,10 +9,13 @@ import { campaignTicks, type Raft } from './state.ts';
  * earlier ticks only advance counters, so they can be deferred until the core's next input.
  */
 export function ticksToDue(raft: Raft): number {
-  return Math.max(1, raft.role === Role.Leader ? ticksOfLeader(raft) : ticksOfOthers(raft));
+  return Math.max(
+    1,
+    raft.role === Role.Leader ? leaderTicksToDue(raft) : nonLeaderTicksToDue(raft),
+  );
 }
 
-function ticksOfLeader(raft: Raft): number {
+function leaderTicksToDue(raft: Raft): number {
   const { settings, transferTarget, others, log } = raft;
   for (let slot = 0; slot < others.length; slot += 1) {
     const { state, commitSent } = others[slot]!;
@@ -24,9 +27,9 @@ function ticksOfLeader(raft: Raft): number {
   return Math.min(heartbeat, check, settings.electionTicks - raft.transferElapsedTicks);
 }
 
-function ticksOfOthers(raft: Raft): number {
+function nonLeaderTicksToDue(raft: Raft): number {
   const { reads, settings, electionElapsedTicks } = raft;
-  const election = Math.max(campaignTicks(raft) - electionElapsedTicks, boundTicks(raft));
+  const election = Math.max(campaignTicks(raft) - electionElapsedTicks, promiseTicksLeft(raft));
   if (reads.running.length === 0) return election;
   return Math.min(election, settings.electionTicks - reads.runningTicks);
 }

@@ -11,7 +11,7 @@ import type { NodeId } from '../../../include/node.ts';
 import { MessageType, NO_NODE, Role, TransferResult } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import { lastIndexOf } from './log.ts';
-import { draft, post } from './message.ts';
+import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import type { Raft } from './state.ts';
 
@@ -38,7 +38,7 @@ export function continueTransfer(raft: Raft, progress: Progress): void {
   if (progress.id !== raft.transferTarget) return;
   if (progress.match !== lastIndexOf(raft.log)) return;
   raft.lease.isGivenUp = true;
-  post(raft, draft(raft, MessageType.TimeoutNow, progress.id));
+  send(raft, createMessage(raft, MessageType.TimeoutNow, progress.id));
 }
 
 /** Advances the timeout of a leadership transfer in progress by one tick. */

@@ -81,7 +81,7 @@ export function finishWrites(writes: Writes, number: number): void {
 }
 
 /** Stops counting the entries from `index` on as written, because they will be overwritten. */
-export function forgetWritesFrom(writes: Writes, index: LogIndex): void {
+export function truncateWrites(writes: Writes, index: LogIndex): void {
   const keptIndex = index - 1;
   if (writes.handedIndex > keptIndex) writes.handedIndex = keptIndex;
   if (writes.persistedIndex > keptIndex) writes.persistedIndex = keptIndex;

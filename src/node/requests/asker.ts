@@ -6,25 +6,25 @@
  * `refuse`.
  */
 
-import type { Asker as Who } from '../../../include/kvstore.ts';
+import type { Principal } from '../../../include/kvstore.ts';
 import type { ErrorCode, Redirect, Reply } from '../../../include/rpc.ts';
 
 /** The responder for a request, with the principal that made it. */
-export type Asker = Reader & {
+export type Responder = FlowControl & {
   /** The authenticated principal, or undefined if anonymous. Ignored while auth is disabled. */
-  readonly who?: Who;
+  readonly principal?: Principal;
   /** The client's address as reported by a gateway, if it differs from the connection's. */
   readonly from?: string | undefined;
   /** Sends the response to a successful request. */
-  readonly answer: (id: number, reply: Reply) => void;
+  readonly respond: (id: number, reply: Reply) => void;
   /** Sends an error. `code` shows whether the request failed or its outcome is unknown. */
-  readonly refuse: (id: number, code: ErrorCode, detail: string | undefined) => void;
+  readonly reject: (id: number, code: ErrorCode, detail: string | undefined) => void;
   /** Redirects the client to another node. */
   readonly redirect: (id: number, to: Redirect) => void;
 };
 
 /** The cancellation and backpressure state of a read's client. */
-export type Reader = {
+export type FlowControl = {
   /** Returns whether the request was cancelled or the connection has closed. */
   readonly isGone: (id: number) => boolean;
   /** Returns whether the client has so much unread output that its reads must pause. */
@@ -32,4 +32,4 @@ export type Reader = {
 };
 
 /** A Reader that never cancels and never applies backpressure. */
-export const PATIENT: Reader = { isGone: () => false, isFull: () => false };
+export const NO_FLOW_CONTROL: FlowControl = { isGone: () => false, isFull: () => false };

@@ -14,7 +14,7 @@ import type { LongRead } from '../../../include/kvstore.ts';
 import { READS_GATHERED_BYTES_MAX } from '../../../include/memory.ts';
 import { LONG_READS_MAX } from '../../../include/node.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import type { Reader } from './asker.ts';
+import type { FlowControl } from './asker.ts';
 
 /** Approximate maximum of bytes that one step buffers. */
 const STEP_BYTES = 2 * 1024 * 1024;
@@ -24,7 +24,7 @@ const NONE = -1;
 
 /** A read in progress. */
 type Waiting = {
-  readonly reader: Reader;
+  readonly flow: FlowControl;
   readonly id: number;
   /** Does one step, or ends the read if it was cancelled. Returns whether it has ended. */
   readonly step: () => boolean;
@@ -34,7 +34,7 @@ type Waiting = {
 /** A member's reads that take several event-loop iterations. */
 export class LongReads {
   readonly #waiting: Waiting[] = [];
-  #isOldestsTurn = true;
+  #isOldestNext = true;
   #youngSlot = 0;
   /** The read whose step is running. */
   #current: Waiting | undefined;
@@ -42,8 +42,8 @@ export class LongReads {
   /** Total steps that the younger reads may take before they must wait for the oldest. */
   readonly #youngStepsMax: number;
 
-  constructor(gatheredBytesMax: number = READS_GATHERED_BYTES_MAX) {
-    this.#youngStepsMax = gatheredBytesMax / STEP_BYTES;
+  constructor(bufferedBytesMax: number = READS_GATHERED_BYTES_MAX) {
+    this.#youngStepsMax = bufferedBytesMax / STEP_BYTES;
   }
 
   /** The number of reads in progress. */
@@ -56,33 +56,33 @@ export class LongReads {
    * synchronously if the read completes at once, or Cancelled if the client is gone.
    */
   add<T extends object>(
-    reader: Reader,
+    flow: FlowControl,
     id: number,
     begin: () => T | ErrorCode | LongRead<T>,
     onEnd: (result: T | ErrorCode) => void,
   ): void {
-    if (reader.isFull() || reader.isGone(id)) return this.#wait(reader, id, begin, onEnd);
+    if (flow.isFull() || flow.isGone(id)) return this.#wait(flow, id, begin, onEnd);
     const begun = begin();
     if (!isLongRead(begun)) onEnd(begun);
-    else this.#wait(reader, id, begin, onEnd, begun);
+    else this.#wait(flow, id, begin, onEnd, begun);
   }
 
   /** Like `add`, for a read that may be long. Defers it while other reads buffer too much. */
   addLong<T extends object>(
-    reader: Reader,
+    flow: FlowControl,
     id: number,
     begin: () => T | ErrorCode | LongRead<T>,
     onEnd: (result: T | ErrorCode) => void,
   ): void {
     let steps = 0;
     for (const each of this.#waiting) steps += each.steps;
-    if (steps < this.#youngStepsMax) this.add(reader, id, begin, onEnd);
-    else this.#wait(reader, id, begin, onEnd);
+    if (steps < this.#youngStepsMax) this.add(flow, id, begin, onEnd);
+    else this.#wait(flow, id, begin, onEnd);
   }
 
   /** Queues a read. @param begun the result of `begin`; omitted if that has not been called yet */
   #wait<T extends object>(
-    reader: Reader,
+    flow: FlowControl,
     id: number,
     begin: () => T | ErrorCode | LongRead<T>,
     onEnd: (result: T | ErrorCode) => void,
@@ -90,8 +90,8 @@ export class LongReads {
   ): void {
     let reading = begun;
     if (this.#waiting.length >= LONG_READS_MAX) return onEnd(ErrorCode.TooManyRequests);
-    const goOn = (): T | ErrorCode | undefined => {
-      if (reader.isGone(id)) return ErrorCode.Cancelled;
+    const advance = (): T | ErrorCode | undefined => {
+      if (flow.isGone(id)) return ErrorCode.Cancelled;
       if (reading !== undefined) return reading.step();
       const first = begin();
       if (!isLongRead(first)) return first;
@@ -99,21 +99,21 @@ export class LongReads {
       return undefined;
     };
     const step = (): boolean => {
-      const result = goOn();
+      const result = advance();
       if (result !== undefined) onEnd(result);
       return result !== undefined;
     };
-    this.#waiting.push({ reader, id, step, steps: begun === undefined ? 0 : 1 });
+    this.#waiting.push({ flow, id, step, steps: begun === undefined ? 0 : 1 });
   }
 
   /**
    * Queues other stepwise work, such as writing a large reply, which must end itself on
    * cancellation. If a read's step calls this, the work takes that read's queue position.
    */
-  addSteps(reader: Reader, id: number, step: () => boolean): void {
+  addSteps(flow: FlowControl, id: number, step: () => boolean): void {
     const steps = this.#current?.steps ?? 0;
     const slot = this.#current === undefined ? NONE : this.#waiting.indexOf(this.#current);
-    const added = { reader, id, step, steps };
+    const added = { flow, id, step, steps };
     if (slot === NONE) this.#waiting.push(added);
     else this.#waiting.splice(slot + 1, 0, added);
   }
@@ -136,25 +136,25 @@ export class LongReads {
 
   /** Returns the slot to step next: a cancelled read if there is one, else a runnable one. */
   #pick(): number {
-    const gone = this.#waiting.findIndex(({ reader, id }) => reader.isGone(id));
+    const gone = this.#waiting.findIndex(({ flow, id }) => flow.isGone(id));
     if (gone !== NONE) return gone;
     const oldest = this.#nextReady(0, this.#waiting.length);
-    this.#isOldestsTurn = !this.#isOldestsTurn;
-    if (this.#isOldestsTurn || oldest === NONE) return oldest;
+    this.#isOldestNext = !this.#isOldestNext;
+    if (this.#isOldestNext || oldest === NONE) return oldest;
     let youngSteps = -this.#waiting[oldest]!.steps;
     for (const { steps } of this.#waiting) youngSteps += steps;
     if (youngSteps >= this.#youngStepsMax) return oldest;
     // Round-robin over the younger reads, starting after the previous one.
-    const behind = Math.max(oldest, Math.min(this.#youngSlot, this.#waiting.length - 1)) + 1;
-    const young = this.#nextReady(behind, this.#waiting.length);
-    this.#youngSlot = young === NONE ? this.#nextReady(oldest + 1, behind) : young;
+    const afterPrevious = Math.max(oldest, Math.min(this.#youngSlot, this.#waiting.length - 1)) + 1;
+    const young = this.#nextReady(afterPrevious, this.#waiting.length);
+    this.#youngSlot = young === NONE ? this.#nextReady(oldest + 1, afterPrevious) : young;
     return this.#youngSlot === NONE ? oldest : this.#youngSlot;
   }
 
   /** Returns the first runnable slot in [start, end), or NONE. */
   #nextReady(start: number, end: number): number {
     for (let slot = start; slot < end; slot += 1) {
-      if (!this.#waiting[slot]!.reader.isFull()) return slot;
+      if (!this.#waiting[slot]!.flow.isFull()) return slot;
     }
     return NONE;
   }

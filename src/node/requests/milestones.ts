@@ -9,32 +9,32 @@
 import { type LogIndex, MILESTONES_MAX } from '../../../include/node.ts';
 
 /** Times by index, in a ring of two preallocated arrays. */
-export class Milestones {
+export class IndexTimestamps {
   readonly #indexes = new Float64Array(MILESTONES_MAX);
   readonly #times = new Float64Array(MILESTONES_MAX);
   /** Batches recorded and not dropped. The newest is at position `#noted - 1` in the ring. */
-  #noted = 0;
+  #count = 0;
 
   /** Records that the log has reached `index`. */
-  reach(index: LogIndex, nowMs: number): void {
-    while (this.#noted > 0 && this.#indexes[(this.#noted - 1) % MILESTONES_MAX]! >= index) {
-      this.#noted -= 1;
+  record(index: LogIndex, nowMs: number): void {
+    while (this.#count > 0 && this.#indexes[(this.#count - 1) % MILESTONES_MAX]! >= index) {
+      this.#count -= 1;
     }
-    const slot = this.#noted % MILESTONES_MAX;
+    const slot = this.#count % MILESTONES_MAX;
     this.#indexes[slot] = index;
     this.#times[slot] = nowMs;
-    this.#noted += 1;
+    this.#count += 1;
   }
 
   /** Returns when the log reached or passed `index`; undefined if it has not, or if not known. */
-  when(index: LogIndex): number | undefined {
-    let low = Math.max(0, this.#noted - MILESTONES_MAX);
-    let high = this.#noted;
+  timeOf(index: LogIndex): number | undefined {
+    let low = Math.max(0, this.#count - MILESTONES_MAX);
+    let high = this.#count;
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
       if (this.#indexes[middle % MILESTONES_MAX]! >= index) high = middle;
       else low = middle + 1;
     }
-    return low === this.#noted ? undefined : this.#times[low % MILESTONES_MAX];
+    return low === this.#count ? undefined : this.#times[low % MILESTONES_MAX];
   }
 }

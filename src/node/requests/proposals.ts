@@ -14,13 +14,13 @@ import { type LogIndex, MEMBER_TIMEOUT_MS, type Term } from '../../../include/no
 import type { LoggedCommand } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 import { Ring } from '../../ring.ts';
-import type { Asker } from './asker.ts';
+import type { Responder } from './asker.ts';
 
 /** One waiting write. */
 export type Proposal = {
   readonly index: LogIndex;
   readonly term: Term;
-  readonly asker: Asker;
+  readonly responder: Responder;
   readonly id: number;
   /** The decoded entry data, kept so that apply need not decode it again. */
   readonly command: LoggedCommand;
@@ -89,7 +89,7 @@ export class Proposals {
   }
 
   /** Removes the proposals up to a snapshot's index, whose entries will not be applied here. */
-  passOver(index: LogIndex, onUnknown: SettleProposal): void {
+  dropThrough(index: LogIndex, onUnknown: SettleProposal): void {
     for (;;) {
       const oldest = this.#waiting.peek();
       if (oldest === undefined || oldest.index > index) return;

@@ -1,6 +1,6 @@
 /** Proposes commands to the Raft log: client writes and the member's internal commands. */
 
-import { AlarmAction, CLUSTER, type Asker as Who } from '../../../include/kvstore.ts';
+import { AlarmAction, CLUSTER, type Principal } from '../../../include/kvstore.ts';
 import { EntryType, ProposeResult, Role } from '../../../include/node.ts';
 import {
   type AsCommand,
@@ -13,11 +13,11 @@ import {
 import type { Clock } from '../../clock.ts';
 import { isMember } from '../../configuration.ts';
 import { encodeCommand, isWriteType } from '../../rpc/codecs/command.ts';
-import { dataAs } from '../../rpc/codecs/login.ts';
-import { writeOf } from '../applying/write-of.ts';
+import { wrapInEnvelope } from '../../rpc/codecs/login.ts';
+import { unwrapCommand } from '../applying/write-of.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import * as core from '../raft/raft.ts';
-import type { Asker } from './asker.ts';
+import type { Responder } from './asker.ts';
 import type { Proposals } from './proposals.ts';
 
 /** What a Proposer needs from its member. */
@@ -29,9 +29,9 @@ export type ProposerOptions = {
   /** Returns whether all members support a command. */
   readonly admits: (command: LoggedCommand) => boolean;
   /** Redirects a client to the leader. */
-  readonly redirect: (asker: Asker, id: number) => void;
+  readonly redirect: (responder: Responder, id: number) => void;
   /** Returns whether entries must record their principal, because authentication is enabled. */
-  readonly isGuarded: () => boolean;
+  readonly isAuthEnabled: () => boolean;
   /** Schedules a pass of the member loop. */
   readonly schedulePump: () => void;
 };
@@ -46,8 +46,8 @@ export class Proposer {
 
   /** Proposes an internal command that no client waits for. Returns whether it was accepted. */
   propose(own: LoggedCommand): boolean {
-    const command = this.#said(own, CLUSTER) ?? own;
-    if (!this.#isKnown(command) || this.#isOfStranger(command)) return false;
+    const command = this.#withPrincipal(own, CLUSTER) ?? own;
+    if (!this.#isSupported(command) || this.#isAlarmForNonMember(command)) return false;
     return this.#propose(encodeCommand(command)) === ProposeResult.Accepted;
   }
 
@@ -57,45 +57,48 @@ export class Proposer {
    *
    * @param data the encoding of `command` as entry data; the log takes ownership of it
    */
-  proposeFor(asker: Asker, id: number, data: Buffer, command: LoggedCommand): boolean {
-    const said = this.#said(command, asker.who);
-    if (said !== undefined) return this.#proposeFor(asker, id, dataAs(said.asker, data), said);
-    return this.#proposeFor(asker, id, data, command);
+  proposeFor(responder: Responder, id: number, data: Buffer, command: LoggedCommand): boolean {
+    const wrapped = this.#withPrincipal(command, responder.principal);
+    if (wrapped !== undefined)
+      return this.#proposeFor(responder, id, wrapInEnvelope(wrapped.responder, data), wrapped);
+    return this.#proposeFor(responder, id, data, command);
   }
 
   /** Wraps a client-type write with its principal. Returns undefined if none is to be recorded. */
-  #said(command: LoggedCommand, who: Who): AsCommand | undefined {
-    if (who === undefined || !this.#options.isGuarded()) return undefined;
-    return isOfClients(command) ? { type: FrameType.As, asker: who, command } : undefined;
+  #withPrincipal(command: LoggedCommand, principal: Principal): AsCommand | undefined {
+    if (principal === undefined || !this.#options.isAuthEnabled()) return undefined;
+    return isClientWrite(command)
+      ? { type: FrameType.As, responder: principal, command }
+      : undefined;
   }
 
-  #proposeFor(asker: Asker, id: number, data: Buffer, command: LoggedCommand): boolean {
+  #proposeFor(responder: Responder, id: number, data: Buffer, command: LoggedCommand): boolean {
     const { raft, proposals, clock, redirect, metrics } = this.#options;
-    if (!this.#isKnown(command)) {
-      asker.refuse(id, ErrorCode.ClusterTooOld, undefined);
+    if (!this.#isSupported(command)) {
+      responder.reject(id, ErrorCode.ClusterTooOld, undefined);
       return false;
     }
-    if (this.#isOfStranger(command)) {
-      asker.refuse(id, ErrorCode.MemberNotFound, undefined);
+    if (this.#isAlarmForNonMember(command)) {
+      responder.reject(id, ErrorCode.MemberNotFound, undefined);
       return false;
     }
     switch (this.#propose(data)) {
       case ProposeResult.NotLeader:
-        redirect(asker, id);
+        redirect(responder, id);
         return false;
       case ProposeResult.Transferring:
-        asker.refuse(id, ErrorCode.NoLeader, undefined);
+        responder.reject(id, ErrorCode.NoLeader, undefined);
         return false;
       case ProposeResult.Full:
-        asker.refuse(id, ErrorCode.TooManyRequests, undefined);
+        responder.reject(id, ErrorCode.TooManyRequests, undefined);
         return false;
       case ProposeResult.Accepted: {
         const receivedMs = clock.nowMs();
         const index = core.lastIndex(raft);
-        const proposal = { index, term: raft.term, asker, id, command, receivedMs };
+        const proposal = { index, term: raft.term, responder, id, command, receivedMs };
         proposals.add(proposal, (old) => {
           metrics.proposalsFailed += 1;
-          old.asker.refuse(old.id, ErrorCode.LeaderChanged, undefined);
+          old.responder.reject(old.id, ErrorCode.LeaderChanged, undefined);
         });
         return true;
       }
@@ -103,7 +106,7 @@ export class Proposer {
   }
 
   /** Returns whether all members support a command. Only the leader checks. */
-  #isKnown(command: LoggedCommand): boolean {
+  #isSupported(command: LoggedCommand): boolean {
     const { raft, admits } = this.#options;
     if (raft.role !== Role.Leader || command.type === FrameType.ClusterVersion) return true;
     return admits(command);
@@ -113,9 +116,9 @@ export class Proposer {
    * Returns whether a command raises an alarm for a node that is not a member at the end of the
    * log. Apply cannot check this: a member that joined and replays the whole log could not tell.
    */
-  #isOfStranger(command: LoggedCommand): boolean {
+  #isAlarmForNonMember(command: LoggedCommand): boolean {
     const { raft } = this.#options;
-    const write = writeOf(command);
+    const write = unwrapCommand(command);
     if (raft.role !== Role.Leader || write.type !== FrameType.AlarmSet) return false;
     const { action, nodeId } = write.body;
     return action === AlarmAction.Raise && !isMember(raft.configuration, nodeId);
@@ -129,6 +132,6 @@ export class Proposer {
 }
 
 /** Returns whether a command is a client-type write, which is authorized at apply time. */
-function isOfClients(command: LoggedCommand): command is Command | OnceCommand {
+function isClientWrite(command: LoggedCommand): command is Command | OnceCommand {
   return command.type !== FrameType.As && isWriteType(command.type);
 }

@@ -21,7 +21,7 @@ import { ErrorCode, FrameType, type Request } from '../../../include/rpc.ts';
 import { assert } from '../../assert.ts';
 import type { Clock } from '../../clock.ts';
 import { Ring } from '../../ring.ts';
-import type { Asker } from './asker.ts';
+import type { Responder } from './asker.ts';
 
 /** A request that is served from the store, after a ReadIndex round or immediately. */
 export type ReadRequest = Extract<
@@ -40,7 +40,7 @@ export type ReadRequest = Extract<
 
 /** One waiting read. */
 export type Read = {
-  readonly asker: Asker;
+  readonly responder: Responder;
   readonly id: number;
   readonly request: ReadRequest;
   /** The member's term at arrival. A lease request is served only in that term. */
@@ -50,7 +50,7 @@ export type Read = {
 };
 
 /** When a read's index was requested and granted, if it has reached those stages. */
-export type ReadStage = { readonly askedMs?: number; readonly grantedMs?: number };
+export type ReadStage = { readonly requestedMs?: number; readonly grantedMs?: number };
 
 /** Reads that share a read index. */
 export type Round = Required<ReadStage> & {
@@ -66,13 +66,13 @@ type Granted = Omit<Round, 'reads'> & {
 };
 
 /** The waiting reads of a member. */
-export class Reads {
+export class ReadIndexQueue {
   readonly #clock: Pick<Clock, 'nowMs'>;
-  #gathering: Read[] = [];
-  #asked: Read[] = [];
+  #queued: Read[] = [];
+  #inFlight: Read[] = [];
   #round = 0;
-  #isAsked = false;
-  #askedMs = 0;
+  #isInFlight = false;
+  #requestedMs = 0;
   readonly #granted = new Ring<Granted>();
   #count = 0;
 
@@ -88,53 +88,53 @@ export class Reads {
   /** Adds a read to the next round. */
   add(read: Read): void {
     this.#count += 1;
-    this.#gathering.push(read);
+    this.#queued.push(read);
   }
 
   /** Whether reads are waiting for a round and none is in flight. */
   get isRoundDue(): boolean {
-    return !this.#isAsked && this.#gathering.length > 0;
+    return !this.#isInFlight && this.#queued.length > 0;
   }
 
   /** When the round in flight began, or infinity if there is none. */
-  get askedSinceMs(): number {
-    return this.#isAsked ? this.#askedMs : Number.POSITIVE_INFINITY;
+  get inFlightSinceMs(): number {
+    return this.#isInFlight ? this.#requestedMs : Number.POSITIVE_INFINITY;
   }
 
   /** Begins a round when one is due; returns its number, or 0 for none. */
   beginRound(): number {
     if (!this.isRoundDue) return 0;
     this.#round += 1;
-    this.#isAsked = true;
-    this.#askedMs = this.#clock.nowMs();
-    this.#asked = this.#gathering;
-    this.#gathering = [];
+    this.#isInFlight = true;
+    this.#requestedMs = this.#clock.nowMs();
+    this.#inFlight = this.#queued;
+    this.#queued = [];
     return this.#round;
   }
 
   /** Records a round's read index. Ignores grants for abandoned rounds. */
   grant(grant: ReadGrant): void {
-    if (!this.#isAsked || grant.id !== this.#round) return;
+    if (!this.#isInFlight || grant.id !== this.#round) return;
     this.#granted.push({
       index: grant.index,
-      askedMs: this.#askedMs,
+      requestedMs: this.#requestedMs,
       grantedMs: this.#clock.nowMs(),
-      reads: this.#asked,
+      reads: this.#inFlight,
     });
     this.#endRound();
   }
 
   /** Moves the reads of a failed round into the next one. */
-  refuse(round: number): void {
-    if (!this.#isAsked || round !== this.#round) return;
-    this.#gathering = this.#asked.concat(this.#gathering);
+  requeue(round: number): void {
+    if (!this.#isInFlight || round !== this.#round) return;
+    this.#queued = this.#inFlight.concat(this.#queued);
     this.#endRound();
   }
 
   /** Removes and returns the reads that are not in a round yet. */
-  takeGathering(): readonly Read[] {
-    const taken = this.#gathering;
-    this.#gathering = [];
+  takeQueued(): readonly Read[] {
+    const taken = this.#queued;
+    this.#queued = [];
     this.#count -= taken.length;
     return taken;
   }
@@ -163,13 +163,13 @@ export class Reads {
    * Offers each keep-alive of the granted rounds up to `index` once.
    * @param answer returns whether it answered the keep-alive; if not, that stays in its round
    */
-  offerKeepAlives(index: LogIndex, answer: (read: Read, round: Round) => boolean): void {
+  offerKeepAlives(index: LogIndex, respond: (read: Read, round: Round) => boolean): void {
     for (let slot = 0; slot < this.#granted.count; slot += 1) {
       const round = this.#granted.at(slot)!;
       if (round.index > index) return;
       if (round.hasKeepAlives === false) continue;
       round.hasKeepAlives = false;
-      const kept = round.reads.filter((read) => !isKeepAlive(read) || !answer(read, round));
+      const kept = round.reads.filter((read) => !isKeepAlive(read) || !respond(read, round));
       this.#count -= round.reads.length - kept.length;
       round.reads = kept;
     }
@@ -180,29 +180,33 @@ export class Reads {
    * @param onExpired receives each timed-out read and the stage that it had reached
    */
   expire(nowMs: number, onExpired: (read: Read, stage: ReadStage) => void): void {
-    const giveUpAt =
+    const expireAt =
       (stage: ReadStage) =>
       (read: Read): void => {
         this.#count -= 1;
-        const { asker, id } = read;
-        if (asker.isGone(id)) asker.refuse(id, ErrorCode.Cancelled, undefined);
+        const { responder, id } = read;
+        if (responder.isGone(id)) responder.reject(id, ErrorCode.Cancelled, undefined);
         else onExpired(read, stage);
       };
-    this.#gathering = sift(this.#gathering, nowMs, giveUpAt({}));
-    this.#asked = sift(this.#asked, nowMs, giveUpAt({ askedMs: this.#askedMs }));
+    this.#queued = removeExpired(this.#queued, nowMs, expireAt({}));
+    this.#inFlight = removeExpired(
+      this.#inFlight,
+      nowMs,
+      expireAt({ requestedMs: this.#requestedMs }),
+    );
     for (let count = this.#granted.count; count > 0; count -= 1) {
       const granted = this.#granted.shift();
       assert(granted !== undefined, 'a counted element is there');
-      const reads = sift(granted.reads, nowMs, giveUpAt(granted));
+      const reads = removeExpired(granted.reads, nowMs, expireAt(granted));
       if (reads.length > 0) this.#granted.push({ ...granted, reads });
     }
     // Abandon a round that has no reads left, because its grant may have been lost.
-    if (this.#isAsked && this.#asked.length === 0) this.#endRound();
+    if (this.#isInFlight && this.#inFlight.length === 0) this.#endRound();
   }
 
   #endRound(): void {
-    this.#asked = [];
-    this.#isAsked = false;
+    this.#inFlight = [];
+    this.#isInFlight = false;
   }
 }
 
@@ -210,11 +214,15 @@ function isKeepAlive({ request }: Read): boolean {
   return request.type === FrameType.LeaseKeepAlive;
 }
 
-function sift(reads: readonly Read[], nowMs: number, onExpired: (read: Read) => void): Read[] {
+function removeExpired(
+  reads: readonly Read[],
+  nowMs: number,
+  onExpired: (read: Read) => void,
+): Read[] {
   const kept: Read[] = [];
   for (const read of reads) {
     const isDue = nowMs - read.receivedMs >= MEMBER_TIMEOUT_MS;
-    if (isDue || read.asker.isGone(read.id)) onExpired(read);
+    if (isDue || read.responder.isGone(read.id)) onExpired(read);
     else kept.push(read);
   }
   return kept;

@@ -3,20 +3,20 @@
 import type { MemberRecord, NodeId } from '../../../include/node.ts';
 import { ERRORS, ErrorCode } from '../../../include/rpc.ts';
 import type { Transport } from '../peers/transport.ts';
-import type { Asker } from './asker.ts';
+import type { Responder } from './asker.ts';
 
 /** Returns the text of an error, followed by the members that this one cannot reach. */
-export function explain(code: ErrorCode, transport: Transport): string {
-  const unreached = transport
+export function describeWithUnreachable(code: ErrorCode, transport: Transport): string {
+  const unreachable = transport
     .peers()
     .filter((peer) => !peer.isOnline)
     .map((peer) => `node ${peer.id} (${peer.address}:${peer.port})`);
   const text = ERRORS.get(code)?.text ?? '';
-  return unreached.length === 0 ? text : `${text}: not reached: ${unreached.join(', ')}`;
+  return unreachable.length === 0 ? text : `${text}: not reached: ${unreachable.join(', ')}`;
 }
 
 /** What `redirect` needs from its member. */
-export type Surroundings = {
+export type RedirectContext = {
   /** Returns a member's record. */
   readonly record: (id: NodeId) => MemberRecord | undefined;
   readonly transport: Transport;
@@ -27,16 +27,20 @@ export type Surroundings = {
  * serve the request also returns NoLeader, because it is about to be replaced.
  */
 export function redirect(
-  asker: Asker,
+  responder: Responder,
   id: number,
   { self, leader }: { readonly self: NodeId; readonly leader: NodeId },
-  { record, transport }: Surroundings,
+  { record, transport }: RedirectContext,
 ): void {
-  const there = record(leader);
-  if (there === undefined || there.id === self) {
-    asker.refuse(id, ErrorCode.NoLeader, explain(ErrorCode.NoLeader, transport));
+  const leaderRecord = record(leader);
+  if (leaderRecord === undefined || leaderRecord.id === self) {
+    responder.reject(
+      id,
+      ErrorCode.NoLeader,
+      describeWithUnreachable(ErrorCode.NoLeader, transport),
+    );
   } else {
-    const { address, port } = there;
-    asker.redirect(id, { leaderId: there.id, address, port });
+    const { address, port } = leaderRecord;
+    responder.redirect(id, { leaderId: leaderRecord.id, address, port });
   }
 }

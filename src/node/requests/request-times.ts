@@ -15,7 +15,7 @@
 import type { Log } from '../../../include/log.ts';
 import {
   type Entry,
-  LOCAL_READS_A_TIMING,
+  LOCAL_READS_PER_SAMPLE,
   type LogIndex,
   SLOW_REQUESTS_LOG_MS,
   SLOW_REQUESTS_LOGGED_MAX,
@@ -23,9 +23,9 @@ import {
 import { type Command, FrameType, type InternalCommand } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import { Ring } from '../../ring.ts';
-import { writeOf } from '../applying/write-of.ts';
+import { unwrapCommand } from '../applying/write-of.ts';
 import { type NodeMetrics, REQUEST_NAMES } from '../metrics/node-metrics.ts';
-import { Milestones } from './milestones.ts';
+import { IndexTimestamps } from './milestones.ts';
 import type { Proposal } from './proposals.ts';
 import type { Read, ReadRequest, ReadStage, Round } from './reads.ts';
 
@@ -36,15 +36,15 @@ const KEY_CHARACTERS_MAX = 64;
 export const UNTIMED = -1;
 
 /** Milliseconds per phase. Undefined for a phase that has not begun. */
-type Parts = Readonly<Record<string, number | undefined>>;
+type Phases = Readonly<Record<string, number | undefined>>;
 
 /** A logged command without its session and principal wrappers. */
 type Write = Command | InternalCommand;
 
 const NAMES: ReadonlyMap<FrameType, string> = new Map(REQUEST_NAMES);
 
-/** What RequestTimes needs from its member. */
-export type RequestTimesOptions = {
+/** What RequestLatency needs from its member. */
+export type RequestLatencyOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly metrics: NodeMetrics;
   readonly log: Log;
@@ -53,14 +53,14 @@ export type RequestTimesOptions = {
 };
 
 /** Records the latency of a member's requests. */
-export class RequestTimes {
+export class RequestLatency {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #metrics: NodeMetrics;
   readonly #log: Log;
   readonly #slowMs: number;
-  readonly #appended = new Milestones();
-  readonly #synced = new Milestones();
-  readonly #committed = new Milestones();
+  readonly #appended = new IndexTimestamps();
+  readonly #synced = new IndexTimestamps();
+  readonly #committed = new IndexTimestamps();
   /** Batches appended to the WAL and not yet synced. */
   readonly #unsynced = new Ring<{ readonly ticket: number; readonly index: LogIndex }>();
   #pointCount = 0;
@@ -68,7 +68,7 @@ export class RequestTimes {
   #loggedCount = 0;
   #unloggedCount = 0;
 
-  constructor({ clock, metrics, log, slowRequestMs }: RequestTimesOptions) {
+  constructor({ clock, metrics, log, slowRequestMs }: RequestLatencyOptions) {
     this.#clock = clock;
     this.#metrics = metrics;
     this.#log = log;
@@ -79,7 +79,7 @@ export class RequestTimes {
   appended(entries: readonly Entry[], ticket: number): void {
     const last = entries.at(-1);
     if (last === undefined) return;
-    this.#appended.reach(last.index, this.#clock.nowMs());
+    this.#appended.record(last.index, this.#clock.nowMs());
     this.#unsynced.push({ ticket, index: last.index });
   }
 
@@ -89,43 +89,43 @@ export class RequestTimes {
       const oldest = this.#unsynced.peek();
       if (oldest === undefined || oldest.ticket > ticket) return;
       this.#unsynced.shift();
-      this.#synced.reach(oldest.index, this.#clock.nowMs());
+      this.#synced.record(oldest.index, this.#clock.nowMs());
     }
   }
 
   /** Records that entries were committed. */
   committed(entries: readonly Entry[]): void {
     const last = entries.at(-1);
-    if (last !== undefined) this.#committed.reach(last.index, this.#clock.nowMs());
+    if (last !== undefined) this.#committed.record(last.index, this.#clock.nowMs());
   }
 
   /** Records a completed write. */
-  wrote(proposal: Proposal, nowMs: number, isRefused = false): void {
+  recordWrite(proposal: Proposal, nowMs: number, isRejected = false): void {
     const { command: logged, receivedMs } = proposal;
-    const command = writeOf(logged);
+    const command = unwrapCommand(logged);
     const tookMs = nowMs - receivedMs;
     const { requests } = this.#metrics;
     requests.observe(command.type, tookMs / 1_000);
-    if (isRefused) requests.refused(command.type, tookMs / 1_000);
-    if (tookMs < this.#slowMs || !this.#mayTell(nowMs)) return;
-    this.#tell('slow request', command, tookMs, this.#partsOfWrite(proposal, nowMs));
+    if (isRejected) requests.rejected(command.type, tookMs / 1_000);
+    if (tookMs < this.#slowMs || !this.#mayLog(nowMs)) return;
+    this.#logSlow('slow request', command, tookMs, this.#phasesOfWrite(proposal, nowMs));
   }
 
   /** Records a write that timed out. */
-  gaveUpWrite(proposal: Proposal, nowMs: number): void {
+  recordWriteTimeout(proposal: Proposal, nowMs: number): void {
     const tookMs = nowMs - proposal.receivedMs;
-    const write = writeOf(proposal.command);
-    this.#gaveUp(write.type, tookMs);
-    if (!this.#mayTell(nowMs)) return;
-    this.#tell('request timed out', write, tookMs, this.#partsOfWrite(proposal, nowMs));
+    const write = unwrapCommand(proposal.command);
+    this.#recordTimeout(write.type, tookMs);
+    if (!this.#mayLog(nowMs)) return;
+    this.#logSlow('request timed out', write, tookMs, this.#phasesOfWrite(proposal, nowMs));
   }
 
   /** Records a read that timed out. @param stage how far it had come */
-  gaveUpRead({ request, receivedMs }: Read, stage: ReadStage, nowMs: number): void {
-    this.#gaveUp(request.type, nowMs - receivedMs);
-    if (!this.#mayTell(nowMs)) return;
-    const parts = partsOfRead(receivedMs, stage, nowMs);
-    this.#tell('request timed out', request, nowMs - receivedMs, parts);
+  recordReadTimeout({ request, receivedMs }: Read, stage: ReadStage, nowMs: number): void {
+    this.#recordTimeout(request.type, nowMs - receivedMs);
+    if (!this.#mayLog(nowMs)) return;
+    const phases = phasesOfRead(receivedMs, stage, nowMs);
+    this.#logSlow('request timed out', request, nowMs - receivedMs, phases);
   }
 
   /**
@@ -133,8 +133,8 @@ export class RequestTimes {
    * UNTIMED, because two clock readings would be a tenth of their cost.
    */
   beginLocal(request: ReadRequest): number {
-    if (!isPoint(request)) return this.#clock.nowMs();
-    this.#pointCount = (this.#pointCount + 1) % LOCAL_READS_A_TIMING;
+    if (!isSingleKeyRead(request)) return this.#clock.nowMs();
+    this.#pointCount = (this.#pointCount + 1) % LOCAL_READS_PER_SAMPLE;
     return this.#pointCount === 0 ? this.#clock.nowMs() : UNTIMED;
   }
 
@@ -142,7 +142,7 @@ export class RequestTimes {
    * Records reads of one round that were served together, without clock readings between them.
    * @param beganMs when the first one began
    */
-  readTogether(reads: readonly Read[], round: Round, beganMs: number, nowMs: number): void {
+  recordReadBatch(reads: readonly Read[], round: Round, beganMs: number, nowMs: number): void {
     let rangeCount = 0;
     for (const read of reads) {
       this.#read(read, round, nowMs, 1);
@@ -154,74 +154,74 @@ export class RequestTimes {
   }
 
   /** Records a completed read. @param round its ReadIndex round; undefined if it needed none */
-  read(read: Read, round: Round | undefined, nowMs: number, isRefused = false): void {
+  read(read: Read, round: Round | undefined, nowMs: number, isRejected = false): void {
     const { request, receivedMs } = read;
-    const stands = round === undefined && isPoint(request) ? LOCAL_READS_A_TIMING : 1;
-    this.#read(read, round, nowMs, stands);
+    const weight = round === undefined && isSingleKeyRead(request) ? LOCAL_READS_PER_SAMPLE : 1;
+    this.#read(read, round, nowMs, weight);
     const { requests, rangeTimes } = this.#metrics;
     const { type } = request;
-    const lookedSeconds = (nowMs - (round?.grantedMs ?? receivedMs)) / 1_000;
-    rangeTimes.observe(type, lookedSeconds, stands);
-    if (!isRefused) return;
-    requests.refused(type, (nowMs - receivedMs) / 1_000, stands);
-    rangeTimes.refused(type, lookedSeconds, stands);
+    const storeSeconds = (nowMs - (round?.grantedMs ?? receivedMs)) / 1_000;
+    rangeTimes.observe(type, storeSeconds, weight);
+    if (!isRejected) return;
+    requests.rejected(type, (nowMs - receivedMs) / 1_000, weight);
+    rangeTimes.rejected(type, storeSeconds, weight);
   }
 
   #read(
     { request, receivedMs }: Read,
     round: Round | undefined,
     nowMs: number,
-    stands: number,
+    weight: number,
   ): void {
     const tookMs = nowMs - receivedMs;
-    this.#metrics.requests.observe(request.type, tookMs / 1_000, stands);
-    if (tookMs < this.#slowMs || !this.#mayTell(nowMs)) return;
-    const parts = round === undefined ? {} : partsOfRead(receivedMs, round, nowMs);
-    this.#tell('slow request', request, tookMs, parts);
+    this.#metrics.requests.observe(request.type, tookMs / 1_000, weight);
+    if (tookMs < this.#slowMs || !this.#mayLog(nowMs)) return;
+    const phases = round === undefined ? {} : phasesOfRead(receivedMs, round, nowMs);
+    this.#logSlow('slow request', request, tookMs, phases);
   }
 
-  #gaveUp(type: FrameType, tookMs: number): void {
+  #recordTimeout(type: FrameType, tookMs: number): void {
     const { requests } = this.#metrics;
     requests.observe(type, tookMs / 1_000);
-    requests.refused(type, tookMs / 1_000);
+    requests.rejected(type, tookMs / 1_000);
   }
 
-  #partsOfWrite({ index, receivedMs }: Proposal, nowMs: number): Parts {
-    const appendedMs = this.#appended.when(index);
-    const committedMs = this.#committed.when(index);
+  #phasesOfWrite({ index, receivedMs }: Proposal, nowMs: number): Phases {
+    const appendedMs = this.#appended.timeOf(index);
+    const committedMs = this.#committed.timeOf(index);
     return {
       queueMs: since(receivedMs, appendedMs ?? nowMs),
-      syncMs: since(appendedMs, this.#synced.when(index) ?? nowMs),
+      syncMs: since(appendedMs, this.#synced.timeOf(index) ?? nowMs),
       replicationMs: since(appendedMs, committedMs ?? nowMs),
       applyMs: since(committedMs, nowMs),
     };
   }
 
   /** Counts a slow request, and returns whether the rate limit allows logging it. */
-  #mayTell(nowMs: number): boolean {
+  #mayLog(nowMs: number): boolean {
     this.#metrics.slowRequests += 1;
     if (nowMs - this.#loggedSinceMs >= SLOW_REQUESTS_LOG_MS) {
       this.#loggedSinceMs = nowMs;
       this.#loggedCount = 0;
     }
-    const mayTell = this.#loggedCount < SLOW_REQUESTS_LOGGED_MAX;
-    if (mayTell) this.#loggedCount += 1;
+    const mayLog = this.#loggedCount < SLOW_REQUESTS_LOGGED_MAX;
+    if (mayLog) this.#loggedCount += 1;
     else this.#unloggedCount += 1;
-    return mayTell;
+    return mayLog;
   }
 
-  #tell(
+  #logSlow(
     event: 'slow request' | 'request timed out',
     request: Write | ReadRequest,
     tookMs: number,
-    parts: Parts,
+    phases: Phases,
   ): void {
     const fields: Record<string, unknown> = {
       type: NAMES.get(request.type),
       ...keyOf(request),
       tookMs: rounded(tookMs),
     };
-    for (const [name, ms] of Object.entries(parts)) {
+    for (const [name, ms] of Object.entries(phases)) {
       if (ms !== undefined) fields[name] = rounded(ms);
     }
     if (this.#unloggedCount > 0) fields.notLogged = this.#unloggedCount;
@@ -230,16 +230,20 @@ export class RequestTimes {
   }
 }
 
-function partsOfRead(receivedMs: number, { askedMs, grantedMs }: ReadStage, nowMs: number): Parts {
+function phasesOfRead(
+  receivedMs: number,
+  { requestedMs, grantedMs }: ReadStage,
+  nowMs: number,
+): Phases {
   return {
-    queueMs: since(receivedMs, askedMs ?? nowMs),
-    confirmationMs: since(askedMs, grantedMs ?? nowMs),
+    queueMs: since(receivedMs, requestedMs ?? nowMs),
+    confirmationMs: since(requestedMs, grantedMs ?? nowMs),
     applyMs: since(grantedMs, nowMs),
   };
 }
 
 /** Returns whether a read is for a single key. */
-function isPoint(request: ReadRequest): boolean {
+function isSingleKeyRead(request: ReadRequest): boolean {
   return request.type === FrameType.Range && request.body.rangeEnd.length === 0;
 }
 

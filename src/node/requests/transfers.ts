@@ -12,48 +12,48 @@ import {
 import { ErrorCode, FrameType, type ReplyHeader } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import * as core from '../raft/raft.ts';
-import type { Asker } from './asker.ts';
+import type { Responder } from './asker.ts';
 
 type Transfer = {
-  readonly asker: Asker;
+  readonly responder: Responder;
   readonly id: number;
   readonly target: NodeId;
   readonly deadlineMs: number;
 };
 
 /** What Transfers needs from its member. */
-export type TransferOptions = {
+export type LeaderTransfersOptions = {
   readonly raft: core.Raft;
   readonly clock: Clock;
   /** Redirects a client to the leader. */
-  readonly redirect: (asker: Asker, id: number) => void;
+  readonly redirect: (responder: Responder, id: number) => void;
   /** Returns a reply header for the current revision. */
   readonly header: () => ReplyHeader;
 };
 
 /** A member's pending leadership transfer requests. */
-export class Transfers {
-  readonly #options: TransferOptions;
+export class LeaderTransfers {
+  readonly #options: LeaderTransfersOptions;
   #waiting: Transfer[] = [];
 
-  constructor(options: TransferOptions) {
+  constructor(options: LeaderTransfersOptions) {
     this.#options = options;
   }
 
   /** Starts a leadership transfer, or rejects or redirects the request. */
-  begin(asker: Asker, id: number, target: NodeId): void {
+  begin(responder: Responder, id: number, target: NodeId): void {
     const { raft, clock, redirect } = this.#options;
     switch (core.transferLeader(raft, target)) {
       case TransferResult.NotLeader:
-        return redirect(asker, id);
+        return redirect(responder, id);
       case TransferResult.UnknownTarget:
       case TransferResult.LearnerTarget:
-        return asker.refuse(id, ErrorCode.BadTransferee, undefined);
+        return responder.reject(id, ErrorCode.BadTransferee, undefined);
       case TransferResult.AlreadyLeader:
-        return this.#answer({ asker, id });
+        return this.#respond({ responder, id });
       case TransferResult.Accepted: {
         const deadlineMs = clock.nowMs() + MEMBER_TIMEOUT_MS;
-        this.#waiting.push({ asker, id, target, deadlineMs });
+        this.#waiting.push({ responder, id, target, deadlineMs });
       }
     }
   }
@@ -62,11 +62,11 @@ export class Transfers {
   settle(event: RaftEvent): void {
     if (this.#waiting.length === 0) return;
     if (event.kind === 'leader') {
-      for (const one of this.#take(({ target }) => target === event.leader)) this.#answer(one);
+      for (const one of this.#take(({ target }) => target === event.leader)) this.#respond(one);
     } else if (event.kind === 'transfer-aborted') {
       const aborted = this.#take(({ target }) => target === event.target);
-      for (const { asker, id } of aborted) {
-        asker.refuse(id, ErrorCode.TransferFailed, `leader transfer failed: ${event.reason}`);
+      for (const { responder, id } of aborted) {
+        responder.reject(id, ErrorCode.TransferFailed, `leader transfer failed: ${event.reason}`);
       }
     }
   }
@@ -75,16 +75,17 @@ export class Transfers {
   expire(nowMs: number): void {
     if (this.#waiting.length === 0) return;
     const expired = this.#take(({ deadlineMs }) => deadlineMs <= nowMs);
-    for (const { asker, id } of expired) asker.refuse(id, ErrorCode.TransferFailed, undefined);
+    for (const { responder, id } of expired)
+      responder.reject(id, ErrorCode.TransferFailed, undefined);
   }
 
-  #take(isMeant: (transfer: Transfer) => boolean): Transfer[] {
-    const taken = this.#waiting.filter(isMeant);
-    this.#waiting = this.#waiting.filter((transfer) => !isMeant(transfer));
+  #take(matches: (transfer: Transfer) => boolean): Transfer[] {
+    const taken = this.#waiting.filter(matches);
+    this.#waiting = this.#waiting.filter((transfer) => !matches(transfer));
     return taken;
   }
 
-  #answer({ asker, id }: Pick<Transfer, 'asker' | 'id'>): void {
-    asker.answer(id, { type: FrameType.MoveLeader, body: this.#options.header() });
+  #respond({ responder, id }: Pick<Transfer, 'responder' | 'id'>): void {
+    responder.respond(id, { type: FrameType.MoveLeader, body: this.#options.header() });
   }
 }

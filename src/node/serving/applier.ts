@@ -14,7 +14,7 @@
 import {
   type CompactRequest,
   PermissionType,
-  StoreDamage,
+  StoreCorruption,
   UNFLUSHED_BYTES_MAX,
   type V2Result,
   type WriteResult,
@@ -40,11 +40,11 @@ import type { Store } from '../../kvstore/store.ts';
 import { Ring } from '../../ring.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
 import { type ApplyResult, applyCommand, prepareCommand } from '../applying/apply-command.ts';
-import { isHeldUp } from '../applying/held-by-deletion.ts';
-import { writeOf } from '../applying/write-of.ts';
+import { isBlockedByDeletion } from '../applying/held-by-deletion.ts';
+import { unwrapCommand } from '../applying/write-of.ts';
 import { writeReply } from '../applying/write-reply.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
-import type { Asker } from '../requests/asker.ts';
+import type { Responder } from '../requests/asker.ts';
 import type { Proposal, Proposals } from '../requests/proposals.ts';
 import type { Lessor } from './lessor.ts';
 
@@ -67,7 +67,7 @@ export type ApplierOptions = {
   /** Called when a configuration entry is applied. */
   readonly onConfiguration: (entry: Entry, configuration: Configuration) => void;
   /** Called when a proposal has received its response or the store's rejection. */
-  readonly onAnswered: (proposal: Proposal, nowMs: number, isRefused: boolean) => void;
+  readonly onResponded: (proposal: Proposal, nowMs: number, isRejected: boolean) => void;
   /** Called for a proposal whose entry was overwritten, or that another leader must serve. */
   readonly onLost: (proposal: Proposal) => void;
 };
@@ -97,12 +97,12 @@ export class Applier {
   #deletions: WaitingDeletion[] = [];
   #txns: WaitingTxn[] = [];
   /** The next entry is waiting for a deletion in progress. */
-  #isHeldUp = false;
+  #isBlocked = false;
   /** The decoded command of the next entry, while that is held up or being prepared. */
   #nextCommand: LoggedCommand | undefined = undefined;
   /** The type of the last entry if it was a write, and whether the store rejected it. */
   #appliedType: FrameType | undefined = undefined;
-  #isRefused = false;
+  #isRejected = false;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -131,24 +131,24 @@ export class Applier {
    */
   run(): void {
     if (this.#waiting.count === 0) return;
-    const { store, clock, metrics, slowApplyMs, onAnswered } = this.#options;
+    const { store, clock, metrics, slowApplyMs, onResponded } = this.#options;
     let beganMs = clock.nowMs();
     const untilMs = beganMs + APPLY_SLICE_MS;
     for (let count = 0; count < APPLY_SLICE_ENTRIES && !store.isHalted(); count += 1) {
       const entry = this.#waiting.peek();
       if (entry === undefined || store.unflushedBytes() >= UNFLUSHED_BYTES_MAX) return;
       const command = this.#commandOf(entry);
-      this.#isHeldUp = false;
+      this.#isBlocked = false;
       if (command !== undefined && !this.#prepare(entry, command)) {
         this.#nextCommand = command;
         return;
       }
       this.#nextCommand = undefined;
       this.#waiting.shift();
-      const answered = this.#apply(entry, command);
+      const responded = this.#apply(entry, command);
       const nowMs = clock.nowMs();
       this.#measure(nowMs - beganMs);
-      if (answered !== undefined) onAnswered(answered, nowMs, this.#isRefused);
+      if (responded !== undefined) onResponded(responded, nowMs, this.#isRejected);
       if (nowMs - beganMs >= slowApplyMs) metrics.slowApplies += 1;
       if (nowMs >= untilMs) return;
       beganMs = nowMs;
@@ -158,17 +158,17 @@ export class Applier {
   /**
    * Does one step of preparing the next entry. Returns whether it can be applied now.
    *
-   * @throws StoreDamage after failing the entry's proposal with DataLoss
+   * @throws StoreCorruption after failing the entry's proposal with DataLoss
    */
   #prepare({ index, term }: Entry, command: LoggedCommand): boolean {
     const { store, proposals, onLost } = this.#options;
     try {
-      this.#isHeldUp = isHeldUp(store, command);
-      return !this.#isHeldUp && prepareCommand(store, command);
+      this.#isBlocked = isBlockedByDeletion(store, command);
+      return !this.#isBlocked && prepareCommand(store, command);
     } catch (cause) {
-      if (cause instanceof StoreDamage) {
+      if (cause instanceof StoreCorruption) {
         const proposal = proposals.take(index, term, onLost);
-        proposal?.asker.refuse(proposal.id, ErrorCode.DataLoss, undefined);
+        proposal?.responder.reject(proposal.id, ErrorCode.DataLoss, undefined);
       }
       throw cause;
     }
@@ -179,13 +179,13 @@ export class Applier {
     if (this.#appliedType === undefined) return;
     const { applies } = this.#options.metrics;
     applies.observe(this.#appliedType, tookMs / 1_000);
-    if (this.#isRefused) applies.refused(this.#appliedType, tookMs / 1_000);
+    if (this.#isRejected) applies.rejected(this.#appliedType, tookMs / 1_000);
   }
 
   /** Whether `run` could make progress now. */
   get canRun(): boolean {
     const { store } = this.#options;
-    if (this.#waiting.count === 0 || this.#isHeldUp || store.isHalted()) return false;
+    if (this.#waiting.count === 0 || this.#isBlocked || store.isHalted()) return false;
     return store.unflushedBytes() < UNFLUSHED_BYTES_MAX;
   }
 
@@ -193,7 +193,7 @@ export class Applier {
   clear(): void {
     this.#waiting.clear();
     this.#nextCommand = undefined;
-    this.#isHeldUp = false;
+    this.#isBlocked = false;
   }
 
   /**
@@ -201,34 +201,34 @@ export class Applier {
    * covers, and of deletions that finished elsewhere, is unknown here. Those requests fail with
    * LeaderChanged, because a redirect would tell the client that they had no effect.
    */
-  replaced(): void {
+  snapshotInstalled(): void {
     const { store, proposals, metrics } = this.#options;
     const { deletions } = store;
-    const giveUp = ({ asker, id }: Proposal): void => {
+    const failUnknown = ({ responder, id }: Proposal): void => {
       metrics.proposalsFailed += 1;
-      asker.refuse(id, ErrorCode.LeaderChanged, undefined);
+      responder.reject(id, ErrorCode.LeaderChanged, undefined);
     };
-    proposals.passOver(store.applied().index, giveUp);
+    proposals.dropThrough(store.applied().index, failUnknown);
     const lost = this.#deletions.filter(({ revision }) => !deletions.has(revision));
     this.#deletions = this.#deletions.filter(({ revision }) => deletions.has(revision));
-    for (const { proposal } of lost) giveUp(proposal);
-    this.#answerTxns();
-    this.#answerCompactions();
+    for (const { proposal } of lost) failUnknown(proposal);
+    this.#respondToTxns();
+    this.#respondToCompactions();
   }
 
   /** Does one deletion step and responds to requests it completes. Returns whether more remains. */
   deleteStep(): boolean {
-    const { store, clock, onAnswered } = this.#options;
+    const { store, clock, onResponded } = this.#options;
     const { deletions } = store;
     const hasMore = deletions.step();
-    for (const { revision, answer } of deletions.takeEnded()) {
+    for (const { revision, answer } of deletions.takeFinished()) {
       const done = this.#deletions.filter((waiting) => waiting.revision === revision);
       this.#deletions = this.#deletions.filter((waiting) => waiting.revision !== revision);
       for (const { proposal } of done) {
-        if (this.#settle(proposal, answer)) onAnswered(proposal, clock.nowMs(), false);
+        if (this.#settle(proposal, answer)) onResponded(proposal, clock.nowMs(), false);
       }
     }
-    if (this.#txns.length > 0) this.#answerTxns();
+    if (this.#txns.length > 0) this.#respondToTxns();
     return hasMore;
   }
 
@@ -238,29 +238,29 @@ export class Applier {
    */
   compactStep(): boolean {
     const hasMore = this.#options.store.compactStep();
-    if (this.#compactions.length > 0) this.#answerCompactions();
+    if (this.#compactions.length > 0) this.#respondToCompactions();
     return hasMore;
   }
 
-  #answerTxns(): void {
-    const { store, clock, onAnswered } = this.#options;
+  #respondToTxns(): void {
+    const { store, clock, onResponded } = this.#options;
     const waiting = this.#txns;
     this.#txns = waiting.filter(({ result }) => store.deletions.has(result.revision));
     for (const { proposal, result } of waiting) {
       if (store.deletions.has(result.revision)) continue;
-      this.#answer(proposal, result);
-      onAnswered(proposal, clock.nowMs(), false);
+      this.#respond(proposal, result);
+      onResponded(proposal, clock.nowMs(), false);
     }
   }
 
-  #answerCompactions(): void {
-    const { store, clock, onAnswered } = this.#options;
+  #respondToCompactions(): void {
+    const { store, clock, onResponded } = this.#options;
     const removed = store.compactedPhysically();
     const done = this.#compactions.filter((waiting) => waiting.revision <= removed);
     this.#compactions = this.#compactions.filter((waiting) => waiting.revision > removed);
     for (const { proposal, result } of done) {
-      this.#answer(proposal, result);
-      onAnswered(proposal, clock.nowMs(), false);
+      this.#respond(proposal, result);
+      onResponded(proposal, clock.nowMs(), false);
     }
   }
 
@@ -280,47 +280,47 @@ export class Applier {
     assert(index === applied + 1, 'entries are applied without a gap', index, applied);
 
     const proposal = proposals.take(index, term, onLost);
-    let isAnswered = false;
+    let hasResponded = false;
     this.#appliedType = undefined;
     if (command !== undefined) {
       const deletionsBefore = store.deletions.count();
-      const result = this.#carryOut(command, proposal);
-      const write = writeOf(command);
+      const result = this.#execute(command, proposal);
+      const write = unwrapCommand(command);
       metrics.writes.add(write, result);
       this.#appliedType = write.type;
-      this.#isRefused = typeof result === 'number';
-      this.#tellLessor(command, result);
+      this.#isRejected = typeof result === 'number';
+      this.#notifyLessor(command, result);
       const isDeleting = write.type === FrameType.Txn && store.deletions.count() > deletionsBefore;
       if (proposal !== undefined && isDeleting && typeof result !== 'number') {
         // If the client wrote to these keys right away, its write would hold up the whole log.
         this.#txns.push({ proposal, result });
       } else if (proposal !== undefined) {
-        isAnswered = this.#settle(proposal, result);
+        hasResponded = this.#settle(proposal, result);
       }
       if (command.type === FrameType.HashCheck) this.#options.onHashCheck(index);
     }
     const configuration = configurationAt(index);
     store.setApplied({ index, term, configuration });
     if (entry.type === EntryType.Configuration) onConfiguration(entry, configuration);
-    return isAnswered ? proposal : undefined;
+    return hasResponded ? proposal : undefined;
   }
 
   /** Applies a command. Corruption aborts it midway, with an unknown outcome on other members. */
-  #carryOut(command: LoggedCommand, proposal: Proposal | undefined): ApplyResult {
+  #execute(command: LoggedCommand, proposal: Proposal | undefined): ApplyResult {
     try {
       return applyCommand(this.#options.store, command);
     } catch (cause) {
-      if (cause instanceof StoreDamage) {
-        proposal?.asker.refuse(proposal.id, ErrorCode.DataLoss, undefined);
+      if (cause instanceof StoreCorruption) {
+        proposal?.responder.reject(proposal.id, ErrorCode.DataLoss, undefined);
       }
       throw cause;
     }
   }
 
   /** Notifies the lessor, even of rejections: a session write may be rejected only on its retry. */
-  #tellLessor(logged: LoggedCommand, result: ApplyResult): void {
+  #notifyLessor(logged: LoggedCommand, result: ApplyResult): void {
     const { lessor } = this.#options;
-    const command = writeOf(logged);
+    const command = unwrapCommand(logged);
     switch (command.type) {
       case FrameType.LeaseGrant:
       case FrameType.LeaseRevoke:
@@ -329,16 +329,16 @@ export class Applier {
         if (typeof result === 'object' && 'session' in result) lessor.sessionOpened(result.session);
         return;
       case FrameType.Expire:
-        return lessor.settle(command.body);
+        return lessor.expiryApplied(command.body);
     }
   }
 
   /** Responds to a proposal, unless the response has to wait. Returns whether it responded. */
   #settle(proposal: Proposal, result: ApplyResult): boolean {
-    const { asker, id, command: logged } = proposal;
-    const command = writeOf(logged);
+    const { responder, id, command: logged } = proposal;
+    const command = unwrapCommand(logged);
     if (typeof result === 'number') {
-      asker.refuse(id, result, undefined);
+      responder.reject(id, result, undefined);
     } else if ('isUnderWay' in result) {
       this.#deletions.push({ revision: result.revision, proposal });
       return false;
@@ -346,7 +346,7 @@ export class Applier {
       this.#compactions.push({ revision: command.body.revision, proposal, result });
       return false;
     } else {
-      this.#answer(proposal, result);
+      this.#respond(proposal, result);
     }
     return true;
   }
@@ -355,31 +355,31 @@ export class Applier {
     return physical && this.#options.store.compactedPhysically() < revision;
   }
 
-  #answer(proposal: Proposal, result: WriteResult): void {
-    const { asker, id, command: logged } = proposal;
+  #respond(proposal: Proposal, result: WriteResult): void {
+    const { responder, id, command: logged } = proposal;
     const head = this.#options.header(result.revision);
-    const command = writeOf(logged);
+    const command = unwrapCommand(logged);
     if (command.type === FrameType.LeaseCheckpoint) {
-      this.#answerKeepAlive(proposal, command.body.checkpoints[0]!.id, head);
+      this.#respondToKeepAlive(proposal, command.body.checkpoints[0]!.id, head);
       return;
     }
     assert(command.type !== FrameType.ClusterVersion, 'nobody waits for a version');
     const isExpiry = command.type === FrameType.Expire || command.type === FrameType.V2Expire;
     assert(!isExpiry, 'nobody waits for an expiry');
     assert(command.type !== FrameType.HashCheck, 'nobody waits for a check');
-    const told = 'v2' in result ? this.#tellable(asker, result) : result;
-    const reply = writeReply(head, command, told);
-    if (reply === undefined) asker.refuse(id, ErrorCode.AnswerGiven, undefined);
-    else asker.answer(id, reply);
+    const visible = 'v2' in result ? this.#redactV2(responder, result) : result;
+    const reply = writeReply(head, command, visible);
+    if (reply === undefined) responder.reject(id, ErrorCode.AnswerGiven, undefined);
+    else responder.respond(id, reply);
   }
 
   /** Removes the previous value from a v2 result if the user may not read the key. */
-  #tellable({ who }: Asker, { revision, v2 }: V2Result): V2Result {
+  #redactV2({ principal }: Responder, { revision, v2 }: V2Result): V2Result {
     const { auth } = this.#options.store;
     if (!auth.status().isEnabled) return { revision, v2 };
     const events = v2.events.map((event) => {
       const { key } = event.node;
-      const denial = checkV2Path(auth, who, PermissionType.Read, key, false);
+      const denial = checkV2Path(auth, principal, PermissionType.Read, key, false);
       return denial === 0 ? event : { ...event, prevNode: undefined };
     });
     return { revision, v2: { ...v2, events } };
@@ -389,11 +389,11 @@ export class Applier {
    * Responds to a keep-alive whose entry cleared a lease checkpoint. Only the leader that proposed
    * it may renew the lease; if the term has changed, the client is redirected.
    */
-  #answerKeepAlive(proposal: Proposal, lease: bigint, head: ReplyHeader): void {
+  #respondToKeepAlive(proposal: Proposal, lease: bigint, head: ReplyHeader): void {
     const { lessor, onLost } = this.#options;
     if (lessor.term !== proposal.term) return onLost(proposal);
     lessor.cleared(lease);
     const body = { ...head, id: lease, ttlSeconds: lessor.renew(lease) };
-    proposal.asker.answer(proposal.id, { type: FrameType.LeaseKeepAlive, body });
+    proposal.responder.respond(proposal.id, { type: FrameType.LeaseKeepAlive, body });
   }
 }

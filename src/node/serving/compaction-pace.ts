@@ -12,7 +12,7 @@
 import type { Store } from '../../kvstore/store.ts';
 
 /** Revisions compacted per new revision. */
-const SWEPT_PER_MADE = 1.25;
+const COMPACTED_PER_WRITTEN = 1.25;
 
 /** Milliseconds over which a compaction is spread when there are few writes. */
 const SPREAD_MS_MAX = 60_000;
@@ -24,10 +24,10 @@ const QUIET_MS = 250;
 type PacedStore = Pick<Store, 'revision' | 'compactRevision' | 'compactedPhysically'>;
 
 /** Decides when a store's compaction may take its next step. */
-export class CompactionPace {
+export class CompactionPacer {
   readonly #store: PacedStore;
   /** The state when the current compaction was first seen. */
-  #began = { target: Number.NaN, swept: 0, revision: 0, atMs: 0 };
+  #began = { target: Number.NaN, compacted: 0, revision: 0, atMs: 0 };
   /** The last revision seen, and when it changed. */
   #revision = 0;
   #writtenMs = Number.NEGATIVE_INFINITY;
@@ -40,15 +40,15 @@ export class CompactionPace {
   isDue(nowMs: number): boolean {
     const revision = this.#store.revision();
     const target = this.#store.compactRevision();
-    const swept = this.#store.compactedPhysically();
-    if (target !== this.#began.target) this.#began = { target, swept, revision, atMs: nowMs };
+    const compacted = this.#store.compactedPhysically();
+    if (target !== this.#began.target) this.#began = { target, compacted, revision, atMs: nowMs };
     else if (revision !== this.#revision) this.#writtenMs = nowMs;
     this.#revision = revision;
     if (nowMs - this.#writtenMs >= QUIET_MS) return true;
 
     const began = this.#began;
-    const byWrites = SWEPT_PER_MADE * (revision - began.revision);
-    const byTime = ((target - began.swept) * (nowMs - began.atMs)) / SPREAD_MS_MAX;
-    return swept - began.swept <= Math.max(byWrites, byTime);
+    const byWrites = COMPACTED_PER_WRITTEN * (revision - began.revision);
+    const byTime = ((target - began.compacted) * (nowMs - began.atMs)) / SPREAD_MS_MAX;
+    return compacted - began.compacted <= Math.max(byWrites, byTime);
   }
 }

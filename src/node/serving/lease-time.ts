@@ -9,7 +9,7 @@ import type { LogIndex } from '../../../include/node.ts';
 import { type HeapTimer, NO_SLOT } from './timer-heap.ts';
 
 /** The timer state of a lease. */
-export type LeaseTime = HeapTimer & {
+export type LeaseTimer = HeapTimer & {
   readonly kind: 'lease';
   readonly id: bigint;
   readonly grantIndex: LogIndex;
@@ -24,7 +24,7 @@ export type LeaseTime = HeapTimer & {
 };
 
 /** The timer state of a session. */
-export type SessionTime = HeapTimer & {
+export type SessionTimer = HeapTimer & {
   readonly kind: 'session';
   readonly id: number;
   readonly ttlSeconds: number;
@@ -36,10 +36,10 @@ export type SessionTime = HeapTimer & {
 };
 
 /** The timer state of a lease or a session. */
-export type Times = LeaseTime | SessionTime;
+export type ExpiryTimer = LeaseTimer | SessionTimer;
 
 /** Returns a lease's initial timer state: its full TTL, or what its last checkpoint left. */
-export function startLease(lease: Lease, nowMs: number): LeaseTime {
+export function startLease(lease: Lease, nowMs: number): LeaseTimer {
   const { id, grantIndex, ttlSeconds, remainingSeconds } = lease;
   const isCheckpointed = remainingSeconds > 0;
   const leftSeconds = isCheckpointed ? remainingSeconds : ttlSeconds;
@@ -54,7 +54,7 @@ export function startLease(lease: Lease, nowMs: number): LeaseTime {
     checkpointMs,
     isCheckpointed,
     isExpiring: false,
-    ringMs: Math.min(deadlineMs, checkpointMs),
+    fireMs: Math.min(deadlineMs, checkpointMs),
     slot: NO_SLOT,
   };
 }
@@ -63,7 +63,7 @@ export function startLease(lease: Lease, nowMs: number): LeaseTime {
 export function startSession(
   { session: id, ttlSeconds, lastIndex }: Session,
   nowMs: number,
-): SessionTime {
+): SessionTimer {
   const deadlineMs = nowMs + ttlSeconds * 1_000;
   return {
     kind: 'session',
@@ -72,7 +72,7 @@ export function startSession(
     deadlineMs,
     lastIndex,
     isExpiring: false,
-    ringMs: deadlineMs,
+    fireMs: deadlineMs,
     slot: NO_SLOT,
   };
 }
@@ -87,6 +87,6 @@ export function checkpointAfter(nowMs: number, leftSeconds: number): number {
 }
 
 /** Returns the latest time at which the timer may fire. */
-export function nextRing(time: Times): number {
-  return time.kind === 'lease' ? Math.min(time.deadlineMs, time.checkpointMs) : time.deadlineMs;
+export function nextFireMs(timer: ExpiryTimer): number {
+  return timer.kind === 'lease' ? Math.min(timer.deadlineMs, timer.checkpointMs) : timer.deadlineMs;
 }

@@ -39,12 +39,12 @@ import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import {
   checkpointAfter,
-  type LeaseTime,
-  nextRing,
-  type SessionTime,
+  type ExpiryTimer,
+  type LeaseTimer,
+  nextFireMs,
+  type SessionTimer,
   startLease,
   startSession,
-  type Times,
 } from './lease-time.ts';
 import { TimerHeap } from './timer-heap.ts';
 
@@ -55,7 +55,7 @@ export const NO_TERM: Term = 0;
 const LOAD_SLICE = 1_000;
 
 /** Milliseconds before a rejected proposal is retried. */
-const PROPOSE_AGAIN_MS = 100;
+const PROPOSE_RETRY_MS = 100;
 
 /** What a Lessor needs from its member. */
 export type LessorOptions = {
@@ -79,16 +79,16 @@ type Unloaded = {
 
 /** The expiries and checkpoints that one tick must propose. */
 type Due = {
-  readonly expired: Times[];
-  readonly checkpointed: LeaseTime[];
+  readonly expired: ExpiryTimer[];
+  readonly checkpointed: LeaseTimer[];
 };
 
 /** The leases and sessions of a member, with their deadlines. */
 export class Lessor {
   readonly #options: LessorOptions;
-  readonly #leases: Map<bigint, LeaseTime> = new Map();
-  readonly #sessions: Map<number, SessionTime> = new Map();
-  readonly #timers: TimerHeap<Times> = new TimerHeap();
+  readonly #leases: Map<bigint, LeaseTimer> = new Map();
+  readonly #sessions: Map<number, SessionTimer> = new Map();
+  readonly #timers: TimerHeap<ExpiryTimer> = new TimerHeap();
   #unloaded: Unloaded | undefined;
   #term: Term = NO_TERM;
   #expiringCount = 0;
@@ -108,7 +108,7 @@ export class Lessor {
   }
 
   /** Sets the term in which this member leads, or NO_TERM. A new term restarts all deadlines. */
-  follow(term: Term): void {
+  setTerm(term: Term): void {
     if (term === this.#term) return;
     this.#term = term;
     this.#leases.clear();
@@ -128,7 +128,7 @@ export class Lessor {
     if (this.#unloaded !== undefined) return 1;
     const earliest = this.#timers.peek();
     if (earliest === undefined) return Number.POSITIVE_INFINITY;
-    const leftMs = earliest.ringMs - this.#options.clock.nowMs();
+    const leftMs = earliest.fireMs - this.#options.clock.nowMs();
     return Math.max(1, Math.ceil(leftMs / TICK_MS));
   }
 
@@ -137,7 +137,7 @@ export class Lessor {
     if (this.#unloaded !== undefined) this.#load(this.#unloaded);
     const nowMs = this.#options.clock.nowMs();
     const earliest = this.#timers.peek();
-    if (earliest === undefined || earliest.ringMs > nowMs) return;
+    if (earliest === undefined || earliest.fireMs > nowMs) return;
     const due = this.#takeDue(nowMs);
     if (due.expired.length > 0) this.#proposeExpiry(due.expired, nowMs);
     if (due.checkpointed.length > 0) this.#proposeCheckpoint(due.checkpointed, nowMs);
@@ -152,18 +152,18 @@ export class Lessor {
       if (lease?.grantIndex === known.grantIndex) return;
       this.#forget(known);
     }
-    if (lease !== undefined) this.#countLease(lease);
+    if (lease !== undefined) this.#trackLease(lease);
   }
 
   /** Handles an applied SessionOpen. Idempotent. */
   sessionOpened(id: number): void {
     if (this.#term === NO_TERM || this.#sessions.has(id)) return;
     const session = this.#options.store.session(id);
-    if (session !== undefined) this.#countSession(session);
+    if (session !== undefined) this.#trackSession(session);
   }
 
   /** Handles an applied Expire. The leases and sessions that survived it remain tracked. */
-  settle(request: ExpireRequest): void {
+  expiryApplied(request: ExpireRequest): void {
     if (this.#term === NO_TERM) return;
     const { store, clock } = this.#options;
     for (const { id } of request.leases) this.leaseChanged(id);
@@ -229,11 +229,11 @@ export class Lessor {
   }
 
   /** Returns a lease's timer state, loading the lease now if necessary. */
-  #find(id: bigint): LeaseTime | undefined {
+  #find(id: bigint): LeaseTimer | undefined {
     const known = this.#leases.get(id);
     if (known !== undefined || this.#unloaded === undefined) return known;
     const lease = this.#options.store.lease(id);
-    return lease === undefined ? undefined : this.#countLease(lease);
+    return lease === undefined ? undefined : this.#trackLease(lease);
   }
 
   /** Loads the next slice of sessions and leases on a new leader. */
@@ -255,119 +255,119 @@ export class Lessor {
           return false;
         }
         left -= 1;
-        if (!this.#leases.has(lease.id)) this.#countLease(lease);
+        if (!this.#leases.has(lease.id)) this.#trackLease(lease);
         return true;
       }, unloaded.nextLease);
     }
     if (left > 0) this.#unloaded = undefined;
   }
 
-  #countLease(lease: Lease): LeaseTime {
-    const time = startLease(lease, this.#options.clock.nowMs());
-    this.#leases.set(time.id, time);
-    this.#timers.add(time);
-    return time;
+  #trackLease(lease: Lease): LeaseTimer {
+    const timer = startLease(lease, this.#options.clock.nowMs());
+    this.#leases.set(timer.id, timer);
+    this.#timers.add(timer);
+    return timer;
   }
 
-  #countSession(session: Session): void {
-    const time = startSession(session, this.#options.clock.nowMs());
-    this.#sessions.set(time.id, time);
-    this.#timers.add(time);
+  #trackSession(session: Session): void {
+    const timer = startSession(session, this.#options.clock.nowMs());
+    this.#sessions.set(timer.id, timer);
+    this.#timers.add(timer);
   }
 
-  #forget(time: Times): void {
-    if (time.isExpiring) this.#expiringCount -= 1;
-    this.#timers.remove(time);
-    if (time.kind === 'lease') this.#leases.delete(time.id);
-    else this.#sessions.delete(time.id);
+  #forget(timer: ExpiryTimer): void {
+    if (timer.isExpiring) this.#expiringCount -= 1;
+    this.#timers.remove(timer);
+    if (timer.kind === 'lease') this.#leases.delete(timer.id);
+    else this.#sessions.delete(timer.id);
   }
 
   /** Restarts the TTL of a session that was used. */
-  #restart(time: SessionTime, session: Session, nowMs: number): void {
-    if (time.isExpiring) this.#expiringCount -= 1;
-    time.isExpiring = false;
-    time.lastIndex = session.lastIndex;
-    time.deadlineMs = nowMs + time.ttlSeconds * 1_000;
-    this.#setTimer(time, time.deadlineMs);
+  #restart(timer: SessionTimer, session: Session, nowMs: number): void {
+    if (timer.isExpiring) this.#expiringCount -= 1;
+    timer.isExpiring = false;
+    timer.lastIndex = session.lastIndex;
+    timer.deadlineMs = nowMs + timer.ttlSeconds * 1_000;
+    this.#setTimer(timer, timer.deadlineMs);
   }
 
-  #setTimer(time: Times, ringMs: number): void {
-    this.#timers.remove(time);
-    time.ringMs = ringMs;
-    this.#timers.add(time);
+  #setTimer(timer: ExpiryTimer, fireMs: number): void {
+    this.#timers.remove(timer);
+    timer.fireMs = fireMs;
+    this.#timers.add(timer);
   }
 
   /** Removes the due timers from the heap, and resets those that fired early. */
   #takeDue(nowMs: number): Due {
     const due: Due = { expired: [], checkpointed: [] };
-    const room = EXPIRE_BATCH_MAX - this.#expiringCount;
+    const capacity = EXPIRE_BATCH_MAX - this.#expiringCount;
     let keysLeft = DELETE_AT_ONCE_KEYS_MAX;
     for (let visited = 0; visited < CHECKPOINT_BATCH_MAX; visited += 1) {
-      const time = this.#timers.peek();
-      if (time === undefined || time.ringMs > nowMs) break;
-      if (time.kind === 'session' && this.#isSettled(time, nowMs)) continue;
-      if (time.deadlineMs <= nowMs) {
-        if (due.expired.length >= room) break;
-        if (time.kind === 'lease')
-          keysLeft -= this.#options.store.countLeaseKeys(time.id, keysLeft + 1);
+      const timer = this.#timers.peek();
+      if (timer === undefined || timer.fireMs > nowMs) break;
+      if (timer.kind === 'session' && this.#isSettled(timer, nowMs)) continue;
+      if (timer.deadlineMs <= nowMs) {
+        if (due.expired.length >= capacity) break;
+        if (timer.kind === 'lease')
+          keysLeft -= this.#options.store.countLeaseKeys(timer.id, keysLeft + 1);
         // A lease with many keys expires in an entry of its own, and is deleted in steps.
         if (keysLeft < 0 && due.expired.length > 0) break;
-        due.expired.push(time);
-        this.#timers.remove(time);
-      } else if (time.kind === 'lease' && time.checkpointMs <= nowMs) {
-        due.checkpointed.push(time);
-        this.#timers.remove(time);
+        due.expired.push(timer);
+        this.#timers.remove(timer);
+      } else if (timer.kind === 'lease' && timer.checkpointMs <= nowMs) {
+        due.checkpointed.push(timer);
+        this.#timers.remove(timer);
       } else {
-        this.#setTimer(time, nextRing(time));
+        this.#setTimer(timer, nextFireMs(timer));
       }
     }
     return due;
   }
 
   /** Handles a session that was used or has ended. Returns true if it needs no expiry. */
-  #isSettled(time: SessionTime, nowMs: number): boolean {
-    const session = this.#options.store.session(time.id);
+  #isSettled(timer: SessionTimer, nowMs: number): boolean {
+    const session = this.#options.store.session(timer.id);
     if (session === undefined) {
-      this.#forget(time);
+      this.#forget(timer);
       return true;
     }
-    if (session.lastIndex === time.lastIndex) return false;
-    this.#restart(time, session, nowMs);
+    if (session.lastIndex === timer.lastIndex) return false;
+    this.#restart(timer, session, nowMs);
     return true;
   }
 
-  #proposeExpiry(expired: readonly Times[], nowMs: number): void {
+  #proposeExpiry(expired: readonly ExpiryTimer[], nowMs: number): void {
     const leases = [];
     const sessions = [];
-    for (const time of expired) {
-      if (time.kind === 'lease') leases.push({ id: time.id, grantIndex: time.grantIndex });
-      else sessions.push({ session: time.id, lastIndex: time.lastIndex });
+    for (const timer of expired) {
+      if (timer.kind === 'lease') leases.push({ id: timer.id, grantIndex: timer.grantIndex });
+      else sessions.push({ session: timer.id, lastIndex: timer.lastIndex });
     }
     if (this.#options.propose({ type: FrameType.Expire, body: { leases, sessions } })) {
-      for (const time of expired) time.isExpiring = true;
+      for (const timer of expired) timer.isExpiring = true;
       this.#expiringCount += expired.length;
     } else {
-      for (const time of expired) this.#setTimer(time, nowMs + PROPOSE_AGAIN_MS);
+      for (const timer of expired) this.#setTimer(timer, nowMs + PROPOSE_RETRY_MS);
     }
   }
 
-  #proposeCheckpoint(due: readonly LeaseTime[], nowMs: number): void {
+  #proposeCheckpoint(due: readonly LeaseTimer[], nowMs: number): void {
     const checkpoints: LeaseCheckpoint[] = due.map(({ id, deadlineMs }) => ({
       id,
       remainingSeconds: Math.ceil((deadlineMs - nowMs) / 1_000),
     }));
-    const isTaken = this.#options.propose({
+    const isAccepted = this.#options.propose({
       type: FrameType.LeaseCheckpoint,
       body: { checkpoints },
     });
-    for (const time of due) {
-      if (!isTaken) {
-        this.#setTimer(time, Math.min(time.deadlineMs, nowMs + PROPOSE_AGAIN_MS));
+    for (const timer of due) {
+      if (!isAccepted) {
+        this.#setTimer(timer, Math.min(timer.deadlineMs, nowMs + PROPOSE_RETRY_MS));
         continue;
       }
-      time.isCheckpointed = true;
-      time.checkpointMs = checkpointAfter(nowMs, (time.deadlineMs - nowMs) / 1_000);
-      this.#setTimer(time, nextRing(time));
+      timer.isCheckpointed = true;
+      timer.checkpointMs = checkpointAfter(nowMs, (timer.deadlineMs - nowMs) / 1_000);
+      this.#setTimer(timer, nextFireMs(timer));
     }
   }
 }

@@ -8,7 +8,7 @@
 import { type Entry, EntryType, type LogIndex } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
-import { writeOf } from '../applying/write-of.ts';
+import { unwrapCommand } from '../applying/write-of.ts';
 
 /** Maximum entries that one call of `scan` decodes, which takes a millisecond or two. */
 const SCAN_ENTRIES_MAX = 1_000;
@@ -57,7 +57,7 @@ export class PendingLeaseChanges {
 /** Returns the leases that an entry changes. A grant changes none: it fails if the lease exists. */
 function leasesChangedBy({ type, data }: Entry): readonly { readonly id: bigint }[] {
   if (type !== EntryType.Command) return [];
-  const command = writeOf(decodeCommand(data));
+  const command = unwrapCommand(decodeCommand(data));
   switch (command.type) {
     case FrameType.LeaseRevoke:
       return [command.body];

@@ -12,17 +12,17 @@ import { FLUSH_BYTES } from '../../../include/kvstore.ts';
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
-import { CompactionPace } from './compaction-pace.ts';
+import { CompactionPacer } from './compaction-pace.ts';
 import type { Throttle } from './throttle.ts';
 
 /**
  * Milliseconds of pause per millisecond of work while the member is busy. Writes may be waiting for
  * a deletion. None waits for a compaction, and all members compact at the same time.
  */
-const REST_FACTORS = { deletion: 1, compaction: 3 } as const;
+const PAUSE_FACTORS = { deletion: 1, compaction: 3 } as const;
 
 /** What a Removal needs from its member. */
-export type RemovalOptions = {
+export type BackgroundRemovalOptions = {
   readonly store: Store;
   readonly clock: Clock;
   readonly throttle: Throttle;
@@ -39,17 +39,17 @@ export type RemovalOptions = {
 };
 
 /** Runs the background removal of one member. */
-export class Removal {
-  readonly #options: RemovalOptions;
-  readonly #pace: CompactionPace;
+export class BackgroundRemoval {
+  readonly #options: BackgroundRemovalOptions;
+  readonly #pacer: CompactionPacer;
   #isStepDue = false;
   #isReadingAhead = false;
   /** The duration of the last step. */
   #tookMs = 0;
 
-  constructor(options: RemovalOptions) {
+  constructor(options: BackgroundRemovalOptions) {
     this.#options = options;
-    this.#pace = new CompactionPace(options.store);
+    this.#pacer = new CompactionPacer(options.store);
   }
 
   /**
@@ -61,7 +61,7 @@ export class Removal {
     if (this.#isStepDue || store.isHalted() || !isOpen() || !this.#hasWork()) return;
     if (store.unflushedBytes() >= FLUSH_BYTES) return;
     this.#isStepDue = true;
-    const factor = store.deletions.count() > 0 ? REST_FACTORS.deletion : REST_FACTORS.compaction;
+    const factor = store.deletions.count() > 0 ? PAUSE_FACTORS.deletion : PAUSE_FACTORS.compaction;
     throttle.after(factor * this.#tookMs, () => {
       this.#isStepDue = false;
       if (!isOpen()) return;
@@ -78,7 +78,7 @@ export class Removal {
     if (store.deletions.count() > 0) return true;
     if (this.#isReadingAhead || store.compactedPhysically() >= store.compactRevision())
       return false;
-    return store.isCompactionAwaited() || this.#pace.isDue(clock.nowMs());
+    return store.isCompactionAwaited() || this.#pacer.isDue(clock.nowMs());
   }
 
   #compact(): boolean {

@@ -5,15 +5,15 @@
  * Runs in every pump (pass of the member loop), except while a snapshot is being installed.
  */
 
-import { type AuthStatus, type ReportedAlarm, StoreDamage } from '../../../include/kvstore.ts';
+import { type AuthStatus, type ReportedAlarm, StoreCorruption } from '../../../include/kvstore.ts';
 import type { Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import {
   type Configuration,
   type Entry,
+  type MaintenanceSettings,
   type NodeId,
   Role,
-  type Upkeep,
 } from '../../../include/node.ts';
 import {
   ErrorCode,
@@ -26,33 +26,33 @@ import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { memoryBudget } from '../../memory.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
-import type { StateMark } from '../../rpc/connections/state-mark.ts';
+import type { StateVersion } from '../../rpc/connections/state-mark.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import { Versions } from '../peers/versions.ts';
 import * as core from '../raft/raft.ts';
-import type { Asker, Reader } from '../requests/asker.ts';
+import type { FlowControl, Responder } from '../requests/asker.ts';
 import { LongReads } from '../requests/long-reads.ts';
 import type { Proposals } from '../requests/proposals.ts';
 import type { Proposer } from '../requests/proposer.ts';
-import type { Read, Reads, Round } from '../requests/reads.ts';
-import { type RequestTimes, UNTIMED } from '../requests/request-times.ts';
+import type { Read, ReadIndexQueue, Round } from '../requests/reads.ts';
+import { type RequestLatency, UNTIMED } from '../requests/request-times.ts';
 import type { Fitness } from '../upkeep/fitness.ts';
 import type { ScrubState } from '../upkeep/scrub.ts';
-import { MemberUpkeep } from '../upkeep/upkeep.ts';
+import { MemberMaintenance } from '../upkeep/upkeep.ts';
 import {
-  type AnswerOptions,
-  answerHash,
-  answerKeepAliveEarly,
-  answerLeaseList,
-  answerRead,
+  type ReadContext,
+  serveHash,
+  serveKeepAliveEarly,
+  serveLeaseList,
+  serveRead,
 } from './answer-read.ts';
 import { Applier } from './applier.ts';
 import { LeaseClock } from './lease-clock.ts';
 import { Lessor, NO_TERM } from './lessor.ts';
 import { PendingLeaseChanges } from './pending-lease-changes.ts';
-import { Removal } from './removal.ts';
+import { BackgroundRemoval } from './removal.ts';
 import { SnapshotExports } from './snapshot-exports.ts';
 import { Throttle } from './throttle.ts';
 import { V2Clock } from './v2-clock.ts';
@@ -64,20 +64,20 @@ export type ServingOptions = {
   readonly store: Store;
   readonly clock: Clock;
   readonly proposals: Proposals;
-  readonly reads: Reads;
+  readonly reads: ReadIndexQueue;
   readonly metrics: NodeMetrics;
-  readonly times: RequestTimes;
+  readonly latency: RequestLatency;
   /** Returns whether the store may be used now. */
   readonly isOpen: () => boolean;
   /** Returns a reply header for a revision. */
   readonly header: (revision: number) => ReplyHeader;
   /** Redirects a client to the leader. */
-  readonly redirect: (asker: Asker, id: number) => void;
+  readonly redirect: (responder: Responder, id: number) => void;
   readonly proposer: Proposer;
   readonly transport: Transport;
   /** This member's protocol version. */
   readonly protocolVersion: number;
-  readonly upkeep: Upkeep;
+  readonly maintenance: MaintenanceSettings;
   readonly limits: Pick<Limits, 'slowApplyMs' | 'memoryBytes'>;
   readonly space: DiskSpace;
   /** Whether a write has failed for lack of space and is being retried. */
@@ -86,16 +86,16 @@ export type ServingOptions = {
   /** Called when a configuration entry is applied. */
   readonly onConfiguration: (entry: Entry, configuration: Configuration) => void;
   /** Responds with the member list. */
-  readonly answerMembers: (asker: Asker, id: number) => void;
+  readonly listMembers: (responder: Responder, id: number) => void;
   /** Signals state changes to threads that cache responses. */
-  readonly mark: StateMark;
+  readonly mark: StateVersion;
   /** Schedules another pass of the member loop. */
   readonly schedulePump: () => void;
   readonly onFatal: (cause: unknown) => void;
 };
 
 /** Watches reauthorized per event-loop iteration after a permission change. */
-const LOOKS_MAX = 1_000;
+const REAUTHORIZATIONS_MAX = 1_000;
 
 /**
  * Milliseconds that a keep-alive waits for a backlog that is being applied. Skipping ahead means
@@ -110,8 +110,8 @@ export class Serving {
   readonly #leaseClock: LeaseClock;
   readonly #pendingLeases = new PendingLeaseChanges();
   readonly #applier: Applier;
-  readonly #answers: AnswerOptions;
-  readonly #upkeep: MemberUpkeep;
+  readonly #readContext: ReadContext;
+  readonly #maintenance: MemberMaintenance;
   /** The clock of the v2 keyspace. */
   readonly v2Clock: V2Clock;
   readonly #v2Expiry: V2Expiry;
@@ -121,21 +121,21 @@ export class Serving {
   /** Outgoing snapshots and backups. */
   readonly snapshots: SnapshotExports;
   /** The completed reads of the round that is being served. */
-  readonly #answered: Read[] = [];
-  #isAnsweringRound = false;
-  #rights: AuthStatus | undefined;
+  readonly #completedReads: Read[] = [];
+  #isServingRound = false;
+  #authStatus: AuthStatus | undefined;
   /** Each starts a stepwise reauthorization when users, roles or the auth setting change. */
-  readonly rightsFollowers: Set<() => Iterator<void>> = new Set();
+  readonly reauthorizers: Set<() => Iterator<void>> = new Set();
   /** The remaining steps of the reauthorization in progress. */
-  #looks: Iterator<void> | undefined;
+  #reauthorization: Iterator<void> | undefined;
   #readsCount = 0;
   /** The state at the last `mark.raise()`. */
   #marked = { index: 0, term: NO_TERM, isCorrupt: false };
-  readonly #removal: Removal;
+  readonly #removal: BackgroundRemoval;
 
   constructor(options: ServingOptions) {
     this.#options = options;
-    const { store, clock, proposals, header, redirect, raft, proposer, metrics, times } = options;
+    const { store, clock, proposals, header, redirect, raft, proposer, metrics, latency } = options;
     this.#leaseClock = new LeaseClock(clock);
     const lessor = new Lessor({
       store,
@@ -144,25 +144,25 @@ export class Serving {
     });
     this.#lessor = lessor;
     this.versions = new Versions({ ...options, propose: (command) => proposer.propose(command) });
-    const { answerMembers } = options;
-    const alarms = (): readonly ReportedAlarm[] => this.#upkeep.clusterAlarms;
-    const propose = (asker: Asker, id: number, command: InternalCommand): boolean =>
-      proposer.proposeFor(asker, id, encodeCommand(command), command);
+    const { listMembers } = options;
+    const alarms = (): readonly ReportedAlarm[] => this.#maintenance.clusterAlarms;
+    const propose = (responder: Responder, id: number, command: InternalCommand): boolean =>
+      proposer.proposeFor(responder, id, encodeCommand(command), command);
     const memory = memoryBudget(options.limits);
     const longReads = new LongReads(memory.gatheredBytesMax);
     this.#longReads = longReads;
     const { isOpen, onFatal } = options;
-    const { quotaBytes } = options.upkeep;
+    const { quotaBytes } = options.maintenance;
     const throttle = new Throttle(clock, () => store.applied().index + this.#readsCount);
     this.snapshots = new SnapshotExports({ ...options, throttle, quotaBytes });
-    this.#upkeep = new MemberUpkeep({ ...options, longReads });
+    this.#maintenance = new MemberMaintenance({ ...options, longReads });
     const isCorrupt = (): boolean => this.isCorrupt;
-    const asking = { header, redirect, propose, answerMembers, isCorrupt, alarms };
-    const onAnswered: AnswerOptions['onAnswered'] = (...answered) => this.#onRead(...answered);
+    const callbacks = { header, redirect, propose, listMembers, isCorrupt, alarms };
+    const onResponded: ReadContext['onResponded'] = (...args) => this.#onRead(...args);
     this.v2Clock = new V2Clock(options);
     this.#v2Expiry = new V2Expiry({ ...options, time: this.v2Clock });
     const { v2Clock } = this;
-    this.#answers = { store, lessor, longReads, memory, v2Clock, ...asking, onAnswered };
+    this.#readContext = { store, lessor, longReads, memory, v2Clock, ...callbacks, onResponded };
     this.#applier = new Applier({
       slowApplyMs: options.limits.slowApplyMs,
       store,
@@ -171,19 +171,20 @@ export class Serving {
       lessor,
       metrics,
       header,
-      onAnswered: (proposal, nowMs, isRefused) => times.wrote(proposal, nowMs, isRefused),
+      onResponded: (proposal, nowMs, isRejected) =>
+        latency.recordWrite(proposal, nowMs, isRejected),
       configurationAt: (index) => core.configurationAt(raft, index),
-      onHashCheck: (index) => this.#upkeep.beginCheck(index),
+      onHashCheck: (index) => this.#maintenance.beginCheck(index),
       onConfiguration: options.onConfiguration,
-      onLost: ({ asker, id }) => {
+      onLost: ({ responder, id }) => {
         metrics.proposalsFailed += 1;
-        redirect(asker, id);
+        redirect(responder, id);
       },
     });
-    this.#removal = new Removal({
+    this.#removal = new BackgroundRemoval({
       ...{ store, clock, throttle, metrics, isOpen, onFatal },
-      deleteStep: () => unlessDamaged(() => this.#applier.deleteStep(), false),
-      compactStep: () => unlessDamaged(() => this.#applier.compactStep(), false),
+      deleteStep: () => unlessCorrupt(() => this.#applier.deleteStep(), false),
+      compactStep: () => unlessCorrupt(() => this.#applier.compactStep(), false),
       onStep: options.schedulePump,
     });
   }
@@ -204,9 +205,9 @@ export class Serving {
   }
 
   /** Updates watches and waiting requests after a snapshot is installed. */
-  replaced(): void {
+  snapshotInstalled(): void {
     this.#options.store.watches.storeReplaced();
-    this.#applier.replaced();
+    this.#applier.snapshotInstalled();
     this.#raiseMark();
   }
 
@@ -214,29 +215,30 @@ export class Serving {
   run(): void {
     const { store, reads, clock, schedulePump } = this.#options;
     this.#followTerm();
-    unlessDamaged(() => this.#applier.run(), undefined);
+    unlessCorrupt(() => this.#applier.run(), undefined);
     this.#observeStalls();
     this.#raiseMark();
     this.v2Clock.follow();
-    const isLooking = this.#followRights();
+    const isReauthorizing = this.#reauthorizeWatches();
     // A halted store applies no more entries, so release all granted reads to be rejected.
     const index = store.isHalted() ? Number.POSITIVE_INFINITY : store.applied().index;
     for (;;) {
       const ready = reads.takeReady(index);
       if (ready === undefined) break;
-      this.#answerRound(ready);
+      this.#serveRound(ready);
     }
-    const isScanning = unlessDamaged(() => this.#answerKeepAlives(), false);
+    const isScanning = unlessCorrupt(() => this.#serveKeepAlives(), false);
     const hasRead = this.#longReads.step();
-    const hasUntold = this.#tellWatches();
-    unlessDamaged(() => this.#flush(clock.nowMs()), undefined);
-    if (hasUntold || this.#applier.canRun || hasRead || isLooking || isScanning) schedulePump();
+    const hasUndelivered = this.#notifyWatches();
+    unlessCorrupt(() => this.#flush(clock.nowMs()), undefined);
+    if (hasUndelivered || this.#applier.canRun || hasRead || isReauthorizing || isScanning)
+      schedulePump();
     this.#removal.run();
   }
 
   /** Returns the ticks up to and including the next one that has work. */
   ticksToDue(): number {
-    const v2Ticks = unlessDamaged(() => this.#v2Expiry.ticksToDue(), Number.POSITIVE_INFINITY);
+    const v2Ticks = unlessCorrupt(() => this.#v2Expiry.ticksToDue(), Number.POSITIVE_INFINITY);
     return Math.min(this.#lessor.ticksToDue(), v2Ticks);
   }
 
@@ -244,87 +246,87 @@ export class Serving {
   tick(): void {
     this.#followTerm();
     this.#observeStalls();
-    unlessDamaged(() => this.#lessor.tick(), undefined);
-    if (!this.isCorrupt) unlessDamaged(() => this.#v2Expiry.tick(), undefined);
-    this.#upkeep.tick();
+    unlessCorrupt(() => this.#lessor.tick(), undefined);
+    if (!this.isCorrupt) unlessCorrupt(() => this.#v2Expiry.tick(), undefined);
+    this.#maintenance.tick();
     this.versions.tick();
     this.snapshots.tick();
   }
 
   /** Handles a peer's report about itself. */
-  hear(from: NodeId, report: MemberReport): void {
-    this.#upkeep.hear(from, report);
+  handleReport(from: NodeId, report: MemberReport): void {
+    this.#maintenance.handleReport(from, report);
   }
 
   /** Handles a peer that is reachable again. */
-  peerIsBack(): void {
-    this.#upkeep.peerIsBack();
+  peerReconnected(): void {
+    this.#maintenance.peerReconnected();
   }
 
   /** Whether this member's data is known to be corrupt and must not be served. */
   get isCorrupt(): boolean {
-    return this.#upkeep.isCorrupt;
+    return this.#maintenance.isCorrupt;
   }
 
   /** The raised alarms, including those known only to this member. */
   get alarms(): readonly ReportedAlarm[] {
-    return this.#upkeep.alarms;
+    return this.#maintenance.alarms;
   }
 
   /** Whether this member and its peers are fit to lead and have space for writes. */
   get fitness(): Fitness {
-    return this.#upkeep.fitness;
+    return this.#maintenance.fitness;
   }
 
   /** The progress of the store scrub. */
   get scrub(): ScrubState {
-    return this.#upkeep.scrub;
+    return this.#maintenance.scrub;
   }
 
   /** Sends progress notifications to the watches that requested them. */
-  tellProgress(): void {
-    if (this.#options.isOpen()) this.#options.store.watches.tellProgress();
+  notifyProgress(): void {
+    if (this.#options.isOpen()) this.#options.store.watches.notifyProgress();
   }
 
   /** The number of multi-step reads in progress. */
-  get readingsCount(): number {
+  get longReadCount(): number {
     return this.#longReads.count;
   }
 
   /** Serves a read from the current state, without a ReadIndex round. */
-  answerRead(read: Read): void {
-    answerRead(this.#answers, read, undefined);
+  serveRead(read: Read): void {
+    serveRead(this.#readContext, read, undefined);
     if (this.#longReads.count > 0) this.#options.schedulePump();
   }
 
   /** Hashes the key-value history, then responds. */
-  answerHash(asker: Asker, id: number, revision: number): void {
+  serveHash(responder: Responder, id: number, revision: number): void {
     const { clock, metrics, schedulePump } = this.#options;
     const beganMs = clock.nowMs();
-    answerHash(this.#answers, asker, id, revision, () =>
-      metrics.hashesAsked.observe((clock.nowMs() - beganMs) / 1_000),
+    serveHash(this.#readContext, responder, id, revision, () =>
+      metrics.clientHashes.observe((clock.nowMs() - beganMs) / 1_000),
     );
     schedulePump();
   }
 
   /** Schedules `step` like a long read, one call at a time, until it returns true. */
-  addSteps(reader: Reader, id: number, step: () => boolean): void {
-    this.#longReads.addSteps(reader, id, step);
+  addSteps(flow: FlowControl, id: number, step: () => boolean): void {
+    this.#longReads.addSteps(flow, id, step);
     this.#options.schedulePump();
   }
 
   /** Responds with the ids of all leases. */
-  answerLeaseList(asker: Asker, id: number): void {
-    answerLeaseList(this.#answers, asker, id);
+  serveLeaseList(responder: Responder, id: number): void {
+    serveLeaseList(this.#readContext, responder, id);
   }
 
   #observeStalls(): void {
     const { store, raft, reads } = this.#options;
-    this.#leaseClock.observe(store.applied().index, core.lastIndex(raft), reads.askedSinceMs);
+    this.#leaseClock.observe(store.applied().index, core.lastIndex(raft), reads.inFlightSinceMs);
   }
 
   /** Answers keep-alives that only wait for the store. Returns whether it needs another pump. */
-  #answerKeepAlives(): boolean {
+  #serveKeepAlives(): boolean {
     const { store, reads, clock } = this.#options;
     const applier = this.#applier;
     if (applier.backlog === 0 || this.#lessor.term === NO_TERM) return false;
@@ -333,20 +335,20 @@ export class Serving {
     const pending = this.#pendingLeases;
     const hasMore = pending.scan(store.applied().index, (index) => applier.entryAt(index));
     reads.offerKeepAlives(pending.scannedIndex, (read, round) =>
-      answerKeepAliveEarly(this.#answers, read, round, pending),
+      serveKeepAliveEarly(this.#readContext, read, round, pending),
     );
     return hasMore;
   }
 
   /** Notifies the watches, or cancels them on corruption. Returns whether work remains. */
-  #tellWatches(): boolean {
+  #notifyWatches(): boolean {
     const { watches } = this.#options.store;
     if (this.isCorrupt) return watches.endAll(ErrorCode.CorruptCluster);
-    const tell = (): boolean => {
+    const deliver = (): boolean => {
       watches.notify();
       return watches.catchUp();
     };
-    return unlessDamaged(tell, true);
+    return unlessCorrupt(deliver, true);
   }
 
   /**
@@ -354,16 +356,20 @@ export class Serving {
    * change during a pass waits for the next pass. Otherwise frequent changes would keep the last
    * watches from ever being checked.
    */
-  #followRights(): boolean {
+  #reauthorizeWatches(): boolean {
     const status = this.#options.store.auth.status();
-    if (this.#looks === undefined && status !== this.#rights) {
-      this.#rights = status;
-      this.#looks = lookAll(this.rightsFollowers);
+    if (this.#reauthorization === undefined && status !== this.#authStatus) {
+      this.#authStatus = status;
+      this.#reauthorization = reauthorizeAll(this.reauthorizers);
     }
-    for (let left = LOOKS_MAX; left > 0 && this.#looks !== undefined; left -= 1) {
-      if (this.#looks.next().done === true) this.#looks = undefined;
+    for (
+      let left = REAUTHORIZATIONS_MAX;
+      left > 0 && this.#reauthorization !== undefined;
+      left -= 1
+    ) {
+      if (this.#reauthorization.next().done === true) this.#reauthorization = undefined;
     }
-    return this.#looks !== undefined || status !== this.#rights;
+    return this.#reauthorization !== undefined || status !== this.#authStatus;
   }
 
   /** Signals the threads in front of the node that their cached responses may be stale. */
@@ -375,7 +381,7 @@ export class Serving {
     const marked = this.#marked;
     if (index === marked.index && term === marked.term && isCorrupt === marked.isCorrupt) return;
     this.#marked = { index, term, isCorrupt };
-    mark.raise();
+    mark.increment();
   }
 
   #flush(nowMs: number): void {
@@ -387,45 +393,45 @@ export class Serving {
   }
 
   /** Serves a round's reads. They are timed together: a clock reading costs as much as a read. */
-  #answerRound(round: Round): void {
-    const { times, clock } = this.#options;
+  #serveRound(round: Round): void {
+    const { latency, clock } = this.#options;
     const beganMs = clock.nowMs();
-    this.#isAnsweringRound = true;
-    for (const read of round.reads) answerRead(this.#answers, read, round);
-    this.#isAnsweringRound = false;
-    times.readTogether(this.#answered, round, beganMs, clock.nowMs());
-    this.#answered.length = 0;
+    this.#isServingRound = true;
+    for (const read of round.reads) serveRead(this.#readContext, read, round);
+    this.#isServingRound = false;
+    latency.recordReadBatch(this.#completedReads, round, beganMs, clock.nowMs());
+    this.#completedReads.length = 0;
   }
 
-  #onRead(read: Read, round: Round | undefined, isRefused: boolean): void {
-    const { times, clock, metrics } = this.#options;
+  #onRead(read: Read, round: Round | undefined, isRejected: boolean): void {
+    const { latency, clock, metrics } = this.#options;
     this.#readsCount += 1;
     if (read.request.type === FrameType.Range) metrics.ranges += 1;
-    if (this.#isAnsweringRound && !isRefused) this.#answered.push(read);
-    else if (read.receivedMs !== UNTIMED) times.read(read, round, clock.nowMs(), isRefused);
+    if (this.#isServingRound && !isRejected) this.#completedReads.push(read);
+    else if (read.receivedMs !== UNTIMED) latency.read(read, round, clock.nowMs(), isRejected);
   }
 
   /** Gives the lessor the leader's term. A corrupt member must not expire leases. */
   #followTerm(): void {
     const { raft } = this.#options;
     const isLeading = raft.role === Role.Leader && !this.isCorrupt;
-    unlessDamaged(() => this.#lessor.follow(isLeading ? raft.term : NO_TERM), undefined);
+    unlessCorrupt(() => this.#lessor.setTerm(isLeading ? raft.term : NO_TERM), undefined);
   }
 }
 
-function* lookAll(followers: Iterable<() => Iterator<void>>): Generator<void> {
-  for (const look of followers) {
-    const looks = look();
-    while (looks.next().done !== true) yield;
+function* reauthorizeAll(all: Iterable<() => Iterator<void>>): Generator<void> {
+  for (const reauthorize of all) {
+    const steps = reauthorize();
+    while (steps.next().done !== true) yield;
   }
 }
 
 /** Runs a store operation. On corruption, which Alarms then reports, returns `otherwise`. */
-function unlessDamaged<T, E>(run: () => T, otherwise: E): T | E {
+function unlessCorrupt<T, E>(run: () => T, otherwise: E): T | E {
   try {
     return run();
   } catch (cause) {
-    if (cause instanceof StoreDamage) return otherwise;
+    if (cause instanceof StoreCorruption) return otherwise;
     throw cause;
   }
 }

@@ -1,15 +1,19 @@
 /**
  * Exports a member's state: to a peer that needs a snapshot, and to clients that take a backup.
  *
- * A backup is throttled. While the member is busy, it pauses after each chunk for REST_FACTOR times
+ * A backup is throttled. While the member is busy, it pauses after each chunk for PAUSE_FACTOR times
  * the time spent reading it, so that other requests are barely affected. A large backup pauses less
- * in order to finish within AIM_MS, because LMDB reuses no page until then and a busy store's file
+ * in order to finish within TARGET_DURATION_MS, because LMDB reuses no page until then and a busy store's file
  * grows. A backup waits while the client has SNAPSHOT_QUEUED_BYTES unread. Once the file grows
  * beyond the quota, it pauses as little as possible and may be aborted (snapshot-views.ts).
  */
 
 import { crc32 } from 'node:zlib';
-import { SHARED_DELETIONS_VERSION, StoreDamage, type TableSize } from '../../../include/kvstore.ts';
+import {
+  SHARED_DELETIONS_VERSION,
+  StoreCorruption,
+  type TableSize,
+} from '../../../include/kvstore.ts';
 import {
   ErrorCode,
   KvorumError,
@@ -29,13 +33,13 @@ import {
 import type { Throttle } from './throttle.ts';
 
 /** Milliseconds of pause per millisecond spent reading a chunk, while the member is busy. */
-const REST_FACTOR = 25;
+const PAUSE_FACTOR = 25;
 
 /** The minimum pause factor, which leaves half of the event loop to other work. */
-const REST_FACTOR_MIN = 1;
+const PAUSE_FACTOR_MIN = 1;
 
 /** Target duration of a backup in milliseconds, whatever its size. */
-const AIM_MS = 300_000;
+const TARGET_DURATION_MS = 300_000;
 
 /** Milliseconds between polls of a client that has too much unread output. */
 const FULL_PAUSE_MS = 5;
@@ -90,7 +94,7 @@ export class SnapshotExports {
     try {
       return this.#views.add(await store.exportSnapshot(() => this.#awaitDeletions()), limits);
     } catch (cause) {
-      if (isOpen() && !(cause instanceof StoreDamage)) onFatal(cause);
+      if (isOpen() && !(cause instanceof StoreCorruption)) onFatal(cause);
       throw cause;
     }
   }
@@ -103,8 +107,8 @@ export class SnapshotExports {
    */
   async stream(sink: SnapshotSink): Promise<void> {
     if (this.#streamCount >= SNAPSHOT_STREAMS_MAX) {
-      const why = `kvorum: ${SNAPSHOT_STREAMS_MAX} snapshots are being sent: ask again later`;
-      throw new KvorumError(ErrorCode.TooManyRequests, why);
+      const reason = `kvorum: ${SNAPSHOT_STREAMS_MAX} snapshots are being sent: ask again later`;
+      throw new KvorumError(ErrorCode.TooManyRequests, reason);
     }
     this.#streamCount += 1;
     try {
@@ -158,10 +162,13 @@ export class SnapshotExports {
       sink.chunk(chunk);
       const nowMs = clock.nowMs();
       const tookMs = nowMs - startMs;
-      const dueMs = beganMs + AIM_MS * (bytes / bytesMax);
+      const dueMs = beganMs + TARGET_DURATION_MS * (bytes / bytesMax);
       const untilDueMs = reader.isUnderPressure ? 0 : dueMs - nowMs;
-      const restMs = Math.max(REST_FACTOR_MIN * tookMs, Math.min(REST_FACTOR * tookMs, untilDueMs));
-      await new Promise<void>((resolve) => throttle.after(restMs, resolve));
+      const pauseMs = Math.max(
+        PAUSE_FACTOR_MIN * tookMs,
+        Math.min(PAUSE_FACTOR * tookMs, untilDueMs),
+      );
+      await new Promise<void>((resolve) => throttle.after(pauseMs, resolve));
     }
   }
 
@@ -172,6 +179,6 @@ export class SnapshotExports {
 }
 
 function storeClosed(): KvorumError {
-  const why = 'kvorum: the state is being replaced, or the node stops: ask again';
-  return new KvorumError(ErrorCode.SnapshotFailed, why);
+  const reason = 'kvorum: the state is being replaced, or the node stops: ask again';
+  return new KvorumError(ErrorCode.SnapshotFailed, reason);
 }

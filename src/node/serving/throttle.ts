@@ -29,7 +29,7 @@ export class Throttle {
    *
    * @param restMs the pause to use if the member is busy
    */
-  after(restMs: number, next: () => void): void {
+  after(pauseMs: number, next: () => void): void {
     const nowMs = this.#clock.nowMs();
     const count = this.#servedCount();
     if (count !== this.#seenCount) {
@@ -37,6 +37,6 @@ export class Throttle {
       this.#seenMs = nowMs;
     }
     if (nowMs - this.#seenMs >= IDLE_MS) this.#clock.soon(next);
-    else this.#clock.after(restMs, next);
+    else this.#clock.after(pauseMs, next);
   }
 }

@@ -13,7 +13,7 @@ export const NO_SLOT = -1;
 /** A heap element. Callers extend it with their own fields. */
 export type HeapTimer = {
   /** When it fires, in monotonic milliseconds. Must not change while it is in a heap. */
-  ringMs: number;
+  fireMs: number;
   /** The timer's position, maintained by the heap. */
   slot: number;
 };
@@ -36,7 +36,7 @@ export class TimerHeap<T extends HeapTimer> {
   add(timer: T): void {
     assert(timer.slot === NO_SLOT, 'a timer is set once', timer.slot);
     this.#timers.push(timer);
-    this.#rise(timer, this.#timers.length - 1);
+    this.#siftUp(timer, this.#timers.length - 1);
   }
 
   /** Removes a timer. Does nothing if it is not in a heap. */
@@ -47,8 +47,8 @@ export class TimerHeap<T extends HeapTimer> {
     timer.slot = NO_SLOT;
     const last = this.#timers.pop()!;
     if (last === timer) return;
-    if (last.ringMs < timer.ringMs) this.#rise(last, slot);
-    else this.#sink(last, slot);
+    if (last.fireMs < timer.fireMs) this.#siftUp(last, slot);
+    else this.#siftDown(last, slot);
   }
 
   /** Removes all timers. */
@@ -58,31 +58,31 @@ export class TimerHeap<T extends HeapTimer> {
   }
 
   /** Sifts a timer up from the free slot `from`. */
-  #rise(timer: T, from: number): void {
+  #siftUp(timer: T, from: number): void {
     let slot = from;
     while (slot > 0) {
-      const above = (slot - 1) >> 1;
-      const other = this.#timers[above]!;
-      if (other.ringMs <= timer.ringMs) break;
+      const parent = (slot - 1) >> 1;
+      const other = this.#timers[parent]!;
+      if (other.fireMs <= timer.fireMs) break;
       this.#place(other, slot);
-      slot = above;
+      slot = parent;
     }
     this.#place(timer, slot);
   }
 
   /** Sifts a timer down from the free slot `from`. */
-  #sink(timer: T, from: number): void {
+  #siftDown(timer: T, from: number): void {
     const count = this.#timers.length;
     let slot = from;
     for (;;) {
-      let below = slot * 2 + 1;
-      if (below >= count) break;
-      const right = below + 1;
-      if (right < count && this.#timers[right]!.ringMs < this.#timers[below]!.ringMs) below = right;
-      const other = this.#timers[below]!;
-      if (other.ringMs >= timer.ringMs) break;
+      let child = slot * 2 + 1;
+      if (child >= count) break;
+      const right = child + 1;
+      if (right < count && this.#timers[right]!.fireMs < this.#timers[child]!.fireMs) child = right;
+      const other = this.#timers[child]!;
+      if (other.fireMs >= timer.fireMs) break;
       this.#place(other, slot);
-      slot = below;
+      slot = child;
     }
     this.#place(timer, slot);
   }

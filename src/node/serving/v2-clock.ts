@@ -38,7 +38,7 @@ export class V2Clock {
   /** The wall clock's offset from the v2 time. */
   #wallGapMs = 0;
   /** The last applied timestamp. */
-  #heard: V2Time | undefined = undefined;
+  #lastApplied: V2Time | undefined = undefined;
   /** The last term in which this member issued a timestamp. */
   #ledTerm: Term = 0;
 
@@ -56,8 +56,8 @@ export class V2Clock {
   follow(): void {
     const { store, clock, raft } = this.#options;
     const time = store.v2.time();
-    if (time === this.#heard || time.clockMs === 0) return;
-    this.#heard = time;
+    if (time === this.#lastApplied || time.clockMs === 0) return;
+    this.#lastApplied = time;
     // This member's own timestamps add no information.
     if (this.#ledTerm === raft.term) return;
     this.#baseMs = time.clockMs;

@@ -58,7 +58,7 @@ export class V2Expiry {
     if (store.v2.isRemoving()) return TICK_MS;
     const nextMs = store.v2.nextExpirationMs();
     if (nextMs === NEVER_MS) return NEVER_MS;
-    const saidMs = store.v2.time().clockMs + LEASE_CHECKPOINT_SECONDS * 1_000;
-    return Math.min(nextMs + 1, saidMs) - time.now().clockMs;
+    const checkpointMs = store.v2.time().clockMs + LEASE_CHECKPOINT_SECONDS * 1_000;
+    return Math.min(nextMs + 1, checkpointMs) - time.now().clockMs;
   }
 }

@@ -16,7 +16,7 @@ import { assert } from '../../assert.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
 import { applyCommand } from '../applying/apply-command.ts';
-import { isHeldUp } from '../applying/held-by-deletion.ts';
+import { isBlockedByDeletion } from '../applying/held-by-deletion.ts';
 import { configurationAsOf, createConfigurations } from '../raft/configurations.ts';
 import type { Recovered } from '../wal/recover.ts';
 
@@ -40,7 +40,7 @@ function isAlone(id: NodeId, { voters, outgoing, learners }: Configuration): boo
  * Applies the whole log, adds `count` to the revision, compacts, and flushes.
  *
  * @param forced a synced log that ends with the forced configuration, so all of it will commit
- * @throws StoreError, StoreDamage (as rejection)
+ * @throws StoreError, StoreCorruption (as rejection)
  */
 export async function bumpRevision(forced: Recovered, store: Store, count: number): Promise<void> {
   const { snapshot, entries } = forced;
@@ -51,7 +51,7 @@ export async function bumpRevision(forced: Recovered, store: Store, count: numbe
     if (index <= store.applied().index) continue;
     const command = type === EntryType.Command ? decodeCommand(data) : undefined;
     if (command !== undefined) {
-      await finishDeletions(store, () => isHeldUp(store, command));
+      await finishDeletions(store, () => isBlockedByDeletion(store, command));
       applyCommand(store, command);
     }
     store.setApplied({ index, term, configuration: configurationAsOf(placed, index) });
@@ -68,7 +68,7 @@ export async function bumpRevision(forced: Recovered, store: Store, count: numbe
 async function finishDeletions(store: Store, isNeeded: () => boolean): Promise<void> {
   while (store.deletions.count() > 0 && isNeeded()) {
     store.deletions.step();
-    store.deletions.takeEnded();
+    store.deletions.takeFinished();
     if (store.isHalted() || store.unflushedBytes() >= FLUSH_BYTES) await flush(store);
   }
 }
@@ -76,5 +76,5 @@ async function finishDeletions(store: Store, isNeeded: () => boolean): Promise<v
 /** A store that has found corruption skips its flushes; here that must stop the start. */
 async function flush(store: Store): Promise<void> {
   await store.flush();
-  if (store.isHalted()) throw store.damage();
+  if (store.isHalted()) throw store.corruption();
 }

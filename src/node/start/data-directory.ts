@@ -28,13 +28,13 @@ import {
   PROMISE_MS_MAX,
 } from '../../../include/node.ts';
 import { type DirectoryLock, lockDirectory } from '../disk/directory-lock.ts';
-import type { IncarnationKeeper, OwnIncarnation } from '../incarnation/own-incarnation.ts';
+import type { IncarnationStorage, OwnIncarnation } from '../incarnation/own-incarnation.ts';
 import {
   DIRECTORY_MODE,
   hasFiles,
   makeDirectory,
-  unusable,
-  writeWhole,
+  unusableFault,
+  writeFileAtomically,
 } from './directory-files.ts';
 import {
   asideName,
@@ -53,7 +53,7 @@ export type DataDirectoryOptions = {
 };
 
 /** A data directory in use by this thread. */
-export type DataDirectory = IncarnationKeeper & {
+export type DataDirectory = IncarnationStorage & {
   readonly path: string;
   /** See DataDirectoryOptions; undefined unless the cluster was restored. */
   readonly bornId?: bigint | undefined;
@@ -68,7 +68,7 @@ export type DataDirectory = IncarnationKeeper & {
   /** For how long an earlier run may have promised not to elect another leader, or 0. */
   readonly promisedMs: number;
   /** Persists that duration; 0 removes it. Synchronous. Does nothing after `close`. */
-  readonly notePromise: (promisedMs: number) => void;
+  readonly savePromise: (promisedMs: number) => void;
   /** Writes the identity file if needed. Call it once the WAL and the store exist. Synchronous. */
   readonly confirm: () => void;
   /**
@@ -103,13 +103,13 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
   let lock: DirectoryLock | undefined;
   try {
     makeDirectory(path);
-    const isOpenToOthers = !closeToOthers(path);
+    const isOpenToOthers = !restrictToOwner(path);
     lock = await lockDirectory(path);
     return { ...openLocked(path, options, lock), isOpenToOthers };
   } catch (error) {
     await lock?.release();
     if (error instanceof NodeFault) throw error;
-    throw unusable(path, error);
+    throw unusableFault(path, error);
   }
 }
 
@@ -126,14 +126,14 @@ function openLocked(
   let file = readIncarnationFile(path);
   if (file?.moving !== undefined) moveAside(path, file.moving);
   makeDirectory(walPath);
-  let isFree = false;
+  let isUnlocked = false;
   const writeIdentity = (): void => {
     const text = identityText(known ?? options, holdsIncarnations);
-    if (text !== written) writeWhole(path, IDENTITY_NAME, text);
+    if (text !== written) writeFileAtomically(path, IDENTITY_NAME, text);
     written = text;
   };
-  const note = (own: OwnIncarnation, moving: string | undefined): void => {
-    if (!isFree) writeIncarnationFile(path, { own, moving });
+  const save = (own: OwnIncarnation, moving: string | undefined): void => {
+    if (!isUnlocked) writeIncarnationFile(path, { own, moving });
     file = { own, moving };
   };
   return {
@@ -144,31 +144,31 @@ function openLocked(
     isNew: file?.moving !== undefined || (known === undefined && !hasFiles(storePath)),
     holdsIncarnations,
     promisedMs: readPromise(path),
-    notePromise: (promisedMs) => {
-      if (!isFree) writePromise(path, promisedMs);
+    savePromise: (promisedMs) => {
+      if (!isUnlocked) writePromise(path, promisedMs);
     },
     incarnation: () => file?.own,
-    noteIncarnation: (own) => note(own, file?.moving),
-    noteFormat: (holds) => {
+    saveIncarnation: (own) => save(own, file?.moving),
+    saveFormat: (holds) => {
       holdsIncarnations = holds;
       try {
-        if (!isFree && written !== undefined) writeIdentity();
+        if (!isUnlocked && written !== undefined) writeIdentity();
       } catch {
         // The next call tries again. Until then an older release refuses with a vaguer message.
       }
     },
     confirm: () => {
       writeIdentity();
-      if (file?.moving !== undefined) note(file.own, undefined);
+      if (file?.moving !== undefined) save(file.own, undefined);
     },
     setAside: (replacement, wallMs) => {
       const name = asideName(wallMs);
-      note(replacement, name);
+      save(replacement, name);
       moveAside(path, name);
       return join(path, name);
     },
     close: () => {
-      isFree = true;
+      isUnlocked = true;
       return lock.release();
     },
   };
@@ -176,7 +176,7 @@ function openLocked(
 
 /** Replaces the identity of a directory that the caller holds. @throws NodeFault */
 export function rewriteIdentity({ path }: DataDirectory, identity: Identity): void {
-  writeWhole(path, IDENTITY_NAME, identityText(identity, false));
+  writeFileAtomically(path, IDENTITY_NAME, identityText(identity, false));
 }
 
 /**
@@ -191,7 +191,7 @@ export function readIdentity(path: string): Identity | undefined {
   } catch (error) {
     if (error instanceof NodeFault) throw error;
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
-    throw unusable(path, error);
+    throw unusableFault(path, error);
   }
 }
 
@@ -201,7 +201,7 @@ export function readIdentity(path: string): Identity | undefined {
  *
  * @returns whether only the owner has access now
  */
-function closeToOthers(path: string): boolean {
+function restrictToOwner(path: string): boolean {
   const isClosed = (): boolean => (fs.statSync(path).mode & 0o077) === 0;
   if (isClosed() || hasFiles(path)) return isClosed();
   try {
@@ -255,7 +255,7 @@ function readPromise(path: string): number {
 }
 
 function writePromise(path: string, promisedMs: number): void {
-  if (promisedMs > 0) writeWhole(path, PROMISE_NAME, `${promisedMs}\n`);
+  if (promisedMs > 0) writeFileAtomically(path, PROMISE_NAME, `${promisedMs}\n`);
   else removePromise(path);
 }
 
@@ -284,6 +284,6 @@ function clusterName(id: bigint): string {
   return id.toString(16).padStart(16, '0');
 }
 
-function nameOf(who: { clusterId: bigint; nodeId: NodeId }): string {
-  return `node ${who.nodeId} of cluster ${clusterName(who.clusterId)}`;
+function nameOf(owner: { clusterId: bigint; nodeId: NodeId }): string {
+  return `node ${owner.nodeId} of cluster ${clusterName(owner.clusterId)}`;
 }

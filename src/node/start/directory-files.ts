@@ -25,7 +25,7 @@ export function hasFiles(path: string): boolean {
 }
 
 /** Writes a file atomically and durably: to a temporary name, then renamed, syncing each step. */
-export function writeWhole(path: string, name: string, text: string): void {
+export function writeFileAtomically(path: string, name: string, text: string): void {
   const draft = join(path, `${name}.tmp`);
   try {
     const file = fs.openSync(draft, 'w', FILE_MODE);
@@ -38,7 +38,7 @@ export function writeWhole(path: string, name: string, text: string): void {
     fs.renameSync(draft, join(path, name));
     syncDirectory(path);
   } catch (error) {
-    throw unusable(path, error);
+    throw unusableFault(path, error);
   }
 }
 
@@ -53,11 +53,15 @@ export function syncDirectory(path: string): void {
 }
 
 /** Returns the fault for a system error in a data directory. */
-export function unusable(path: string, cause: unknown): NodeFault {
-  const why = cause instanceof Error ? cause.message : String(cause);
-  return new NodeFault(FaultKind.DirectoryUnusable, `the data directory cannot be used: ${why}`, {
-    path,
-    remedy: 'give --data-dir a directory that this user may make and write to',
-    cause,
-  });
+export function unusableFault(path: string, cause: unknown): NodeFault {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  return new NodeFault(
+    FaultKind.DirectoryUnusable,
+    `the data directory cannot be used: ${reason}`,
+    {
+      path,
+      remedy: 'give --data-dir a directory that this user may make and write to',
+      cause,
+    },
+  );
 }

@@ -23,7 +23,7 @@ import {
 } from '../../../include/node.ts';
 import { encodeConfiguration, withoutIncarnations } from '../../configuration.ts';
 import { recordOf } from '../peers/roster.ts';
-import { createConfigurations, newestOf } from '../raft/configurations.ts';
+import { createConfigurations, latestConfiguration } from '../raft/configurations.ts';
 import type { Recovered } from '../wal/recover.ts';
 import type { Wal } from '../wal/wal.ts';
 import { lastTermOf } from './usable-term.ts';
@@ -50,7 +50,7 @@ export function forceNewCluster(
 ): Recovered {
   const { snapshot, entries } = recovered;
   const placed = createConfigurations(snapshot.index, snapshot.configuration, entries);
-  const { configuration } = newestOf(placed);
+  const { configuration } = latestConfiguration(placed);
   const roster = configuration.roster ?? known;
   const self = recordOf(roster, id);
   if (self === undefined) {
@@ -64,11 +64,11 @@ export function forceNewCluster(
     roster: { nextId: roster.nextId, members: [{ ...self, goal: MemberGoal.Voter }] },
   };
   const data = encodeConfiguration(alone);
-  const isSpent = recovered.hardState.term >= TERM_USABLE_MAX;
+  const isTermExhausted = recovered.hardState.term >= TERM_USABLE_MAX;
   const isAlone = data.equals(encodeConfiguration(withoutIncarnations(configuration)));
-  if (isAlone && !isSpent && !isAlwaysWritten) return recovered;
+  if (isAlone && !isTermExhausted && !isAlwaysWritten) return recovered;
 
-  const term = (isSpent ? lastTermOf(recovered) : recovered.hardState.term) + 1;
+  const term = (isTermExhausted ? lastTermOf(recovered) : recovered.hardState.term) + 1;
   if (term > TERM_USABLE_MAX) {
     const what = `the last entry is of term ${term - 1}, near the largest`;
     const remedy = 'make a new cluster of a backup: kvorum snapshot restore';
@@ -77,6 +77,6 @@ export function forceNewCluster(
   const index = snapshot.index + entries.length + 1;
   const entry: Entry = { index, term, type: EntryType.Configuration, data };
   const hardState: HardState = { ...recovered.hardState, term, vote: NO_NODE };
-  wal.startOver(hardState, [entry]);
+  wal.appendForced(hardState, [entry]);
   return { ...recovered, hardState, entries: [...entries, entry] };
 }

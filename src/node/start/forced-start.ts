@@ -8,10 +8,10 @@ import type { Recovered } from '../wal/recover.ts';
 import type { Wal } from '../wal/wal.ts';
 import { bumpRevision, isBumped } from './bump-revision.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
-import { refuseNewer, refuseRemoved, type Starting } from './refused-starts.ts';
+import { checkClusterVersion, checkNotRemoved, type StartingNode } from './refused-starts.ts';
 
 /** The options of the node that a forced start uses. */
-export type ForcedStartOptions = Starting & {
+export type ForcedStartOptions = StartingNode & {
   readonly cluster: ClusterConfig;
   readonly bumpRevision?: number;
   readonly log: Log;
@@ -22,7 +22,7 @@ export type ForcedStartOptions = Starting & {
  *
  * @returns the log's new content. Undefined after a bump: the WAL is then closed, and the caller
  * must reopen it and the store.
- * @throws NodeFault, StoreError, StoreDamage (as rejection)
+ * @throws NodeFault, StoreError, StoreCorruption (as rejection)
  */
 export async function startForced(
   options: ForcedStartOptions,
@@ -38,8 +38,8 @@ export async function startForced(
     else if (forced !== recovered) warnOfReuse(log);
     return forced;
   }
-  refuseRemoved(options, store);
-  refuseNewer(options, store);
+  checkNotRemoved(options, store);
+  checkClusterVersion(options, store);
   const forced = forceNewCluster({ ...survivor, isAlwaysWritten: true }, recovered, wal);
   // Uncommitted entries may be applied only once the forced configuration is synced.
   await new Promise<void>((resolve) => wal.close(resolve));

@@ -14,7 +14,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
 import type { OwnIncarnation } from '../incarnation/own-incarnation.ts';
-import { hasFiles, makeDirectory, syncDirectory, writeWhole } from './directory-files.ts';
+import { hasFiles, makeDirectory, syncDirectory, writeFileAtomically } from './directory-files.ts';
 
 /** The content of the file. */
 export type IncarnationFile = {
@@ -48,7 +48,7 @@ export function writeIncarnationFile(path: string, { own, moving }: IncarnationF
     `upgraded ${own.isUpgraded ? 'yes' : 'no'}`,
     ...(moving === undefined ? [] : [`moving ${moving}`]),
   ];
-  writeWhole(path, NAME, `${lines.join('\n')}\n`);
+  writeFileAtomically(path, NAME, `${lines.join('\n')}\n`);
 }
 
 /** Returns the name of the subdirectory for data that is moved aside at a time. */
@@ -68,7 +68,7 @@ export function moveAside(path: string, name: string): void {
     makeDirectory(target);
     const identity = join(path, 'identity');
     if (fs.existsSync(identity) && !fs.existsSync(join(target, 'identity'))) {
-      writeWhole(target, 'identity', fs.readFileSync(identity, 'utf8'));
+      writeFileAtomically(target, 'identity', fs.readFileSync(identity, 'utf8'));
     }
     for (const part of ['store', 'wal']) {
       const isDue = hasFiles(join(path, part)) && !fs.existsSync(join(target, part));
@@ -77,9 +77,9 @@ export function moveAside(path: string, name: string): void {
     syncDirectory(target);
     syncDirectory(path);
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const reason = cause instanceof Error ? cause.message : String(cause);
     const remedy = 'move the files in wal/ and store/ elsewhere, then start with the same flags';
-    const what = `the old data cannot be moved aside: ${why}`;
+    const what = `the old data cannot be moved aside: ${reason}`;
     throw new NodeFault(FaultKind.DirectoryUnusable, what, { path, remedy, cause });
   }
 }

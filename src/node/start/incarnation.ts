@@ -9,7 +9,7 @@ import {
 } from '../../../include/node.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Random } from '../../random.ts';
-import { drawIncarnation } from '../incarnation/own-incarnation.ts';
+import { generateIncarnation } from '../incarnation/own-incarnation.ts';
 import { firstConfiguration } from '../peers/roster.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
@@ -29,7 +29,7 @@ export type IncarnationOptions = {
  *
  * @throws NodeFault DirectoryUnusable
  */
-export function settleIncarnation(
+export function ensureIncarnation(
   directory: DataDirectory,
   random: Random,
   { forcesNewCluster = false, hasRunBefore = false }: IncarnationOptions,
@@ -38,10 +38,10 @@ export function settleIncarnation(
   const isReplacement = own?.isRejoining === true || (directory.isNew && hasRunBefore);
   const isRejoining = isReplacement && !forcesNewCluster;
   if (own === undefined || directory.isNew) {
-    const incarnation = drawIncarnation(random);
-    directory.noteIncarnation({ incarnation, isRejoining, isUpgraded: !directory.isNew });
+    const incarnation = generateIncarnation(random);
+    directory.saveIncarnation({ incarnation, isRejoining, isUpgraded: !directory.isNew });
   } else if (isRejoining !== own.isRejoining) {
-    directory.noteIncarnation({ ...own, isRejoining });
+    directory.saveIncarnation({ ...own, isRejoining });
   }
 }
 
@@ -49,7 +49,7 @@ export function settleIncarnation(
 export function forgetEmptyUpgrade(directory: DataDirectory, wal: Wal): void {
   const own = directory.incarnation();
   if (own?.isUpgraded && wal.lastIndex === 0)
-    directory.noteIncarnation({ ...own, isUpgraded: false });
+    directory.saveIncarnation({ ...own, isUpgraded: false });
 }
 
 /** Returns whether a start failed on a corrupt or missing WAL that other members can replace. */
@@ -80,5 +80,5 @@ export function planRollback(raft: Raft, store: Store, wal: Wal): (() => void) |
   if (found.length === 0) return () => {};
   const isCut = found.every(({ index }) => index <= applied.index);
   if (!isCut || applied.index < wal.baseIndex || applied.index > wal.lastIndex) return undefined;
-  return () => void wal.cutBefore(applied);
+  return () => void wal.markCompacted(applied);
 }

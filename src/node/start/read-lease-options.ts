@@ -24,13 +24,13 @@ export type LeaseSettings = {
 /** Returns the read lease options, and persists the longest promise. @throws NodeFault */
 export function readLeaseOptions(
   { reads = 'quorum', heartbeatMs = HEARTBEAT_MS, clock }: LeaseSettings,
-  directory: Pick<DataDirectory, 'promisedMs' | 'notePromise'>,
+  directory: Pick<DataDirectory, 'promisedMs' | 'savePromise'>,
 ): ReadLeaseOptions {
   const leaseMs = LEASE_HEARTBEATS * heartbeatMs;
   const promiseMs = reads === 'lease' ? Math.ceil(leaseMs * CLOCK_RATIO_MAX) : 0;
   const { promisedMs: boundMs } = directory;
-  if (promiseMs > boundMs) directory.notePromise(promiseMs);
+  if (promiseMs > boundMs) directory.savePromise(promiseMs);
   // This run makes no promises, so remove the file once the earlier promise has expired.
-  if (promiseMs === 0 && boundMs > 0) clock.after(boundMs, () => directory.notePromise(0));
+  if (promiseMs === 0 && boundMs > 0) clock.after(boundMs, () => directory.savePromise(0));
   return { promiseMs, nowMs: clock.nowMs(), boundMs };
 }

@@ -6,20 +6,20 @@ import type { Store } from '../../kvstore/store.ts';
 import { wasRemoved } from '../peers/roster.ts';
 
 /** The node that is about to start. */
-export type Starting = {
+export type StartingNode = {
   readonly id: NodeId;
   readonly dataDir: string;
   readonly protocolVersion?: number;
 };
 
 /** @throws NodeFault if the applied configuration shows that the node was removed */
-export function refuseRemoved(options: Starting, store: Store): void {
+export function checkNotRemoved(options: StartingNode, store: Store): void {
   if (wasRemoved(store.applied().configuration, options.id)) throw removedFault(options);
 }
 
 /** @throws NodeFault if the cluster version is newer than the node's protocol version */
-export function refuseNewer(
-  { protocolVersion = PROTOCOL_VERSION, dataDir }: Starting,
+export function checkClusterVersion(
+  { protocolVersion = PROTOCOL_VERSION, dataDir }: StartingNode,
   store: Store,
 ): void {
   const version = store.clusterVersion();
@@ -30,7 +30,7 @@ export function refuseNewer(
 }
 
 /** Returns the fault for a removed member, used both at start-up and while it runs. */
-export function removedFault({ id, dataDir }: Starting): NodeFault {
+export function removedFault({ id, dataDir }: StartingNode): NodeFault {
   return new NodeFault(FaultKind.MemberRemoved, `node ${id} was removed from the cluster`, {
     path: dataDir,
     remedy: 'delete the directory; to bring the machine back, join it as a new member',

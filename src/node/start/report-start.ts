@@ -6,7 +6,7 @@ import type { Recovered } from '../wal/recover.ts';
 import type { DataDirectory } from './data-directory.ts';
 
 /** The state that a node found at start-up. */
-export type Found = {
+export type StartState = {
   readonly directory: Pick<DataDirectory, 'path' | 'isOpenToOthers'>;
   readonly recovered: Recovered;
   readonly store: Pick<Store, 'revision'>;
@@ -16,7 +16,7 @@ export type Found = {
 export function reportStart(
   log: Log,
   place: { readonly address: string; readonly port: number },
-  { recovered, store, directory }: Found,
+  { recovered, store, directory }: StartState,
   tookMs: number,
 ): void {
   if (recovered.torn !== undefined) {

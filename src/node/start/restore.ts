@@ -26,9 +26,9 @@ import {
   type RestoredStore,
   restoreStore,
 } from '../../kvstore/snapshots/restore.ts';
-import { createRandom, drawSeed } from '../../random.ts';
+import { createRandom, generateSeed } from '../../random.ts';
 import { createSystemDisk } from '../disk/disk.ts';
-import { drawIncarnation, drawReplacement } from '../incarnation/own-incarnation.ts';
+import { generateIncarnation, generateReplacement } from '../incarnation/own-incarnation.ts';
 import { openWal } from '../wal/wal.ts';
 import {
   type DataDirectory,
@@ -92,7 +92,10 @@ export async function adoptRestoredCluster(
   const directory = await openDataDirectory({ path, nodeId, clusterId: bornId });
   try {
     // The log's segments carry the cluster id, so the log must start again.
-    directory.setAside(drawReplacement(createRandom(drawSeed())), createSystemClock().wallMs());
+    directory.setAside(
+      generateReplacement(createRandom(generateSeed())),
+      createSystemClock().wallMs(),
+    );
     rewriteIdentity(directory, { nodeId, clusterId, bornId });
   } finally {
     await directory.close();
@@ -106,7 +109,7 @@ export async function adoptRestoredCluster(
  */
 export async function restoreDirectory(options: RestoreOptions): Promise<RestoredStore> {
   const path = resolve(options.dataDir);
-  refuseUsed(path);
+  checkEmpty(path);
   const draft = `${path}.restoring`;
   fs.rmSync(draft, { recursive: true, force: true });
   try {
@@ -132,8 +135,8 @@ async function fill(path: string, options: RestoreOptions): Promise<RestoredStor
     if (options.origin !== undefined) {
       fs.writeFileSync(join(path, ORIGIN_NAME), options.origin, { mode: 0o600, flush: true });
     }
-    const incarnation = drawIncarnation(createRandom(drawSeed()));
-    directory.noteIncarnation({ incarnation, isRejoining: false, isUpgraded: false });
+    const incarnation = generateIncarnation(createRandom(generateSeed()));
+    directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: false });
     directory.confirm();
     return restored;
   } finally {
@@ -152,7 +155,7 @@ async function beginLog(
       ...{ clusterId, nodeId, directory, disk: createSystemDisk() },
       mayCreate: true,
       initial: applied,
-      randomBelow: createRandom(drawSeed()).below,
+      randomBelow: createRandom(generateSeed()).below,
       onSynced: () => {},
       onFatal: reject,
     });
@@ -161,7 +164,7 @@ async function beginLog(
   });
 }
 
-function refuseUsed(path: string): void {
+function checkEmpty(path: string): void {
   if (!fs.existsSync(path)) return;
   if (fs.statSync(path).isDirectory() && fs.readdirSync(path).length === 0) return;
   throw new NodeFault(FaultKind.DirectoryUnusable, 'it is not an empty directory', {

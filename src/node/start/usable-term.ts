@@ -13,7 +13,7 @@ export function lastTermOf({ entries, snapshot }: Recovered): Term {
 }
 
 /** @throws NodeFault TermSpent */
-export function refuseSpentTerm(recovered: Recovered, path: string): void {
+export function checkTermUsable(recovered: Recovered, path: string): void {
   const term = Math.max(recovered.hardState.term, lastTermOf(recovered));
   if (term <= TERM_USABLE_MAX) return;
   const what = `term ${term} is near the largest, no election can go on from there`;

@@ -10,7 +10,7 @@ import {
   type Alarm,
   AlarmAction,
   AlarmKind,
-  type StoreDamage,
+  type StoreCorruption,
 } from '../../../include/kvstore.ts';
 import type { Log, LogFields } from '../../../include/log.ts';
 import { DEADLINE_CHECK_MS, type LogIndex, NO_NODE, Role } from '../../../include/node.ts';
@@ -23,14 +23,14 @@ import type * as core from '../raft/raft.ts';
 import type { Proposer } from '../requests/proposer.ts';
 
 /** Milliseconds before retrying an alarm that has not been applied yet. */
-const RAISE_AGAIN_MS = 1_000;
+const RAISE_RETRY_MS = 1_000;
 
 /** What Alarms needs from its member. */
 export type AlarmsOptions = {
   readonly raft: core.Raft;
   readonly store: Pick<
     Store,
-    'alarms' | 'size' | 'damage' | 'isHalted' | 'applied' | 'durableApplied' | 'unflushedBytes'
+    'alarms' | 'size' | 'corruption' | 'isHalted' | 'applied' | 'durableApplied' | 'unflushedBytes'
   >;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
@@ -49,9 +49,9 @@ export class Alarms {
   /** The applied index at which the store was first found over its quota, or -1. */
   #overIndex: LogIndex = -1;
   #raisedMs = Number.NEGATIVE_INFINITY;
-  #damageRaisedMs = Number.NEGATIVE_INFINITY;
+  #corruptionRaisedMs = Number.NEGATIVE_INFINITY;
   /** The corruption that was last logged. */
-  #toldDamage: StoreDamage | undefined;
+  #loggedCorruption: StoreCorruption | undefined;
   /** The alarms that were last logged as raised. */
   #logged: ReadonlyMap<string, Alarm> = new Map();
 
@@ -62,7 +62,9 @@ export class Alarms {
   /** Whether this member's data is known to be corrupt. */
   get isCorrupt(): boolean {
     const { raft } = this.#options;
-    return this.#isWrong() || this.#isRaised({ nodeId: raft.id, kind: AlarmKind.Corrupt });
+    return (
+      this.#hasDetectedCorruption() || this.#isRaised({ nodeId: raft.id, kind: AlarmKind.Corrupt })
+    );
   }
 
   /** The raised alarms, plus this member's own corruption even if that is not replicated yet. */
@@ -70,7 +72,7 @@ export class Alarms {
     const { raft, store } = this.#options;
     const own = { nodeId: raft.id, kind: AlarmKind.Corrupt };
     const raised = store.alarms();
-    return !this.#isWrong() || this.#isRaised(own) ? raised : [...raised, own];
+    return !this.#hasDetectedCorruption() || this.#isRaised(own) ? raised : [...raised, own];
   }
 
   /** Periodically checks the quota, and raises and logs alarms. */
@@ -80,7 +82,7 @@ export class Alarms {
     this.#measuredMs = nowMs;
     this.#measure(nowMs);
     this.#logChanges();
-    this.#tellDamage(nowMs);
+    this.#reportCorruption(nowMs);
     this.#disarmRemoved();
   }
 
@@ -104,7 +106,7 @@ export class Alarms {
     // Removed data counts until it is flushed, so wait for that before raising the alarm again.
     if (this.#overIndex < 0) this.#overIndex = index;
     if (store.durableApplied() < this.#overIndex) return;
-    if (nowMs - this.#raisedMs < RAISE_AGAIN_MS) return;
+    if (nowMs - this.#raisedMs < RAISE_RETRY_MS) return;
     this.#raisedMs = nowMs;
     this.raise(alarm);
   }
@@ -134,17 +136,17 @@ export class Alarms {
   }
 
   /** Reports corruption until the alarm is applied. A halted store never applies it. */
-  #tellDamage(nowMs: number): void {
+  #reportCorruption(nowMs: number): void {
     const { store, raft, log } = this.#options;
-    const damage = store.damage();
-    if (damage !== undefined && damage !== this.#toldDamage) {
+    const damage = store.corruption();
+    if (damage !== undefined && damage !== this.#loggedCorruption) {
       log.error('store damaged', { reason: damage.message, isHalted: store.isHalted() });
     }
-    this.#toldDamage = damage;
+    this.#loggedCorruption = damage;
     const alarm = { nodeId: raft.id, kind: AlarmKind.Corrupt };
-    if (!this.#isWrong() || this.#isRaised(alarm)) return;
-    if (nowMs - this.#damageRaisedMs < RAISE_AGAIN_MS) return;
-    this.#damageRaisedMs = nowMs;
+    if (!this.#hasDetectedCorruption() || this.#isRaised(alarm)) return;
+    if (nowMs - this.#corruptionRaisedMs < RAISE_RETRY_MS) return;
+    this.#corruptionRaisedMs = nowMs;
     this.raise(alarm);
   }
 
@@ -158,9 +160,9 @@ export class Alarms {
   }
 
   /** Returns whether this member has itself detected store corruption or a diverged log. */
-  #isWrong(): boolean {
+  #hasDetectedCorruption(): boolean {
     const { store, raft } = this.#options;
-    return store.damage() !== undefined || raft.isContradicted;
+    return store.corruption() !== undefined || raft.isContradicted;
   }
 
   #isRaised({ nodeId, kind }: Alarm): boolean {

@@ -15,7 +15,7 @@ import type { AutoCompaction } from '../../../include/node.ts';
 const HOUR_MS = 3_600_000;
 
 /** Revision samples per compaction interval. */
-const NOTES = 10;
+const SAMPLES_PER_INTERVAL = 10;
 
 /** Milliseconds between compactions in revision mode. */
 const REVISION_INTERVAL_MS = 300_000;
@@ -36,10 +36,10 @@ export class AutoCompactor {
   readonly #options: AutoCompactorOptions;
   /** Milliseconds between compactions. `#lookMs` is the time between samples. */
   readonly #intervalMs: number;
-  readonly #lookMs: number;
+  readonly #sampleMs: number;
   /** Sampled revisions, oldest first. Once it is full, the first is one retention period old. */
-  readonly #noted: number[] = [];
-  #nextLookMs: number;
+  readonly #samples: number[] = [];
+  #nextSampleMs: number;
   /** When the next compaction is due. */
   #dueMs: number;
 
@@ -48,39 +48,39 @@ export class AutoCompactor {
     const { policy, nowMs } = options;
     const isPeriodic = policy.mode === 'periodic';
     this.#intervalMs = isPeriodic ? Math.min(policy.retentionMs, HOUR_MS) : REVISION_INTERVAL_MS;
-    this.#lookMs = isPeriodic ? this.#intervalMs / NOTES : REVISION_INTERVAL_MS;
+    this.#sampleMs = isPeriodic ? this.#intervalMs / SAMPLES_PER_INTERVAL : REVISION_INTERVAL_MS;
     const startedMs = nowMs();
-    this.#nextLookMs = startedMs + this.#lookMs;
+    this.#nextSampleMs = startedMs + this.#sampleMs;
     this.#dueMs = startedMs + (isPeriodic ? policy.retentionMs : REVISION_INTERVAL_MS);
-    this.#note();
+    this.#sample();
   }
 
   /** Samples the revision, and proposes a compaction if one is due. */
   tick(): void {
     const { nowMs, isLeader, compact, compactRevision } = this.#options;
     const now = nowMs();
-    if (now < this.#nextLookMs) return;
-    this.#nextLookMs = now + this.#lookMs;
+    if (now < this.#nextSampleMs) return;
+    this.#nextSampleMs = now + this.#sampleMs;
     if (now >= this.#dueMs && isLeader()) {
       const target = this.#target();
       // A target that is already compacted counts as done.
       const isDone = target <= Math.max(0, compactRevision());
       if (isDone || compact(target)) this.#dueMs = now + this.#intervalMs;
     }
-    this.#note();
+    this.#sample();
   }
 
   #target(): number {
     const { policy, revision } = this.#options;
     if (policy.mode === 'revision') return Math.max(0, revision() - policy.retention);
-    return this.#noted[0] ?? 0;
+    return this.#samples[0] ?? 0;
   }
 
-  #note(): void {
+  #sample(): void {
     const { policy, revision } = this.#options;
     if (policy.mode === 'revision') return;
-    this.#noted.push(revision());
-    const notesMax = Math.floor(policy.retentionMs / this.#lookMs) + 1;
-    if (this.#noted.length > notesMax) this.#noted.shift();
+    this.#samples.push(revision());
+    const samplesMax = Math.floor(policy.retentionMs / this.#sampleMs) + 1;
+    if (this.#samples.length > samplesMax) this.#samples.shift();
   }
 }

@@ -13,7 +13,7 @@ import type { Configuration, NodeId } from '../../../include/node.ts';
  * Returns the diverged members, given the reports received so far.
  * @param reports hashes of the same revision
  */
-export function oddMembers(
+export function divergedMembers(
   { voters }: Pick<Configuration, 'voters'>,
   reports: ReadonlyMap<NodeId, HashResult>,
 ): readonly NodeId[] {
@@ -39,7 +39,7 @@ export function oddMembers(
  *
  * @param without a voter that does not count
  */
-export function isAgreed(
+export function hasMajorityHash(
   { voters }: Pick<Configuration, 'voters'>,
   reports: ReadonlyMap<NodeId, HashResult>,
   id: NodeId,
@@ -49,11 +49,11 @@ export function isAgreed(
   if (own === undefined) return false;
   const alike = voters.filter((other) => {
     const report = reports.get(other);
-    return other !== without && report?.hash === own.hash && isOfSame(report, own);
+    return other !== without && report?.hash === own.hash && isSameRevision(report, own);
   });
   return 2 * alike.length > voters.length;
 }
 
-function isOfSame(one: HashResult, other: HashResult): boolean {
+function isSameRevision(one: HashResult, other: HashResult): boolean {
   return one.revision === other.revision && one.compactRevision === other.compactRevision;
 }

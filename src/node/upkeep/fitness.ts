@@ -38,7 +38,7 @@ import {
   type OnceCommand,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
-import { isGrowth } from '../applying/full-store.ts';
+import { growsStore } from '../applying/full-store.ts';
 import { type DiskSpace, LOW_SETTLED_MS } from '../disk/disk-space.ts';
 import { chooseSuccessor } from '../peers/successor.ts';
 import type { Transport } from '../peers/transport.ts';
@@ -77,7 +77,7 @@ export type FitnessOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
   readonly transport: Pick<Transport, 'report' | 'peers'>;
-  readonly space: Pick<DiskSpace, 'isLow' | 'take' | 'tick'>;
+  readonly space: Pick<DiskSpace, 'isLow' | 'reserve' | 'tick'>;
   /** Whether a write has failed for lack of space and is being retried. */
   readonly isDiskFull: () => boolean;
   readonly isCorrupt: () => boolean;
@@ -149,18 +149,18 @@ export class Fitness {
     const isShort = this.#isShortOfSpace();
     if (
       (isShort || space.isLow) &&
-      isGrowth(command.type === FrameType.Once ? command.command : command)
+      growsStore(command.type === FrameType.Once ? command.command : command)
     ) {
       if (isShort) return ErrorCode.NoSpace;
       // Protect the reserve until a flush or a successor ends the shortage. Clients retry.
       if (this.#expectsSuccessor()) return ErrorCode.TooManyRequests;
     }
-    space.take(sizeBytes);
+    space.reserve(sizeBytes);
     return 0;
   }
 
   /** Records a peer's report. Tells a leader that cannot write whether this member could lead. */
-  hear(from: NodeId, report: FitnessReport): void {
+  handleReport(from: NodeId, report: FitnessReport): void {
     this.#shortage = undefined;
     if (isNoteworthy(report)) this.#peers.set(from, { report, ageMs: 0 });
     else this.#peers.delete(from);

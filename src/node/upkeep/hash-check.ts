@@ -17,24 +17,24 @@ import type { Clock } from '../../clock.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Raft } from '../raft/raft.ts';
-import { PATIENT } from '../requests/asker.ts';
+import { NO_FLOW_CONTROL } from '../requests/asker.ts';
 import type { LongReads } from '../requests/long-reads.ts';
 import type { Proposer } from '../requests/proposer.ts';
 import type { Alarms } from './alarms.ts';
-import { oddMembers } from './differing-members.ts';
+import { divergedMembers } from './differing-members.ts';
 
 /**
  * The fraction of the check interval that applies after a member reconnects or a new leader is
  * elected.
  */
-const EARLY_PART = 0.1;
+const EARLY_FRACTION = 0.1;
 
 /**
- * Requested checks are this many milliseconds apart, plus ASKED_AGAIN_FACTOR times the duration of
+ * Requested checks are this many milliseconds apart, plus REQUESTED_GAP_FACTOR times the duration of
  * the last local hash, because a new check cancels the hash of a slower member.
  */
-const ASKED_AGAIN_MS = 1_000;
-const ASKED_AGAIN_FACTOR = 10;
+const REQUESTED_GAP_MS = 1_000;
+const REQUESTED_GAP_FACTOR = 10;
 
 /** What a HashCheck needs from its member. */
 export type HashCheckOptions = {
@@ -51,7 +51,7 @@ export type HashCheckOptions = {
   readonly onReport: (
     index: LogIndex,
     reports: ReadonlyMap<NodeId, HashResult>,
-    odd: readonly NodeId[],
+    diverged: readonly NodeId[],
   ) => void;
   /** Milliseconds between checks; 0 for none. */
   readonly corruptCheckMs: number;
@@ -67,8 +67,8 @@ export class HashCheck {
   #isHashing = false;
   /** When this member last proposed a check, or last was not the leader. */
   #proposedMs = Number.NEGATIVE_INFINITY;
-  #isWanted = true;
-  #isAsked = false;
+  #isEarly = true;
+  #isRequested = false;
   /** Milliseconds that the last local hash took. */
   #tookMs = 0;
 
@@ -80,32 +80,32 @@ export class HashCheck {
   tick(): void {
     const { raft, clock, proposer } = this.#options;
     if (raft.role !== Role.Leader) {
-      this.#isWanted = true;
+      this.#isEarly = true;
       this.#proposedMs = clock.nowMs();
       return;
     }
     if (clock.nowMs() - this.#proposedMs < this.#dueMs || this.#isHashing) return;
     if (!proposer.propose({ type: FrameType.HashCheck })) return;
     this.#proposedMs = clock.nowMs();
-    this.#isWanted = false;
-    this.#isAsked = false;
+    this.#isEarly = false;
+    this.#isRequested = false;
   }
 
   /** Requests a check soon, even if periodic checks are disabled. */
-  ask(): void {
-    this.#isAsked = true;
+  request(): void {
+    this.#isRequested = true;
   }
 
   get #dueMs(): number {
     const { corruptCheckMs } = this.#options;
-    if (this.#isAsked) return ASKED_AGAIN_MS + ASKED_AGAIN_FACTOR * this.#tookMs;
+    if (this.#isRequested) return REQUESTED_GAP_MS + REQUESTED_GAP_FACTOR * this.#tookMs;
     if (corruptCheckMs === 0) return Number.POSITIVE_INFINITY;
-    return this.#isWanted ? corruptCheckMs * EARLY_PART : corruptCheckMs;
+    return this.#isEarly ? corruptCheckMs * EARLY_FRACTION : corruptCheckMs;
   }
 
   /** Brings the next check forward, because a member has reconnected, possibly after a restart. */
-  peerIsBack(): void {
-    this.#isWanted = true;
+  peerReconnected(): void {
+    this.#isEarly = true;
   }
 
   /** Starts hashing the store when a HashCheck entry is applied. */
@@ -115,10 +115,10 @@ export class HashCheck {
     const round: Round = { index, reports: new Map() };
     this.#round = round;
     this.#isHashing = true;
-    const reader = { ...PATIENT, isGone: () => this.#round !== round };
+    const flow = { ...NO_FLOW_CONTROL, isGone: () => this.#round !== round };
     const begin = () => store.beginHash(0);
-    longReads.add(reader, 0, begin, (result) => {
-      if (reader.isGone()) return;
+    longReads.add(flow, 0, begin, (result) => {
+      if (flow.isGone()) return;
       this.#isHashing = false;
       this.#tookMs = clock.nowMs() - beganMs;
       metrics.hashes.observe(this.#tookMs / 1_000);
@@ -127,23 +127,23 @@ export class HashCheck {
   }
 
   /** Handles a member's hash on the leader, and raises alarms for diverged members. */
-  hear(from: NodeId, { index, ...result }: HashReport): void {
+  handleReport(from: NodeId, { index, ...result }: HashReport): void {
     const { raft, store, log, alarms, onReport } = this.#options;
     const round = this.#round;
     if (raft.role !== Role.Leader || round === undefined || round.index !== index) return;
     round.reports.set(from, result);
-    const odd = oddMembers(store.applied().configuration, round.reports);
-    for (const nodeId of odd) {
+    const diverged = divergedMembers(store.applied().configuration, round.reports);
+    for (const nodeId of diverged) {
       const { revision, compactRevision, hash } = round.reports.get(nodeId)!;
       log.error('store differs from the others', { nodeId, revision, compactRevision, hash });
       alarms.raise({ nodeId, kind: AlarmKind.Corrupt });
     }
-    onReport(index, round.reports, odd);
+    onReport(index, round.reports, diverged);
   }
 
   #report(self: NodeId, body: HashReport): void {
     const { raft, transport } = this.#options;
-    if (raft.role === Role.Leader) this.hear(self, body);
+    if (raft.role === Role.Leader) this.handleReport(self, body);
     else if (raft.leader !== NO_NODE) {
       transport.report(raft.leader, { type: FrameType.HashReport, body });
     }

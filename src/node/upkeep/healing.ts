@@ -5,7 +5,7 @@
  *
  *   alarm --hash check--> trusted --snapshot--> delivered --hash check--> agrees: disarm
  *                            ^        |                        |
- *                            +--------+---- HEAL_AGAIN_MS -----+ still differs
+ *                            +--------+---- REPAIR_RETRY_MS -----+ still differs
  *
  * The leader is trusted if a majority, not counting the corrupt member, has the leader's hash. This
  * keeps corruption from spreading.
@@ -25,10 +25,10 @@ import {
 import type { Log } from '../../../include/log.ts';
 import {
   DEADLINE_CHECK_MS,
-  HEAL_AGAIN_MS,
   type LogIndex,
   type NodeId,
   ProgressState,
+  REPAIR_RETRY_MS,
   Role,
 } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
@@ -38,14 +38,14 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
 import type { Proposer } from '../requests/proposer.ts';
-import { isAgreed } from './differing-members.ts';
+import { hasMajorityHash } from './differing-members.ts';
 import type { HashCheck } from './hash-check.ts';
 
 /** The first protocol version in which a member accepts a snapshot that its log already covers. */
-const HEALS_SINCE_VERSION = 3;
+const REPAIR_SINCE_VERSION = 3;
 
 /** What Healing needs from its member. */
-export type HealingOptions = {
+export type RepairOptions = {
   readonly raft: Pick<core.Raft, 'id' | 'role' | 'configuration' | 'progress'>;
   readonly store: Pick<Store, 'applied'>;
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -53,13 +53,13 @@ export type HealingOptions = {
   readonly metrics: NodeMetrics;
   readonly transport: Pick<Transport, 'peers' | 'sendSnapshot' | 'versionOf'>;
   readonly proposer: Pick<Proposer, 'propose'>;
-  readonly check: Pick<HashCheck, 'ask'>;
+  readonly check: Pick<HashCheck, 'request'>;
   /** Returns the raised alarms, including those known only to this member. */
   readonly alarms: () => readonly ReportedAlarm[];
 };
 
 /** The member that is being repaired. */
-type Patient = {
+type RepairTarget = {
   readonly id: NodeId;
   /** A hash check has confirmed the leader's state, so it may be sent. */
   isTrusted: boolean;
@@ -67,106 +67,110 @@ type Patient = {
   /** The index of the delivered snapshot. Undefined until one is delivered. */
   deliveredIndex: LogIndex | undefined;
   /** The member's hash still differed after the snapshot. */
-  isOddStill: boolean;
+  isStillDiverged: boolean;
 };
 
 /** Repairs corrupt peers while this member is the leader. */
-export class Healing {
-  readonly #options: HealingOptions;
-  #patient: Patient | undefined;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+export class Repair {
+  readonly #options: RepairOptions;
+  #target: RepairTarget | undefined;
+  #checkedMs = Number.NEGATIVE_INFINITY;
   /** When the last repair snapshot to any member began. */
   #beganMs = Number.NEGATIVE_INFINITY;
   /** Whether the warning that a repair has to wait has been logged. */
-  #isWaitTold = false;
+  #isWaitLogged = false;
 
-  constructor(options: HealingOptions) {
+  constructor(options: RepairOptions) {
     this.#options = options;
   }
 
   /** Periodically continues the current repair, or starts one. */
   tick(): void {
     const { raft, clock, check } = this.#options;
-    if (raft.role !== Role.Leader) this.#patient = undefined;
+    if (raft.role !== Role.Leader) this.#target = undefined;
     const nowMs = clock.nowMs();
-    if (raft.role !== Role.Leader || nowMs - this.#lookedMs < DEADLINE_CHECK_MS) return;
-    this.#lookedMs = nowMs;
-    if (this.#patient?.isBeingSent === true) return;
+    if (raft.role !== Role.Leader || nowMs - this.#checkedMs < DEADLINE_CHECK_MS) return;
+    this.#checkedMs = nowMs;
+    if (this.#target?.isBeingSent === true) return;
     const corrupt = this.#corrupt();
-    const patient = this.#choose(corrupt);
-    this.#patient = patient;
-    if (patient === undefined) return;
-    const isTaken = patient.deliveredIndex !== undefined && !patient.isOddStill;
-    if (!patient.isTrusted || isTaken) check.ask();
-    else if (nowMs - this.#beganMs >= HEAL_AGAIN_MS) this.#begin(patient, nowMs, corrupt);
+    const target = this.#choose(corrupt);
+    this.#target = target;
+    if (target === undefined) return;
+    const awaitsCheck = target.deliveredIndex !== undefined && !target.isStillDiverged;
+    if (!target.isTrusted || awaitsCheck) check.request();
+    else if (nowMs - this.#beganMs >= REPAIR_RETRY_MS) this.#begin(target, nowMs, corrupt);
   }
 
   /** Restarts the repair on a reconnect: the member may have crashed before using its snapshot. */
-  peerIsBack(): void {
-    if (this.#patient?.isBeingSent === false) this.#patient = undefined;
+  peerReconnected(): void {
+    if (this.#target?.isBeingSent === false) this.#target = undefined;
   }
 
   /** Evaluates a check's hashes. The repair is done if a majority of the others agrees. */
-  judge(index: LogIndex, reports: ReadonlyMap<NodeId, HashResult>, odd: readonly NodeId[]): void {
+  evaluateHashes(
+    index: LogIndex,
+    reports: ReadonlyMap<NodeId, HashResult>,
+    diverged: readonly NodeId[],
+  ): void {
     const { raft, store, log, proposer, metrics } = this.#options;
     const { configuration } = store.applied();
-    const patient = this.#patient;
-    if (patient?.isTrusted === false) {
-      patient.isTrusted = isAgreed(configuration, reports, raft.id, patient.id);
+    const target = this.#target;
+    if (target?.isTrusted === false) {
+      target.isTrusted = hasMajorityHash(configuration, reports, raft.id, target.id);
     }
-    if (patient?.deliveredIndex === undefined || index <= patient.deliveredIndex) return;
-    patient.isOddStill = odd.includes(patient.id);
-    if (!isAgreed(configuration, reports, patient.id, patient.id)) return;
-    const alarm = { nodeId: patient.id, kind: AlarmKind.Corrupt };
+    if (target?.deliveredIndex === undefined || index <= target.deliveredIndex) return;
+    target.isStillDiverged = diverged.includes(target.id);
+    if (!hasMajorityHash(configuration, reports, target.id, target.id)) return;
+    const alarm = { nodeId: target.id, kind: AlarmKind.Corrupt };
     const body = { ...alarm, action: AlarmAction.Disarm };
     if (!proposer.propose({ type: FrameType.AlarmSet, body })) return;
-    log.info('corrupt member healed', { peer: patient.id });
-    metrics.membersHealed += 1;
-    this.#patient = undefined;
+    log.info('corrupt member healed', { peer: target.id });
+    metrics.membersRepaired += 1;
+    this.#target = undefined;
   }
 
   /** Returns the member under repair if it is still corrupt and online, or else the next one. */
-  #choose(corrupt: ReadonlySet<NodeId>): Patient | undefined {
+  #choose(corrupt: ReadonlySet<NodeId>): RepairTarget | undefined {
     const { raft } = this.#options;
-    const patient = this.#patient;
-    if (patient !== undefined && corrupt.has(patient.id) && this.#isOnline(patient.id)) {
-      return patient;
+    const target = this.#target;
+    if (target !== undefined && corrupt.has(target.id) && this.#isOnline(target.id)) {
+      return target;
     }
-    if (corrupt.size === 0) this.#isWaitTold = false;
+    if (corrupt.size === 0) this.#isWaitLogged = false;
     // A corrupt leader must never send its state to others.
     if (corrupt.has(raft.id)) return undefined;
-    const id = [...corrupt].sort((a, b) => a - b).find((each) => this.#mayTake(each));
+    const id = [...corrupt].sort((a, b) => a - b).find((each) => this.#canRepair(each));
     if (id === undefined) return undefined;
     return {
       id,
       isTrusted: false,
       isBeingSent: false,
       deliveredIndex: undefined,
-      isOddStill: false,
+      isStillDiverged: false,
     };
   }
 
-  #begin(patient: Patient, nowMs: number, corrupt: ReadonlySet<NodeId>): void {
+  #begin(target: RepairTarget, nowMs: number, corrupt: ReadonlySet<NodeId>): void {
     const { log, transport } = this.#options;
-    const { id } = patient;
+    const { id } = target;
     if (!this.#hasMajorityWithout(corrupt)) {
-      if (!this.#isWaitTold) {
+      if (!this.#isWaitLogged) {
         log.warn('corrupt member waits', { peer: id, reason: 'no majority is sound without it' });
       }
-      this.#isWaitTold = true;
-      this.#patient = undefined;
+      this.#isWaitLogged = true;
+      this.#target = undefined;
       return;
     }
-    this.#isWaitTold = false;
+    this.#isWaitLogged = false;
     this.#beganMs = nowMs;
-    patient.isBeingSent = true;
-    patient.deliveredIndex = undefined;
-    patient.isOddStill = false;
+    target.isBeingSent = true;
+    target.deliveredIndex = undefined;
+    target.isStillDiverged = false;
     log.warn('healing a corrupt member', { peer: id });
     transport.sendSnapshot(id, (isDelivered, index) => {
-      patient.isBeingSent = false;
-      if (this.#patient !== patient) return;
-      if (isDelivered) patient.deliveredIndex = index;
+      target.isBeingSent = false;
+      if (this.#target !== target) return;
+      if (isDelivered) target.deliveredIndex = index;
       const event = isDelivered ? 'corrupt member has a sound state' : 'corrupt member not healed';
       log[isDelivered ? 'info' : 'warn'](event, { peer: id, index });
     });
@@ -179,12 +183,12 @@ export class Healing {
   }
 
   /** Returns whether a peer is online, supports repair and is not already receiving a snapshot. */
-  #mayTake(id: NodeId): boolean {
+  #canRepair(id: NodeId): boolean {
     const { raft, transport } = this.#options;
     const progress = raft.progress.get(id);
     if (id === raft.id || progress === undefined || !this.#isOnline(id)) return false;
     if (progress.state === ProgressState.Snapshot) return false;
-    return transport.versionOf(id) >= HEALS_SINCE_VERSION;
+    return transport.versionOf(id) >= REPAIR_SINCE_VERSION;
   }
 
   #isOnline(id: NodeId): boolean {
@@ -196,8 +200,10 @@ export class Healing {
     const { raft } = this.#options;
     const { voters, outgoing } = raft.configuration;
     return [voters, outgoing].every((ids) => {
-      const sound = ids.filter((id) => !corrupt.has(id) && (id === raft.id || this.#isOnline(id)));
-      return ids.length === 0 || 2 * sound.length > ids.length;
+      const healthy = ids.filter(
+        (id) => !corrupt.has(id) && (id === raft.id || this.#isOnline(id)),
+      );
+      return ids.length === 0 || 2 * healthy.length > ids.length;
     });
   }
 }

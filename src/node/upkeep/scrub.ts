@@ -1,25 +1,25 @@
 /**
  * Scrubs the store: slowly verifies its whole file, to find corruption in data that no request
  * reads. The store records what the scrub finds, and Alarms reports it. This module also confirms
- * the store after STORE_PROVEN_MS, so that a later crash is not blamed on the store.
+ * the store after STORE_CONFIRM_MS, so that a later crash is not blamed on the store.
  *
  *   started --due--> scrubbing, a few leaves per tick --> done --scrubMs--> scrubbing ...
  */
 
-import { SCRUB_BEGIN, StoreDamage } from '../../../include/kvstore.ts';
+import { SCRUB_BEGIN, StoreCorruption } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
   SCRUB_BYTES_PER_SECOND,
   SCRUB_FIRST_MS,
   SCRUB_STEP_BYTES_MAX,
-  STORE_PROVEN_MS,
+  STORE_CONFIRM_MS,
 } from '../../../include/node.ts';
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 
 /** What a Scrub needs from its member. */
 export type ScrubOptions = {
-  readonly store: Pick<Store, 'scrub' | 'damage' | 'confirm'>;
+  readonly store: Pick<Store, 'scrub' | 'corruption' | 'confirm'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
   /** Milliseconds between scrubs. 0 disables them. */
@@ -41,7 +41,7 @@ export class Scrub {
   readonly #options: ScrubOptions;
   readonly #startedMs: number;
   #isConfirmed = false;
-  #place = SCRUB_BEGIN;
+  #position = SCRUB_BEGIN;
   /** When the next scrub begins, or when the current one began. */
   #beginMs: number;
   #readBytes = 0;
@@ -64,11 +64,11 @@ export class Scrub {
   tick(): void {
     const { store, clock, scrubMs } = this.#options;
     const nowMs = clock.nowMs();
-    if (!this.#isConfirmed && nowMs - this.#startedMs >= STORE_PROVEN_MS) {
+    if (!this.#isConfirmed && nowMs - this.#startedMs >= STORE_CONFIRM_MS) {
       this.#isConfirmed = true;
       void store.confirm();
     }
-    if (scrubMs === 0 || nowMs < this.#beginMs || store.damage() !== undefined) return;
+    if (scrubMs === 0 || nowMs < this.#beginMs || store.corruption() !== undefined) return;
     const dueBytes = ((nowMs - this.#beginMs) / 1_000) * SCRUB_BYTES_PER_SECOND;
     let stepBytes = Math.min(dueBytes - this.#readBytes, SCRUB_STEP_BYTES_MAX);
     while (stepBytes > 0) {
@@ -81,13 +81,13 @@ export class Scrub {
   /** Verifies one leaf page. Returns the bytes read, or 0 if there is nothing more to do now. */
   #step(): number {
     try {
-      const { next, readBytes } = this.#options.store.scrub(this.#place);
+      const { next, readBytes } = this.#options.store.scrub(this.#position);
       this.#readBytes += readBytes;
       if (next === undefined) this.#end();
-      this.#place = next ?? SCRUB_BEGIN;
+      this.#position = next ?? SCRUB_BEGIN;
       return next === undefined ? 0 : readBytes;
     } catch (cause) {
-      if (cause instanceof StoreDamage) return 0;
+      if (cause instanceof StoreCorruption) return 0;
       throw cause;
     }
   }

@@ -6,7 +6,12 @@
 
 import { AlarmAction, type ReportedAlarm } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
-import { type LogIndex, type NodeId, Role, type Upkeep } from '../../../include/node.ts';
+import {
+  type LogIndex,
+  type MaintenanceSettings,
+  type NodeId,
+  Role,
+} from '../../../include/node.ts';
 import { FrameType, type MemberReport } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -20,11 +25,11 @@ import { Alarms } from './alarms.ts';
 import { AutoCompactor } from './auto-compaction.ts';
 import { Fitness } from './fitness.ts';
 import { HashCheck } from './hash-check.ts';
-import { Healing } from './healing.ts';
+import { Repair } from './healing.ts';
 import { Scrub, type ScrubState } from './scrub.ts';
 
 /** What maintenance needs from its member. */
-export type MemberUpkeepOptions = {
+export type MemberMaintenanceOptions = {
   readonly raft: core.Raft;
   readonly store: Store;
   readonly clock: Clock;
@@ -33,7 +38,7 @@ export type MemberUpkeepOptions = {
   readonly proposer: Proposer;
   readonly transport: Transport;
   readonly longReads: LongReads;
-  readonly upkeep: Upkeep;
+  readonly maintenance: MaintenanceSettings;
   readonly space: DiskSpace;
   /** Whether a write has failed for lack of space and is being retried. */
   readonly isDiskFull: () => boolean;
@@ -42,16 +47,16 @@ export type MemberUpkeepOptions = {
 };
 
 /** The maintenance tasks of one member. */
-export class MemberUpkeep {
+export class MemberMaintenance {
   readonly fitness: Fitness;
   readonly #alarms: Alarms;
   readonly #check: HashCheck;
-  readonly #healing: Healing;
+  readonly #repair: Repair;
   readonly #compactor: AutoCompactor | undefined;
   readonly #scrub: Scrub;
 
-  constructor(options: MemberUpkeepOptions) {
-    const { quotaBytes, corruptCheckMs, autoCompaction: policy, scrubMs } = options.upkeep;
+  constructor(options: MemberMaintenanceOptions) {
+    const { quotaBytes, corruptCheckMs, autoCompaction: policy, scrubMs } = options.maintenance;
     const { raft, store, clock, proposer } = options;
     this.#alarms = new Alarms({ ...options, quotaBytes });
     this.fitness = new Fitness({ ...options, isCorrupt: () => this.#alarms.isCorrupt });
@@ -60,9 +65,9 @@ export class MemberUpkeep {
       ...options,
       alarms: this.#alarms,
       corruptCheckMs,
-      onReport: (...check) => this.#healing.judge(...check),
+      onReport: (...check) => this.#repair.evaluateHashes(...check),
     });
-    this.#healing = new Healing({
+    this.#repair = new Repair({
       ...options,
       check: this.#check,
       alarms: () => this.#alarms.known,
@@ -104,7 +109,7 @@ export class MemberUpkeep {
     this.#alarms.tick();
     this.fitness.tick();
     this.#check.tick();
-    this.#healing.tick();
+    this.#repair.tick();
     this.#compactor?.tick();
     this.#scrub.tick();
   }
@@ -115,15 +120,15 @@ export class MemberUpkeep {
   }
 
   /** Handles a peer that is reachable again. */
-  peerIsBack(): void {
-    this.#check.peerIsBack();
-    this.#healing.peerIsBack();
+  peerReconnected(): void {
+    this.#check.peerReconnected();
+    this.#repair.peerReconnected();
   }
 
   /** Handles a peer's report about itself. */
-  hear(from: NodeId, { type, body }: MemberReport): void {
-    if (type === FrameType.HashReport) this.#check.hear(from, body);
-    if (type === FrameType.Fitness) this.fitness.hear(from, body);
+  handleReport(from: NodeId, { type, body }: MemberReport): void {
+    if (type === FrameType.HashReport) this.#check.handleReport(from, body);
+    if (type === FrameType.Fitness) this.fitness.handleReport(from, body);
     if (type !== FrameType.AlarmSet || body.nodeId !== from) return;
     if (body.action === AlarmAction.Raise) this.#alarms.raise(body);
   }

@@ -12,13 +12,13 @@ import {
   WAL_BLOCK_BYTES,
 } from '../../../include/node.ts';
 import type { Disk, FileId } from '../disk/disk.ts';
-import { addMarker, allocatedAfter, createGroup, sealGroup } from './group.ts';
+import { addMarker, allocatedAfter, createGroup, finalizeGroup } from './group.ts';
 import { GroupFlag, groupBytes } from './group-header.ts';
 import { MarkerKind } from './records.ts';
 import {
-  encodeSegmentHead,
-  SEGMENT_DRAFT_NAME,
-  type SegmentHead,
+  encodeSegmentHeader,
+  SEGMENT_TEMP_NAME,
+  type SegmentHeader,
   segmentName,
 } from './segment-head.ts';
 
@@ -30,7 +30,7 @@ export type LogState = {
 };
 
 /** The initial bytes of a segment and their extent. */
-export type SegmentBeginning = {
+export type InitialContent = {
   readonly pieces: readonly Buffer[];
   /** The file offset of the next group. */
   readonly end: number;
@@ -38,55 +38,55 @@ export type SegmentBeginning = {
 };
 
 /** A segment whose initial content is synced and that has its final name. */
-export type MadeSegment = {
-  readonly head: SegmentHead;
+export type CreatedSegment = {
+  readonly head: SegmentHeader;
   readonly path: string;
   readonly file: FileId;
-  readonly beginning: SegmentBeginning;
+  readonly initialContent: InitialContent;
 };
 
 /** Creates a segment asynchronously: writes a temporary file, then renames it. */
-export function makeSegment(
+export function createSegment(
   disk: Disk,
   directory: string,
-  head: SegmentHead,
+  head: SegmentHeader,
   state: LogState,
-  done: (error: Error | null, made: MadeSegment) => void,
+  done: (error: Error | null, created: CreatedSegment) => void,
 ): void {
-  const beginning = beginSegment(head, state);
+  const initialContent = encodeInitialContent(head, state);
   const path = join(directory, segmentName(head.sequence, head.firstIndex));
-  const draft = join(directory, SEGMENT_DRAFT_NAME);
-  disk.create(draft, (createError, file) => {
-    const made: MadeSegment = { head, path, file, beginning };
-    if (createError !== null) return done(createError, made);
-    disk.write(file, beginning.pieces, 0, (writeError) => {
-      if (writeError !== null) return done(writeError, made);
-      disk.rename(draft, path, (renameError) => done(renameError, made));
+  const tempPath = join(directory, SEGMENT_TEMP_NAME);
+  disk.create(tempPath, (createError, file) => {
+    const created: CreatedSegment = { head, path, file, initialContent };
+    if (createError !== null) return done(createError, created);
+    disk.write(file, initialContent.pieces, 0, (writeError) => {
+      if (writeError !== null) return done(writeError, created);
+      disk.rename(tempPath, path, (renameError) => done(renameError, created));
     });
   });
 }
 
-/** Creates the first segment of a log at start-up. The synchronous version of makeSegment. */
-export function makeSegmentNow(
+/** Creates the first segment of a log at start-up. The synchronous version of createSegment. */
+export function createSegmentSync(
   disk: Disk,
   directory: string,
-  head: SegmentHead,
+  head: SegmentHeader,
   state: LogState,
-): MadeSegment {
-  const beginning = beginSegment(head, state);
+): CreatedSegment {
+  const initialContent = encodeInitialContent(head, state);
   const path = join(directory, segmentName(head.sequence, head.firstIndex));
-  const draft = join(directory, SEGMENT_DRAFT_NAME);
-  const file = disk.createNow(draft);
-  disk.writeNow(file, beginning.pieces, 0);
-  disk.renameNow(draft, path);
-  return { head, path, file, beginning };
+  const tempPath = join(directory, SEGMENT_TEMP_NAME);
+  const file = disk.createNow(tempPath);
+  disk.writeNow(file, initialContent.pieces, 0);
+  disk.renameNow(tempPath, path);
+  return { head, path, file, initialContent };
 }
 
-function beginSegment(head: SegmentHead, state: LogState): SegmentBeginning {
+function encodeInitialContent(head: SegmentHeader, state: LogState): InitialContent {
   const group = createGroup();
-  addMarker(group, MarkerKind.Cut, state.base);
+  addMarker(group, MarkerKind.Compaction, state.base);
   const end = WAL_BLOCK_BYTES + groupBytes(group.payloadBytes);
-  const pieces = sealGroup(group, {
+  const pieces = finalizeGroup(group, {
     group: head.firstGroup,
     flags: GroupFlag.Opening,
     hardState: state.hardState,
@@ -95,7 +95,7 @@ function beginSegment(head: SegmentHead, state: LogState): SegmentBeginning {
     allocatedBytes: 0,
   });
   return {
-    pieces: [encodeSegmentHead(head), ...pieces],
+    pieces: [encodeSegmentHeader(head), ...pieces],
     end,
     allocatedBytes: allocatedAfter(end, 0),
   };

@@ -26,9 +26,9 @@ export const GroupFlag = {
   /** The first group of a segment; it repeats the latest marker. */
   Opening: 1,
   /** The end-of-segment record; it has the same number as the next segment's first group. */
-  Sealing: 2,
+  EndOfSegment: 2,
   /** Written on a clean shutdown: everything before it was acknowledged. */
-  Closing: 4,
+  CleanShutdown: 4,
   /** This member was forced into a new single-member cluster, so the term may decrease. */
   Forced: 8,
 } as const;

@@ -2,7 +2,7 @@
  * Builds a group (one batch of WAL records) in memory. Records are encoded into chunks that are
  * passed to a single write without further copying.
  *
- * Invariants: after sealGroup, the disk owns the group until the write completes, and only then is
+ * Invariants: after finalizeGroup, the disk owns the group until the write completes, and only then is
  * it reset. Data is copied once, into a chunk. Large data is passed to the write by reference
  * instead, which is safe because entry data is immutable.
  */
@@ -29,8 +29,8 @@ export type Group = {
   /** The finished parts of the group, in order: slices of chunks, or large data by reference. */
   readonly pieces: Buffer[];
   /** The first chunk, which starts with the header and is reused after a reset. */
-  readonly home: Buffer;
-  readonly homeView: DataView;
+  readonly firstChunk: Buffer;
+  readonly firstChunkView: DataView;
   /** The chunk being filled, from `sliceStart` (not yet in `pieces`) to `used`. */
   chunk: Buffer;
   view: DataView;
@@ -44,7 +44,7 @@ export type Group = {
   /** Whether a caller is waiting for this group to be synced. */
   mustSync: boolean;
   /** This group supersedes earlier groups' entries from this index on; Infinity if none. */
-  voidFrom: LogIndex;
+  supersedesFrom: LogIndex;
   /** The log's last index after this group, or -1 if the group does not change it. */
   lastIndex: LogIndex;
   /** The latest marker in this group. */
@@ -52,7 +52,7 @@ export type Group = {
 };
 
 /** The position and header fields with which a group is written. */
-export type GroupPlace = {
+export type GroupPlacement = {
   readonly group: number;
   readonly flags: number;
   readonly hardState: HardState;
@@ -73,13 +73,13 @@ const ZEROS = Buffer.alloc(WAL_EXTEND_BYTES);
 
 /** Creates an empty group. */
 export function createGroup(): Group {
-  const home = Buffer.allocUnsafeSlow(CHUNK_BYTES);
-  const view = new DataView(home.buffer, home.byteOffset, home.length);
+  const firstChunk = Buffer.allocUnsafeSlow(CHUNK_BYTES);
+  const view = new DataView(firstChunk.buffer, firstChunk.byteOffset, firstChunk.length);
   const group: Group = {
     pieces: [],
-    home,
-    homeView: view,
-    chunk: home,
+    firstChunk,
+    firstChunkView: view,
+    chunk: firstChunk,
     view,
     sliceStart: 0,
     used: 0,
@@ -87,7 +87,7 @@ export function createGroup(): Group {
     flags: GroupFlag.None,
     ticket: 0,
     mustSync: false,
-    voidFrom: Number.POSITIVE_INFINITY,
+    supersedesFrom: Number.POSITIVE_INFINITY,
     lastIndex: -1,
     base: undefined,
   };
@@ -98,15 +98,15 @@ export function createGroup(): Group {
 /** Empties a group for reuse after it has been written. */
 export function resetGroup(group: Group): void {
   group.pieces.length = 0;
-  group.chunk = group.home;
-  group.view = group.homeView;
+  group.chunk = group.firstChunk;
+  group.view = group.firstChunkView;
   group.sliceStart = 0;
   group.used = GROUP_HEADER_BYTES;
   group.payloadBytes = 0;
   group.flags = GroupFlag.None;
   group.ticket = 0;
   group.mustSync = false;
-  group.voidFrom = Number.POSITIVE_INFINITY;
+  group.supersedesFrom = Number.POSITIVE_INFINITY;
   group.lastIndex = -1;
   group.base = undefined;
 }
@@ -118,7 +118,7 @@ export function addEntry(group: Group, entry: Entry): void {
   assert(sizeBytes <= ENTRY_DATA_BYTES_MAX, 'an entry has its limit', sizeBytes);
   const byReference = sizeBytes >= BY_REFERENCE_BYTES;
   const needed = byReference ? ENTRY_OVERHEAD_BYTES : ENTRY_OVERHEAD_BYTES + sizeBytes;
-  if (group.chunk.length - group.used < needed) takeChunk(group);
+  if (group.chunk.length - group.used < needed) allocateChunk(group);
 
   const { view, used } = group;
   view.setUint8(used, entry.type);
@@ -132,20 +132,20 @@ export function addEntry(group: Group, entry: Entry): void {
     group.pieces.push(data);
   }
   group.payloadBytes += ENTRY_OVERHEAD_BYTES + sizeBytes;
-  if (index < group.voidFrom) group.voidFrom = index;
+  if (index < group.supersedesFrom) group.supersedesFrom = index;
   group.lastIndex = index;
 }
 
 /** Adds a snapshot or compaction marker. */
 export function addMarker(group: Group, kind: MarkerKind, meta: SnapshotMeta): void {
   const bytes = encodeMarker(kind, meta);
-  if (group.chunk.length - group.used < bytes.length) takeChunk(group);
+  if (group.chunk.length - group.used < bytes.length) allocateChunk(group);
   group.chunk.set(bytes, group.used);
   group.used += bytes.length;
   group.payloadBytes += bytes.length;
   group.base = meta;
-  if (kind === MarkerKind.Anew) {
-    group.voidFrom = 0;
+  if (kind === MarkerKind.Snapshot) {
+    group.supersedesFrom = 0;
     group.lastIndex = meta.index;
   }
 }
@@ -156,7 +156,7 @@ export function addMarker(group: Group, kind: MarkerKind, meta: SnapshotMeta): v
  *
  * @returns the buffers to write; they belong to the group and are valid until it is reset
  */
-export function sealGroup(group: Group, place: GroupPlace): readonly Buffer[] {
+export function finalizeGroup(group: Group, placement: GroupPlacement): readonly Buffer[] {
   endSlice(group);
   const { pieces } = group;
   const first = pieces[0];
@@ -165,22 +165,22 @@ export function sealGroup(group: Group, place: GroupPlace): readonly Buffer[] {
   for (let slot = 1; slot < pieces.length; slot += 1) payloadCrc = crc32(pieces[slot]!, payloadCrc);
   encodeGroupHeader(
     first,
-    group.homeView,
+    group.firstChunkView,
     {
-      group: place.group,
+      group: placement.group,
       payloadBytes: group.payloadBytes,
       payloadCrc,
-      flags: place.flags,
-      hardState: place.hardState,
+      flags: placement.flags,
+      hardState: placement.hardState,
       blankSectors: countBlankSectors(pieces),
     },
-    place.offset,
-    place.salt,
+    placement.offset,
+    placement.salt,
   );
-  const groupEnd = place.offset + groupBytes(group.payloadBytes);
-  const allocated = allocatedAfter(groupEnd, place.allocatedBytes);
-  const writeEnd = allocated > place.allocatedBytes ? allocated : groupEnd;
-  addZeros(group, writeEnd - place.offset - GROUP_HEADER_BYTES - group.payloadBytes);
+  const groupEnd = placement.offset + groupBytes(group.payloadBytes);
+  const allocated = allocatedAfter(groupEnd, placement.allocatedBytes);
+  const writeEnd = allocated > placement.allocatedBytes ? allocated : groupEnd;
+  addZeros(group, writeEnd - placement.offset - GROUP_HEADER_BYTES - group.payloadBytes);
   return pieces;
 }
 
@@ -205,8 +205,8 @@ function addZeros(group: Group, zeroBytes: number): void {
     group.pieces.length === 1 &&
     zeroBytes <= Math.min(WAL_BLOCK_BYTES, CHUNK_BYTES - group.used)
   ) {
-    group.home.fill(0, group.used, group.used + zeroBytes);
-    group.pieces[0] = group.home.subarray(0, group.used + zeroBytes);
+    group.firstChunk.fill(0, group.used, group.used + zeroBytes);
+    group.pieces[0] = group.firstChunk.subarray(0, group.used + zeroBytes);
     return;
   }
   group.pieces.push(...zeroPieces(zeroBytes));
@@ -218,7 +218,7 @@ function endSlice(group: Group): void {
   group.sliceStart = group.used;
 }
 
-function takeChunk(group: Group): void {
+function allocateChunk(group: Group): void {
   endSlice(group);
   group.chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES);
   group.view = new DataView(group.chunk.buffer, group.chunk.byteOffset, CHUNK_BYTES);

@@ -9,7 +9,7 @@ import type { Disk } from '../disk/disk.ts';
 import { segmentFirstIndex } from './segment-head.ts';
 
 /** A suffix of the log. */
-export type Part = {
+export type LogSuffix = {
   /** The position of its first segment in the list of segments. */
   readonly from: number;
   /** The byte offset in that segment at which it starts. */
@@ -17,10 +17,10 @@ export type Part = {
 };
 
 /** The whole log. */
-export const WHOLE: Part = { from: 0, offset: 0 };
+export const WHOLE_LOG: LogSuffix = { from: 0, offset: 0 };
 
-/** The inputs to partsToTry. */
-export type PartOptions = {
+/** The inputs to suffixesToTry. */
+export type SuffixOptions = {
   readonly disk: Disk;
   readonly directory: string;
   /** The last entry that the store has durably applied. If omitted, the whole log is read. */
@@ -35,7 +35,10 @@ export type PartOptions = {
  *
  * @param names the segments' file names, in order
  */
-export function partsToTry(options: PartOptions, names: readonly string[]): readonly Part[] {
+export function suffixesToTry(
+  options: SuffixOptions,
+  names: readonly string[],
+): readonly LogSuffix[] {
   const { applied, readBytesMin = 0 } = options;
   if (applied === undefined) return [];
   let sizeBytes = 0;
@@ -52,7 +55,7 @@ export function partsToTry(options: PartOptions, names: readonly string[]): read
   return isWithin ? [{ from, offset }, ...segments] : segments;
 }
 
-function sizeOf({ disk, directory }: PartOptions, name: string): number {
+function sizeOf({ disk, directory }: SuffixOptions, name: string): number {
   const file = disk.openNow(join(directory, name));
   try {
     return disk.sizeNow(file);

@@ -25,8 +25,8 @@ import {
   type GroupHeader,
   groupBytes,
 } from './group-header.ts';
-import { countBlankSectors, endOfUsed, isZeros } from './sectors.ts';
-import { damaged, type SegmentHead } from './segment-head.ts';
+import { countBlankSectors, endOfNonZero, isZeros } from './sectors.ts';
+import { logCorruptFault, type SegmentHeader } from './segment-head.ts';
 
 /** Receives one group and takes ownership of `payload`. `offset` is where the group starts. */
 export type GroupVisitor = (header: GroupHeader, payload: Buffer, offset: number) => void;
@@ -43,7 +43,7 @@ export type SegmentExtent = {
   /** The number a group at `end` would have. */
   readonly nextGroup: number;
   /** Whether the segment has an end-of-segment record, which means that it has a successor. */
-  readonly isSealed: boolean;
+  readonly hasEndRecord: boolean;
 };
 
 /** Describes what follows the last valid group of the newest segment. */
@@ -51,7 +51,7 @@ export type SegmentTail = {
   /** The size of a torn group; 0 if only zeros follow. */
   readonly droppedBytes: number;
   /** True if no completed write could have left the file with this length. */
-  readonly isRagged: boolean;
+  readonly hasPartialLength: boolean;
 };
 
 /** The maximum size of a group: its last record starts below WAL_GROUP_BYTES_MAX. */
@@ -81,26 +81,26 @@ export function findGroup(bytes: Buffer, from: number, salt: number): GroupStart
  */
 export function readGroups(
   bytes: Buffer,
-  head: SegmentHead,
+  head: SegmentHeader,
   path: string,
   visit: GroupVisitor,
   start: GroupStart = { offset: WAL_BLOCK_BYTES, group: head.firstGroup },
 ): SegmentExtent {
   let { offset, group } = start;
   let lastOffset = offset;
-  let isSealed = false;
+  let hasEndRecord = false;
   for (;;) {
     const header = decodeGroupHeader(bytes, offset, head.salt);
     if (header === undefined || header.group !== group) break;
-    if ((header.flags & GroupFlag.Sealing) !== 0) {
-      isSealed = true;
+    if ((header.flags & GroupFlag.EndOfSegment) !== 0) {
+      hasEndRecord = true;
       break;
     }
     const payloadOffset = offset + GROUP_HEADER_BYTES;
     const payload = bytes.subarray(payloadOffset, payloadOffset + header.payloadBytes);
     if (payload.length < header.payloadBytes || crc32(payload) !== header.payloadCrc) break;
     const end = offset + groupBytes(header.payloadBytes);
-    refuseUsed(bytes, payloadOffset + header.payloadBytes, end, path, `group ${group}`);
+    requireZeros(bytes, payloadOffset + header.payloadBytes, end, path, `group ${group}`);
 
     // Copy the payload: entries keep views of it, which would otherwise pin the whole segment.
     visit(header, Buffer.from(payload), offset);
@@ -108,14 +108,15 @@ export function readGroups(
     offset = end;
     group += 1;
   }
-  if (group === head.firstGroup) throw damaged(path, offset, 'its first group is not whole');
-  return { lastOffset, end: offset, nextGroup: group, isSealed };
+  if (group === head.firstGroup)
+    throw logCorruptFault(path, offset, 'its first group is not whole');
+  return { lastOffset, end: offset, nextGroup: group, hasEndRecord };
 }
 
 /** Returns the offset of the last non-zero byte after the last group or end record, or -1. */
-export function findStray(bytes: Buffer, { end, isSealed }: SegmentExtent): number {
-  const from = isSealed ? end + GROUP_HEADER_BYTES : end;
-  const used = endOfUsed(bytes, from);
+export function findTrailingData(bytes: Buffer, { end, hasEndRecord }: SegmentExtent): number {
+  const from = hasEndRecord ? end + GROUP_HEADER_BYTES : end;
+  const used = endOfNonZero(bytes, from);
   return used > from ? used - 1 : -1;
 }
 
@@ -124,9 +125,9 @@ export function findStray(bytes: Buffer, { end, isSealed }: SegmentExtent): numb
  *
  * @throws NodeFault LogCorrupt if a crash cannot explain them, so acknowledged data may be missing
  */
-export function judgeTail(
+export function checkTail(
   bytes: Buffer,
-  head: SegmentHead,
+  head: SegmentHeader,
   path: string,
   extent: SegmentExtent,
 ): SegmentTail {
@@ -135,42 +136,51 @@ export function judgeTail(
   // The last group may have extended the file, but the length before that was synced.
   const syncedBytes = Math.ceil(lastOffset / WAL_EXTEND_BYTES) * WAL_EXTEND_BYTES;
   if (length < syncedBytes) {
-    throw damaged(path, length, `the file ends, though ${syncedBytes} bytes of it were synced`);
+    throw logCorruptFault(
+      path,
+      length,
+      `the file ends, though ${syncedBytes} bytes of it were synced`,
+    );
   }
-  const used = endOfUsed(bytes, end);
+  const used = endOfNonZero(bytes, end);
   for (let offset = end + WAL_BLOCK_BYTES; offset < used; offset += WAL_BLOCK_BYTES) {
     const header = decodeGroupHeader(bytes, offset, head.salt);
     if (header === undefined) continue;
     const found = `group ${header.group} follows at ${offset}`;
-    throw damaged(path, end, `group ${nextGroup} is not whole, though ${found}`);
+    throw logCorruptFault(path, end, `group ${nextGroup} is not whole, though ${found}`);
   }
   if (used > end) {
     const tornEnd = endOfTorn(bytes, head, path, extent);
-    refuseUsed(bytes, tornEnd, length, path, `the unfinished group ${nextGroup}`);
+    requireZeros(bytes, tornEnd, length, path, `the unfinished group ${nextGroup}`);
   }
   return {
     droppedBytes: used - end,
-    isRagged: length < end || length % WAL_EXTEND_BYTES !== 0,
+    hasPartialLength: length < end || length % WAL_EXTEND_BYTES !== 0,
   };
 }
 
 /** Returns the furthest offset that a torn group can reach. Throws if it is corrupt, not torn. */
-function endOfTorn(bytes: Buffer, head: SegmentHead, path: string, extent: SegmentExtent): number {
+function endOfTorn(
+  bytes: Buffer,
+  head: SegmentHeader,
+  path: string,
+  extent: SegmentExtent,
+): number {
   const { end, nextGroup } = extent;
   if (isZeros(bytes, end, end + WAL_SECTOR_BYTES)) return end + GROUP_BYTES_MAX;
   const header = decodeGroupHeader(bytes, end, head.salt);
   if (header === undefined) {
-    throw damaged(path, end, `the header of group ${nextGroup} was written, and is wrong`);
+    throw logCorruptFault(path, end, `the header of group ${nextGroup} was written, and is wrong`);
   }
   if (header.group !== nextGroup) {
-    throw damaged(path, end, `group ${header.group} in the place of group ${nextGroup}`);
+    throw logCorruptFault(path, end, `group ${header.group} in the place of group ${nextGroup}`);
   }
   const usedBytes = GROUP_HEADER_BYTES + header.payloadBytes;
-  const there = bytes.subarray(end, end + usedBytes);
-  const missing = sectorsOf(usedBytes) - sectorsOf(there.length);
-  if (countBlankSectors([there]) + missing <= header.blankSectors) {
+  const present = bytes.subarray(end, end + usedBytes);
+  const missing = sectorsOf(usedBytes) - sectorsOf(present.length);
+  if (countBlankSectors([present]) + missing <= header.blankSectors) {
     const what = `group ${nextGroup} was written to its end, and its checksum does not match`;
-    throw damaged(path, end, what);
+    throw logCorruptFault(path, end, what);
   }
   return end + groupBytes(header.payloadBytes);
 }
@@ -179,7 +189,7 @@ function sectorsOf(sizeBytes: number): number {
   return Math.ceil(sizeBytes / WAL_SECTOR_BYTES);
 }
 
-function refuseUsed(bytes: Buffer, from: number, to: number, path: string, what: string): void {
-  const used = endOfUsed(bytes, from, to);
-  if (used > from) throw damaged(path, used - 1, `not zero, behind ${what}`);
+function requireZeros(bytes: Buffer, from: number, to: number, path: string, what: string): void {
+  const used = endOfNonZero(bytes, from, to);
+  if (used > from) throw logCorruptFault(path, used - 1, `not zero, behind ${what}`);
 }

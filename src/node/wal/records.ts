@@ -26,9 +26,9 @@ import { readCounter, writeCounter } from './counter.ts';
 /** The kinds of marker. Entries use lower numbers. */
 export const MarkerKind = {
   /** The log restarts after a snapshot: all earlier records are obsolete. */
-  Anew: 0x40,
+  Snapshot: 0x40,
   /** Compaction: entries up to the marker's index are no longer needed; later ones remain. */
-  Cut: 0x41,
+  Compaction: 0x41,
 } as const;
 /** One of the values of MarkerKind. */
 export type MarkerKind = (typeof MarkerKind)[keyof typeof MarkerKind];
@@ -107,7 +107,7 @@ function isEntryType(kind: number): kind is EntryType {
 }
 
 function isMarkerKind(kind: number): kind is MarkerKind {
-  return kind === MarkerKind.Anew || kind === MarkerKind.Cut;
+  return kind === MarkerKind.Snapshot || kind === MarkerKind.Compaction;
 }
 
 function decodeMeta(payload: Buffer, start: number, sizeBytes: number): SnapshotMeta | undefined {

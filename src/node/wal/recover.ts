@@ -27,34 +27,34 @@ import {
 } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import type { Disk, FileId } from '../disk/disk.ts';
-import { makeSegmentNow } from './begin-segment.ts';
+import { createSegmentSync } from './begin-segment.ts';
 import { zeroPieces } from './group.ts';
 import { GROUP_HEADER_BYTES } from './group-header.ts';
-import { type Part, type PartOptions, partsToTry, WHOLE } from './part-to-read.ts';
+import { type LogSuffix, type SuffixOptions, suffixesToTry, WHOLE_LOG } from './part-to-read.ts';
 import {
+  checkTail,
   findGroup,
-  findStray,
+  findTrailingData,
   type GroupStart,
   type GroupVisitor,
-  judgeTail,
   readGroups,
   type SegmentExtent,
 } from './read-segment.ts';
 import { createReplay, type Replay, replayGroup } from './replay.ts';
 import {
-  damaged,
-  decodeSegmentHead,
+  decodeSegmentHeader,
   type LogOwner,
-  SEGMENT_DRAFT_NAME,
-  type SegmentHead,
+  logCorruptFault,
+  SEGMENT_TEMP_NAME,
+  type SegmentHeader,
   segmentFirstIndex,
   segmentSequence,
 } from './segment-head.ts';
-import { noteGroup, type Segment } from './segments.ts';
+import { type Segment, updateLastIndexes } from './segments.ts';
 
 /** The options of recoverLog. */
 export type RecoverOptions = LogOwner &
-  PartOptions & {
+  SuffixOptions & {
     /** The WAL directory, which must exist. */
     readonly directory: string;
     /** Whether an empty directory is a new log rather than a lost one. */
@@ -98,15 +98,15 @@ export type LogEnd = {
 };
 
 /** The segment read last. Reading the next segment overwrites its bytes. */
-type Last = {
-  head: SegmentHead;
+type LastSegment = {
+  head: SegmentHeader;
   path: string;
   bytes: Buffer;
   extent: SegmentExtent;
   /**
    * The offset of non-zero data after its end, or -1. Corruption if the segment has a successor.
    */
-  strayOffset: number;
+  trailingDataOffset: number;
 };
 
 /** The exclusive upper bound of a salt. */
@@ -123,14 +123,14 @@ export function recoverLog(options: RecoverOptions): { recovered: Recovered; end
   const { disk, directory } = options;
   try {
     const names = disk.listNow(directory);
-    if (names.includes(SEGMENT_DRAFT_NAME)) disk.removeNow(join(directory, SEGMENT_DRAFT_NAME));
+    if (names.includes(SEGMENT_TEMP_NAME)) disk.removeNow(join(directory, SEGMENT_TEMP_NAME));
     const segmentNames = names.filter((name) => segmentSequence(name) > 0).sort();
     if (segmentNames.length > 0) {
-      for (const part of partsToTry(options, segmentNames)) {
-        const log = readLog(options, segmentNames, part);
+      for (const suffix of suffixesToTry(options, segmentNames)) {
+        const log = readLog(options, segmentNames, suffix);
         if (log !== undefined) return log;
       }
-      return readLog(options, segmentNames, WHOLE)!;
+      return readLog(options, segmentNames, WHOLE_LOG)!;
     }
     if (options.mayCreate) return createLog(options);
   } catch (error) {
@@ -151,7 +151,7 @@ export function recoverLog(options: RecoverOptions): { recovered: Recovered; end
 
 function createLog(options: RecoverOptions): { recovered: Recovered; end: LogEnd } {
   const { disk, directory, initial } = options;
-  const head: SegmentHead = {
+  const head: SegmentHeader = {
     clusterId: options.clusterId,
     nodeId: options.nodeId,
     salt: options.randomBelow(SALT_BOUND),
@@ -161,7 +161,7 @@ function createLog(options: RecoverOptions): { recovered: Recovered; end: LogEnd
   };
   const hardState: HardState = { ...EMPTY_HARD_STATE, commit: initial.index };
   const state = { hardState, base: initial, lastIndex: initial.index };
-  const { path, file, beginning } = makeSegmentNow(disk, directory, head, state);
+  const { path, file, initialContent } = createSegmentSync(disk, directory, head, state);
   return {
     recovered: {
       isNew: true,
@@ -176,8 +176,8 @@ function createLog(options: RecoverOptions): { recovered: Recovered; end: LogEnd
       marker: initial,
       file,
       salt: head.salt,
-      offset: beginning.end,
-      allocatedBytes: beginning.allocatedBytes,
+      offset: initialContent.end,
+      allocatedBytes: initialContent.allocatedBytes,
       nextGroup: 2,
     },
   };
@@ -187,15 +187,15 @@ function createLog(options: RecoverOptions): { recovered: Recovered; end: LogEnd
 function readLog(
   options: RecoverOptions,
   names: readonly string[],
-  part: Part,
+  suffix: LogSuffix,
 ): { recovered: Recovered; end: LogEnd } | undefined {
-  const { from, offset } = part;
+  const { from, offset } = suffix;
   const segments = unreadSegments(options, names.slice(0, from + 1));
   const replay = createReplay(EMPTY_HARD_STATE, options.initial, offset > 0);
   const last = readSegments(options, names.slice(from), segments, replay, offset);
   if (last === undefined || (replay.isTail && replay.lastIndex < 0)) return undefined;
-  if (last.extent.isSealed) {
-    throw damaged(
+  if (last.extent.hasEndRecord) {
+    throw logCorruptFault(
       last.path,
       last.extent.end,
       `segment ${last.head.sequence + 1} after it is missing`,
@@ -203,18 +203,18 @@ function readLog(
   }
   const marker = replay.base;
   if (replay.firstIndex > marker.index + 1) {
-    if (part !== WHOLE && !startAtFirst(replay, options.applied!)) return undefined;
-    if (part === WHOLE) {
+    if (suffix !== WHOLE_LOG && !startAtFirst(replay, options.applied!)) return undefined;
+    if (suffix === WHOLE_LOG) {
       const lost = `${marker.index + 1} to ${replay.firstIndex - 1}`;
-      throw damaged(segments[0]!.path, undefined, `entries ${lost} before it are missing`);
+      throw logCorruptFault(segments[0]!.path, undefined, `entries ${lost} before it are missing`);
     }
   }
-  const tail = judgeTail(last.bytes, last.head, last.path, last.extent);
-  const isTorn = tail.droppedBytes > 0 || tail.isRagged;
+  const tail = checkTail(last.bytes, last.head, last.path, last.extent);
+  const isTorn = tail.droppedBytes > 0 || tail.hasPartialLength;
   return {
     recovered: {
       isNew: false,
-      hardState: withinLog(replay),
+      hardState: clampedHardState(replay),
       snapshot: replay.base,
       entries: replay.entries,
       torn: isTorn
@@ -222,7 +222,7 @@ function readLog(
         : undefined,
       segmentCount: segments.length,
     },
-    end: mendEnd(options.disk, options.directory, segments, marker, last),
+    end: repairTail(options.disk, options.directory, segments, marker, last),
   };
 }
 
@@ -266,21 +266,21 @@ function readSegments(
   segments: Segment[],
   replay: Replay,
   offset: number,
-): Last | undefined {
-  let last: Last | undefined;
+): LastSegment | undefined {
+  let last: LastSegment | undefined;
   let scratch: Buffer = Buffer.alloc(0);
   for (const name of names) {
     const path = join(options.directory, name);
     const sequence = segmentSequence(name);
     const before = segments.at(-1);
     if (before !== undefined && sequence !== before.sequence + 1) {
-      throw damaged(path, undefined, `segment ${before.sequence + 1} before it is missing`);
+      throw logCorruptFault(path, undefined, `segment ${before.sequence + 1} before it is missing`);
     }
     const from = last === undefined ? offset : 0;
     const bytes = readFile(options.disk, path, scratch, from);
     scratch = bytes.length > scratch.length ? bytes : scratch;
-    const head = decodeSegmentHead(bytes, path, name, options);
-    if (last !== undefined) refuseUnended(last, head);
+    const head = decodeSegmentHeader(bytes, path, name, options);
+    if (last !== undefined) requireCompleteSegment(last, head);
     const start = from === 0 ? undefined : findGroup(bytes, from, head.salt);
     if (from > 0 && start === undefined) return undefined;
     // The unread part of the segment may hold entries up to the next segment's first index.
@@ -288,39 +288,47 @@ function readSegments(
     segments.push({ sequence, path, lastIndex: isUnread ? segmentFirstIndex(names[1]!) - 1 : 0 });
     const extent = replaySegment(replay, segments, { head, path, bytes, start });
     if (extent.nextGroup === start?.group) return undefined;
-    last = { head, path, bytes, extent, strayOffset: findStray(bytes, extent) };
+    last = { head, path, bytes, extent, trailingDataOffset: findTrailingData(bytes, extent) };
   }
   assert(last !== undefined, 'a log that is read has a segment');
   return last;
 }
 
 /** Throws unless a segment holds all groups before its successor's first, and nothing else. */
-function refuseUnended({ path, extent, strayOffset }: Last, successor: SegmentHead): void {
+function requireCompleteSegment(
+  { path, extent, trailingDataOffset }: LastSegment,
+  successor: SegmentHeader,
+): void {
   if (successor.firstGroup !== extent.nextGroup) {
     const found = `group ${successor.firstGroup} follows in segment ${successor.sequence}`;
-    throw damaged(path, extent.end, `group ${extent.nextGroup} is not whole, though ${found}`);
+    throw logCorruptFault(
+      path,
+      extent.end,
+      `group ${extent.nextGroup} is not whole, though ${found}`,
+    );
   }
-  if (strayOffset >= 0) throw damaged(path, strayOffset, 'not zero, behind its last group');
+  if (trailingDataOffset >= 0)
+    throw logCorruptFault(path, trailingDataOffset, 'not zero, behind its last group');
 }
 
 function replaySegment(
   replay: Replay,
   segments: readonly Segment[],
-  read: Pick<Last, 'head' | 'path' | 'bytes'> & { readonly start: GroupStart | undefined },
+  read: Pick<LastSegment, 'head' | 'path' | 'bytes'> & { readonly start: GroupStart | undefined },
 ): SegmentExtent {
   const { head, path, bytes, start } = read;
   const visit: GroupVisitor = (header, payload, offset) => {
     const fault = replayGroup(replay, header, payload, head.firstIndex);
     if (fault !== undefined) {
-      throw damaged(path, offset + GROUP_HEADER_BYTES + fault.offset, fault.why);
+      throw logCorruptFault(path, offset + GROUP_HEADER_BYTES + fault.offset, fault.why);
     }
-    noteGroup(segments, replay.voidFrom, replay.groupLastIndex);
+    updateLastIndexes(segments, replay.supersedesFrom, replay.groupLastIndex);
   };
   return readGroups(bytes, head, path, visit, start);
 }
 
 /** Clamps the commit index to the log, because it may be written before the entries it covers. */
-function withinLog(replay: Replay): HardState {
+function clampedHardState(replay: Replay): HardState {
   const { term, vote, commit } = replay.hardState;
   const known = Math.max(replay.base.index, Math.min(commit, replay.lastIndex));
   return { term, vote, commit: known };
@@ -332,12 +340,12 @@ function withinLog(replay: Replay): HardState {
  * unwritten pages clean, so a sync alone guarantees nothing. The zero fill written with the last
  * group may also exist only in the page cache, and the length on disk covers only synced data.
  */
-function mendEnd(
+function repairTail(
   disk: Disk,
   directory: string,
   segments: Segment[],
   marker: SnapshotMeta,
-  last: Last,
+  last: LastSegment,
 ): LogEnd {
   const { end, lastOffset, nextGroup } = last.extent;
   const { length } = last.bytes;

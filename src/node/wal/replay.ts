@@ -23,7 +23,7 @@ export type Replay = {
   lastIndex: LogIndex;
   entries: Entry[];
   /** The last group's effect, as in Group; used to track each segment's last index. */
-  voidFrom: LogIndex;
+  supersedesFrom: LogIndex;
   groupLastIndex: LogIndex;
 };
 
@@ -36,7 +36,7 @@ export function createReplay(hardState: HardState, base: SnapshotMeta, isTail = 
     firstIndex: 0,
     lastIndex: -1,
     entries: [],
-    voidFrom: Number.POSITIVE_INFINITY,
+    supersedesFrom: Number.POSITIVE_INFINITY,
     groupLastIndex: -1,
   };
 }
@@ -59,14 +59,17 @@ export function replayGroup(
     return { offset: 0, why: `term ${hardState.term} after term ${replay.hardState.term}` };
   }
   replay.hardState = hardState;
-  replay.voidFrom = Number.POSITIVE_INFINITY;
+  replay.supersedesFrom = Number.POSITIVE_INFINITY;
   replay.groupLastIndex = -1;
   const isOpening = (header.flags & GroupFlag.Opening) !== 0;
-  return decodeRecords(payload, isOpening ? opening(replay, firstIndex) : following(replay));
+  return decodeRecords(
+    payload,
+    isOpening ? openingGroupVisitor(replay, firstIndex) : regularGroupVisitor(replay),
+  );
 }
 
 /** Replays an opening group, whose marker and first index must match the previous segment. */
-function opening(replay: Replay, firstIndex: LogIndex): RecordVisitor {
+function openingGroupVisitor(replay: Replay, firstIndex: LogIndex): RecordVisitor {
   return {
     entry: () => 'an entry in an opening group',
     marker: (_kind, meta) => {
@@ -79,18 +82,20 @@ function opening(replay: Replay, firstIndex: LogIndex): RecordVisitor {
       if (firstIndex !== replay.lastIndex + 1) {
         return `a segment from index ${firstIndex} on, though the log ends at ${replay.lastIndex}`;
       }
-      if (replay.isTail) return replayCut(replay, meta);
+      if (replay.isTail) return replayCompactionMarker(replay, meta);
       if (meta.index === replay.base.index && meta.term === replay.base.term) return undefined;
       return `a repeated marker for index ${meta.index}, the log's is for ${replay.base.index}`;
     },
   };
 }
 
-function following(replay: Replay): RecordVisitor {
+function regularGroupVisitor(replay: Replay): RecordVisitor {
   return {
     entry: (entry) => replayEntry(replay, entry),
     marker: (kind, meta) =>
-      kind === MarkerKind.Anew ? replayAnew(replay, meta) : replayCut(replay, meta),
+      kind === MarkerKind.Snapshot
+        ? replaySnapshotMarker(replay, meta)
+        : replayCompactionMarker(replay, meta),
   };
 }
 
@@ -107,23 +112,23 @@ function replayEntry(replay: Replay, entry: Entry): string | undefined {
   }
   replay.entries.push(entry);
   replay.lastIndex = index;
-  replay.voidFrom = Math.min(replay.voidFrom, index);
+  replay.supersedesFrom = Math.min(replay.supersedesFrom, index);
   replay.groupLastIndex = index;
   return undefined;
 }
 
-function replayAnew(replay: Replay, meta: SnapshotMeta): string | undefined {
+function replaySnapshotMarker(replay: Replay, meta: SnapshotMeta): string | undefined {
   if (meta.index < replay.base.index) return `a marker ${meta.index} below ${replay.base.index}`;
   replay.base = meta;
   replay.entries = [];
   replay.firstIndex = meta.index + 1;
   replay.lastIndex = meta.index;
-  replay.voidFrom = 0;
+  replay.supersedesFrom = 0;
   replay.groupLastIndex = meta.index;
   return undefined;
 }
 
-function replayCut(replay: Replay, meta: SnapshotMeta): string | undefined {
+function replayCompactionMarker(replay: Replay, meta: SnapshotMeta): string | undefined {
   const isFirst = replay.isTail && replay.lastIndex < 0;
   if (isFirst && meta.index >= replay.base.index) {
     replay.base = meta;

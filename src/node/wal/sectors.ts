@@ -36,11 +36,11 @@ export function countBlankSectors(pieces: readonly Buffer[]): number {
 /** Returns whether all bytes in [from, to) are zero. `to` may be past the end of `bytes`. */
 export function isZeros(bytes: Buffer, from: number, to: number): boolean {
   if (from < bytes.length && bytes[from] !== 0) return false;
-  return endOfUsed(bytes, from, to) === from;
+  return endOfNonZero(bytes, from, to) === from;
 }
 
 /** Returns the offset just past the last non-zero byte in [from, to), or `from` if none. */
-export function endOfUsed(bytes: Buffer, from: number, to = bytes.length): number {
+export function endOfNonZero(bytes: Buffer, from: number, to = bytes.length): number {
   let end = Math.min(to, bytes.length);
   while (end > from) {
     const start = Math.max(from, end - ZEROS.length);

@@ -23,7 +23,7 @@ import { assert } from '../../assert.ts';
 import { isZeros } from './sectors.ts';
 
 /** A decoded segment header. */
-export type SegmentHead = {
+export type SegmentHeader = {
   readonly clusterId: bigint;
   readonly nodeId: NodeId;
   readonly salt: number;
@@ -39,13 +39,13 @@ export type SegmentHead = {
 export type LogOwner = { readonly clusterId: bigint; readonly nodeId: NodeId };
 
 /** The temporary name of a segment that is being created. Recovery deletes this file. */
-export const SEGMENT_DRAFT_NAME = 'draft.tmp';
+export const SEGMENT_TEMP_NAME = 'draft.tmp';
 
 const MAGIC = Buffer.from('kvorumWL', 'latin1');
 const VERSION_OFFSET = 8;
 const CRC_OFFSET = 12;
 const COVERED_OFFSET = 16;
-const HEAD_BYTES = 56;
+const HEADER_BYTES = 56;
 const NAME_PATTERN = /^(\d{16})-(\d{16})\.wal$/;
 const NAME_DIGITS = 16;
 
@@ -69,7 +69,7 @@ export function segmentFirstIndex(name: string): LogIndex {
 }
 
 /** Encodes a segment header, padded to a full block. */
-export function encodeSegmentHead(head: SegmentHead): Buffer {
+export function encodeSegmentHeader(head: SegmentHeader): Buffer {
   assert(Number.isSafeInteger(head.firstGroup), 'group numbers are safe', head.firstGroup);
   const block = Buffer.alloc(WAL_BLOCK_BYTES);
   MAGIC.copy(block);
@@ -80,7 +80,7 @@ export function encodeSegmentHead(head: SegmentHead): Buffer {
   block.writeBigUInt64BE(BigInt(head.sequence), 32);
   block.writeBigUInt64BE(BigInt(head.firstIndex), 40);
   block.writeBigUInt64BE(BigInt(head.firstGroup), 48);
-  block.writeUInt32BE(crc32(block.subarray(COVERED_OFFSET, HEAD_BYTES)), CRC_OFFSET);
+  block.writeUInt32BE(crc32(block.subarray(COVERED_OFFSET, HEADER_BYTES)), CRC_OFFSET);
   return block;
 }
 
@@ -90,14 +90,14 @@ export function encodeSegmentHead(head: SegmentHead): Buffer {
  * @param bytes the file from its start; borrowed
  * @throws NodeFault LogCorrupt, LogNewer, LogForeign
  */
-export function decodeSegmentHead(
+export function decodeSegmentHeader(
   bytes: Buffer,
   path: string,
   name: string,
   owner: LogOwner,
-): SegmentHead {
-  if (bytes.length < HEAD_BYTES || !bytes.subarray(0, MAGIC.length).equals(MAGIC)) {
-    throw damaged(path, 0, 'no head of a log segment');
+): SegmentHeader {
+  if (bytes.length < HEADER_BYTES || !bytes.subarray(0, MAGIC.length).equals(MAGIC)) {
+    throw logCorruptFault(path, 0, 'no head of a log segment');
   }
   const version = bytes.readUInt32BE(VERSION_OFFSET);
   if (version !== WAL_FORMAT_VERSION) {
@@ -107,13 +107,13 @@ export function decodeSegmentHead(
       { path, offset: VERSION_OFFSET, remedy: 'run the kvorum that wrote it, or a newer one' },
     );
   }
-  if (crc32(bytes.subarray(COVERED_OFFSET, HEAD_BYTES)) !== bytes.readUInt32BE(CRC_OFFSET)) {
-    throw damaged(path, CRC_OFFSET, 'the checksum of the segment head does not match');
+  if (crc32(bytes.subarray(COVERED_OFFSET, HEADER_BYTES)) !== bytes.readUInt32BE(CRC_OFFSET)) {
+    throw logCorruptFault(path, CRC_OFFSET, 'the checksum of the segment head does not match');
   }
-  if (!isZeros(bytes, HEAD_BYTES, WAL_BLOCK_BYTES)) {
-    throw damaged(path, HEAD_BYTES, 'behind the segment head are not zeros');
+  if (!isZeros(bytes, HEADER_BYTES, WAL_BLOCK_BYTES)) {
+    throw logCorruptFault(path, HEADER_BYTES, 'behind the segment head are not zeros');
   }
-  const head: SegmentHead = {
+  const head: SegmentHeader = {
     clusterId: bytes.readBigUInt64BE(16),
     nodeId: bytes.readUInt32BE(24),
     salt: bytes.readUInt32BE(28),
@@ -122,16 +122,20 @@ export function decodeSegmentHead(
     firstGroup: Number(bytes.readBigUInt64BE(48)),
   };
   if (head.clusterId !== owner.clusterId || head.nodeId !== owner.nodeId) {
-    throw foreign(head, path, owner);
+    throw logForeignFault(head, path, owner);
   }
   if (segmentName(head.sequence, head.firstIndex) !== name) {
-    throw damaged(path, 32, `renamed: it is ${segmentName(head.sequence, head.firstIndex)}`);
+    throw logCorruptFault(
+      path,
+      32,
+      `renamed: it is ${segmentName(head.sequence, head.firstIndex)}`,
+    );
   }
   return head;
 }
 
 /** Creates the LogCorrupt fault, for a log state that no crash can explain. */
-export function damaged(path: string, offset: number | undefined, what: string): NodeFault {
+export function logCorruptFault(path: string, offset: number | undefined, what: string): NodeFault {
   return new NodeFault(FaultKind.LogCorrupt, `the log is damaged: ${what}`, {
     path,
     ...(offset === undefined ? {} : { offset }),
@@ -140,8 +144,9 @@ export function damaged(path: string, offset: number | undefined, what: string):
   });
 }
 
-function foreign(head: SegmentHead, path: string, owner: LogOwner): NodeFault {
-  const name = (who: LogOwner) => `node ${who.nodeId} of cluster ${who.clusterId.toString(16)}`;
+function logForeignFault(head: SegmentHeader, path: string, owner: LogOwner): NodeFault {
+  const name = (member: LogOwner) =>
+    `node ${member.nodeId} of cluster ${member.clusterId.toString(16)}`;
   return new NodeFault(FaultKind.LogForeign, `the log of ${name(head)}, this is ${name(owner)}`, {
     path,
     remedy: 'start with the data directory and nodes.conf that belong together',

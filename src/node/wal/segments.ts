@@ -16,13 +16,13 @@ export type Segment = {
 };
 
 /** Updates the segments' last indexes after a group is written. The arguments are as in Group. */
-export function noteGroup(
+export function updateLastIndexes(
   segments: readonly Segment[],
-  voidFrom: LogIndex,
+  supersedesFrom: LogIndex,
   lastIndex: LogIndex,
 ): void {
   for (const segment of segments) {
-    if (segment.lastIndex >= voidFrom) segment.lastIndex = Math.max(0, voidFrom - 1);
+    if (segment.lastIndex >= supersedesFrom) segment.lastIndex = Math.max(0, supersedesFrom - 1);
   }
   const newest = segments.at(-1);
   if (newest !== undefined && lastIndex > newest.lastIndex) newest.lastIndex = lastIndex;

@@ -24,15 +24,15 @@ import {
 } from '../../../include/node.ts';
 import { assert } from '../../assert.ts';
 import type { Disk, FileId } from '../disk/disk.ts';
-import { type MadeSegment, makeSegment } from './begin-segment.ts';
+import { type CreatedSegment, createSegment } from './begin-segment.ts';
 import {
   addEntry,
   addMarker,
   allocatedAfter,
   createGroup,
+  finalizeGroup,
   type Group,
   resetGroup,
-  sealGroup,
 } from './group.ts';
 import { GroupFlag, groupBytes } from './group-header.ts';
 import { MarkerKind } from './records.ts';
@@ -43,8 +43,8 @@ import {
   recoverLog,
   SALT_BOUND,
 } from './recover.ts';
-import type { SegmentHead } from './segment-head.ts';
-import { noteGroup, removableSegment, type Segment } from './segments.ts';
+import type { SegmentHeader } from './segment-head.ts';
+import { removableSegment, type Segment, updateLastIndexes } from './segments.ts';
 
 /** The options of openWal. */
 export type WalOptions = RecoverOptions & {
@@ -70,7 +70,7 @@ const SPARE_GROUPS_MAX = 2;
 export function openWal(options: WalOptions): { wal: Wal; recovered: Recovered } {
   const { recovered, end } = recoverLog(options);
   const wal = new Wal(options, recovered, end);
-  if (recovered.snapshot.index > end.marker.index) wal.cutBefore(recovered.snapshot);
+  if (recovered.snapshot.index > end.marker.index) wal.markCompacted(recovered.snapshot);
   return { wal, recovered };
 }
 
@@ -87,10 +87,10 @@ export class Wal {
   #nextGroup: number;
   readonly #written: Contents;
   readonly #appended: Contents;
-  #gathering: Group = createGroup();
+  #openGroup: Group = createGroup();
   readonly #full: Group[] = [];
   readonly #spare: Group[] = [];
-  #underWay: Group | undefined;
+  #inFlight: Group | undefined;
   #ticket = 0;
   #pendingBytes = 0;
   #isRemoving = false;
@@ -172,8 +172,8 @@ export class Wal {
   }
 
   /** Like append, but the term may decrease. Used to force a new single-member cluster. */
-  startOver(hardState: HardState, entries: readonly Entry[]): number {
-    this.#gathering.flags = GroupFlag.Forced;
+  appendForced(hardState: HardState, entries: readonly Entry[]): number {
+    this.#openGroup.flags = GroupFlag.Forced;
     this.#appended.hardState = hardState;
     return this.append(hardState, entries, true);
   }
@@ -187,7 +187,7 @@ export class Wal {
   saveSnapshot(meta: SnapshotMeta): number {
     assert(!this.#isClosing, 'a closed log takes nothing');
     assert(meta.index >= this.#appended.base.index, 'markers never go back', meta.index);
-    this.#addMarker(MarkerKind.Anew, meta);
+    this.#addMarker(MarkerKind.Snapshot, meta);
     this.#appended.lastIndex = meta.index;
     return this.#issueTicket(true);
   }
@@ -199,11 +199,11 @@ export class Wal {
    * @param meta the term of the entry at `index`, and the configuration as of it
    * @returns a ticket, as append does
    */
-  cutBefore(meta: SnapshotMeta): number {
+  markCompacted(meta: SnapshotMeta): number {
     assert(!this.#isClosing, 'a closed log takes nothing');
     assert(meta.index >= this.#appended.base.index, 'markers never go back', meta.index);
     assert(meta.index <= this.#appended.lastIndex, 'a cut leaves no gap', meta.index);
-    if (meta.index > this.#appended.base.index) this.#addMarker(MarkerKind.Cut, meta);
+    if (meta.index > this.#appended.base.index) this.#addMarker(MarkerKind.Compaction, meta);
     return this.#issueTicket(true);
   }
 
@@ -217,14 +217,14 @@ export class Wal {
   }
 
   #addEntries(entries: readonly Entry[], firstIndex: LogIndex): void {
-    let group = this.#gathering;
+    let group = this.#openGroup;
     let sizeBytes = group.payloadBytes;
     for (let slot = 0; slot < entries.length; slot += 1) {
       const entry = entries[slot]!;
       assert(entry.index === firstIndex + slot, 'entries have no gap', entry.index);
       if (group.payloadBytes >= WAL_GROUP_BYTES_MAX) {
         this.#pendingBytes += group.payloadBytes - sizeBytes;
-        group = this.#nextGathering();
+        group = this.#rotateGroup();
         sizeBytes = 0;
       }
       addEntry(group, entry);
@@ -235,7 +235,7 @@ export class Wal {
 
   #addMarker(kind: MarkerKind, meta: SnapshotMeta): void {
     const group =
-      this.#gathering.payloadBytes >= WAL_GROUP_BYTES_MAX ? this.#nextGathering() : this.#gathering;
+      this.#openGroup.payloadBytes >= WAL_GROUP_BYTES_MAX ? this.#rotateGroup() : this.#openGroup;
     const sizeBytes = group.payloadBytes;
     addMarker(group, kind, meta);
     this.#pendingBytes += group.payloadBytes - sizeBytes;
@@ -244,48 +244,49 @@ export class Wal {
 
   #issueTicket(mustSync: boolean): number {
     this.#ticket += 1;
-    this.#gathering.ticket = this.#ticket;
+    this.#openGroup.ticket = this.#ticket;
     if (mustSync) {
-      this.#gathering.mustSync = true;
+      this.#openGroup.mustSync = true;
       this.#pump();
     }
     return this.#ticket;
   }
 
-  #nextGathering(): Group {
-    this.#gathering.mustSync = true;
-    this.#full.push(this.#gathering);
-    this.#gathering = this.#spare.pop() ?? createGroup();
-    return this.#gathering;
+  #rotateGroup(): Group {
+    this.#openGroup.mustSync = true;
+    this.#full.push(this.#openGroup);
+    this.#openGroup = this.#spare.pop() ?? createGroup();
+    return this.#openGroup;
   }
 
   /** Starts the next write, if there is something to write and no write is in flight. */
   #pump(): void {
-    if (this.#underWay !== undefined || this.#hasFailed) return;
-    if (this.#full.length === 0 && this.#gathering.mustSync) this.#nextGathering();
+    if (this.#inFlight !== undefined || this.#hasFailed) return;
+    if (this.#full.length === 0 && this.#openGroup.mustSync) this.#rotateGroup();
     const group = this.#full.shift();
     if (group !== undefined) {
       this.#start(group, group.flags);
     } else if (this.#isClosing && !this.#isClosingWritten) {
       this.#isClosingWritten = true;
-      this.#nextGathering();
-      this.#start(this.#full.pop()!, GroupFlag.Closing);
+      this.#rotateGroup();
+      this.#start(this.#full.pop()!, GroupFlag.CleanShutdown);
     } else if (this.#isClosing && !this.#isRemoving) {
       this.#finishClosing();
     }
   }
 
   #start(group: Group, flags: number): void {
-    this.#underWay = group;
-    const sealBytes = WAL_BLOCK_BYTES;
-    const fits = this.#offset + groupBytes(group.payloadBytes) + sealBytes <= this.#segmentBytes;
+    this.#inFlight = group;
+    const endRecordBytes = WAL_BLOCK_BYTES;
+    const fits =
+      this.#offset + groupBytes(group.payloadBytes) + endRecordBytes <= this.#segmentBytes;
     if (fits) this.#write(group, flags);
     else this.#rollOver(group, flags);
   }
 
   #write(group: Group, flags: number): void {
     const { hardState } = this.#appended;
-    const pieces = sealGroup(group, {
+    const pieces = finalizeGroup(group, {
       group: this.#nextGroup,
       flags,
       hardState,
@@ -298,7 +299,7 @@ export class Wal {
   }
 
   #groupWritten(error: Error | null): void {
-    const group = this.#underWay;
+    const group = this.#inFlight;
     assert(group !== undefined, 'only a group under way can be written');
     if (error !== null) {
       this.#fail(error, 'a write to the log failed', this.#offset);
@@ -309,12 +310,12 @@ export class Wal {
     this.#nextGroup += 1;
     this.#pendingBytes -= group.payloadBytes;
     if (group.lastIndex >= 0) this.#written.lastIndex = group.lastIndex;
-    noteGroup(this.#segments, group.voidFrom, group.lastIndex);
+    updateLastIndexes(this.#segments, group.supersedesFrom, group.lastIndex);
     if (group.base !== undefined) this.#written.base = group.base;
     const { ticket } = group;
     resetGroup(group);
     if (this.#spare.length < SPARE_GROUPS_MAX) this.#spare.push(group);
-    this.#underWay = undefined;
+    this.#inFlight = undefined;
 
     this.#removeSegments();
     // Start the next write first, so that it runs while the owner handles this completion.
@@ -331,7 +332,7 @@ export class Wal {
     const { clusterId, nodeId, directory, randomBelow } = this.#options;
     const newest = this.#segments.at(-1);
     assert(newest !== undefined, 'a log has a segment');
-    const head: SegmentHead = {
+    const head: SegmentHeader = {
       clusterId,
       nodeId,
       salt: randomBelow(SALT_BOUND),
@@ -339,21 +340,21 @@ export class Wal {
       firstIndex: this.#written.lastIndex + 1,
       firstGroup: this.#nextGroup,
     };
-    makeSegment(this.#disk, directory, head, this.#written, (error, made) => {
+    createSegment(this.#disk, directory, head, this.#written, (error, created) => {
       if (error !== null) return this.#fail(error, 'a segment could not be made');
-      this.#seal(() => {
-        this.#enter(made);
+      this.#writeEndRecord(() => {
+        this.#switchSegment(created);
         this.#write(group, flags);
       });
     });
   }
 
   /** Writes the end-of-segment record to the current segment. */
-  #seal(then: () => void): void {
-    const seal = createGroup();
-    const pieces = sealGroup(seal, {
+  #writeEndRecord(then: () => void): void {
+    const endRecord = createGroup();
+    const pieces = finalizeGroup(endRecord, {
       group: this.#nextGroup,
-      flags: GroupFlag.Sealing,
+      flags: GroupFlag.EndOfSegment,
       hardState: this.#written.hardState,
       offset: this.#offset,
       salt: this.#salt,
@@ -365,13 +366,13 @@ export class Wal {
     });
   }
 
-  #enter({ head, path, file, beginning }: MadeSegment): void {
+  #switchSegment({ head, path, file, initialContent }: CreatedSegment): void {
     this.#disk.closeNow(this.#file);
     this.#segments.push({ sequence: head.sequence, path, lastIndex: 0 });
     this.#file = file;
     this.#salt = head.salt;
-    this.#offset = beginning.end;
-    this.#allocatedBytes = beginning.allocatedBytes;
+    this.#offset = initialContent.end;
+    this.#allocatedBytes = initialContent.allocatedBytes;
     this.#nextGroup = head.firstGroup + 1;
   }
 

@@ -7,16 +7,16 @@
 
 import {
   AuthAction,
-  type AuthAnswer,
   type AuthQuery,
-  AuthQuestion,
+  AuthQueryKind,
+  type AuthQueryResult,
   type AuthRequest,
   CLUSTER_SECRET_BYTES,
   type Permission,
   PermissionType,
   TOKEN_DIGEST_BYTES,
 } from '../../../include/kvstore.ts';
-import type { AuthAskReply, ReplyHeader, TokenUses } from '../../../include/rpc.ts';
+import type { AuthQueryReply, ReplyHeader, TokenUses } from '../../../include/rpc.ts';
 import { type BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
@@ -27,7 +27,7 @@ const PERMISSION_BYTES_MIN = 10;
 const NAME_BYTES_MIN = 4;
 
 const TYPE_MAX: number = PermissionType.ReadWrite;
-const QUESTION_MAX: number = AuthQuestion.RoleList;
+const QUERY_KIND_MAX: number = AuthQueryKind.RoleList;
 
 // ---- changes ----
 
@@ -163,14 +163,14 @@ export function putAuthQuery(writer: FrameWriter, query: AuthQuery): void {
 
 /** Reads the body of an AUTH_ASK. @throws KvorumError FrameMalformed */
 export function readAuthQuery(body: BodyReader): AuthQuery {
-  const question = body.choice('question', QUESTION_MAX);
+  const question = body.choice('question', QUERY_KIND_MAX);
   if (question === 0) throw malformed('question', '0 is unknown');
-  return { question: question as AuthQuestion, name: readName(body, 'name') };
+  return { question: question as AuthQueryKind, name: readName(body, 'name') };
 }
 
 /** Encodes the reply to an AUTH_ASK after its header. */
-export function putAuthAnswer(writer: FrameWriter, answer: AuthAnswer): void {
-  const { status, names, permissions, filtersRanges } = answer;
+export function putAuthQueryResult(writer: FrameWriter, result: AuthQueryResult): void {
+  const { status, names, permissions, filtersRanges } = result;
   writer.flag(status.isEnabled);
   writer.u64(status.revision);
   writer.flag(filtersRanges);
@@ -181,7 +181,7 @@ export function putAuthAnswer(writer: FrameWriter, answer: AuthAnswer): void {
 }
 
 /** Reads the reply to an AUTH_ASK after its header. @throws KvorumError FrameMalformed */
-export function readAuthAskReply(body: BodyReader, header: ReplyHeader): AuthAskReply {
+export function readAuthQueryReply(body: BodyReader, header: ReplyHeader): AuthQueryReply {
   const isEnabled = body.flag('is enabled');
   const status = { isEnabled, revision: body.u64('auth revision') };
   const filtersRanges = body.flag('filters ranges');

@@ -19,7 +19,7 @@ import {
 } from '../../../include/rpc.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import { encodeBody } from '../frames/encode-body.ts';
-import { takeEntryMemory } from '../frames/entry-memory.ts';
+import { allocateEntryMemory } from '../frames/entry-memory.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putAlarmRequest, readAlarmRequest } from './alarm.ts';
 import { putAuthRequest, readAuthRequest } from './auth.ts';
@@ -41,7 +41,7 @@ import {
   readLeaseGrantRequest,
   readLeaseId,
 } from './lease.ts';
-import { putAsker, readAsker } from './login.ts';
+import { putPrincipal, readLoggedPrincipal } from './login.ts';
 import {
   putSessionEndRequest,
   putSessionMark,
@@ -90,8 +90,8 @@ export function isWriteType(type: number): boolean {
  * @throws KvorumError FrameUnknown if the type is not a write that a client may send
  */
 export function commandFromFrame(type: number, buffer: Buffer, start: number, end: number): Buffer {
-  if (!isWriteType(type)) throw noWrite(type);
-  const data = takeEntryMemory(1 + end - start);
+  if (!isWriteType(type)) throw notAWriteError(type);
+  const data = allocateEntryMemory(1 + end - start);
   data[0] = type;
   buffer.copy(data, 1, start, end);
   return data;
@@ -128,7 +128,7 @@ export function encodeCommand(command: LoggedCommand): Buffer {
   return encodeBody((writer) => {
     writer.u8(command.type);
     putCommand(writer, command);
-  }, takeEntryMemory);
+  }, allocateEntryMemory);
 }
 
 /** Encodes the body of a write into the open frame. */
@@ -163,7 +163,7 @@ export function putCommand(writer: FrameWriter, command: LoggedCommand): void {
       writer.u8(command.command.type);
       return putCommand(writer, command.command);
     case FrameType.As:
-      putAsker(writer, command.asker);
+      putPrincipal(writer, command.responder);
       writer.u8(command.command.type);
       return putCommand(writer, command.command);
     case FrameType.Expire:
@@ -188,7 +188,7 @@ export function readWrite(body: BodyReader, type: number): Command | OnceCommand
   if (type !== FrameType.Once) return readCommand(body, type);
   const mark = readSessionMark(body);
   const inner = body.u8('type of write');
-  if (!takesNumber(inner)) throw noWrite(inner);
+  if (!isAllowedInSession(inner)) throw notAWriteError(inner);
   return { type, mark, command: readCommand(body, inner) };
 }
 
@@ -196,7 +196,7 @@ export function readWrite(body: BodyReader, type: number): Command | OnceCommand
  * Returns whether a write may be wrapped in a ONCE. Opening or ending a session cannot be part of a
  * session, and idempotent writes need no sequence number.
  */
-function takesNumber(type: number): boolean {
+function isAllowedInSession(type: number): boolean {
   const isOfSessions = type === FrameType.SessionOpen || type === FrameType.SessionEnd;
   return !isOfSessions && type !== FrameType.AlarmSet && type !== FrameType.Downgrade;
 }
@@ -219,8 +219,8 @@ function readLoggedCommand(type: number): LoggedCommand {
     case FrameType.HashCheck:
       return { type };
     case FrameType.As: {
-      const asker = readAsker(body);
-      return { type, asker, command: readWrite(body, body.u8('type of write')) };
+      const asker = readLoggedPrincipal(body);
+      return { type, responder: asker, command: readWrite(body, body.u8('type of write')) };
     }
     default:
       return readWrite(body, type);
@@ -254,10 +254,10 @@ function readCommand(body: BodyReader, type: number): Command {
     case FrameType.V2Write:
       return { type, body: readV2Write(body) };
     default:
-      throw noWrite(type);
+      throw notAWriteError(type);
   }
 }
 
-function noWrite(type: number): KvorumError {
+function notAWriteError(type: number): KvorumError {
   return new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} is no write`);
 }

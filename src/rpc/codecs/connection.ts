@@ -54,8 +54,8 @@ export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
   }
   const version = body.u16('version');
   if (version < PROTOCOL_VERSION_MIN) {
-    const why = `protocol version ${version} is below ${PROTOCOL_VERSION_MIN}: use a newer release`;
-    throw new KvorumError(ErrorCode.VersionMismatch, why);
+    const reason = `protocol version ${version} is below ${PROTOCOL_VERSION_MIN}: use a newer release`;
+    throw new KvorumError(ErrorCode.VersionMismatch, reason);
   }
   const role = body.choice('role', ROLE_MAX) as ConnectionRole;
   const clusterId = body.id64('cluster id');
@@ -77,7 +77,7 @@ export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
 export function writeError(writer: FrameWriter, id: number, code: ErrorCode, text: string): void {
   writer.begin(FrameType.Error, id);
   writer.u16(code);
-  writer.bytes(cutText(text));
+  writer.bytes(truncateText(text));
   writer.end();
 }
 
@@ -152,7 +152,7 @@ export function decodeStamp(buffer: Buffer, start: number, end: number): number 
 }
 
 /** Encodes an error text as UTF-8, truncated to the limit at a character boundary. */
-function cutText(text: string): Buffer {
+function truncateText(text: string): Buffer {
   const bytes = Buffer.from(text, 'utf8');
   if (bytes.length <= ERROR_TEXT_BYTES_MAX) return bytes;
   let end = ERROR_TEXT_BYTES_MAX;

@@ -116,7 +116,7 @@ export function putRangeRequest(writer: FrameWriter, range: RangeRequest): void 
 }
 
 /** Reads the body of a standalone RANGE request. @throws KvorumError FrameMalformed */
-export function readWholeRange(body: BodyReader): RangeRequest {
+export function readStandaloneRange(body: BodyReader): RangeRequest {
   return readRangeRequest(body, RANGE_BITS | RANGE_AS_MESSAGES);
 }
 
@@ -198,10 +198,10 @@ export function readPutResult(body: BodyReader, revision: number): PutResult {
 }
 
 /** The result of a range, and the encoding to use for its pairs. */
-type RangeAnswer = Pick<RangeReply, 'kvs' | 'more' | 'count' | 'asMessages'>;
+type EncodableRange = Pick<RangeReply, 'kvs' | 'more' | 'count' | 'asMessages'>;
 
 /** Encodes the result of a range. */
-export function putRangeResult(writer: FrameWriter, result: RangeAnswer): void {
+export function putRangeResult(writer: FrameWriter, result: EncodableRange): void {
   putRangeHead(writer, result);
   const { kvs, asMessages } = result;
   const put = asMessages === true ? putPairMessage : putPair;
@@ -209,7 +209,7 @@ export function putRangeResult(writer: FrameWriter, result: RangeAnswer): void {
 }
 
 /** Encodes the fields of a range result that precede its pairs. */
-export function putRangeHead(writer: FrameWriter, result: RangeAnswer): void {
+export function putRangeHead(writer: FrameWriter, result: EncodableRange): void {
   const { more, count, kvs, asMessages } = result;
   writer.u8((more ? RESULT_MORE : 0) | (asMessages === true ? RESULT_MESSAGES : 0));
   writer.u64(count);

@@ -7,22 +7,22 @@
 import { CLUSTER, type Identity } from '../../../include/kvstore.ts';
 import {
   type AsRequest,
+  type ForwardedPrincipal,
   FrameType,
   LoginMethod,
   type LoginReply,
   type LoginRequest,
   type LoginResult,
   type ReplyHeader,
-  type SpokenFor,
 } from '../../../include/rpc.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import { encodeBody } from '../frames/encode-body.ts';
-import { takeEntryMemory } from '../frames/entry-memory.ts';
+import { allocateEntryMemory } from '../frames/entry-memory.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putName, readName } from './auth.ts';
 
 /** How an envelope identifies the principal. */
-const AskerKind = { Cluster: 0, User: 1, VouchedFor: 2, TokenBearer: 3, From: 4 } as const;
+const PrincipalKind = { Cluster: 0, User: 1, VouchedFor: 2, TokenBearer: 3, From: 4 } as const;
 
 // ---- logins ----
 
@@ -85,52 +85,52 @@ export function readLoginReply(body: BodyReader, header: ReplyHeader): LoginRepl
 // ---- the envelope ----
 
 /** The principal on whose behalf a gateway sends a request, and the request's origin. */
-type Party = Pick<AsRequest, 'asker' | 'origin'>;
+type EnvelopeHeader = Pick<AsRequest, 'asker' | 'origin'>;
 
 /** Encodes a principal. The type and body of its request follow. */
-export function putAsker(writer: FrameWriter, asker: SpokenFor): void {
-  if (asker === CLUSTER) return writer.u8(AskerKind.Cluster);
+export function putPrincipal(writer: FrameWriter, asker: ForwardedPrincipal): void {
+  if (asker === CLUSTER) return writer.u8(PrincipalKind.Cluster);
   if ('token' in asker) {
-    writer.u8(AskerKind.TokenBearer);
+    writer.u8(PrincipalKind.TokenBearer);
     return putName(writer, asker.token);
   }
-  writer.u8(asker.isVouchedFor ? AskerKind.VouchedFor : AskerKind.User);
+  writer.u8(asker.isVouchedFor ? PrincipalKind.VouchedFor : PrincipalKind.User);
   writer.u64(asker.authRevision);
   putName(writer, asker.user);
 }
 
 /** Encodes a request's origin, if it has one, and then its principal. */
-export function putParty(writer: FrameWriter, { asker, origin }: Party): void {
+export function putEnvelopeHeader(writer: FrameWriter, { asker, origin }: EnvelopeHeader): void {
   if (origin !== undefined) {
-    writer.u8(AskerKind.From);
+    writer.u8(PrincipalKind.From);
     putName(writer, origin);
   }
-  putAsker(writer, asker);
+  putPrincipal(writer, asker);
 }
 
 /** Reads the origin and principal of an AS frame. @throws KvorumError FrameMalformed */
-export function readParty(body: BodyReader): Party {
-  const kind = body.choice('asker', AskerKind.From);
-  if (kind !== AskerKind.From) return { asker: readAskerOf(body, kind) };
+export function readEnvelopeHeader(body: BodyReader): EnvelopeHeader {
+  const kind = body.choice('asker', PrincipalKind.From);
+  if (kind !== PrincipalKind.From) return { asker: readPrincipalOfKind(body, kind) };
   const origin = readName(body, 'origin');
-  return { origin, asker: readSpokenFor(body) };
+  return { origin, asker: readForwardedPrincipal(body) };
 }
 
-function readSpokenFor(body: BodyReader): SpokenFor {
-  return readAskerOf(body, body.choice('asker', AskerKind.TokenBearer));
+function readForwardedPrincipal(body: BodyReader): ForwardedPrincipal {
+  return readPrincipalOfKind(body, body.choice('asker', PrincipalKind.TokenBearer));
 }
 
-function readAskerOf(body: BodyReader, kind: number): SpokenFor {
-  if (kind === AskerKind.Cluster) return CLUSTER;
-  if (kind === AskerKind.TokenBearer) return { token: readName(body, 'token') };
+function readPrincipalOfKind(body: BodyReader, kind: number): ForwardedPrincipal {
+  if (kind === PrincipalKind.Cluster) return CLUSTER;
+  if (kind === PrincipalKind.TokenBearer) return { token: readName(body, 'token') };
   const authRevision = body.u64('auth revision');
   const user = readName(body, 'user');
-  return { user, authRevision, isVouchedFor: kind === AskerKind.VouchedFor };
+  return { user, authRevision, isVouchedFor: kind === PrincipalKind.VouchedFor };
 }
 
 /** Reads a log entry's principal, which cannot be a token. @throws KvorumError FrameMalformed */
-export function readAsker(body: BodyReader): Identity | typeof CLUSTER {
-  const asker = readSpokenFor(body);
+export function readLoggedPrincipal(body: BodyReader): Identity | typeof CLUSTER {
+  const asker = readForwardedPrincipal(body);
   if (asker !== CLUSTER && 'token' in asker) throw malformed('asker', 'a token in the log');
   return asker;
 }
@@ -140,16 +140,16 @@ export function readAsker(body: BodyReader): Identity | typeof CLUSTER {
  *
  * @param data the unwrapped entry data (the write's type and body); copied
  */
-export function dataAs(asker: Identity | typeof CLUSTER, data: Buffer): Buffer {
+export function wrapInEnvelope(asker: Identity | typeof CLUSTER, data: Buffer): Buffer {
   return encodeBody((writer) => {
     writer.u8(FrameType.As);
-    putAsker(writer, asker);
+    putPrincipal(writer, asker);
     writer.bytes(data);
-  }, takeEntryMemory);
+  }, allocateEntryMemory);
 }
 
 /** A decoded AS envelope, with the type of the inner request and the offset of its body. */
-export type Envelope = Party & {
+export type Envelope = EnvelopeHeader & {
   readonly type: number;
   readonly start: number;
 };
@@ -159,10 +159,10 @@ const head = new BodyReader();
 /** Decodes an AS frame's envelope, but not the inner request's body. @throws KvorumError */
 export function openEnvelope(buffer: Buffer, start: number, end: number): Envelope {
   head.open(buffer, start, end);
-  const party = readParty(head);
+  const envelopeHeader = readEnvelopeHeader(head);
   const type = head.u8('type of request');
   const bodyStart = end - head.leftBytes;
   head.rest();
   head.close();
-  return { ...party, type, start: bodyStart };
+  return { ...envelopeHeader, type, start: bodyStart };
 }

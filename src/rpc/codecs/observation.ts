@@ -20,33 +20,38 @@ const SNAPSHOT_BYTES = 20;
 const TRAFFIC_BYTES = 22;
 
 /** Encodes the reply to OBSERVE after its header. */
-export function putObservation(writer: FrameWriter, seen: ObserveReply): void {
-  writer.u8(seen.role);
-  writer.node(seen.leader);
-  writer.node(seen.vote);
-  writer.u32(seen.electionLeftMs);
-  writer.u32(seen.electionTimeoutMs);
-  writer.u64(seen.commitIndex);
-  writer.u64(seen.appliedIndex);
-  writer.u64(seen.readRounds);
-  writer.u64(seen.entries[0]?.index ?? 0);
-  writer.u32(seen.entries.length);
-  for (const { term, text } of seen.entries) {
+export function putObservation(writer: FrameWriter, observation: ObserveReply): void {
+  writer.u8(observation.role);
+  writer.node(observation.leader);
+  writer.node(observation.vote);
+  writer.u32(observation.electionLeftMs);
+  writer.u32(observation.electionTimeoutMs);
+  writer.u64(observation.commitIndex);
+  writer.u64(observation.appliedIndex);
+  writer.u64(observation.readRounds);
+  writer.u64(observation.entries[0]?.index ?? 0);
+  writer.u32(observation.entries.length);
+  for (const { term, text } of observation.entries) {
     writer.u64(term);
     writer.text(text);
   }
-  for (const ids of [seen.voters, seen.outgoing, seen.learners, seen.unreached]) {
+  for (const ids of [
+    observation.voters,
+    observation.outgoing,
+    observation.learners,
+    observation.unreached,
+  ]) {
     writer.u32(ids.length);
     for (const id of ids) writer.node(id);
   }
-  writer.u32(seen.snapshots.length);
-  for (const { to, sentBytes, sizeBytes } of seen.snapshots) {
+  writer.u32(observation.snapshots.length);
+  for (const { to, sentBytes, sizeBytes } of observation.snapshots) {
     writer.node(to);
     writer.u64(sentBytes);
     writer.u64(sizeBytes);
   }
-  writer.u32(seen.traffic.length);
-  for (const { peer, type, isRefusal, sentCount, receivedCount } of seen.traffic) {
+  writer.u32(observation.traffic.length);
+  for (const { peer, type, isRefusal, sentCount, receivedCount } of observation.traffic) {
     writer.node(peer);
     writer.u8(type);
     writer.flag(isRefusal);

@@ -15,7 +15,7 @@ import {
 } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
-import { takeEntryMemory } from '../frames/entry-memory.ts';
+import { allocateEntryMemory } from '../frames/entry-memory.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
 const body = new BodyReader();
@@ -124,7 +124,7 @@ function decodeEntries(
   logTerm: number,
   term: number,
 ): Entry[] {
-  const owned = takeEntryMemory(body.leftBytes);
+  const owned = allocateEntryMemory(body.leftBytes);
   owned.set(body.rest());
   const entries: Entry[] = [];
   body.open(owned, 0, owned.length);

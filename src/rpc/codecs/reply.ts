@@ -17,7 +17,7 @@ import {
 import { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putAlarms, readAlarmsReply } from './alarm.ts';
-import { putAuthAnswer, readAuthAskReply } from './auth.ts';
+import { putAuthQueryResult, readAuthQueryReply } from './auth.ts';
 import { putHashKvReply, readHashKvReply } from './hash.ts';
 import {
   putDeleteRangeResult,
@@ -59,7 +59,7 @@ import {
 import { putTotals, readSnapshotSaveReply } from './snapshot.ts';
 import { putStatus, readStatus } from './status.ts';
 import { putTxnResult, readTxnResult } from './txn.ts';
-import { putV2Answer, readV2Reply } from './v2.ts';
+import { putV2Response, readV2Reply } from './v2.ts';
 import { putDowngradeReply, readDowngradeReply } from './version.ts';
 
 const body = new BodyReader();
@@ -163,13 +163,13 @@ function putBody(
     case FrameType.HashKv:
       return putHashKvReply(writer, reply.body);
     case FrameType.AuthAsk:
-      return putAuthAnswer(writer, reply.body);
+      return putAuthQueryResult(writer, reply.body);
     case FrameType.Login:
       return putLoginResult(writer, reply.body);
     case FrameType.V2Write:
     case FrameType.V2Read:
     case FrameType.V2Wait:
-      return putV2Answer(writer, reply.body);
+      return putV2Response(writer, reply.body);
     case FrameType.Auth:
     case FrameType.Compact:
     case FrameType.MoveLeader:
@@ -228,7 +228,7 @@ function readReply(type: Reply['type']): Reply {
     case FrameType.HashKv:
       return { type, body: readHashKvReply(body, readHeader()) };
     case FrameType.AuthAsk:
-      return { type, body: readAuthAskReply(body, readHeader()) };
+      return { type, body: readAuthQueryReply(body, readHeader()) };
     case FrameType.Login:
       return { type, body: readLoginReply(body, readHeader()) };
     case FrameType.V2Write:

@@ -20,9 +20,14 @@ import type { FrameWriter } from '../frames/writer.ts';
 import { putAuthQuery, readAuthQuery } from './auth.ts';
 import { isWriteType, putCommand, readWrite } from './command.ts';
 import { putHashKvRequest, readHashKvRequest } from './hash.ts';
-import { putRangeRequest, readWholeRange } from './key-value.ts';
+import { putRangeRequest, readStandaloneRange } from './key-value.ts';
 import { putLeaseId, putTimeToLiveRequest, readLeaseId, readTimeToLiveRequest } from './lease.ts';
-import { putLoginRequest, putParty, readLoginRequest, readParty } from './login.ts';
+import {
+  putEnvelopeHeader,
+  putLoginRequest,
+  readEnvelopeHeader,
+  readLoginRequest,
+} from './login.ts';
 import {
   putMemberChangeRequest,
   putMemberListRequest,
@@ -88,7 +93,7 @@ function putRequest(writer: FrameWriter, request: Request): void {
     case FrameType.V2Wait:
       return putV2Wait(writer, request.body);
     case FrameType.As:
-      putParty(writer, request);
+      putEnvelopeHeader(writer, request);
       writer.u8(request.request.type);
       return putRequest(writer, request.request);
     case FrameType.Status:
@@ -107,16 +112,16 @@ function putRequest(writer: FrameWriter, request: Request): void {
 
 /** Reads an AS envelope and its request. A login on behalf of another principal is rejected. */
 function readAsRequest(): AsRequest {
-  const party = readParty(body);
+  const envelopeHeader = readEnvelopeHeader(body);
   const request = readRequest(body.u8('type of request'));
-  if (request.type !== FrameType.Login) return { type: FrameType.As, ...party, request };
+  if (request.type !== FrameType.Login) return { type: FrameType.As, ...envelopeHeader, request };
   throw new KvorumError(ErrorCode.FrameUnknown, 'a login is made for nobody else');
 }
 
 function readRequest(type: number): OwnRequest {
   switch (type) {
     case FrameType.Range:
-      return { type, body: readWholeRange(body) };
+      return { type, body: readStandaloneRange(body) };
     case FrameType.MoveLeader:
       return { type, body: { target: body.node('target') } };
     case FrameType.LeaseKeepAlive:

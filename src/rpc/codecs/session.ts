@@ -2,7 +2,7 @@
 
 import type {
   SessionEndRequest,
-  SessionFacts,
+  SessionInfo,
   SessionListRequest,
   SessionMark,
   SessionOpenRequest,
@@ -120,7 +120,7 @@ export function readSessionListReply(body: BodyReader, header: ReplyHeader): Ses
   return { ...header, count, answers, answerBytes, sessions };
 }
 
-function readListed(body: BodyReader): SessionFacts {
+function readListed(body: BodyReader): SessionInfo {
   const session = body.u64('session');
   const ttlSeconds = body.u64('seconds');
   const lastIndex = body.u64('last index');

@@ -55,7 +55,7 @@ const KIND_MAX: number = OpKind.Txn;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
 /** The decoder's state: how many more compares and operations are allowed, and the depth. */
-type Reading = { readonly body: BodyReader; partsLeft: number; depth: number };
+type DecodeState = { readonly body: BodyReader; partsLeft: number; depth: number };
 
 // ---- requests ----
 
@@ -73,13 +73,13 @@ export function readTxnRequest(body: BodyReader): TxnRequest {
   return readTxn({ body, partsLeft: TXN_PARTS_MAX, depth: 0 });
 }
 
-function readTxn(reading: Reading): TxnRequest {
-  reading.depth += 1;
-  if (reading.depth > TXN_DEPTH_MAX) throw new KvorumError(ErrorCode.TooManyOperations);
-  const compares = readCompares(reading);
-  const success = readOps(reading);
-  const failure = readOps(reading);
-  reading.depth -= 1;
+function readTxn(state: DecodeState): TxnRequest {
+  state.depth += 1;
+  if (state.depth > TXN_DEPTH_MAX) throw new KvorumError(ErrorCode.TooManyOperations);
+  const compares = readCompares(state);
+  const success = readOps(state);
+  const failure = readOps(state);
+  state.depth -= 1;
   return { compares, success, failure };
 }
 
@@ -93,9 +93,9 @@ function putCompare(writer: FrameWriter, compare: Compare): void {
   writer.sized(compare.rangeEnd);
 }
 
-function readCompares(reading: Reading): readonly Compare[] {
-  const { body } = reading;
-  const count = countOf(reading, 'compares', COMPARE_BYTES_MIN);
+function readCompares(state: DecodeState): readonly Compare[] {
+  const { body } = state;
+  const count = countOf(state, 'compares', COMPARE_BYTES_MIN);
   const compares: Compare[] = [];
   for (let slot = 0; slot < count; slot += 1) {
     const target = body.choice('compare target', TARGET_MAX) as CompareTarget;
@@ -126,37 +126,37 @@ function putOps(writer: FrameWriter, ops: readonly TxnOp[]): void {
   }
 }
 
-function readOps(reading: Reading): readonly TxnOp[] {
-  const { body } = reading;
-  const count = countOf(reading, 'operations', OP_BYTES_MIN);
+function readOps(state: DecodeState): readonly TxnOp[] {
+  const { body } = state;
+  const count = countOf(state, 'operations', OP_BYTES_MIN);
   const ops: TxnOp[] = [];
   for (let slot = 0; slot < count; slot += 1) {
     const kind = body.choice('kind of operation', KIND_MAX) as OpKind;
     const outerEnd = body.enter('operation');
-    ops.push(readOp(reading, kind));
+    ops.push(readOp(state, kind));
     body.leave(outerEnd);
   }
   return ops;
 }
 
-function readOp(reading: Reading, kind: OpKind): TxnOp {
+function readOp(state: DecodeState, kind: OpKind): TxnOp {
   switch (kind) {
     case OpKind.Range:
-      return { kind, request: readRangeRequest(reading.body) };
+      return { kind, request: readRangeRequest(state.body) };
     case OpKind.Put:
-      return { kind, request: readPutRequest(reading.body) };
+      return { kind, request: readPutRequest(state.body) };
     case OpKind.DeleteRange:
-      return { kind, request: readDeleteRangeRequest(reading.body) };
+      return { kind, request: readDeleteRangeRequest(state.body) };
     case OpKind.Txn:
-      return { kind, request: readTxn(reading) };
+      return { kind, request: readTxn(state) };
   }
 }
 
 /** Reads a count. Exceeding the transaction's limit fails the request, not the connection. */
-function countOf(reading: Reading, field: string, elementBytes: number): number {
-  const count = reading.body.count(field, elementBytes);
-  reading.partsLeft -= count;
-  if (reading.partsLeft >= 0) return count;
+function countOf(state: DecodeState, field: string, elementBytes: number): number {
+  const count = state.body.count(field, elementBytes);
+  state.partsLeft -= count;
+  if (state.partsLeft >= 0) return count;
   throw new KvorumError(ErrorCode.TooManyOperations);
 }
 

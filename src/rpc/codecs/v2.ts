@@ -10,13 +10,13 @@ import {
   V2_PATH_NAMES_MAX,
   V2_TTL_SECONDS_MAX,
   V2_WAIT_EVENTS_MAX,
-  type V2Answer,
   V2ErrorCode,
   type V2Event,
   type V2ExpireRequest,
   type V2Method,
   type V2ReadRequest,
-  type V2Refusal,
+  type V2Rejection,
+  type V2Response,
   type V2Time,
   type V2WriteRequest,
 } from '../../../include/kvstore.ts';
@@ -32,7 +32,7 @@ import { decodeV2Event, encodeV2Event } from '../../v2-events.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
-const told = new BodyReader();
+const frameBody = new BodyReader();
 
 const WriteFlag = {
   isDirectory: 1,
@@ -176,15 +176,15 @@ function readPath(body: BodyReader): string {
   const sizeBytes = body.u32('path');
   const path = body.textOf('path', sizeBytes);
   if (sizeBytes > V2_PATH_BYTES_MAX) {
-    const why = `kvorum: a path of ${sizeBytes} bytes is above ${V2_PATH_BYTES_MAX}`;
-    throw new KvorumError(ErrorCode.KeyTooLong, why);
+    const reason = `kvorum: a path of ${sizeBytes} bytes is above ${V2_PATH_BYTES_MAX}`;
+    throw new KvorumError(ErrorCode.KeyTooLong, reason);
   }
   if (!CLEAN_PATH.test(path)) throw malformed('path', 'not clean');
   if (sizeBytes <= V2_PATH_NAMES_MAX) return path; // too short to be too deep
   const names = path.split('/').length - 1;
   if (names > V2_PATH_NAMES_MAX) {
-    const why = `kvorum: a path of ${names} names is above ${V2_PATH_NAMES_MAX}`;
-    throw new KvorumError(ErrorCode.KeyTooLong, why);
+    const reason = `kvorum: a path of ${names} names is above ${V2_PATH_NAMES_MAX}`;
+    throw new KvorumError(ErrorCode.KeyTooLong, reason);
   }
   return path;
 }
@@ -192,10 +192,10 @@ function readPath(body: BodyReader): string {
 // ---- replies ----
 
 /** Encodes the reply to a V2_WRITE, V2_READ or V2_WAIT after its header. */
-export function putV2Answer(writer: FrameWriter, answer: V2Answer): void {
-  const { refusal, events } = answer;
-  writer.u64(answer.index);
-  writer.u64(answer.logIndex);
+export function putV2Response(writer: FrameWriter, response: V2Response): void {
+  const { refusal, events } = response;
+  writer.u64(response.index);
+  writer.u64(response.logIndex);
   writer.flag(refusal !== undefined);
   if (refusal !== undefined) {
     writer.u16(refusal.errorCode);
@@ -208,29 +208,33 @@ export function putV2Answer(writer: FrameWriter, answer: V2Answer): void {
 /** Reads the reply to V2_WRITE, V2_READ and V2_WAIT. @throws KvorumError FrameMalformed */
 export function readV2Reply(body: BodyReader, header: ReplyHeader): V2Reply {
   const { clusterId, nodeId, revision, term } = header;
-  const { index, logIndex, refusal, events } = readV2Answer(body);
+  const { index, logIndex, refusal, events } = readV2Response(body);
   return { clusterId, nodeId, revision, term, index, logIndex, refusal, events };
 }
 
 /** Writes a V2_TOLD frame. @throws KvorumError ReplyTooLarge: nothing was written */
-export function writeV2Told(writer: FrameWriter, watchId: number, answer: V2Answer): void {
+export function writeV2WaitResult(
+  writer: FrameWriter,
+  watchId: number,
+  response: V2Response,
+): void {
   writer.begin(FrameType.V2Told, watchId);
-  putV2Answer(writer, answer);
+  putV2Response(writer, response);
   writer.end();
 }
 
 /** Reads the body of a V2_TOLD frame. @throws KvorumError FrameMalformed */
-export function decodeV2Told(buffer: Buffer, start: number, end: number): V2Answer {
-  told.open(buffer, start, end);
-  const answer = readV2Answer(told);
-  told.close();
-  return answer;
+export function decodeV2WaitResult(buffer: Buffer, start: number, end: number): V2Response {
+  frameBody.open(buffer, start, end);
+  const response = readV2Response(frameBody);
+  frameBody.close();
+  return response;
 }
 
-function readV2Answer(body: BodyReader): V2Answer {
+function readV2Response(body: BodyReader): V2Response {
   const index = body.u64('index');
   const logIndex = body.u64('log index');
-  const refusal = body.flag('refusal') ? readRefusal(body) : undefined;
+  const refusal = body.flag('refusal') ? readRejection(body) : undefined;
   const count = body.count('events', EVENT_BYTES_MIN);
   const events: V2Event[] = [];
   for (let slot = 0; slot < count; slot += 1) {
@@ -241,7 +245,7 @@ function readV2Answer(body: BodyReader): V2Answer {
   return { index, logIndex, refusal, events };
 }
 
-function readRefusal(body: BodyReader): V2Refusal {
+function readRejection(body: BodyReader): V2Rejection {
   const number = body.u16('error code');
   const errorCode = ERROR_CODES.find((code) => code === number);
   if (errorCode === undefined) throw malformed('error code', `${number} is unknown`);

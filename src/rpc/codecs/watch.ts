@@ -125,7 +125,7 @@ export function writeWatchEvents(writer: FrameWriter, watchId: number, batch: Wa
  * @returns the value to pass as `number` in the next call for this connection
  * @throws KvorumError ReplyTooLarge: nothing was written
  */
-export function tellWatch(
+export function sendWatchBatch(
   writer: FrameWriter,
   watchId: number,
   batch: WatchBatch,

@@ -12,11 +12,11 @@
 import type { NodeId } from '../../../include/node.ts';
 import { ConnectionRole, ErrorCode, type Hello, KvorumError } from '../../../include/rpc.ts';
 import { ClientCertificates } from '../../../include/tls.ts';
-import type { Guest } from '../../tls/door.ts';
+import type { AcceptedConnection } from '../../tls/door.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 
 /** The port's TLS settings and member addresses. */
-export type GuestRules = {
+export type TlsRoleRules = {
   readonly tls?: PortTls | undefined;
   /** Returns a member's address, or undefined if the node is not a known member. */
   readonly addressOf?: ((nodeId: NodeId) => string | undefined) | undefined;
@@ -28,13 +28,13 @@ export type GuestRules = {
  * @param guest the TLS acceptor's result; undefined if the connection did not go through one
  * @throws KvorumError TlsExpected, CertificateRefused
  */
-export function checkGuest(
+export function checkTlsRole(
   { role, nodeId }: Hello,
-  guest: Guest | undefined,
-  { tls, addressOf }: GuestRules,
+  accepted: AcceptedConnection | undefined,
+  { tls, addressOf }: TlsRoleRules,
 ): void {
-  if (guest === undefined || tls === undefined) return;
-  const { isSecure, isPeer } = guest;
+  if (accepted === undefined || tls === undefined) return;
+  const { isSecure, isPeer } = accepted;
   const isClient = role === ConnectionRole.Client;
   const side = isClient ? tls.client : tls.peer;
   if (side === undefined) return;
@@ -42,28 +42,28 @@ export function checkGuest(
   if (!isSecure) return;
   if (isClient) {
     const isVerified = tls.peer?.clientCertificates !== ClientCertificates.Ignored;
-    if (!isPeer || (isVerified && mayBeMember(guest, tls))) return;
+    if (!isPeer || (isVerified && mayBeMember(accepted, tls))) return;
     if (side.clientCertificates !== ClientCertificates.Demanded) return;
-    const why = 'a client comes with the certificate of a client here: give --cert and --key';
-    throw new KvorumError(ErrorCode.CertificateRefused, why);
+    const reason = 'a client comes with the certificate of a client here: give --cert and --key';
+    throw new KvorumError(ErrorCode.CertificateRefused, reason);
   }
   if (!isPeer) {
-    const why = `node ${nodeId} did not show the certificate of a peer: check its --peer-cert-file`;
-    throw new KvorumError(ErrorCode.CertificateRefused, why);
+    const reason = `node ${nodeId} did not show the certificate of a peer: check its --peer-cert-file`;
+    throw new KvorumError(ErrorCode.CertificateRefused, reason);
   }
-  if (!mayBeMember(guest, tls)) {
-    const why = `the certificate shown is valid for no host, so not that of node ${nodeId}`;
-    throw new KvorumError(ErrorCode.CertificateRefused, why);
+  if (!mayBeMember(accepted, tls)) {
+    const reason = `the certificate shown is valid for no host, so not that of node ${nodeId}`;
+    throw new KvorumError(ErrorCode.CertificateRefused, reason);
   }
   const address = addressOf?.(nodeId);
-  if (!tls.arePeersNamed || address === undefined || guest.isValidFor(address)) return;
-  const why = `the certificate shown is not valid for ${address}, where node ${nodeId} is known`;
-  throw new KvorumError(ErrorCode.CertificateRefused, why);
+  if (!tls.checksPeerNames || address === undefined || accepted.isValidFor(address)) return;
+  const reason = `the certificate shown is not valid for ${address}, where node ${nodeId} is known`;
+  throw new KvorumError(ErrorCode.CertificateRefused, reason);
 }
 
 /** Returns whether the certificate could be a member's, regardless of that member's address. */
-function mayBeMember({ certificate }: Guest, { arePeersNamed }: PortTls): boolean {
-  if (!arePeersNamed) return true;
+function mayBeMember({ certificate }: AcceptedConnection, { checksPeerNames }: PortTls): boolean {
+  if (!checksPeerNames) return true;
   return (
     certificate !== undefined && certificate.hostnames.length + certificate.addresses.length > 0
   );

@@ -26,7 +26,7 @@ import {
   WRITE_BATCH_BYTES,
 } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../clock.ts';
-import type { Guest } from '../../tls/door.ts';
+import type { AcceptedConnection } from '../../tls/door.ts';
 import { decodeError, decodeStamp, writeError, writePong } from '../codecs/connection.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import { FrameReader } from '../frames/reader.ts';
@@ -73,7 +73,7 @@ export class Connection {
   /** The remote `address:port`, for logs and error messages. */
   readonly remote: string;
   /** The TLS acceptor's result, including the remote certificate; undefined without TLS. */
-  guest: Guest | undefined = undefined;
+  accepted: AcceptedConnection | undefined = undefined;
   /** The remote side's HELLO; undefined until it arrives. */
   hello: Hello | undefined = undefined;
   /** Why it was closed; undefined while it is open. */
@@ -90,7 +90,7 @@ export class Connection {
   onFrame: OnFrame = ignoreFrame;
   onClose: OnClose = ignoreClose;
   /** Called when the socket is released, possibly long after onClose. For counting sockets. */
-  onGone: ((connection: Connection) => void) | undefined = undefined;
+  onSocketClosed: ((connection: Connection) => void) | undefined = undefined;
   /** Called when the kernel has accepted all queued data. For pacing a stream. */
   onDrain: (() => void) | undefined = undefined;
   readonly #socket: Duplex;
@@ -102,10 +102,10 @@ export class Connection {
   /** The batch that the socket is writing. */
   readonly #batch: Segment[] = [];
   #batchBytes = 0;
-  #isHeard = false;
+  #hasReceived = false;
   #silentTicks = 0;
 
-  #handedCount = 0;
+  #deliveredCount = 0;
   #isPausedByOwner = false;
   #isPaused = false;
   #isResuming = false;
@@ -134,7 +134,7 @@ export class Connection {
       flushQueue.add(this),
     );
     this.#reader = new FrameReader(limits.readLengthMax, this.#dispatch);
-    this.#reader.believedBytes = limits.believedBytes;
+    this.#reader.preallocatedBytes = limits.preallocatedBytes;
     readSocket(socket, this.#onData);
     socket.on('end', this.#onEnd);
     socket.on('error', this.#onError);
@@ -153,7 +153,7 @@ export class Connection {
 
   /** The number of requests delivered and not yet answered by a REPLY, ERROR or REDIRECT. */
   get inflightCount(): number {
-    return this.#handedCount - this.writer.answerCount;
+    return this.#deliveredCount - this.writer.responseCount;
   }
 
   /** Creates a writer for a frame built over several iterations, for `writer` to adopt later. */
@@ -166,7 +166,7 @@ export class Connection {
   setLimits(limits: ConnectionLimits): void {
     this.#limits = limits;
     this.#reader.lengthMax = limits.readLengthMax;
-    this.#reader.believedBytes = limits.believedBytes;
+    this.#reader.preallocatedBytes = limits.preallocatedBytes;
   }
 
   /** Stops delivering frames until `resume`. */
@@ -194,7 +194,7 @@ export class Connection {
   }
 
   /** Sends an ERROR frame with the reason, then closes the connection. */
-  refuse(error: KvorumError, reason: CloseReason = CloseReason.Protocol): void {
+  reject(error: KvorumError, reason: CloseReason = CloseReason.Protocol): void {
     if (this.#isClosed) return;
     this.writer.abandon();
     writeError(this.writer, 0, error.code, error.message);
@@ -228,24 +228,24 @@ export class Connection {
     if (this.#batchBytes > 0) {
       this.stalledTicks += 1;
       if (this.stalledTicks >= this.#limits.stallTicksMax) {
-        this.#cutSlowReader();
+        this.#dropSlowReader();
         return;
       }
     }
-    if (this.#isHeard || this.#isPaused) {
-      this.#isHeard = false;
+    if (this.#hasReceived || this.#isPaused) {
+      this.#hasReceived = false;
       this.#silentTicks = 0;
       return;
     }
     this.#silentTicks += 1;
     if (this.#silentTicks < this.#limits.silenceTicksMax) return;
-    const why = `nothing came from ${this.remote} for ${this.#silentTicks} ticks`;
-    this.close(CloseReason.Silence, new KvorumError(ErrorCode.ConnectionLost, why));
+    const detail = `nothing came from ${this.remote} for ${this.#silentTicks} ticks`;
+    this.close(CloseReason.Silence, new KvorumError(ErrorCode.ConnectionLost, detail));
   }
 
   readonly #onData = (chunk: Buffer): void => {
     if (this.#isClosed) return;
-    this.#isHeard = true;
+    this.#hasReceived = true;
     this.receivedBytes += chunk.length;
     this.#read(chunk);
   };
@@ -256,7 +256,7 @@ export class Connection {
       else this.#reader.read(chunk);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      this.refuse(error);
+      this.reject(error);
     }
   }
 
@@ -278,20 +278,20 @@ export class Connection {
       this.close(CloseReason.Refused, decodeError(buffer, bodyStart, bodyEnd));
       return;
     } else {
-      if (type >= FrameType.Put) this.#handedCount += 1;
-      this.#handOver(type, id, buffer, bodyStart, bodyEnd);
+      if (type >= FrameType.Put) this.#deliveredCount += 1;
+      this.#deliver(type, id, buffer, bodyStart, bodyEnd);
     }
     if (this.#isOverloaded(this.#limits.inflightMax)) this.#pauseReading();
-    if (this.queuedBytes > this.#limits.queuedBytesMax) this.#cutSlowReader();
+    if (this.queuedBytes > this.#limits.queuedBytesMax) this.#dropSlowReader();
   };
 
-  #handOver(type: number, id: number, buffer: Buffer, bodyStart: number, bodyEnd: number): void {
+  #deliver(type: number, id: number, buffer: Buffer, bodyStart: number, bodyEnd: number): void {
     try {
       this.onFrame(this, type, id, buffer, bodyStart, bodyEnd);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       this.writer.abandon();
-      if (error.code < REQUEST_CODE_MIN) this.refuse(error);
+      if (error.code < REQUEST_CODE_MIN) this.reject(error);
       else writeError(this.writer, id, error.code, error.message);
     }
   }
@@ -345,7 +345,7 @@ export class Connection {
   readonly #onWritten = (error: Error | null | undefined): void => {
     if (error !== null && error !== undefined) return;
     for (let slot = 0; slot < this.#batch.length; slot += 1) {
-      this.#flushQueue.pool.give(this.#batch[slot]!);
+      this.#flushQueue.pool.release(this.#batch[slot]!);
     }
     this.#batch.length = 0;
     this.sentBytes += this.#batchBytes;
@@ -357,9 +357,9 @@ export class Connection {
     if (this.#isPaused) this.#resumeReading();
   };
 
-  #cutSlowReader(): void {
-    const why = `${this.queuedBytes} bytes were left unread: read replies as they come`;
-    this.refuse(new KvorumError(ErrorCode.SlowReader, why), CloseReason.SlowReader);
+  #dropSlowReader(): void {
+    const detail = `${this.queuedBytes} bytes were left unread: read replies as they come`;
+    this.reject(new KvorumError(ErrorCode.SlowReader, detail), CloseReason.SlowReader);
   }
 
   readonly #onEnd = (): void => {
@@ -375,7 +375,7 @@ export class Connection {
 
   readonly #onSocketClose = (): void => {
     this.close(CloseReason.Lost);
-    this.onGone?.(this);
+    this.onSocketClosed?.(this);
   };
 
   #finish(reason: CloseReason, error: KvorumError | undefined): void {

@@ -17,9 +17,9 @@ import type { Clock, Timer } from '../../clock.ts';
 import { decodeHello, decodeRedirect, writeHello } from '../codecs/connection.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import { Connection } from './connection.ts';
-import { checkAnswer } from './handshake.ts';
+import { checkHelloResponse } from './handshake.ts';
 import type { ConnectionLimits } from './limits.ts';
-import { networkFault } from './network-fault.ts';
+import { describeNetworkError } from './network-fault.ts';
 import { remoteName } from './remote-name.ts';
 import { unixPath } from './unix-path.ts';
 
@@ -91,8 +91,8 @@ export function dial(options: DialOptions, callbacks: DialCallbacks): Connection
   const remote = remoteName(options.address, options.port);
   const connection = new Connection(socket, remote, limits, clock, flushQueue);
   const timer = clock.after(timeoutMs, () => {
-    const why = `${remote} did not answer within ${timeoutMs} ms`;
-    connection.close(CloseReason.Unreachable, new KvorumError(ErrorCode.Unreachable, why));
+    const detail = `${remote} did not answer within ${timeoutMs} ms`;
+    connection.close(CloseReason.Unreachable, new KvorumError(ErrorCode.Unreachable, detail));
   });
   awaitHello(connection, options, timer, callbacks);
   writeHello(connection.writer, options.hello);
@@ -117,41 +117,41 @@ function awaitHello(
       return;
     }
     if (type !== FrameType.Hello) {
-      const why = `frame type ${type} came before HELLO: is ${connection.remote} a kvorum node?`;
-      throw new KvorumError(ErrorCode.HelloExpected, why);
+      const detail = `frame type ${type} came before HELLO: is ${connection.remote} a kvorum node?`;
+      throw new KvorumError(ErrorCode.HelloExpected, detail);
     }
-    const heard = decodeHello(buffer, start, end);
-    if (heard.clusterId !== hello.clusterId) callbacks.onRestored?.(heard.clusterId);
-    checkAnswer(hello, heard, connection.remote, versionMin);
-    callbacks.onHello?.(heard);
+    const received = decodeHello(buffer, start, end);
+    if (received.clusterId !== hello.clusterId) callbacks.onRestored?.(received.clusterId);
+    checkHelloResponse(hello, received, connection.remote, versionMin);
+    callbacks.onHello?.(received);
     timer.cancel();
-    connection.hello = heard;
+    connection.hello = received;
     connection.onFrame = unexpectedFrame;
     callbacks.onReady(connection);
   };
   connection.onClose = (_connection, reason, error) => {
     timer.cancel();
-    failed(connection.remote, reason, error, callbacks);
+    reportFailure(connection.remote, reason, error, callbacks);
   };
 }
 
-function failed(
+function reportFailure(
   remote: string,
   reason: CloseReason,
   error: KvorumError | undefined,
   callbacks: DialCallbacks,
 ): void {
   if (reason === CloseReason.Lost || reason === CloseReason.Remote) {
-    const why = `${remote}: ${networkFault(error?.cause, 'closed before it said HELLO')}`;
-    const unreachable = new KvorumError(ErrorCode.Unreachable, why, { cause: error?.cause });
+    const detail = `${remote}: ${describeNetworkError(error?.cause, 'closed before it said HELLO')}`;
+    const unreachable = new KvorumError(ErrorCode.Unreachable, detail, { cause: error?.cause });
     callbacks.onFailed(CloseReason.Unreachable, unreachable);
     return;
   }
-  const given = error ?? new KvorumError(ErrorCode.Unreachable, `${remote}: given up`);
-  callbacks.onFailed(reason, given);
+  const failure = error ?? new KvorumError(ErrorCode.Unreachable, `${remote}: given up`);
+  callbacks.onFailed(reason, failure);
 }
 
 function unexpectedFrame(connection: Connection, type: number): void {
-  const why = `frame type ${type} from ${connection.remote} is not expected here`;
-  throw new KvorumError(ErrorCode.FrameUnknown, why);
+  const detail = `frame type ${type} from ${connection.remote} is not expected here`;
+  throw new KvorumError(ErrorCode.FrameUnknown, detail);
 }

@@ -19,8 +19,8 @@ import { decodeHello } from '../codecs/connection.ts';
 /** Reads the first frame of an accepted connection. @throws KvorumError unless it is a HELLO */
 export function readHello(type: number, buffer: Buffer, start: number, end: number): Hello {
   if (type === FrameType.Hello) return decodeHello(buffer, start, end);
-  const why = `frame type ${type} came before HELLO: is this a kvorum client?`;
-  throw new KvorumError(ErrorCode.HelloExpected, why);
+  const reason = `frame type ${type} came before HELLO: is this a kvorum client?`;
+  throw new KvorumError(ErrorCode.HelloExpected, reason);
 }
 
 /**
@@ -32,7 +32,7 @@ export function readHello(type: number, buffer: Buffer, start: number, end: numb
  * @param clusterVersion the lowest protocol version that a member must support
  * @throws KvorumError ClusterMismatch, NodeMismatch, RoleRefused, MemberRemoved, VersionMismatch
  */
-export function checkCaller(
+export function checkIncomingHello(
   hello: Hello,
   clusterId: bigint,
   nodeId: NodeId,
@@ -41,20 +41,20 @@ export function checkCaller(
 ): void {
   const isClient = hello.role === ConnectionRole.Client;
   if (hello.clusterId !== clusterId && !(isClient && hello.clusterId === 0n)) {
-    const why = 'this node belongs to another cluster: compare the nodes.conf of both';
-    throw new KvorumError(ErrorCode.ClusterMismatch, why);
+    const reason = 'this node belongs to another cluster: compare the nodes.conf of both';
+    throw new KvorumError(ErrorCode.ClusterMismatch, reason);
   }
   if (hello.targetId !== nodeId && !(isClient && hello.targetId === NO_NODE)) {
-    const why = `this is not node ${hello.targetId}: check nodes.conf`;
-    throw new KvorumError(ErrorCode.NodeMismatch, why);
+    const reason = `this is not node ${hello.targetId}: check nodes.conf`;
+    throw new KvorumError(ErrorCode.NodeMismatch, reason);
   }
   if (isClient) {
     if (hello.nodeId === NO_NODE) return;
     throw new KvorumError(ErrorCode.RoleRefused, `a client is no node, so not ${hello.nodeId}`);
   }
   if (hello.nodeId === NO_NODE || hello.nodeId === nodeId) {
-    const why = `node ${hello.nodeId} is no peer of node ${nodeId}: check nodes.conf`;
-    throw new KvorumError(ErrorCode.RoleRefused, why);
+    const reason = `node ${hello.nodeId} is no peer of node ${nodeId}: check nodes.conf`;
+    throw new KvorumError(ErrorCode.RoleRefused, reason);
   }
   if (wasRemoved(hello.nodeId)) throw new KvorumError(ErrorCode.MemberRemoved);
   if (hello.version < clusterVersion) throw tooOld(hello, clusterVersion);
@@ -68,32 +68,35 @@ export function checkCaller(
  * @param versionMin the lowest protocol version that the node must support
  * @throws KvorumError ClusterMismatch, NodeMismatch, RoleRefused, VersionMismatch
  */
-export function checkAnswer(
-  said: Hello,
-  heard: Hello,
+export function checkHelloResponse(
+  sent: Hello,
+  received: Hello,
   remote: string,
   versionMin: number = PROTOCOL_VERSION_MIN,
 ): void {
-  if (said.clusterId !== 0n && heard.clusterId !== said.clusterId) {
-    const why = `${remote} belongs to another cluster: compare the nodes.conf of both`;
-    throw new KvorumError(ErrorCode.ClusterMismatch, why);
+  if (sent.clusterId !== 0n && received.clusterId !== sent.clusterId) {
+    const reason = `${remote} belongs to another cluster: compare the nodes.conf of both`;
+    throw new KvorumError(ErrorCode.ClusterMismatch, reason);
   }
-  if (heard.nodeId === NO_NODE || (said.targetId !== NO_NODE && heard.nodeId !== said.targetId)) {
-    const why = `${remote} is node ${heard.nodeId}, not ${said.targetId}: check nodes.conf`;
-    throw new KvorumError(ErrorCode.NodeMismatch, why);
+  if (
+    received.nodeId === NO_NODE ||
+    (sent.targetId !== NO_NODE && received.nodeId !== sent.targetId)
+  ) {
+    const reason = `${remote} is node ${received.nodeId}, not ${sent.targetId}: check nodes.conf`;
+    throw new KvorumError(ErrorCode.NodeMismatch, reason);
   }
-  if (heard.role !== said.role || heard.targetId !== said.nodeId) {
-    const why = `${remote} took this side for role ${heard.role}, node ${heard.targetId}`;
-    throw new KvorumError(ErrorCode.RoleRefused, why);
+  if (received.role !== sent.role || received.targetId !== sent.nodeId) {
+    const reason = `${remote} took this side for role ${received.role}, node ${received.targetId}`;
+    throw new KvorumError(ErrorCode.RoleRefused, reason);
   }
-  if (heard.version < versionMin) throw tooOld(heard, versionMin);
+  if (received.version < versionMin) throw tooOld(received, versionMin);
 }
 
 /** Creates the error for a member whose protocol version is below the cluster's. */
 function tooOld({ nodeId, version }: Hello, clusterVersion: number): KvorumError {
-  const why = `node ${nodeId} speaks protocol version ${version}`;
+  const reason = `node ${nodeId} speaks protocol version ${version}`;
   const rule = `all members of this cluster speak ${clusterVersion}: upgrade it`;
-  return new KvorumError(ErrorCode.VersionMismatch, `${why}, ${rule}`);
+  return new KvorumError(ErrorCode.VersionMismatch, `${reason}, ${rule}`);
 }
 
 /** How a member exchanges introductions with its peers (include/incarnation.ts). */
@@ -107,7 +110,7 @@ export type Introducer = {
    * @param isDialled whether this member opened the connection
    * @throws KvorumError if the connection must be refused
    */
-  readonly hear: (
+  readonly receiveIntroduction: (
     peerId: NodeId,
     introduction: Introduction | undefined,
     isDialled: boolean,

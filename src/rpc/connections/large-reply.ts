@@ -32,13 +32,13 @@ export class LargeReply {
   readonly #id: number;
   readonly #body: RangeReply;
   readonly #writer: FrameWriter;
-  readonly #isGone: () => boolean;
+  readonly #isCancelled: () => boolean;
   #slot = 0;
 
   /** @param isGone returns true once the client no longer waits for the reply */
-  constructor(connection: Connection, id: number, body: RangeReply, isGone: () => boolean) {
+  constructor(connection: Connection, id: number, body: RangeReply, isCancelled: () => boolean) {
     this.#connection = connection;
-    this.#isGone = isGone;
+    this.#isCancelled = isCancelled;
     this.#id = id;
     this.#body = body;
     this.#writer = connection.sideWriter();
@@ -48,7 +48,7 @@ export class LargeReply {
   /** Encodes the next batch of pairs. Returns true when the reply is finished or cancelled. */
   step(): boolean {
     const { kvs, asMessages } = this.#body;
-    if (this.#isGone()) {
+    if (this.#isCancelled()) {
       this.#writer.drop();
       const { code, message } = new KvorumError(ErrorCode.Cancelled);
       writeError(this.#connection.writer, this.#id, code, message);

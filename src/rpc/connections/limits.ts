@@ -14,19 +14,19 @@ import {
   PEER_QUEUED_BYTES_MAX,
   PEER_SILENCE_MAX_MS,
   PING_INTERVAL_MS,
-  REPLY_BELIEVED_BYTES,
   REPLY_FRAME_LENGTH_MAX,
+  REPLY_PREALLOCATED_BYTES,
   SNAPSHOT_SILENCE_MAX_MS,
   WATCHER_STALL_MAX_MS,
 } from '../../../include/rpc.ts';
-import { BELIEVED_BYTES_MIN } from '../frames/reader.ts';
+import { PREALLOCATED_BYTES_MIN } from '../frames/reader.ts';
 
 /** A connection's resource limits and timeouts. Ticks are calls of Connection.tick. */
 export type ConnectionLimits = {
   /** The maximum length of an incoming frame. */
   readonly readLengthMax: number;
   /** The most bytes to preallocate for an incoming frame before they have arrived. */
-  readonly believedBytes: number;
+  readonly preallocatedBytes: number;
   /** The maximum length of an outgoing frame. */
   readonly writeLengthMax: number;
   /** The error code thrown when an outgoing frame is too long. */
@@ -51,7 +51,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 /** A node's limits on a client. */
 export const CLIENT_LIMITS: ConnectionLimits = {
   readLengthMax: CLIENT_FRAME_LENGTH_MAX,
-  believedBytes: BELIEVED_BYTES_MIN,
+  preallocatedBytes: PREALLOCATED_BYTES_MIN,
   writeLengthMax: REPLY_FRAME_LENGTH_MAX,
   tooLong: ErrorCode.ReplyTooLarge,
   queuedBytesPause: CLIENT_QUEUED_BYTES_PAUSE,
@@ -71,13 +71,13 @@ export const WATCHER_LIMITS: ConnectionLimits = {
  * Returns `limits` with incoming frames large enough for a request of `bytesMax` bytes. The frame
  * limit never drops below the default, which requests other than writes may still use.
  */
-export function takingRequests(limits: ConnectionLimits, bytesMax: number): ConnectionLimits {
+export function withRequestLimit(limits: ConnectionLimits, bytesMax: number): ConnectionLimits {
   const readLengthMax = Math.max(CLIENT_FRAME_LENGTH_MAX, bytesMax + ENVELOPE_BYTES);
   return { ...limits, readLengthMax };
 }
 
 /** A node's limits on a connection before its HELLO: no larger frame is accepted. */
-export const STRANGER_LIMITS: ConnectionLimits = {
+export const HANDSHAKE_LIMITS: ConnectionLimits = {
   ...CLIENT_LIMITS,
   readLengthMax: HELLO_LENGTH_MAX,
 };
@@ -85,7 +85,7 @@ export const STRANGER_LIMITS: ConnectionLimits = {
 /** The limits between members that no flag changes. */
 const MEMBER_LIMITS: Omit<ConnectionLimits, 'stallTicksMax' | 'silenceTicksMax'> = {
   readLengthMax: PEER_FRAME_LENGTH_MAX,
-  believedBytes: BELIEVED_BYTES_MIN,
+  preallocatedBytes: PREALLOCATED_BYTES_MIN,
   writeLengthMax: PEER_FRAME_LENGTH_MAX,
   tooLong: ErrorCode.FrameTooLong,
   queuedBytesPause: PEER_QUEUED_BYTES_MAX,
@@ -127,7 +127,7 @@ export const SNAPSHOT_RECEIVER_LIMITS: ConnectionLimits = {
 /** A client's limits on a node. The application is responsible for limiting its own requests. */
 export const NODE_LIMITS: ConnectionLimits = {
   readLengthMax: REPLY_FRAME_LENGTH_MAX,
-  believedBytes: REPLY_BELIEVED_BYTES,
+  preallocatedBytes: REPLY_PREALLOCATED_BYTES,
   writeLengthMax: CLIENT_FRAME_LENGTH_MAX,
   tooLong: ErrorCode.RequestTooLarge,
   queuedBytesPause: NEVER,
@@ -142,7 +142,7 @@ export const NODE_LIMITS: ConnectionLimits = {
  *
  * @param bytesMax the largest write request that the node accepts, in bytes
  */
-export function makingRequests(bytesMax: number = REQUEST_BYTES_MAX): ConnectionLimits {
+export function clientSideLimits(bytesMax: number = REQUEST_BYTES_MAX): ConnectionLimits {
   const writeLengthMax = Math.max(CLIENT_FRAME_LENGTH_MAX, bytesMax + ENVELOPE_BYTES);
   const silenceTicksMax = PEER_SILENCE_MAX_MS / CONNECTION_TICK_MS;
   return { ...NODE_LIMITS, writeLengthMax, silenceTicksMax };

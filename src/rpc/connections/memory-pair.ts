@@ -31,7 +31,7 @@ const RING_BYTES = 1024 * 1024;
 
 /** Control words per end, so that the two ends' words are a cache line apart. */
 const WORDS = 16;
-const BELL = 0;
+const DOORBELL = 0;
 const WRITTEN = 1;
 const READ = 2;
 /** This end is waiting for free space in its outgoing ring. */
@@ -39,7 +39,7 @@ const IS_FULL = 3;
 /** This end has finished writing. */
 const HAS_ENDED = 4;
 /** This end was destroyed. */
-const IS_GONE = 5;
+const IS_DESTROYED = 5;
 
 const HEAD_BYTES = 2 * WORDS * Int32Array.BYTES_PER_ELEMENT;
 
@@ -67,7 +67,7 @@ export class ThreadConnections {
 
   /** Records a connection whose end the thread has opened or will open. */
   add(memory: PairMemory): void {
-    for (const each of this.#open) if (isGone(each, this.#end)) this.#open.delete(each);
+    for (const each of this.#open) if (isDestroyed(each, this.#end)) this.#open.delete(each);
     this.#open.add(memory);
   }
 
@@ -75,15 +75,15 @@ export class ThreadConnections {
   hangUp(): void {
     for (const memory of this.#open) {
       const words = wordsOf(memory);
-      Atomics.store(words, this.#end * WORDS + IS_GONE, 1);
-      ring(words, (1 - this.#end) * WORDS);
+      Atomics.store(words, this.#end * WORDS + IS_DESTROYED, 1);
+      ringDoorbell(words, (1 - this.#end) * WORDS);
     }
     this.#open.clear();
   }
 }
 
-function isGone(memory: PairMemory, end: End): boolean {
-  return Atomics.load(wordsOf(memory), end * WORDS + IS_GONE) === 1;
+function isDestroyed(memory: PairMemory, end: End): boolean {
+  return Atomics.load(wordsOf(memory), end * WORDS + IS_DESTROYED) === 1;
 }
 
 function wordsOf(memory: PairMemory): Int32Array {
@@ -96,9 +96,9 @@ export function createMemoryPair(): readonly [Duplex, Duplex] {
   return [openEnd(memory, End.First), openEnd(memory, End.Second)];
 }
 
-function ring(words: Int32Array, of: number): void {
-  Atomics.add(words, of + BELL, 1);
-  Atomics.notify(words, of + BELL);
+function ringDoorbell(words: Int32Array, of: number): void {
+  Atomics.add(words, of + DOORBELL, 1);
+  Atomics.notify(words, of + DOORBELL);
 }
 
 class MemoryEnd extends Duplex {
@@ -128,55 +128,55 @@ class MemoryEnd extends Duplex {
 
   override _read(): void {
     this.#isWanted = true;
-    this.#take();
+    this.#readRing();
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, callback: Callback): void {
     this.#waiting.push(chunk);
     this.#onWritten = callback;
-    this.#give();
+    this.#writeRing();
   }
 
   override _writev(chunks: readonly { readonly chunk: Buffer }[], callback: Callback): void {
     for (const { chunk } of chunks) this.#waiting.push(chunk);
     this.#onWritten = callback;
-    this.#give();
+    this.#writeRing();
   }
 
   override _final(callback: Callback): void {
-    this.#tell(HAS_ENDED);
+    this.#setFlag(HAS_ENDED);
     callback();
   }
 
   override _destroy(error: Error | null, callback: Callback): void {
-    this.#tell(IS_GONE);
-    ring(this.#words, this.#own); // Wake this end's listener, or it would wait forever.
+    this.#setFlag(IS_DESTROYED);
+    ringDoorbell(this.#words, this.#own); // Wake this end's listener, or it would wait forever.
     callback(error);
   }
 
   /** Processes pending reads and writes, then waits for the doorbell. */
   readonly #listen = (): void => {
     if (this.destroyed) return;
-    const rung = Atomics.load(this.#words, this.#own + BELL);
-    if (this.#isWanted) this.#take();
-    if (this.#onWritten !== undefined) this.#give();
-    const waiting = Atomics.waitAsync(this.#words, this.#own + BELL, rung);
+    const rung = Atomics.load(this.#words, this.#own + DOORBELL);
+    if (this.#isWanted) this.#readRing();
+    if (this.#onWritten !== undefined) this.#writeRing();
+    const waiting = Atomics.waitAsync(this.#words, this.#own + DOORBELL, rung);
     if (waiting.async) void waiting.value.then(this.#listen);
     else setImmediate(this.#listen); // Already signalled; yield to other work first.
   };
 
-  #tell(word: number): void {
+  #setFlag(word: number): void {
     Atomics.store(this.#words, this.#own + word, 1);
-    ring(this.#words, this.#other);
+    ringDoorbell(this.#words, this.#other);
   }
 
-  #isTold(word: number): boolean {
+  #otherHasFlag(word: number): boolean {
     return Atomics.load(this.#words, this.#other + word) === 1;
   }
 
   /** Pushes the bytes that have arrived to the stream's consumer. */
-  #take(): void {
-    const hasEnded = this.#isTold(HAS_ENDED) || this.#isTold(IS_GONE); // Read before WRITTEN.
+  #readRing(): void {
+    const hasEnded = this.#otherHasFlag(HAS_ENDED) || this.#otherHasFlag(IS_DESTROYED); // Read before WRITTEN.
     const count = (Atomics.load(this.#words, this.#other + WRITTEN) - this.#readBytes) | 0;
     if (count === 0 && !hasEnded) return;
     this.#isWanted = false;
@@ -190,37 +190,37 @@ class MemoryEnd extends Duplex {
     if (copied < count) this.#incoming.copy(bytes, copied, 0, count - copied);
     this.#readBytes = (this.#readBytes + count) | 0;
     Atomics.store(this.#words, this.#own + READ, this.#readBytes);
-    if (this.#isTold(IS_FULL)) ring(this.#words, this.#other);
+    if (this.#otherHasFlag(IS_FULL)) ringDoorbell(this.#words, this.#other);
     this.push(bytes); // Calls `_read` when the consumer wants more.
   }
 
   /** Writes as much of the waiting data as fits in the ring. */
-  #give(): void {
-    if (this.#isTold(IS_GONE)) return this.#settle(new Error('the other end is closed'));
+  #writeRing(): void {
+    if (this.#otherHasFlag(IS_DESTROYED)) return this.#settle(new Error('the other end is closed'));
     const before = this.#writtenBytes;
-    let room = this.#room();
+    let freeBytes = this.#freeBytes();
     for (let chunk = this.#waiting[0]; chunk !== undefined; chunk = this.#waiting[0]) {
-      if (room === 0) {
+      if (freeBytes === 0) {
         // Set the flag before the last check, so a reader that frees space later signals us.
         Atomics.store(this.#words, this.#own + IS_FULL, 1);
-        room = this.#room();
-        if (room === 0) break;
+        freeBytes = this.#freeBytes();
+        if (freeBytes === 0) break;
       }
-      const count = Math.min(chunk.length, room);
+      const count = Math.min(chunk.length, freeBytes);
       this.#put(chunk, count);
-      room -= count;
+      freeBytes -= count;
       if (count === chunk.length) this.#waiting.shift();
       else this.#waiting[0] = chunk.subarray(count);
     }
     if (this.#writtenBytes !== before) {
       Atomics.store(this.#words, this.#own + WRITTEN, this.#writtenBytes);
-      ring(this.#words, this.#other);
+      ringDoorbell(this.#words, this.#other);
     }
     if (this.#waiting.length === 0) this.#settle(null);
   }
 
   /** Returns the free space in the outgoing ring, in bytes. */
-  #room(): number {
+  #freeBytes(): number {
     const read = Atomics.load(this.#words, this.#other + READ);
     return RING_BYTES - ((this.#writtenBytes - read) | 0);
   }

@@ -1,8 +1,8 @@
 /** Translates socket error codes into messages that say what to do. */
 
-import { TLS_WORDS, tlsCode } from '../../tls/fault-words.ts';
+import { TLS_ERROR_MESSAGES, tlsCode } from '../../tls/fault-words.ts';
 
-const WORDS: ReadonlyMap<string, string> = new Map([
+const MESSAGES: ReadonlyMap<string, string> = new Map([
   ['ECONNREFUSED', 'connection refused: is a node running there?'],
   ['ECONNRESET', 'connection reset by the other side'],
   ['EPIPE', 'connection closed by the other side'],
@@ -28,9 +28,10 @@ export function systemCode(cause: unknown): string | undefined {
  *
  * @param otherwise returned if `cause` is null or undefined
  */
-export function networkFault(cause: unknown, otherwise: string): string {
+export function describeNetworkError(cause: unknown, otherwise: string): string {
   if (cause === undefined || cause === null) return otherwise;
   const code = systemCode(cause);
-  if (code !== undefined) return WORDS.get(code) ?? TLS_WORDS.get(tlsCode(cause)) ?? code;
+  if (code !== undefined)
+    return MESSAGES.get(code) ?? TLS_ERROR_MESSAGES.get(tlsCode(cause)) ?? code;
   return cause instanceof Error ? cause.message : String(cause);
 }

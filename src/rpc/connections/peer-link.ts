@@ -76,7 +76,7 @@ export type PeerLinkOptions = {
   /** The peer's cluster was restored from this member's list of members, under another id. */
   readonly onRestored?: ((clusterId: bigint) => void) | undefined;
   /** The peer refused this member's connection, permanently or until the cause is fixed. */
-  readonly onRefused: (peerId: NodeId, error: KvorumError) => void;
+  readonly onRejected: (peerId: NodeId, error: KvorumError) => void;
   /** The link came online: messages now reach the peer. */
   readonly onOnline: (peerId: NodeId) => void;
   /** The link went offline: messages are dropped. */
@@ -99,12 +99,12 @@ export class PeerLink {
   /** Send a PING with the next message, which wakes the peer anyway. */
   #isPingDue = false;
   #ticker: Timer | undefined = undefined;
-  #pause: Timer | undefined = undefined;
+  #backoffTimer: Timer | undefined = undefined;
   #dialledMs = 0;
   #failedAttempts = 0;
   /** Until this time, an unreachable peer may just be starting and causes no warning. */
-  #awaitedUntilMs = 0;
-  #isAwaitedSaid = false;
+  #graceUntilMs = 0;
+  #isAbsenceLogged = false;
   /** Causes logged since the link was last online, so that each is logged once. */
   readonly #loggedCodes: Set<ErrorCode> = new Set();
 
@@ -113,7 +113,7 @@ export class PeerLink {
   /** How often the peer went offline. */
   offlineCount = 0;
   /** The traffic of closed connections. */
-  readonly #gone = createTraffic();
+  readonly #closedTraffic = createTraffic();
   #peerVersion = 0;
   #roundTripMicros = 0;
   #roundTripSmoothedMicros = 0;
@@ -157,7 +157,7 @@ export class PeerLink {
 
   /** Returns the bytes sent and received on the link since it started. */
   traffic(): Traffic {
-    const total = { ...this.#gone };
+    const total = { ...this.#closedTraffic };
     if (this.#connection !== undefined) addTraffic(total, this.#connection);
     return total;
   }
@@ -171,7 +171,7 @@ export class PeerLink {
   start(): void {
     assert(!this.#isStarted, 'a link is started once', this.#options.peerId);
     this.#isStarted = true;
-    this.#awaitPeer();
+    this.#startGracePeriod();
     this.#ticker = this.#options.clock.every(CONNECTION_TICK_MS, () => this.#tick());
     this.#dial();
   }
@@ -193,8 +193,8 @@ export class PeerLink {
     if (this.#isPingDue) this.#ping();
     if (connection.queuedBytes <= PEER_QUEUED_BYTES_MAX) return true;
 
-    const why = `${this.#remote} left ${connection.queuedBytes} bytes unread`;
-    connection.close(CloseReason.SlowReader, new KvorumError(ErrorCode.SlowReader, why));
+    const detail = `${this.#remote} left ${connection.queuedBytes} bytes unread`;
+    connection.close(CloseReason.SlowReader, new KvorumError(ErrorCode.SlowReader, detail));
     return false;
   }
 
@@ -241,7 +241,7 @@ export class PeerLink {
     this.#isClosed = true;
     this.#isOnline = false;
     this.#ticker?.cancel();
-    this.#pause?.cancel();
+    this.#backoffTimer?.cancel();
     const connection = this.#connection;
     this.#connection = undefined;
     connection?.close();
@@ -250,11 +250,11 @@ export class PeerLink {
   #dial(): void {
     const { selfId, peerId, clusterId, address, port, clock, flushQueue, openStream } =
       this.#options;
-    this.#pause?.cancel();
-    this.#pause = undefined;
-    const given = this.#connection;
+    this.#backoffTimer?.cancel();
+    this.#backoffTimer = undefined;
+    const previous = this.#connection;
     this.#connection = undefined;
-    given?.close();
+    previous?.close();
 
     this.#dialledMs = clock.nowMs();
     const hello = {
@@ -273,7 +273,7 @@ export class PeerLink {
         ...{ clock, flushQueue, openStream },
       },
       {
-        onHello: (heard) => this.#hear(connection, heard),
+        onHello: (received) => this.#onHello(connection, received),
         onRestored: this.#options.onRestored,
         onReady: () => this.#goOnline(connection),
         onFailed: (reason, error) => this.#onFailed(connection, reason, error),
@@ -282,11 +282,11 @@ export class PeerLink {
     this.#connection = connection;
   }
 
-  #hear(connection: Connection, { introduction }: Hello): void {
+  #onHello(connection: Connection, { introduction }: Hello): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined) return;
     try {
-      introducer.hear(peerId, introduction, true);
+      introducer.receiveIntroduction(peerId, introduction, true);
     } catch (cause) {
       // The peer may not know this member's address, and would never learn why it is refused.
       if (introduction) writeIntroduction(connection.writer, introducer.introduce(peerId));
@@ -300,7 +300,7 @@ export class PeerLink {
     connection.onFrame = this.#onFrame;
     connection.onClose = this.#onClose;
     this.#isOnline = true;
-    this.#isAwaitedSaid = true;
+    this.#isAbsenceLogged = true;
     this.#peerVersion = connection.hello?.version ?? 0;
     this.#wasTried = true;
     this.#loggedCodes.clear();
@@ -316,17 +316,17 @@ export class PeerLink {
     this.#wasTried = true;
     this.#logFailure(reason, error);
     this.#waitAndDial();
-    const { peerId, onRefused } = this.#options;
-    if (reason === CloseReason.Refused) onRefused(peerId, error);
+    const { peerId, onRejected } = this.#options;
+    if (reason === CloseReason.Refused) onRejected(peerId, error);
   }
 
   /** Logs each cause of failure once. A peer that may still be starting gets only an info line. */
   #logFailure(reason: CloseReason, { code, message }: KvorumError): void {
     const { peerId, log, clock } = this.#options;
     const fields = { peer: peerId, address: this.#remote, reason: message };
-    if (reason === CloseReason.Unreachable && clock.nowMs() < this.#awaitedUntilMs) {
-      if (!this.#isAwaitedSaid) log.info('peer not there yet', fields);
-      this.#isAwaitedSaid = true;
+    if (reason === CloseReason.Unreachable && clock.nowMs() < this.#graceUntilMs) {
+      if (!this.#isAbsenceLogged) log.info('peer not there yet', fields);
+      this.#isAbsenceLogged = true;
       return;
     }
     if (this.#loggedCodes.has(code)) return;
@@ -334,8 +334,8 @@ export class PeerLink {
     log.warn('peer cannot be reached', fields);
   }
 
-  #awaitPeer(): void {
-    this.#awaitedUntilMs = this.#options.clock.nowMs() + PEER_ARRIVAL_MAX_MS;
+  #startGracePeriod(): void {
+    this.#graceUntilMs = this.#options.clock.nowMs() + PEER_ARRIVAL_MAX_MS;
   }
 
   readonly #onClose: OnClose = (connection, reason, error) => {
@@ -344,10 +344,10 @@ export class PeerLink {
     this.#connection = undefined;
     this.#isOnline = false;
     this.offlineCount += 1;
-    addTraffic(this.#gone, connection);
-    const why = error?.message ?? `${this.#remote} closed the connection`;
-    this.#awaitPeer();
-    log.warn('peer offline', { peer: peerId, address: this.#remote, reason: why });
+    addTraffic(this.#closedTraffic, connection);
+    const detail = error?.message ?? `${this.#remote} closed the connection`;
+    this.#startGracePeriod();
+    log.warn('peer offline', { peer: peerId, address: this.#remote, reason: detail });
     this.#waitAndDial();
     onOffline(peerId, reason, error);
   };
@@ -376,10 +376,10 @@ export class PeerLink {
   #waitAndDial(): void {
     const { clock, random } = this.#options;
     const doublings = Math.min(this.#failedAttempts, 16);
-    const pauseMs = Math.min(RECONNECT_MIN_MS * 2 ** doublings, RECONNECT_MAX_MS);
+    const backoffMs = Math.min(RECONNECT_MIN_MS * 2 ** doublings, RECONNECT_MAX_MS);
     this.#failedAttempts += 1;
-    const half = pauseMs / 2;
-    this.#pause = clock.after(half + random.below(half + 1), () => this.#dial());
+    const half = backoffMs / 2;
+    this.#backoffTimer = clock.after(half + random.below(half + 1), () => this.#dial());
   }
 
   #tick(): void {

@@ -6,7 +6,7 @@
  * restarted or the network lost the older connection, that connection ends in response to the ping
  * or after PEER_SILENCE_MAX_MS, and the peer's next attempt finds the slot free.
  *
- * Peers that are not known members are limited to NEWCOMER_CONNECTIONS_MAX connections.
+ * Peers that are not known members are limited to UNKNOWN_PEER_CONNECTIONS_MAX connections.
  */
 
 import type { NodeId } from '../../../include/node.ts';
@@ -14,13 +14,13 @@ import {
   ConnectionRole,
   ErrorCode,
   KvorumError,
-  NEWCOMER_CONNECTIONS_MAX,
+  UNKNOWN_PEER_CONNECTIONS_MAX,
 } from '../../../include/rpc.ts';
 import { writePing } from '../codecs/connection.ts';
 import type { Connection } from './connection.ts';
 
 /** Tracks which connection holds each peer's slots. */
-export class PeerPlaces {
+export class PeerSlots {
   readonly #isMember: (nodeId: NodeId) => boolean;
   readonly #links: Map<NodeId, Connection> = new Map();
   readonly #streams: Map<NodeId, Connection> = new Map();
@@ -40,32 +40,32 @@ export class PeerPlaces {
   }
 
   /** Claims a peer's slot. @throws KvorumError AlreadyConnected, TooManyConnections */
-  take(role: ConnectionRole, peerId: NodeId, connection: Connection): void {
-    const places = this.#placesOf(role);
-    const older = places.get(peerId);
+  acquire(role: ConnectionRole, peerId: NodeId, connection: Connection): void {
+    const slots = this.#slotsOf(role);
+    const older = slots.get(peerId);
     if (older !== undefined && !older.isClosed) {
       writePing(older.writer, 0);
-      const why = `node ${peerId} is connected already, from ${older.remote}`;
-      throw new KvorumError(ErrorCode.AlreadyConnected, why);
+      const reason = `node ${peerId} is connected already, from ${older.remote}`;
+      throw new KvorumError(ErrorCode.AlreadyConnected, reason);
     }
-    if (!this.#isMember(peerId) && this.#newcomerCount() >= NEWCOMER_CONNECTIONS_MAX) {
-      const why = `${NEWCOMER_CONNECTIONS_MAX} peers that are no members are connected`;
-      throw new KvorumError(ErrorCode.TooManyConnections, why);
+    if (!this.#isMember(peerId) && this.#unknownPeerCount() >= UNKNOWN_PEER_CONNECTIONS_MAX) {
+      const reason = `${UNKNOWN_PEER_CONNECTIONS_MAX} peers that are no members are connected`;
+      throw new KvorumError(ErrorCode.TooManyConnections, reason);
     }
-    places.set(peerId, connection);
+    slots.set(peerId, connection);
   }
 
   /** Releases a peer's slot when its connection has ended. */
-  give(role: ConnectionRole, peerId: NodeId, connection: Connection): void {
-    const places = this.#placesOf(role);
-    if (places.get(peerId) === connection) places.delete(peerId);
+  release(role: ConnectionRole, peerId: NodeId, connection: Connection): void {
+    const slots = this.#slotsOf(role);
+    if (slots.get(peerId) === connection) slots.delete(peerId);
   }
 
-  #placesOf(role: ConnectionRole): Map<NodeId, Connection> {
+  #slotsOf(role: ConnectionRole): Map<NodeId, Connection> {
     return role === ConnectionRole.Peer ? this.#links : this.#streams;
   }
 
-  #newcomerCount(): number {
+  #unknownPeerCount(): number {
     const ids = [...this.#links.keys(), ...this.#streams.keys()];
     return ids.filter((id) => !this.#isMember(id)).length;
   }

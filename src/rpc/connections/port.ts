@@ -9,10 +9,10 @@ import type { Log } from '../../../include/log.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { TLS_HANDSHAKES_MAX } from '../../../include/tls.ts';
 import type { Clock } from '../../clock.ts';
-import { Door, type Guest } from '../../tls/door.ts';
+import { type AcceptedConnection, TlsAcceptor } from '../../tls/door.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { KEEP_ALIVE_MS } from './dial.ts';
-import { networkFault } from './network-fault.ts';
+import { describeNetworkError } from './network-fault.ts';
 import { remoteName } from './remote-name.ts';
 import { listenOptions } from './unix-path.ts';
 
@@ -20,7 +20,7 @@ import { listenOptions } from './unix-path.ts';
  * How many connections refused for exceeding the limit may linger. Beyond that, new connections are
  * dropped as soon as they are accepted.
  */
-const REFUSED_LINGERING_MAX = 1_000;
+const REJECTED_LINGERING_MAX = 1_000;
 
 /** The options and callbacks of a Port. */
 export type PortOptions = {
@@ -30,7 +30,11 @@ export type PortOptions = {
   readonly clock: Clock;
   readonly log: Log;
   /** A connection was accepted. `guest` is the TLS acceptor's result, if the port has TLS. */
-  readonly onConnection: (stream: Duplex, remote: string, guest: Guest | undefined) => void;
+  readonly onConnection: (
+    stream: Duplex,
+    remote: string,
+    accepted: AcceptedConnection | undefined,
+  ) => void;
   /** The TLS acceptor rejected a connection. */
   readonly onFailed: (error: KvorumError, remote: string) => void;
 };
@@ -39,16 +43,16 @@ export type PortOptions = {
 export class Port {
   readonly #options: PortOptions;
   readonly #net: Server;
-  readonly #door: Door | undefined;
+  readonly #acceptor: TlsAcceptor | undefined;
 
   constructor(options: PortOptions) {
     this.#options = options;
     const keepAlive = { keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
     this.#net = createServer({ noDelay: true, ...keepAlive });
-    this.#net.maxConnections = options.openMax + REFUSED_LINGERING_MAX + TLS_HANDSHAKES_MAX;
-    this.#door = this.#createDoor();
+    this.#net.maxConnections = options.openMax + REJECTED_LINGERING_MAX + TLS_HANDSHAKES_MAX;
+    this.#acceptor = this.#createAcceptor();
     this.#net.on('connection', (socket) => {
-      if (this.#door !== undefined) this.#door.accept(socket);
+      if (this.#acceptor !== undefined) this.#acceptor.accept(socket);
       else options.onConnection(socket, remoteOf(socket), undefined);
     });
   }
@@ -65,7 +69,7 @@ export class Port {
     });
     this.#net.removeAllListeners('error');
     this.#net.on('error', (cause) => {
-      this.#options.log.error('accept failed', { reason: networkFault(cause, 'unknown') });
+      this.#options.log.error('accept failed', { reason: describeNetworkError(cause, 'unknown') });
     });
     const bound = this.#net.address();
     return bound !== null && typeof bound === 'object' ? bound.port : port;
@@ -73,18 +77,18 @@ export class Port {
 
   /** Stops listening. Resolves when all accepted connections have closed. */
   close(): Promise<void> {
-    this.#door?.close();
+    this.#acceptor?.close();
     return new Promise((resolve) => this.#net.close(() => resolve()));
   }
 
-  #createDoor(): Door | undefined {
+  #createAcceptor(): TlsAcceptor | undefined {
     const { tls, clock, log, onConnection, onFailed } = this.#options;
     if (tls === undefined) return undefined;
-    return new Door({
+    return new TlsAcceptor({
       client: tls.client,
       peer: tls.peer,
       ...{ clock, log },
-      onGuest: (guest) => onConnection(guest.stream, remoteOf(guest.stream), guest),
+      onAccepted: (accepted) => onConnection(accepted.stream, remoteOf(accepted.stream), accepted),
       onFailed: (reason, stream) => {
         onFailed(new KvorumError(ErrorCode.CertificateRefused, reason), remoteOf(stream));
       },
@@ -97,7 +101,7 @@ function remoteOf({ remoteAddress = 'unknown', remotePort = 0 }: Socket): string
 }
 
 function listenError(address: string, port: number, cause: Error): KvorumError {
-  const why = networkFault(cause, 'unknown');
-  const text = `cannot listen on ${remoteName(address, port)}: ${why}`;
+  const detail = describeNetworkError(cause, 'unknown');
+  const text = `cannot listen on ${remoteName(address, port)}: ${detail}`;
   return new KvorumError(ErrorCode.BadEndpoint, text, { cause });
 }

@@ -16,7 +16,7 @@ export type ConnectionCounts = {
   /** Adds or removes one connection from an address, and returns the new counts. */
   readonly add: (
     address: string,
-    more: 1 | -1,
+    delta: 1 | -1,
   ) => { readonly inAll: number; readonly fromAddress: number };
 };
 
@@ -25,38 +25,38 @@ export class ConnectionQuota {
   readonly #max: ConnectionsMax;
   readonly #counts: ConnectionCounts;
 
-  constructor(max: ConnectionsMax, counts: ConnectionCounts = new OwnCounts()) {
+  constructor(max: ConnectionsMax, counts: ConnectionCounts = new LocalCounts()) {
     this.#max = max;
     this.#counts = counts;
   }
 
   /** Counts a new connection, which `give` releases. @returns an error if it exceeds a limit */
-  take(address: string): KvorumError | undefined {
+  acquire(address: string): KvorumError | undefined {
     const { inAll, perAddress } = this.#max;
     const now = this.#counts.add(address, 1);
     if (now.inAll <= inAll && now.fromAddress <= perAddress) return undefined;
-    this.give(address);
-    const why =
+    this.release(address);
+    const reason =
       now.inAll > inAll
         ? `this node holds ${inAll} connections: ask another one`
         : `this node holds ${perAddress} connections from ${address}: share them`;
-    return new KvorumError(ErrorCode.TooManyConnections, why);
+    return new KvorumError(ErrorCode.TooManyConnections, reason);
   }
 
   /** Releases a connection that `take` counted. */
-  give(address: string): void {
+  release(address: string): void {
     this.#counts.add(address, -1);
   }
 }
 
 /** Counts the connections of one thread. */
-class OwnCounts implements ConnectionCounts {
+class LocalCounts implements ConnectionCounts {
   readonly #byAddress: Map<string, number> = new Map();
   #count = 0;
 
-  add(address: string, more: 1 | -1): { readonly inAll: number; readonly fromAddress: number } {
-    const fromAddress = (this.#byAddress.get(address) ?? 0) + more;
-    this.#count += more;
+  add(address: string, delta: 1 | -1): { readonly inAll: number; readonly fromAddress: number } {
+    const fromAddress = (this.#byAddress.get(address) ?? 0) + delta;
+    this.#count += delta;
     if (fromAddress === 0) this.#byAddress.delete(address);
     else this.#byAddress.set(address, fromAddress);
     return { inAll: this.#count, fromAddress };

@@ -22,18 +22,18 @@ export type TakeChunk = (chunk: Buffer) => void;
 const READ_BYTES = 64 * 1024;
 
 /** From this size on, copying a chunk costs more than allocating a new buffer. */
-const GIVEN_BYTES_MIN = 32 * 1024;
+const ZERO_COPY_BYTES_MIN = 32 * 1024;
 
 /** The shared read buffer. It holds the latest read until that has been copied. */
 const shared: Buffer = Buffer.allocUnsafeSlow(READ_BYTES);
 
 /** Node's internal socket symbols for the read buffer, its callback and the buffer generator. */
-type Places = { readonly buffer: symbol; readonly callback: symbol; readonly next: symbol };
+type SocketSymbols = { readonly buffer: symbol; readonly callback: symbol; readonly next: symbol };
 
-const places = findPlaces();
+const socketSymbols = findSocketSymbols();
 
 /** Whether this Node version supports the cheaper way of reading. */
-export const isDirect: boolean = places !== undefined;
+export const isDirect: boolean = socketSymbols !== undefined;
 
 /**
  * Passes all further data of a stream to `take`, bypassing `data` events unless the stream already
@@ -43,11 +43,11 @@ export const isDirect: boolean = places !== undefined;
  */
 export function readSocket(stream: Duplex, take: TakeChunk): () => void {
   const isUnread = stream.readableLength === 0 && stream.listenerCount('data') === 0;
-  if (places !== undefined && stream instanceof Socket && isUnread) {
-    if (setBuffer(stream, places.buffer)) {
-      const reading = new Reading(take);
-      Reflect.set(stream, places.callback, reading.onRead);
-      Reflect.set(stream, places.next, reading.nextBuffer);
+  if (socketSymbols !== undefined && stream instanceof Socket && isUnread) {
+    if (setBuffer(stream, socketSymbols.buffer)) {
+      const reading = new ReadState(take);
+      Reflect.set(stream, socketSymbols.callback, reading.onRead);
+      Reflect.set(stream, socketSymbols.next, reading.nextBuffer);
       if (stream.readableFlowing !== false) stream.resume();
       return () => {
         reading.take = (chunk) => stream.push(chunk);
@@ -59,7 +59,7 @@ export function readSocket(stream: Duplex, take: TakeChunk): () => void {
 }
 
 /** One socket's read state. A full read suggests more data, so the next gets its own buffer. */
-class Reading {
+class ReadState {
   /** Returns false to pause reading. */
   take: (chunk: Buffer) => unknown;
   /** The buffer for the next read; undefined to keep the current one. */
@@ -72,14 +72,14 @@ class Reading {
   readonly nextBuffer = (): Buffer | undefined => this.#next;
 
   readonly onRead = (count: number, buffer: Buffer): boolean => {
-    const isGiven = buffer !== shared && count >= GIVEN_BYTES_MIN;
-    if (isGiven || count === READ_BYTES) this.#next = Buffer.allocUnsafeSlow(READ_BYTES);
+    const isZeroCopy = buffer !== shared && count >= ZERO_COPY_BYTES_MIN;
+    if (isZeroCopy || count === READ_BYTES) this.#next = Buffer.allocUnsafeSlow(READ_BYTES);
     else this.#next = buffer === shared ? undefined : shared;
-    return this.take(isGiven ? buffer.subarray(0, count) : copyOf(buffer, count)) !== false;
+    return this.take(isZeroCopy ? buffer.subarray(0, count) : copyOf(buffer, count)) !== false;
   };
 }
 
-function findPlaces(): Places | undefined {
+function findSocketSymbols(): SocketSymbols | undefined {
   const onRead = (): boolean => true;
   const next = (): Buffer => shared;
   const find = (value: Buffer | (() => Buffer), sought: unknown): symbol | undefined => {
@@ -89,20 +89,24 @@ function findPlaces(): Places | undefined {
     const symbols = Object.getOwnPropertySymbols(probe);
     return symbols.find((each) => Reflect.get(probe, each) === sought);
   };
-  const [buffer, callback, asked] = [find(shared, shared), find(shared, onRead), find(next, next)];
-  if (buffer === undefined || callback === undefined || asked === undefined) return undefined;
-  return { buffer, callback, next: asked };
+  const [buffer, callback, generator] = [
+    find(shared, shared),
+    find(shared, onRead),
+    find(next, next),
+  ];
+  if (buffer === undefined || callback === undefined || generator === undefined) return undefined;
+  return { buffer, callback, next: generator };
 }
 
 /** Makes a socket read into the shared buffer. Returns false if it cannot. */
-function setBuffer(socket: Socket, place: symbol): boolean {
+function setBuffer(socket: Socket, bufferSymbol: symbol): boolean {
   const handle: unknown = Reflect.get(socket, '_handle');
   // A socket that has no handle yet picks up the buffer when it gets one.
   if (handle !== null) {
     if (!canUseBuffer(handle)) return false;
     handle.useUserBuffer(shared);
   }
-  Reflect.set(socket, place, shared);
+  Reflect.set(socket, bufferSymbol, shared);
   return true;
 }
 

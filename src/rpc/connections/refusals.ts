@@ -11,12 +11,12 @@ import { ERRORS, type KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../clock.ts';
 
 /** The minimum time between two log lines for the same cause, in milliseconds. */
-export const REFUSALS_LOG_MS = 10_000;
+export const REJECTIONS_LOG_MS = 10_000;
 
 type Cause = { loggedMs: number; count: number };
 
 /** Counts refused connections, and logs each cause at most once per period. */
-export class Refusals {
+export class RejectionLog {
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #causes: Map<number, Cause> = new Map();
@@ -35,7 +35,7 @@ export class Refusals {
     this.#causes.set(error.code, cause);
     cause.count += 1;
     this.count += 1;
-    if (nowMs - cause.loggedMs < REFUSALS_LOG_MS) return;
+    if (nowMs - cause.loggedMs < REJECTIONS_LOG_MS) return;
 
     this.#log.warn('connection refused', {
       cause: ERRORS.get(error.code)?.name ?? error.code,

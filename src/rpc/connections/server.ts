@@ -39,29 +39,29 @@ import {
   type Redirect,
 } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../clock.ts';
-import type { Guest } from '../../tls/door.ts';
+import type { AcceptedConnection } from '../../tls/door.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { writeHello, writeRedirect } from '../codecs/connection.ts';
 import { decodeIntroduction } from '../codecs/introduction.ts';
 import { decodeMessageBetween, writeMessage } from '../codecs/raft.ts';
 import { decodeReport, isReportType } from '../codecs/report.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
-import { checkGuest } from './check-guest.ts';
+import { checkTlsRole } from './check-guest.ts';
 import { Connection, type OnClose, type OnFrame } from './connection.ts';
-import { checkCaller, type Introducer, readHello } from './handshake.ts';
+import { checkIncomingHello, type Introducer, readHello } from './handshake.ts';
 import {
   CLIENT_LIMITS,
   CONNECTION_TICK_MS,
   type ConnectionLimits,
+  HANDSHAKE_LIMITS,
   peerLimits,
   SNAPSHOT_RECEIVER_LIMITS,
-  STRANGER_LIMITS,
-  takingRequests,
+  withRequestLimit,
 } from './limits.ts';
-import { PeerPlaces } from './peer-places.ts';
+import { PeerSlots } from './peer-places.ts';
 import { Port } from './port.ts';
 import { ConnectionQuota, type ConnectionsMax } from './quota.ts';
-import { Refusals } from './refusals.ts';
+import { RejectionLog } from './refusals.ts';
 import { addTraffic, createTraffic, type Traffic } from './traffic.ts';
 import { findSlowest } from './unread-replies.ts';
 
@@ -140,14 +140,14 @@ export class Server {
   readonly #options: ServerOptions;
   readonly #openMax: number;
   readonly #quota: ConnectionQuota;
-  readonly #refusals: Refusals;
-  readonly #entrance: Port;
+  readonly #rejections: RejectionLog;
+  readonly #listener: Port;
   readonly #connections: Set<Connection> = new Set();
-  readonly #places: PeerPlaces;
+  readonly #peerSlots: PeerSlots;
   /** Peer connections that have not sent their introduction yet. */
   readonly #unintroduced: WeakSet<Connection> = new WeakSet();
   /** The traffic of closed connections by member; that of non-members is under NO_NODE. */
-  readonly #goneTraffic: Map<NodeId, Traffic> = new Map();
+  readonly #closedTraffic: Map<NodeId, Traffic> = new Map();
   #ticker: Timer | undefined = undefined;
   /** Called when the last connection is gone. */
   #onEmpty: () => void = () => {};
@@ -158,13 +158,13 @@ export class Server {
     const max = options.connectionsMax ?? CLIENTS_MAX;
     this.#openMax = max.inAll + CONNECTIONS_RESERVED;
     this.#quota = new ConnectionQuota(max);
-    this.#places = new PeerPlaces(options.isMember);
-    this.#refusals = new Refusals(options.clock, options.log);
-    this.#entrance = new Port({
+    this.#peerSlots = new PeerSlots(options.isMember);
+    this.#rejections = new RejectionLog(options.clock, options.log);
+    this.#listener = new Port({
       ...options,
       openMax: this.#openMax,
-      onConnection: (stream, remote, guest) => this.adopt(stream, remote, guest),
-      onFailed: (error, remote) => this.#refusals.add(error, remote),
+      onConnection: (stream, remote, accepted) => this.adopt(stream, remote, accepted),
+      onFailed: (error, remote) => this.#rejections.add(error, remote),
     });
   }
 
@@ -180,12 +180,12 @@ export class Server {
 
   /** The number of connections refused since the start, for any reason. */
   get refusedCount(): number {
-    return this.#refusals.count;
+    return this.#rejections.count;
   }
 
   /** Returns a member's total traffic since the start, or that of all non-members for NO_NODE. */
   trafficOf(nodeId: NodeId): Traffic {
-    const total = { ...(this.#goneTraffic.get(nodeId) ?? createTraffic()) };
+    const total = { ...(this.#closedTraffic.get(nodeId) ?? createTraffic()) };
     for (const connection of this.#connections) {
       if (this.#countedFor(connection) === nodeId) addTraffic(total, connection);
     }
@@ -195,7 +195,7 @@ export class Server {
   /** Starts listening; see `listen`. */
   async start(): Promise<void> {
     const { address, port, clock } = this.#options;
-    if (port !== undefined) this.#port = await this.#entrance.open(address, port);
+    if (port !== undefined) this.#port = await this.#listener.open(address, port);
     this.#ticker = clock.every(CONNECTION_TICK_MS, () => this.#tick());
   }
 
@@ -206,44 +206,44 @@ export class Server {
    * @param remote names the other end in logs and error messages
    * @param guest the TLS acceptor's result; undefined for an in-process stream or a plaintext port
    */
-  adopt(stream: Duplex, remote: string, guest?: Guest): void {
+  adopt(stream: Duplex, remote: string, accepted?: AcceptedConnection): void {
     const { clock, flushQueue } = this.#options;
-    const connection = new Connection(stream, remote, STRANGER_LIMITS, clock, flushQueue);
+    const connection = new Connection(stream, remote, HANDSHAKE_LIMITS, clock, flushQueue);
     if (this.#connections.size >= this.#openMax) {
-      const why = `this node holds ${this.#openMax} connections: ask another one`;
-      const error = new KvorumError(ErrorCode.TooManyConnections, why);
-      this.#refusals.add(error, remote);
-      connection.refuse(error);
+      const detail = `this node holds ${this.#openMax} connections: ask another one`;
+      const error = new KvorumError(ErrorCode.TooManyConnections, detail);
+      this.#rejections.add(error, remote);
+      connection.reject(error);
       return;
     }
-    connection.guest = guest;
+    connection.accepted = accepted;
     this.#connections.add(connection);
     this.#awaitHello(connection);
-    if (guest?.refusal !== undefined) connection.refuse(guest.refusal);
+    if (accepted?.rejection !== undefined) connection.reject(accepted.rejection);
   }
 
   /**
    * Sends a message to a peer that cannot be dialled, over the connection that the peer opened.
    * Drops the message if there is no such connection or its queue is full.
    */
-  answerPeer(message: Message): void {
-    const connection = this.#places.linkOf(message.to);
+  sendOnInboundLink(message: Message): void {
+    const connection = this.#peerSlots.linkOf(message.to);
     if (connection === undefined || connection.queuedBytes > PEER_QUEUED_BYTES_MAX) return;
     if (!this.#unintroduced.has(connection)) writeMessage(connection.writer, message);
   }
 
   /** Closes the connections that the chosen peers have opened, sending them `error`. */
   dropPeers(isChosen: (peerId: NodeId) => boolean, error: KvorumError): void {
-    for (const [peerId, connection] of this.#places.links()) {
-      if (isChosen(peerId)) connection.refuse(error, CloseReason.Local);
+    for (const [peerId, connection] of this.#peerSlots.links()) {
+      if (isChosen(peerId)) connection.reject(error, CloseReason.Local);
     }
   }
 
   /** Closes the connections of removed members with a MemberRemoved error. */
   dropRemoved(): void {
-    for (const [peerId, connection] of this.#places.links()) {
+    for (const [peerId, connection] of this.#peerSlots.links()) {
       if (!this.#options.wasRemoved(peerId)) continue;
-      connection.refuse(new KvorumError(ErrorCode.MemberRemoved));
+      connection.reject(new KvorumError(ErrorCode.MemberRemoved));
     }
   }
 
@@ -253,12 +253,12 @@ export class Server {
    */
   async close(others: (client: Connection) => readonly Redirect[] = () => []): Promise<void> {
     this.#ticker?.cancel();
-    const closed = this.#entrance.close();
+    const closed = this.#listener.close();
     const stopped = new KvorumError(ErrorCode.Stopped);
     for (const connection of [...this.#connections]) {
-      const told = connection.hello?.role === ConnectionRole.Client ? others(connection) : [];
-      for (const other of told) writeRedirect(connection.writer, 0, other);
-      connection.refuse(stopped, CloseReason.Local);
+      const redirects = connection.hello?.role === ConnectionRole.Client ? others(connection) : [];
+      for (const other of redirects) writeRedirect(connection.writer, 0, other);
+      connection.reject(stopped, CloseReason.Local);
     }
     await closed;
     if (this.#connections.size === 0) return;
@@ -267,7 +267,7 @@ export class Server {
     });
   }
 
-  readonly #onGone = (connection: Connection): void => this.#forget(connection);
+  readonly #onSocketClosed = (connection: Connection): void => this.#forget(connection);
 
   #tick(): void {
     for (const connection of this.#connections) connection.tick();
@@ -275,27 +275,27 @@ export class Server {
     for (;;) {
       const slowest = findSlowest(this.#connections, clientsQueuedBytesMax);
       if (slowest === undefined) return;
-      const why = `${slowest.queuedBytes} bytes were left unread, and others need the memory`;
-      slowest.refuse(new KvorumError(ErrorCode.SlowReader, why), CloseReason.SlowReader);
+      const detail = `${slowest.queuedBytes} bytes were left unread, and others need the memory`;
+      slowest.reject(new KvorumError(ErrorCode.SlowReader, detail), CloseReason.SlowReader);
     }
   }
 
   #awaitHello(connection: Connection): void {
     const timer = this.#options.clock.after(HELLO_TIMEOUT_MS, () => {
-      const why = `no HELLO within ${HELLO_TIMEOUT_MS} ms`;
-      connection.refuse(new KvorumError(ErrorCode.HelloExpected, why));
+      const detail = `no HELLO within ${HELLO_TIMEOUT_MS} ms`;
+      connection.reject(new KvorumError(ErrorCode.HelloExpected, detail));
     });
     connection.onFrame = (_connection, type, _id, buffer, start, end) => {
       const hello = readHello(type, buffer, start, end);
-      if (this.#isLostMember(hello)) return this.#nameCluster(connection, hello);
+      if (this.#isLostMember(hello)) return this.#sendClusterId(connection, hello);
       const { clusterId, nodeId, wasRemoved } = this.#options;
-      checkCaller(hello, clusterId, nodeId, wasRemoved, this.#options.clusterVersion?.());
-      checkGuest(hello, connection.guest, this.#options);
+      checkIncomingHello(hello, clusterId, nodeId, wasRemoved, this.#options.clusterVersion?.());
+      checkTlsRole(hello, connection.accepted, this.#options);
       timer.cancel();
-      this.#welcome(connection, hello);
+      this.#acceptHello(connection, hello);
     };
     connection.onClose = () => timer.cancel();
-    connection.onGone = this.#onGone;
+    connection.onSocketClosed = this.#onSocketClosed;
   }
 
   /**
@@ -309,8 +309,8 @@ export class Server {
   }
 
   /** Replies with the actual cluster id and closes the connection. */
-  #nameCluster(connection: Connection, hello: Hello): void {
-    checkGuest(hello, connection.guest, this.#options);
+  #sendClusterId(connection: Connection, hello: Hello): void {
+    checkTlsRole(hello, connection.accepted, this.#options);
     const { clusterId, nodeId, protocolVersion: version = PROTOCOL_VERSION } = this.#options;
     writeHello(connection.writer, {
       version,
@@ -319,17 +319,17 @@ export class Server {
       nodeId,
       targetId: hello.nodeId,
     });
-    const why = `node ${hello.nodeId} does not run on a directory of this restored cluster`;
-    connection.end(CloseReason.Protocol, new KvorumError(ErrorCode.ClusterMismatch, why));
+    const detail = `node ${hello.nodeId} does not run on a directory of this restored cluster`;
+    connection.end(CloseReason.Protocol, new KvorumError(ErrorCode.ClusterMismatch, detail));
   }
 
-  #welcome(connection: Connection, hello: Hello): void {
+  #acceptHello(connection: Connection, hello: Hello): void {
     const { clusterId, nodeId, limits = LIMITS, introducer } = this.#options;
     if (hello.role === ConnectionRole.Client) {
-      const refusal = this.#quota.take(addressOf(connection));
-      if (refusal !== undefined) throw refusal;
+      const rejection = this.#quota.acquire(addressOf(connection));
+      if (rejection !== undefined) throw rejection;
     } else {
-      this.#places.take(hello.role, hello.nodeId, connection);
+      this.#peerSlots.acquire(hello.role, hello.nodeId, connection);
     }
     connection.hello = hello;
     const isIntroduced =
@@ -346,15 +346,15 @@ export class Server {
     });
     switch (hello.role) {
       case ConnectionRole.Client:
-        settle(connection, takingRequests(CLIENT_LIMITS, limits.requestBytesMax));
+        finishHandshake(connection, withRequestLimit(CLIENT_LIMITS, limits.requestBytesMax));
         this.#options.onClient(connection);
         break;
       case ConnectionRole.Peer:
-        settle(connection, peerLimits(limits));
+        finishHandshake(connection, peerLimits(limits));
         this.#adoptPeer(connection, hello.nodeId);
         break;
       case ConnectionRole.Snapshot:
-        settle(connection, SNAPSHOT_RECEIVER_LIMITS);
+        finishHandshake(connection, SNAPSHOT_RECEIVER_LIMITS);
         this.#options.onSnapshot(connection, hello.nodeId);
         break;
     }
@@ -364,7 +364,7 @@ export class Server {
     const { nodeId, introducer, onMessage, onReport, onPeer, onPeerLost } = this.#options;
     let isAccepted = false;
     const accept = (introduction: Introduction | undefined): void => {
-      introducer?.hear(peerId, introduction, false);
+      introducer?.receiveIntroduction(peerId, introduction, false);
       if (isAccepted) return;
       isAccepted = true;
       this.#unintroduced.delete(connection);
@@ -378,7 +378,7 @@ export class Server {
       onMessage(decodeMessageBetween(peerId, nodeId, type, buffer, start, end));
     };
     connection.onClose = (_connection, reason, error) => {
-      this.#places.give(ConnectionRole.Peer, peerId, connection);
+      this.#peerSlots.release(ConnectionRole.Peer, peerId, connection);
       if (isAccepted) onPeerLost(peerId, reason, error);
     };
     this.#unintroduced.add(connection);
@@ -390,9 +390,9 @@ export class Server {
   #keepTraffic(connection: Connection): void {
     if (connection.hello === undefined) return;
     const nodeId = this.#countedFor(connection);
-    const total = this.#goneTraffic.get(nodeId) ?? createTraffic();
+    const total = this.#closedTraffic.get(nodeId) ?? createTraffic();
     addTraffic(total, connection);
-    this.#goneTraffic.set(nodeId, total);
+    this.#closedTraffic.set(nodeId, total);
   }
 
   #countedFor({ hello }: Connection): NodeId {
@@ -404,13 +404,14 @@ export class Server {
     this.#connections.delete(connection);
     this.#keepTraffic(connection);
     const { hello } = connection;
-    if (hello?.role === ConnectionRole.Client) this.#quota.give(addressOf(connection));
-    else if (hello !== undefined) this.#places.give(hello.role, hello.nodeId, connection);
+    if (hello?.role === ConnectionRole.Client) this.#quota.release(addressOf(connection));
+    else if (hello !== undefined) this.#peerSlots.release(hello.role, hello.nodeId, connection);
     if (this.#connections.size === 0) this.#onEmpty();
     const { closeReason, closeError } = connection;
     const isTheirFault =
       closeReason === CloseReason.Protocol || closeReason === CloseReason.SlowReader;
-    if (isTheirFault && closeError !== undefined) this.#refusals.add(closeError, connection.remote);
+    if (isTheirFault && closeError !== undefined)
+      this.#rejections.add(closeError, connection.remote);
   }
 }
 
@@ -421,14 +422,14 @@ function addressOf({ remote }: Connection): string {
 }
 
 /** Ends the handshake: applies the role's limits and resets the handlers for the new owner. */
-function settle(connection: Connection, limits: ConnectionLimits): void {
+function finishHandshake(connection: Connection, limits: ConnectionLimits): void {
   connection.setLimits(limits);
-  connection.onFrame = refuseFrame;
+  connection.onFrame = rejectFrame;
   connection.onClose = ignoreClose;
 }
 
 const ignoreClose: OnClose = () => {};
 
-const refuseFrame: OnFrame = (_connection, type) => {
+const rejectFrame: OnFrame = (_connection, type) => {
   throw new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} is not expected here`);
 };

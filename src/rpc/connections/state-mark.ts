@@ -8,31 +8,31 @@
  */
 
 /** The shared memory that holds a StateMark. */
-export type MarkMemory = SharedArrayBuffer;
+export type StateVersionMemory = SharedArrayBuffer;
 
-const MARK_BYTES = Int32Array.BYTES_PER_ELEMENT;
+const COUNTER_BYTES = Int32Array.BYTES_PER_ELEMENT;
 
 /** A handle to the state version counter, usable from any thread. */
-export class StateMark {
+export class StateVersion {
   readonly #word: Int32Array;
 
   /** @param memory the shared counter; if omitted, the counter is private */
-  constructor(memory: MarkMemory | ArrayBuffer = new ArrayBuffer(MARK_BYTES)) {
+  constructor(memory: StateVersionMemory | ArrayBuffer = new ArrayBuffer(COUNTER_BYTES)) {
     this.#word = new Int32Array(memory);
   }
 
   /** The current value. */
-  get now(): number {
+  get current(): number {
     return Atomics.load(this.#word, 0);
   }
 
   /** Increments the counter. Call it after the state has changed. */
-  raise(): void {
+  increment(): void {
     Atomics.add(this.#word, 0, 1);
   }
 }
 
 /** Creates the shared memory for a StateMark. */
-export function createMarkMemory(): MarkMemory {
-  return new SharedArrayBuffer(MARK_BYTES);
+export function createStateVersionMemory(): StateVersionMemory {
+  return new SharedArrayBuffer(COUNTER_BYTES);
 }

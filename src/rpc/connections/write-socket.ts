@@ -15,20 +15,20 @@ import type { Duplex } from 'node:stream';
 /** A socket with Node's internal handle and this file's byte counter. */
 type PlainSocket = Socket & {
   readonly _handle?: { readonly fd?: number } | null;
-  [PASSED_BYTES]?: number;
+  [DIRECT_BYTES]?: number;
 };
 
 /** Counts the bytes written directly, which the socket's `bytesWritten` omits. */
-const PASSED_BYTES = Symbol('passed bytes');
+const DIRECT_BYTES = Symbol('passed bytes');
 
 /** The most buffers that one writev call accepts (IOV_MAX). */
 const PARTS_MAX = 1_024;
 
 /** A scratch buffer for encoding text. */
-const room: Buffer = Buffer.allocUnsafeSlow(48 * 1024);
+const scratch: Buffer = Buffer.allocUnsafeSlow(48 * 1024);
 
 /** The longest string that always fits in the scratch buffer as UTF-8. */
-const TEXT_LENGTH_MAX = room.length / 3;
+const TEXT_LENGTH_MAX = scratch.length / 3;
 
 /**
  * Writes as much as the kernel accepts without blocking. Does not reset the socket's idle timeout.
@@ -37,12 +37,12 @@ const TEXT_LENGTH_MAX = room.length / 3;
  * @returns the number of bytes written; the caller must `write` the rest
  */
 export function writeAtOnce(stream: Duplex, parts: readonly Buffer[]): number {
-  if (!isFree(stream)) return 0;
+  if (!canWriteDirectly(stream)) return 0;
   const fd = stream._handle?.fd ?? -1;
   if (fd < 0 || parts.length > PARTS_MAX) return 0;
   try {
     const taken = parts.length === 1 ? writeSync(fd, parts[0]!) : writevSync(fd, parts);
-    stream[PASSED_BYTES] = (stream[PASSED_BYTES] ?? 0) + taken;
+    stream[DIRECT_BYTES] = (stream[DIRECT_BYTES] ?? 0) + taken;
     return taken;
   } catch {
     return 0; // The socket is full or broken; `write` will detect that again.
@@ -75,21 +75,21 @@ export function writeRest(
 
 /** Writes a whole string as UTF-8. */
 export function writeWholeText(stream: Duplex, text: string): void {
-  if (text.length > TEXT_LENGTH_MAX || !isFree(stream)) {
+  if (text.length > TEXT_LENGTH_MAX || !canWriteDirectly(stream)) {
     stream.write(text);
     return;
   }
-  const bytes = room.subarray(0, room.write(text));
+  const bytes = scratch.subarray(0, scratch.write(text));
   const taken = writeAtOnce(stream, [bytes]);
   if (taken < bytes.length) stream.write(Buffer.from(bytes.subarray(taken)));
 }
 
 /** Returns the bytes written to a socket, both directly and through `write`. */
 export function sentBytesOf(socket: PlainSocket): number {
-  return socket.bytesWritten + (socket[PASSED_BYTES] ?? 0);
+  return socket.bytesWritten + (socket[DIRECT_BYTES] ?? 0);
 }
 
-function isFree(stream: Duplex): stream is PlainSocket {
+function canWriteDirectly(stream: Duplex): stream is PlainSocket {
   if (!(stream instanceof Socket) || 'encrypted' in stream) return false;
   return stream.writableLength === 0 && stream.writable && !stream.connecting;
 }

@@ -13,8 +13,8 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 const HIGH_MAX = 0x1f_ffff;
 
 /** Creates a FrameMalformed error that names the bad field. */
-export function malformed(field: string, why: string): KvorumError {
-  return new KvorumError(ErrorCode.FrameMalformed, `malformed frame: ${field}: ${why}`);
+export function malformed(field: string, reason: string): KvorumError {
+  return new KvorumError(ErrorCode.FrameMalformed, `malformed frame: ${field}: ${reason}`);
 }
 
 /** A cursor over a frame's body. All reads throw KvorumError FrameMalformed. */

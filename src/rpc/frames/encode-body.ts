@@ -41,7 +41,7 @@ function takeBytes(skippedBytes: number, take: TakeMemory): Buffer {
   for (let segment = writer.take(); segment !== undefined; segment = writer.take()) {
     segment.bytes.copy(bytes, Math.max(offset, 0), Math.max(-offset, 0), segment.usedBytes);
     offset += segment.usedBytes;
-    pool.give(segment);
+    pool.release(segment);
   }
   return bytes;
 }

@@ -15,7 +15,7 @@ let slab: Buffer = Buffer.alloc(0);
 let usedBytes = 0;
 
 /** Allocates uninitialized memory for entry data. */
-export function takeEntryMemory(sizeBytes: number): Buffer {
+export function allocateEntryMemory(sizeBytes: number): Buffer {
   if (sizeBytes > PIECE_BYTES_MAX) return Buffer.allocUnsafeSlow(sizeBytes);
   if (usedBytes + sizeBytes > slab.length) {
     slab = Buffer.allocUnsafeSlow(SLAB_BYTES);

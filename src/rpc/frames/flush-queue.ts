@@ -26,7 +26,7 @@ export class FlushQueue {
   /** Queues a connection that now has unsent frames, to be flushed in this iteration. */
   add(flushable: Flushable): void {
     this.#waiting.push(flushable);
-    this.#scheduled ??= this.#clock.soon(this.#onTurn);
+    this.#scheduled ??= this.#clock.soon(this.#onScheduled);
   }
 
   /** Flushes all queued connections now. */
@@ -42,7 +42,7 @@ export class FlushQueue {
     waiting.length = 0;
   }
 
-  readonly #onTurn = (): void => {
+  readonly #onScheduled = (): void => {
     this.#scheduled = undefined;
     this.flush();
   };

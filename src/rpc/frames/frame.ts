@@ -20,9 +20,9 @@ const HTTP_LENGTH = 0x48545450;
 /** The start of a TLS handshake, as a length's high 16 bits. It exceeds the pre-Hello limit. */
 const TLS_HANDSHAKE = 0x1603;
 
-const TLS_SPOKEN = 'this port speaks no TLS: ask it by http://, or give its node a certificate';
+const UNEXPECTED_TLS = 'this port speaks no TLS: ask it by http://, or give its node a certificate';
 
-const HTTP_SPOKEN =
+const UNEXPECTED_HTTP =
   'this port answers in HTTP: it serves the clients of etcd (etcdctl, curl); ' +
   "give the node's own port, which nodes.conf has behind its address";
 
@@ -41,14 +41,15 @@ export function frameEnd(bytes: Buffer, start: number, lengthMax: number): numbe
 
   const length = bytes.readUInt32BE(start);
   if (length < FRAME_LENGTH_MIN) {
-    const why = `frame length ${length} is below ${FRAME_LENGTH_MIN}: is this a kvorum connection?`;
-    throw new KvorumError(ErrorCode.FrameTooShort, why);
+    const reason = `frame length ${length} is below ${FRAME_LENGTH_MIN}: is this a kvorum connection?`;
+    throw new KvorumError(ErrorCode.FrameTooShort, reason);
   }
-  if (length === HTTP_LENGTH) throw new KvorumError(ErrorCode.HelloExpected, HTTP_SPOKEN);
+  if (length === HTTP_LENGTH) throw new KvorumError(ErrorCode.HelloExpected, UNEXPECTED_HTTP);
   if (length > lengthMax) {
-    if (length >>> 16 === TLS_HANDSHAKE) throw new KvorumError(ErrorCode.HelloExpected, TLS_SPOKEN);
-    const why = `frame length ${length} exceeds ${lengthMax} bytes: split the request`;
-    throw new KvorumError(ErrorCode.FrameTooLong, why);
+    if (length >>> 16 === TLS_HANDSHAKE)
+      throw new KvorumError(ErrorCode.HelloExpected, UNEXPECTED_TLS);
+    const reason = `frame length ${length} exceeds ${lengthMax} bytes: split the request`;
+    throw new KvorumError(ErrorCode.FrameTooLong, reason);
   }
   return start + FRAME_LENGTH_BYTES + length;
 }

@@ -26,25 +26,25 @@ export type FrameHandler = (
 ) => void;
 
 /** The announced frame length that is trusted, and preallocated, for any sender. */
-export const BELIEVED_BYTES_MIN = 1024;
+export const PREALLOCATED_BYTES_MIN = 1024;
 
-const NOTHING: Buffer = Buffer.alloc(0);
+const NO_BYTES: Buffer = Buffer.alloc(0);
 
 /** Splits a stream of chunks into frames. */
 export class FrameReader {
   /** The largest length a frame may announce, in bytes; may change between frames. */
   lengthMax: number;
   /** The most bytes to preallocate for a frame that spans chunks. */
-  believedBytes: number = BELIEVED_BYTES_MIN;
+  preallocatedBytes: number = PREALLOCATED_BYTES_MIN;
 
   readonly #onFrame: FrameHandler;
   /** The start of a frame that spans chunks: the first #carryBytes of #carry. */
-  #carry: Buffer = NOTHING;
+  #carry: Buffer = NO_BYTES;
   #carryBytes = 0;
   /** The total size of the carried frame; 0 while its length is incomplete. */
   #carryTotal = 0;
   /** The bytes after the frame at which the reader was stopped. */
-  #rest: Buffer = NOTHING;
+  #rest: Buffer = NO_BYTES;
   #isStopped = false;
 
   constructor(lengthMax: number, onFrame: FrameHandler) {
@@ -70,7 +70,7 @@ export class FrameReader {
       return;
     }
     const start = this.#carryBytes === 0 ? 0 : this.#fillCarry(chunk);
-    this.#cut(chunk, start);
+    this.#split(chunk, start);
   }
 
   /** Stops delivering frames until `resume`. May be called from within the handler. */
@@ -83,11 +83,11 @@ export class FrameReader {
     assert(this.#isStopped, 'only a stopped reader is resumed');
     this.#isStopped = false;
     const rest = this.#rest;
-    this.#rest = NOTHING;
+    this.#rest = NO_BYTES;
     if (rest.length > 0) this.read(rest);
   }
 
-  #cut(chunk: Buffer, from: number): void {
+  #split(chunk: Buffer, from: number): void {
     let start = from;
     while (start < chunk.length) {
       if (this.#isStopped) {
@@ -114,7 +114,7 @@ export class FrameReader {
   #startCarry(chunk: Buffer, start: number, total: number): void {
     const bytes = chunk.length - start;
     const most = total === 0 ? FRAME_HEADER_BYTES : total;
-    this.#carry = Buffer.allocUnsafe(Math.min(most, Math.max(2 * bytes, this.believedBytes)));
+    this.#carry = Buffer.allocUnsafe(Math.min(most, Math.max(2 * bytes, this.preallocatedBytes)));
     chunk.copy(this.#carry, 0, start);
     this.#carryBytes = bytes;
     this.#carryTotal = total;
@@ -133,7 +133,7 @@ export class FrameReader {
 
     const frame = this.#carry;
     const total = this.#carryTotal;
-    this.#carry = NOTHING;
+    this.#carry = NO_BYTES;
     this.#carryBytes = 0;
     this.#carryTotal = 0;
     this.#deliver(frame, 0, total);
@@ -145,7 +145,7 @@ export class FrameReader {
     const bytes = Math.min(target - this.#carryBytes, chunk.length - start);
     const needed = this.#carryBytes + bytes;
     if (needed > this.#carry.length) {
-      const wanted = Math.max(needed, 2 * this.#carry.length, this.believedBytes);
+      const wanted = Math.max(needed, 2 * this.#carry.length, this.preallocatedBytes);
       const grown = Buffer.allocUnsafe(Math.min(target, wanted));
       this.#carry.copy(grown, 0, 0, this.#carryBytes);
       this.#carry = grown;

@@ -45,7 +45,7 @@ export class SegmentPool {
   }
 
   /** Returns a segment to the pool. Nothing may still be reading it, including the kernel. */
-  give(segment: Segment): void {
+  release(segment: Segment): void {
     segment.usedBytes = 0;
     if (segment.bytes.length === SEGMENT_SMALL_BYTES) {
       if (this.#small.length < FREE_SMALL_MAX) this.#small.push(segment);

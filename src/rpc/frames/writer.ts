@@ -38,15 +38,15 @@ type Part = { readonly view: DataView; readonly offset: number; readonly startBy
 /** Writes frames into pooled segments. */
 export class FrameWriter {
   /** The number of response frames completed: Reply, Error and Redirect. */
-  answerCount = 0;
+  responseCount = 0;
 
   readonly #pool: SegmentPool;
   readonly #lengthMax: number;
   readonly #tooLong: ErrorCode;
   readonly #onPending: () => void;
 
-  readonly #sealed: Ring<Segment> = new Ring();
-  #sealedBytes = 0;
+  readonly #finished: Ring<Segment> = new Ring();
+  #finishedBytes = 0;
   #current: Segment | undefined = undefined;
   #bytes: Buffer = NO_BYTES;
   #view: DataView = NO_VIEW;
@@ -57,7 +57,7 @@ export class FrameWriter {
   #frameView: DataView = NO_VIEW;
   #frameOffset = 0;
   #frameStartBytes = 0;
-  #frameSealedCount = 0;
+  #frameFinishedCount = 0;
   #isClosed = false;
   /** The open frame's unfinished nested parts, innermost last. */
   readonly #parts: Part[] = [];
@@ -77,7 +77,7 @@ export class FrameWriter {
 
   /** Bytes written and not yet taken. */
   get pendingBytes(): number {
-    return this.#sealedBytes + this.#position;
+    return this.#finishedBytes + this.#position;
   }
 
   /** Opens a frame. */
@@ -88,8 +88,8 @@ export class FrameWriter {
     this.#isOpen = true;
     this.#frameView = this.#view;
     this.#frameOffset = at;
-    this.#frameStartBytes = this.#sealedBytes + at;
-    this.#frameSealedCount = this.#sealed.count;
+    this.#frameStartBytes = this.#finishedBytes + at;
+    this.#frameFinishedCount = this.#finished.count;
     this.#view.setUint16(at + 4, type << 8);
     this.#view.setUint32(at + 6, id);
     this.#position = at + FRAME_HEADER_BYTES;
@@ -107,8 +107,8 @@ export class FrameWriter {
     const length = this.pendingBytes - this.#frameStartBytes - FRAME_LENGTH_BYTES;
     if (length > this.#lengthMax) {
       this.abandon();
-      const why = `frame length ${length} exceeds ${this.#lengthMax} bytes`;
-      throw new KvorumError(this.#tooLong, why);
+      const reason = `frame length ${length} exceeds ${this.#lengthMax} bytes`;
+      throw new KvorumError(this.#tooLong, reason);
     }
     if (this.#isClosed) {
       this.abandon();
@@ -118,7 +118,7 @@ export class FrameWriter {
     this.#frameView.setUint32(this.#frameOffset, length);
     const type = this.#frameView.getUint8(this.#frameOffset + FRAME_LENGTH_BYTES);
     if (type === FrameType.Reply || type === FrameType.Error || type === FrameType.Redirect) {
-      this.answerCount += 1;
+      this.responseCount += 1;
     }
     if (this.#frameStartBytes === 0) this.#onPending();
   }
@@ -128,7 +128,7 @@ export class FrameWriter {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     this.#parts.length = 0;
-    if (this.#sealed.count > this.#frameSealedCount) this.#restore();
+    if (this.#finished.count > this.#frameFinishedCount) this.#restore();
     this.#position = this.#frameOffset;
   }
 
@@ -137,12 +137,12 @@ export class FrameWriter {
     assert(!this.#isOpen, 'frames are taken over between frames');
     if (this.#isClosed) return other.drop();
     const wasPending = this.pendingBytes > 0;
-    if (this.#current !== undefined) this.#seal();
+    if (this.#current !== undefined) this.#finishSegment();
     for (let segment = other.take(); segment !== undefined; segment = other.take()) {
-      this.#sealed.push(segment);
-      this.#sealedBytes += segment.usedBytes;
+      this.#finished.push(segment);
+      this.#finishedBytes += segment.usedBytes;
     }
-    this.answerCount += other.answerCount;
+    this.responseCount += other.responseCount;
     if (!wasPending && this.pendingBytes > 0) this.#onPending();
   }
 
@@ -155,19 +155,19 @@ export class FrameWriter {
   drop(): void {
     this.abandon();
     for (let segment = this.take(); segment !== undefined; segment = this.take()) {
-      this.#pool.give(segment);
+      this.#pool.release(segment);
     }
   }
 
   /** Removes the oldest pending segment and passes it to the caller; undefined if there is none. */
   take(): Segment | undefined {
     assert(!this.#isOpen, 'segments are taken between frames');
-    if (this.#sealed.count === 0) {
+    if (this.#finished.count === 0) {
       if (this.#current === undefined) return undefined;
-      this.#seal();
+      this.#finishSegment();
     }
-    const segment = this.#sealed.shift()!;
-    this.#sealedBytes -= segment.usedBytes;
+    const segment = this.#finished.shift()!;
+    this.#finishedBytes -= segment.usedBytes;
     return segment;
   }
 
@@ -300,8 +300,8 @@ export class FrameWriter {
 
   /** Queues the current segment as finished and continues in a new one. */
   #nextSegment(): void {
-    const isFirst = this.#current === undefined && this.#sealed.count === 0;
-    if (this.#current !== undefined) this.#seal();
+    const isFirst = this.#current === undefined && this.#finished.count === 0;
+    if (this.#current !== undefined) this.#finishSegment();
     const segment = isFirst ? this.#pool.takeSmall() : this.#pool.takeLarge();
     this.#current = segment;
     this.#bytes = segment.bytes;
@@ -309,12 +309,12 @@ export class FrameWriter {
     this.#position = 0;
   }
 
-  #seal(): void {
+  #finishSegment(): void {
     const segment = this.#current;
     assert(segment !== undefined, 'only a segment being filled is sealed');
     segment.usedBytes = this.#position;
-    this.#sealed.push(segment);
-    this.#sealedBytes += this.#position;
+    this.#finished.push(segment);
+    this.#finishedBytes += this.#position;
     this.#current = undefined;
     this.#bytes = NO_BYTES;
     this.#view = NO_VIEW;
@@ -324,17 +324,18 @@ export class FrameWriter {
   /** Rewinds to the segment in which the open frame began. */
   #restore(): void {
     const kept: Segment[] = [];
-    for (let slot = 0; slot <= this.#frameSealedCount; slot += 1) kept.push(this.#sealed.shift()!);
-    for (let extra = this.#sealed.shift(); extra !== undefined; extra = this.#sealed.shift()) {
-      this.#pool.give(extra);
+    for (let slot = 0; slot <= this.#frameFinishedCount; slot += 1)
+      kept.push(this.#finished.shift()!);
+    for (let extra = this.#finished.shift(); extra !== undefined; extra = this.#finished.shift()) {
+      this.#pool.release(extra);
     }
-    if (this.#current !== undefined) this.#pool.give(this.#current);
+    if (this.#current !== undefined) this.#pool.release(this.#current);
 
     const segment = kept.pop()!;
-    this.#sealedBytes = 0;
+    this.#finishedBytes = 0;
     for (const earlier of kept) {
-      this.#sealed.push(earlier);
-      this.#sealedBytes += earlier.usedBytes;
+      this.#finished.push(earlier);
+      this.#finishedBytes += earlier.usedBytes;
     }
     this.#current = segment;
     this.#bytes = segment.bytes;

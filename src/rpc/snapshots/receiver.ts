@@ -73,11 +73,11 @@ class IncomingStream {
       this.#stage = Stage.Ending;
       this.#run(
         () => this.#receiver.onEnd(totals),
-        () => this.#answer(id),
+        () => this.#respond(id),
       );
     } else {
-      const why = `frame type ${type} does not follow in a snapshot stream`;
-      throw new KvorumError(ErrorCode.FrameUnknown, why);
+      const reason = `frame type ${type} does not follow in a snapshot stream`;
+      throw new KvorumError(ErrorCode.FrameUnknown, reason);
     }
   }
 
@@ -85,8 +85,8 @@ class IncomingStream {
     const isOpen = this.#stage === Stage.Chunks;
     this.#stage = Stage.Done;
     if (!isOpen) return;
-    const why = `${this.#connection.remote} broke off the snapshot stream`;
-    this.#receiver.onFailed(error ?? new KvorumError(ErrorCode.ConnectionLost, why));
+    const reason = `${this.#connection.remote} broke off the snapshot stream`;
+    this.#receiver.onFailed(error ?? new KvorumError(ErrorCode.ConnectionLost, reason));
   }
 
   #checkTotals(totals: SnapshotTotals): void {
@@ -98,7 +98,7 @@ class IncomingStream {
     }
   }
 
-  #answer(id: number): void {
+  #respond(id: number): void {
     this.#stage = Stage.Done;
     writeSnapshotReply(this.#connection.writer, id);
   }
@@ -117,17 +117,17 @@ class IncomingStream {
           then?.();
           this.#connection.resume();
         },
-        (cause: unknown) => this.#refuse(cause),
+        (cause: unknown) => this.#reject(cause),
       );
     } catch (cause) {
       if (!(cause instanceof KvorumError)) throw cause;
-      this.#refuse(cause);
+      this.#reject(cause);
     }
   }
 
-  #refuse(cause: unknown): void {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    const error = new KvorumError(ErrorCode.SnapshotFailed, why, { cause });
-    this.#connection.refuse(error, CloseReason.Local);
+  #reject(cause: unknown): void {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const error = new KvorumError(ErrorCode.SnapshotFailed, reason, { cause });
+    this.#connection.reject(error, CloseReason.Local);
   }
 }

@@ -94,7 +94,7 @@ class OutgoingStream {
   readonly #options: SnapshotSenderOptions;
   #failure: KvorumError | undefined = undefined;
   #isReady = false;
-  #isAnswered = false;
+  #hasReply = false;
   /** Wakes the current wait. */
   #wakeUp: (() => void) | undefined = undefined;
 
@@ -113,7 +113,10 @@ class OutgoingStream {
     const { versionMin } = options;
     this.connection = dial(
       { address, port, hello, versionMin, limits, timeoutMs, clock, flushQueue, openStream },
-      { onReady: (connection) => this.#own(connection), onFailed: (_, error) => this.fail(error) },
+      {
+        onReady: (connection) => this.#attach(connection),
+        onFailed: (_, error) => this.fail(error),
+      },
     );
   }
 
@@ -136,7 +139,7 @@ class OutgoingStream {
     }
     const totals = { bytes, crc32: checksum };
     writeSnapshotEnd(writer, STREAM_ID, totals);
-    await this.#answer();
+    await this.#awaitReply();
     return totals;
   }
 
@@ -146,35 +149,35 @@ class OutgoingStream {
     this.#wakeUp?.();
   }
 
-  #own(connection: Connection): void {
+  #attach(connection: Connection): void {
     connection.onFrame = (_connection, type, _id, buffer, start, end) => {
       if (type === FrameType.Error) {
         this.fail(decodeError(buffer, start, end));
       } else if (type === FrameType.Reply) {
-        this.#isAnswered = true;
+        this.#hasReply = true;
         this.#wakeUp?.();
       } else if (type !== FrameType.Pong) {
         throw new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} answers no snapshot`);
       }
     };
     connection.onClose = (_connection, _reason, error) => {
-      const why = `${connection.remote} closed the snapshot stream`;
-      this.fail(error ?? new KvorumError(ErrorCode.ConnectionLost, why));
+      const reason = `${connection.remote} closed the snapshot stream`;
+      this.fail(error ?? new KvorumError(ErrorCode.ConnectionLost, reason));
     };
     connection.onDrain = () => this.#wakeUp?.();
     this.#isReady = true;
     this.#wakeUp?.();
   }
 
-  async #answer(): Promise<void> {
+  async #awaitReply(): Promise<void> {
     const { clock } = this.#options;
     const timer = clock.after(SNAPSHOT_SILENCE_MAX_MS, () => {
-      const why = `${this.connection.remote} did not answer within ${SNAPSHOT_SILENCE_MAX_MS} ms`;
-      this.connection.close(CloseReason.Silence, new KvorumError(ErrorCode.SnapshotFailed, why));
+      const reason = `${this.connection.remote} did not answer within ${SNAPSHOT_SILENCE_MAX_MS} ms`;
+      this.connection.close(CloseReason.Silence, new KvorumError(ErrorCode.SnapshotFailed, reason));
     });
     const pinger = clock.every(CONNECTION_TICK_MS, () => writePing(this.connection.writer, 0));
     try {
-      await this.#until(() => this.#isAnswered);
+      await this.#until(() => this.#hasReply);
     } finally {
       timer.cancel();
       pinger.cancel();
@@ -188,7 +191,7 @@ class OutgoingStream {
         this.#wakeUp = resolve;
       });
     }
-    if (!this.#isAnswered) this.#check();
+    if (!this.#hasReply) this.#check();
   }
 
   #check(): void {

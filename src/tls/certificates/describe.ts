@@ -3,7 +3,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { SocketAddress } from 'node:net';
 import type {
-  CertificateFacts,
+  CertificateInfo,
   CertificatePair,
   CertificateUsage,
 } from '../../../include/certificates.ts';
@@ -24,7 +24,7 @@ const USAGES: ReadonlyMap<string, CertificateUsage> = new Map([
  * @param certificate PEM or DER; only the first is read if there are several
  * @throws Error if it is not a certificate
  */
-export function describeCertificate(certificate: string | Buffer): CertificateFacts {
+export function describeCertificate(certificate: string | Buffer): CertificateInfo {
   const parsed = parse(certificate);
   // If toLegacyObject loads node:tls first, that module lacks functions until the process exits.
   nodeTls();
@@ -44,7 +44,7 @@ export function describeCertificate(certificate: string | Buffer): CertificateFa
 }
 
 /** Returns the whole days until a certificate expires; negative if it has expired. */
-export function daysLeft({ endsAtMs }: Pick<CertificateFacts, 'endsAtMs'>, nowMs: number): number {
+export function daysLeft({ endsAtMs }: Pick<CertificateInfo, 'endsAtMs'>, nowMs: number): number {
   return Math.floor((endsAtMs - nowMs) / DAY_MS);
 }
 

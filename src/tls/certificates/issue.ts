@@ -20,7 +20,7 @@ import { signingAlgorithm } from './signing-algorithm.ts';
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
 /** Certificates are backdated by this much to allow for clock skew. */
-const EARLY_MS = 5 * 60 * 1_000;
+const BACKDATE_MS = 5 * 60 * 1_000;
 
 /** OID of the authority key identifier extension. */
 const AUTHORITY_KEY = '2.5.29.35';
@@ -139,7 +139,7 @@ async function sign(
   const certificate = await x509.X509CertificateGenerator.create({
     subject,
     issuer: signer?.subjectName ?? subject,
-    notBefore: new Date(validity.nowMs - EARLY_MS),
+    notBefore: new Date(validity.nowMs - BACKDATE_MS),
     notAfter: new Date(Math.min(endsAtMs, signer?.notAfter.getTime() ?? endsAtMs)),
     publicKey,
     signingKey: await signingKey(key),

@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { fromBase64, type Pair } from '../ask.ts';
 import { showKey, textOf } from '../key-text.ts';
-import { Trouble } from '../trouble.tsx';
+import { ErrorAlert } from '../trouble.tsx';
 import { keepWatching, type WatchEvent } from '../watch.ts';
 import { showBytes, showNumber } from '../words.ts';
 
@@ -27,7 +27,7 @@ type ChangesProps = {
 export function Changes({ range, from, onOpen }: ChangesProps) {
   const shown = useSignal<readonly Line[]>([]);
   const count = useSignal(0);
-  const trouble = useSignal('');
+  const errorMessage = useSignal('');
   useEffect(() => {
     const leaving = new AbortController();
     let waiting: Line[] = [];
@@ -37,16 +37,19 @@ export function Changes({ range, from, onOpen }: ChangesProps) {
       shown.value = [...waiting.reverse(), ...shown.value].slice(0, SHOWN_MAX);
       waiting = [];
     };
-    const tell = (events: readonly WatchEvent[]): void => {
+    const onEvents = (events: readonly WatchEvent[]): void => {
       if (waiting.length === 0) requestAnimationFrame(draw);
       for (const event of events) waiting.push(lineOf(event));
     };
-    const say = (why: string): void => {
-      trouble.value = why;
+    const reportError = (reason: string): void => {
+      errorMessage.value = reason;
     };
-    keepWatching({ ...range, start_revision: String(from) }, tell, leaving.signal, say).catch(
-      (cause: Error) => say(cause.message),
-    );
+    keepWatching(
+      { ...range, start_revision: String(from) },
+      onEvents,
+      leaving.signal,
+      reportError,
+    ).catch((cause: Error) => reportError(cause.message));
     return () => leaving.abort();
   }, []);
   return (
@@ -54,7 +57,7 @@ export function Changes({ range, from, onOpen }: ChangesProps) {
       <p class="quiet" role="status">
         {count.value === 0 ? 'Nothing has happened yet.' : `${showNumber(count.value)} changes.`}
       </p>
-      <Trouble text={trouble.value} />
+      <ErrorAlert text={errorMessage.value} />
       <ol class="changes">
         {shown.value.map(({ revision, key, text }) => (
           <li key={`${revision} ${key}`}>

@@ -1,10 +1,10 @@
 /** A line-based diff of two texts. */
 
 /** A diff line: unchanged, added, removed, or a count of omitted lines. */
-export type DifferentLine = { readonly sign: ' ' | '+' | '-' | '…'; readonly text: string };
+export type DiffLine = { readonly sign: ' ' | '+' | '-' | '…'; readonly text: string };
 
 /** Lines of context around each change. */
-const AROUND = 2;
+const CONTEXT_LINES = 2;
 
 /** Maximum line pairs compared. Above it, everything between the common ends counts as changed. */
 const PAIRS_MAX = 1_000_000;
@@ -14,7 +14,7 @@ const SHOWN_MAX = 200;
 const CHARACTERS_MAX = 1_000;
 
 /** Returns the diff of two texts; empty if they are equal. */
-export function difference(before: string, after: string): readonly DifferentLine[] {
+export function diffLines(before: string, after: string): readonly DiffLine[] {
   if (before === after) return [];
   const [from, to] = [linesOf(before), linesOf(after)];
   const least = Math.min(from.length, to.length);
@@ -28,7 +28,7 @@ export function difference(before: string, after: string): readonly DifferentLin
     ...signed(' ', from.slice(from.length - tail)),
   ]);
   if (lines.length <= SHOWN_MAX) return lines;
-  return [...lines.slice(0, SHOWN_MAX), leftOut(lines.length - SHOWN_MAX)];
+  return [...lines.slice(0, SHOWN_MAX), omitted(lines.length - SHOWN_MAX)];
 }
 
 /** Splits a text into lines. An empty text has none. */
@@ -36,12 +36,12 @@ function linesOf(text: string): readonly string[] {
   return text === '' ? [] : text.split('\n');
 }
 
-function signed(sign: DifferentLine['sign'], lines: readonly string[]): DifferentLine[] {
+function signed(sign: DiffLine['sign'], lines: readonly string[]): DiffLine[] {
   return lines.map((text) => ({ sign, text }));
 }
 
 /** Diffs lines by their longest common subsequence (LCS). */
-function compareLines(from: readonly string[], to: readonly string[]): DifferentLine[] {
+function compareLines(from: readonly string[], to: readonly string[]): DiffLine[] {
   if (from.length * to.length > PAIRS_MAX) return [...signed('-', from), ...signed('+', to)];
   const width = to.length + 1;
   /** LCS length of the suffixes that start at each pair of positions. */
@@ -55,7 +55,7 @@ function compareLines(from: readonly string[], to: readonly string[]): Different
           : Math.max(common[place + width]!, common[place + 1]!);
     }
   }
-  const lines: DifferentLine[] = [];
+  const lines: DiffLine[] = [];
   let [row, column] = [0, 0];
   while (row < from.length || column < to.length) {
     const place = row * width + column;
@@ -72,17 +72,17 @@ function compareLines(from: readonly string[], to: readonly string[]): Different
 }
 
 /** Collapses unchanged lines, except for the context around changes. */
-function shorten(lines: readonly DifferentLine[]): readonly DifferentLine[] {
+function shorten(lines: readonly DiffLine[]): readonly DiffLine[] {
   const isNear = new Uint8Array(lines.length);
   for (const [slot, { sign }] of lines.entries()) {
-    if (sign !== ' ') isNear.fill(1, Math.max(0, slot - AROUND), slot + AROUND + 1);
+    if (sign !== ' ') isNear.fill(1, Math.max(0, slot - CONTEXT_LINES), slot + CONTEXT_LINES + 1);
   }
-  const shown: DifferentLine[] = [];
+  const shown: DiffLine[] = [];
   let alikeCount = 0;
   for (const [slot, line] of lines.entries()) {
     if (isNear[slot] === 0) alikeCount += 1;
     if (alikeCount > 0 && (isNear[slot] === 1 || slot === lines.length - 1)) {
-      shown.push(leftOut(alikeCount));
+      shown.push(omitted(alikeCount));
       alikeCount = 0;
     }
     if (isNear[slot] === 1) shown.push({ ...line, text: line.text.slice(0, CHARACTERS_MAX) });
@@ -90,6 +90,6 @@ function shorten(lines: readonly DifferentLine[]): readonly DifferentLine[] {
   return shown;
 }
 
-function leftOut(count: number): DifferentLine {
+function omitted(count: number): DiffLine {
   return { sign: '…', text: `${count} ${count === 1 ? 'line' : 'lines'}` };
 }

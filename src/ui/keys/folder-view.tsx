@@ -2,21 +2,21 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { ask, fromBase64, type Pair, type RangeAnswer, toBase64 } from '../ask.ts';
-import { useAttempts } from '../attempts.ts';
-import { Considered } from '../considered.tsx';
+import { callGateway, fromBase64, type Pair, type RangeResponse, toBase64 } from '../ask.ts';
+import { useAction } from '../attempts.ts';
+import { ConfirmButton } from '../considered.tsx';
 import { prefixEnd, showKey } from '../key-text.ts';
-import { Trouble } from '../trouble.tsx';
+import { ErrorAlert } from '../trouble.tsx';
 import { showNumber } from '../words.ts';
 import { Changes } from './changes.tsx';
 import { leaseOf, type Recipe, recipeOf } from './recipes.ts';
-import { Turns } from './turns.tsx';
+import { LockList } from './turns.tsx';
 
 /** Number of keys read to detect a recipe. */
 const KEYS_MAX = 200;
 
 /** Poll interval for a recipe's waiters. */
-const LOOK_MS = 3_000;
+const POLL_MS = 3_000;
 
 /** Number of keys named in the delete confirmation. */
 const NAMED_MAX = 5;
@@ -24,10 +24,10 @@ const NAMED_MAX = 5;
 /**
  * Up to this many keys, a deletion fails if any was written meanwhile. The check reads each key.
  */
-const SPARED_MAX = 10_000;
+const GUARDED_MAX = 10_000;
 
 /** A summary of the keys under a prefix. */
-type Below = {
+type PrefixSummary = {
   readonly revision: number;
   readonly count: number;
   /** The first KEYS_MAX keys. */
@@ -44,28 +44,28 @@ type FolderViewProps = {
 };
 
 export function FolderView({ prefix, onOpen, onOpenFolder, onChanged }: FolderViewProps) {
-  const below = useSignal<Below | undefined>(undefined);
+  const summary = useSignal<PrefixSummary | undefined>(undefined);
   const isFollowed = useSignal(false);
   const range = rangeOf(prefix);
-  const { attempt, trouble } = useAttempts(async () => {
-    below.value = await readBelow(prefix);
+  const { attempt, errorMessage } = useAction(async () => {
+    summary.value = await readSummary(prefix);
   });
-  const now = below.value;
+  const now = summary.value;
   useEffect(() => void attempt(async () => {}), []);
   useEffect(() => {
     if (now?.recipe === undefined) return;
-    const timer = setTimeout(() => void attempt(async () => {}), LOOK_MS);
+    const timer = setTimeout(() => void attempt(async () => {}), POLL_MS);
     return () => clearTimeout(timer);
   }, [now]);
-  if (now === undefined) return <Trouble text={trouble.value} />;
+  if (now === undefined) return <ErrorAlert text={errorMessage.value} />;
   const isAll = prefix.length === 0;
   return (
     <article>
       <h1>{isAll ? 'All keys' : `${showKey(prefix)}…`}</h1>
       <p class="quiet">{now.count === 1 ? 'One key.' : `${showNumber(now.count)} keys.`}</p>
-      <Trouble text={trouble.value} />
-      {now.recipe !== undefined && <Made recipe={now.recipe} onOpen={onOpen} />}
-      {isAll && <Turns onOpenFolder={onOpenFolder} />}
+      <ErrorAlert text={errorMessage.value} />
+      {now.recipe !== undefined && <RecipeView recipe={now.recipe} onOpen={onOpen} />}
+      {isAll && <LockList onOpenFolder={onOpenFolder} />}
       <p class="row">
         <button
           type="button"
@@ -77,10 +77,10 @@ export function FolderView({ prefix, onOpen, onOpenFolder, onChanged }: FolderVi
           Follow
         </button>
         {!isAll && now.count > 0 && (
-          <Considered
+          <ConfirmButton
             label="Delete all"
-            what={whatGoes(now)}
-            onDecided={() =>
+            effect={describeDeletion(now)}
+            onConfirm={() =>
               void attempt(() => deleteAll(range, now)).then((isDone) => isDone && onChanged())
             }
           />
@@ -99,9 +99,9 @@ function rangeOf(prefix: Uint8Array): KeyRange {
   return { key: toBase64(key), range_end: toBase64(prefixEnd(prefix)) };
 }
 
-async function readBelow(prefix: Uint8Array): Promise<Below> {
+async function readSummary(prefix: Uint8Array): Promise<PrefixSummary> {
   const what = { ...rangeOf(prefix), limit: KEYS_MAX, keys_only: true };
-  const { kvs = [], count = '0', header } = await ask<RangeAnswer>('kv/range', what);
+  const { kvs = [], count = '0', header } = await callGateway<RangeResponse>('kv/range', what);
   return {
     revision: Number(header.revision ?? 0),
     count: Number(count),
@@ -110,25 +110,25 @@ async function readBelow(prefix: Uint8Array): Promise<Below> {
   };
 }
 
-function whatGoes({ keys, count }: Below): string {
+function describeDeletion({ keys, count }: PrefixSummary): string {
   const names = keys.slice(0, NAMED_MAX).map(({ key }) => showKey(fromBase64(key)));
   const more = count - names.length;
   const rest = more > 0 ? ` and ${showNumber(more)} more` : '';
   return `This goes: ${names.join(', ')}${rest}.`;
 }
 
-async function deleteAll(range: KeyRange, { revision, count }: Below): Promise<void> {
-  const isSparing = count <= SPARED_MAX;
+async function deleteAll(range: KeyRange, { revision, count }: PrefixSummary): Promise<void> {
+  const isGuarded = count <= GUARDED_MAX;
   const compare = { ...range, target: 'MOD', result: 'LESS', mod_revision: revision + 1 };
-  const { succeeded = false } = await ask<{ succeeded?: boolean }>('kv/txn', {
-    compare: isSparing ? [compare] : [],
+  const { succeeded = false } = await callGateway<{ succeeded?: boolean }>('kv/txn', {
+    compare: isGuarded ? [compare] : [],
     success: [{ request_delete_range: range }],
   });
   if (!succeeded) throw new Error('Somebody has written there meanwhile: look again.');
 }
 
 /** Shows the state of a queue, barrier, lock or election. */
-function Made({ recipe, onOpen }: { recipe: Recipe; onOpen: (key: Uint8Array) => void }) {
+function RecipeView({ recipe, onOpen }: { recipe: Recipe; onOpen: (key: Uint8Array) => void }) {
   if (recipe.kind === 'queue') {
     const [first] = recipe.items;
     const next = first === undefined ? undefined : fromBase64(first.key);

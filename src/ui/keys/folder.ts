@@ -4,7 +4,7 @@
  * after it. So a million keys open as fast as ten.
  */
 
-import { ask, fromBase64, type RangeAnswer, toBase64 } from '../ask.ts';
+import { callGateway, fromBase64, type RangeResponse, toBase64 } from '../ask.ts';
 import { compare, prefixEnd } from '../key-text.ts';
 
 const SLASH = 0x2f;
@@ -40,7 +40,7 @@ export async function readFolder(
   const end = prefixEnd(prefix);
   let next: Uint8Array | undefined = from;
   while (next !== undefined && entries.length < entriesMax) {
-    const answer: RangeAnswer = await ask('kv/range', {
+    const response: RangeResponse = await callGateway('kv/range', {
       // An empty key is invalid. The smallest key is a zero byte.
       key: toBase64(next.length === 0 ? Uint8Array.of(0) : next),
       range_end: toBase64(end),
@@ -48,7 +48,7 @@ export async function readFolder(
       keys_only: true,
       serializable: true,
     });
-    next = addEntries(entries, prefix, answer);
+    next = addEntries(entries, prefix, response);
   }
   return { entries, next };
 }
@@ -71,7 +71,7 @@ export function parentOf(path: Uint8Array | undefined, found: Uint8Array): Uint8
 function addEntries(
   entries: Entry[],
   prefix: Uint8Array,
-  { kvs = [], more = false }: RangeAnswer,
+  { kvs = [], more = false }: RangeResponse,
 ): Uint8Array | undefined {
   let next: Uint8Array | undefined;
   let end: Uint8Array | undefined;

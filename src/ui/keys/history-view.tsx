@@ -1,15 +1,15 @@
 /** A key's history, with a diff for each change and a button to restore that version. */
 
 import { useMemo } from 'preact/hooks';
-import type { PastWork } from '../../../include/dashboard.ts';
-import { type Pair, read } from '../ask.ts';
+import type { ActivitySample } from '../../../include/dashboard.ts';
+import { getJson, type Pair } from '../ask.ts';
 import { usePolled } from '../polled.ts';
-import { difference } from './difference.ts';
-import { type Change, whenMade } from './history.ts';
+import { diffLines } from './difference.ts';
+import { type Change, describeRevisionTime } from './history.ts';
 import { valueBytes } from './key-story.ts';
 import { linesOf } from './value-forms.ts';
 
-const LOOK_BACK_MS = 10_000;
+const PAST_POLL_MS = 10_000;
 
 type HistoryProps = {
   /** The newest first. */
@@ -20,7 +20,7 @@ type HistoryProps = {
 };
 
 export function History({ changes, newest, onRestore }: HistoryProps) {
-  const past = usePolled(LOOK_BACK_MS, () => read<PastWork[]>('past')).value.value ?? [];
+  const past = usePolled(PAST_POLL_MS, () => getJson<ActivitySample[]>('past')).value.value ?? [];
   return (
     <>
       <h2>History</h2>
@@ -31,7 +31,10 @@ export function History({ changes, newest, onRestore }: HistoryProps) {
             <p class="row">
               <strong>{pair === undefined ? 'Deleted' : `Version ${pair.version}`}</strong>
               <span class="quiet">
-                revision {[revision, whenMade(Number(revision), past)].filter(Boolean).join(', ')}
+                revision{' '}
+                {[revision, describeRevisionTime(Number(revision), past)]
+                  .filter(Boolean)
+                  .join(', ')}
               </span>
               {pair !== undefined && pair.mod_revision !== newest?.mod_revision && (
                 <button type="button" onClick={() => onRestore(pair)}>
@@ -51,7 +54,7 @@ export function History({ changes, newest, onRestore }: HistoryProps) {
 function Changed({ from, to }: { from: Pair | undefined; to: Pair }) {
   const lines = useMemo(() => {
     const before = from === undefined ? '' : linesOf(valueBytes(from));
-    return difference(before, linesOf(valueBytes(to)));
+    return diffLines(before, linesOf(valueBytes(to)));
   }, [from?.mod_revision, to.mod_revision]);
   if (lines.length === 0) {
     return <p class="quiet">{from === undefined ? 'An empty value.' : 'The same value.'}</p>;

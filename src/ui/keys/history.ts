@@ -3,8 +3,8 @@
  * samples of the last hour give the approximate time of a revision.
  */
 
-import type { PastWork } from '../../../include/dashboard.ts';
-import { ask, type Pair, type RangeAnswer } from '../ask.ts';
+import type { ActivitySample } from '../../../include/dashboard.ts';
+import { callGateway, type Pair, type RangeResponse } from '../ask.ts';
 import { CompactedError, watch } from '../watch.ts';
 import { showTime } from '../words.ts';
 
@@ -40,7 +40,7 @@ export async function readHistory(key: string): Promise<readonly Change[]> {
 }
 
 async function readAt(key: string, revision: string): Promise<Pair | undefined> {
-  const { kvs = [] } = await ask<RangeAnswer>('kv/range', { key, revision });
+  const { kvs = [] } = await callGateway<RangeResponse>('kv/range', { key, revision });
   return kvs[0];
 }
 
@@ -86,7 +86,7 @@ function lengthOf(pair: Pair | undefined): number {
  *
  * @param past oldest first
  */
-export function whenMade(revision: number, past: readonly PastWork[]): string {
+export function describeRevisionTime(revision: number, past: readonly ActivitySample[]): string {
   const known = past.filter((work) => work.revision !== undefined);
   const after = known.findIndex((work) => work.revision! >= revision);
   if (known.length === 0) return '';

@@ -4,11 +4,11 @@
  */
 
 import { signal } from '@preact/signals';
-import { ask, fromBase64, type Pair, type RangeAnswer, toBase64 } from '../ask.ts';
+import { callGateway, fromBase64, type Pair, type RangeResponse, toBase64 } from '../ask.ts';
 import { keepWatching } from '../watch.ts';
 import { type Change, readHistory } from './history.ts';
 
-export class KeyStory {
+export class KeyModel {
   /** The displayed pair. After a deletion it is the key's last pair. */
   readonly shown = signal<Pair | undefined>(undefined);
   /** The key's current pair; undefined if it does not exist. */
@@ -16,7 +16,7 @@ export class KeyStory {
   /** The key's history, newest first; undefined until it is requested. */
   readonly history = signal<readonly Change[] | undefined>(undefined);
   /** The last error; empty if none. */
-  readonly trouble = signal('');
+  readonly errorMessage = signal('');
   readonly #key: string;
   #isEdited = false;
 
@@ -29,15 +29,15 @@ export class KeyStory {
     return this.#attempt(async () => {
       const { kvs = [], header } = await this.#read();
       [this.shown.value, this.newest.value] = [kvs[0], kvs[0]];
-      if (kvs.length === 0) await this.#lookBack();
+      if (kvs.length === 0) await this.#loadHistory();
       await keepWatching(
         { key: this.#key, start_revision: String(Number(header.revision ?? 0) + 1) },
         (events) => {
-          for (const { type, kv } of events) this.#become(type === undefined ? kv : undefined);
+          for (const { type, kv } of events) this.#update(type === undefined ? kv : undefined);
         },
         leaving,
-        (why) => {
-          this.trouble.value = why;
+        (reason) => {
+          this.errorMessage.value = reason;
         },
       );
     }, leaving);
@@ -55,8 +55,8 @@ export class KeyStory {
   }
 
   /** Loads the key's history. */
-  lookBack(): Promise<boolean> {
-    return this.#attempt(() => this.#lookBack());
+  loadHistory(): Promise<boolean> {
+    return this.#attempt(() => this.#loadHistory());
   }
 
   /** Writes a value if the key still has the displayed revision. */
@@ -76,7 +76,7 @@ export class KeyStory {
     const deletion = { request_delete_range: { key: this.#key } };
     return this.#attempt(async () => {
       await write(this.#key, revision, deletion);
-      this.#become(undefined);
+      this.#update(undefined);
     });
   }
 
@@ -90,29 +90,29 @@ export class KeyStory {
     });
   }
 
-  #become(pair: Pair | undefined): void {
+  #update(pair: Pair | undefined): void {
     if (pair?.mod_revision === this.newest.value?.mod_revision) return;
     this.newest.value = pair;
     if (pair !== undefined && !this.#isEdited) this.shown.value = pair;
-    if (this.history.value !== undefined) void this.lookBack();
+    if (this.history.value !== undefined) void this.loadHistory();
   }
 
-  async #lookBack(): Promise<void> {
+  async #loadHistory(): Promise<void> {
     this.history.value = await readHistory(this.#key);
   }
 
-  #read(): Promise<RangeAnswer> {
-    return ask<RangeAnswer>('kv/range', { key: this.#key });
+  #read(): Promise<RangeResponse> {
+    return callGateway<RangeResponse>('kv/range', { key: this.#key });
   }
 
   /** Runs an action, records any error, and resolves to true on success. */
   async #attempt(run: () => Promise<void>, leaving?: AbortSignal): Promise<boolean> {
-    this.trouble.value = '';
+    this.errorMessage.value = '';
     try {
       await run();
       return true;
     } catch (cause) {
-      if (leaving?.aborted !== true) this.trouble.value = (cause as Error).message;
+      if (leaving?.aborted !== true) this.errorMessage.value = (cause as Error).message;
       return false;
     }
   }
@@ -133,12 +133,12 @@ export function valueBytes({ value }: Pair): Uint8Array {
 async function write(key: string, revision: string, success: object): Promise<void> {
   const compare = { key, target: 'MOD', result: 'EQUAL', mod_revision: revision };
   const failure = { request_range: { key } };
-  const answer = await ask<{
+  const response = await callGateway<{
     succeeded?: boolean;
-    responses?: [{ response_range: RangeAnswer }];
+    responses?: [{ response_range: RangeResponse }];
   }>('kv/txn', { compare: [compare], success: [success], failure: [failure] });
-  if (answer.succeeded === true) return;
-  const [now] = answer.responses?.[0].response_range.kvs ?? [];
+  if (response.succeeded === true) return;
+  const [now] = response.responses?.[0].response_range.kvs ?? [];
   if (revision === '0') throw new Error('There is such a key already.');
   if (now === undefined) throw new Error('Somebody was faster: it has been deleted.');
   throw new Error(`Somebody was faster: it was written at revision ${now.mod_revision}.`);

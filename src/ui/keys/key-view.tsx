@@ -3,11 +3,11 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { Pair } from '../ask.ts';
-import { Considered } from '../considered.tsx';
+import { ConfirmButton } from '../considered.tsx';
 import { readKey, showKey } from '../key-text.ts';
-import { Trouble } from '../trouble.tsx';
+import { ErrorAlert } from '../trouble.tsx';
 import { History } from './history-view.tsx';
-import { create, KeyStory, valueBytes } from './key-story.ts';
+import { create, KeyModel, valueBytes } from './key-story.ts';
 import { leaseOf } from './recipes.ts';
 import { Value } from './value.tsx';
 
@@ -18,19 +18,19 @@ type KeyViewProps = {
 };
 
 export function KeyView({ path, onChanged }: KeyViewProps) {
-  const story = useMemo(() => new KeyStory(path), []);
+  const model = useMemo(() => new KeyModel(path), []);
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     const leaving = new AbortController();
-    void story.open(leaving.signal);
+    void model.open(leaving.signal);
     heading.current?.focus();
     return () => leaving.abort();
   }, []);
-  const shown = story.shown.value;
+  const shown = model.shown.value;
   const bytes = useMemo(() => shown && valueBytes(shown), [shown]);
-  const newest = story.newest.value;
-  const history = story.history.value;
-  const andTell = async (step: Promise<boolean>): Promise<void> => {
+  const newest = model.newest.value;
+  const history = model.history.value;
+  const notifyIfDone = async (step: Promise<boolean>): Promise<void> => {
     if (await step) onChanged();
   };
   return (
@@ -38,36 +38,36 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
       <h1 ref={heading} tabIndex={-1}>
         {showKey(path)}
       </h1>
-      {shown !== undefined && <Facts pair={shown} />}
-      <Trouble text={story.trouble.value} />
+      {shown !== undefined && <Metadata pair={shown} />}
+      <ErrorAlert text={model.errorMessage.value} />
       {newest === undefined && (shown ?? history) !== undefined && (
         <p class="row" role="status">
           It has been deleted.
         </p>
       )}
       {newest !== undefined && newest !== shown && (
-        <Overtaken revision={newest.mod_revision} onShow={() => story.catchUp()} />
+        <StaleWarning revision={newest.mod_revision} onShow={() => model.catchUp()} />
       )}
       {shown !== undefined && bytes !== undefined && (
         <Value
           key={shown.mod_revision}
           bytes={bytes}
           action={newest === undefined ? 'Create it again' : 'Save'}
-          onSave={(value) => void andTell(story.save(value))}
-          onEdit={() => story.edit()}
+          onSave={(value) => void notifyIfDone(model.save(value))}
+          onEdit={() => model.edit()}
         />
       )}
       <p class="row">
         {history === undefined && (
-          <button type="button" onClick={() => void story.lookBack()}>
+          <button type="button" onClick={() => void model.loadHistory()}>
             History
           </button>
         )}
         {newest !== undefined && (
-          <Considered
+          <ConfirmButton
             label="Delete"
-            what="It can be made again from its history, until that is compacted."
-            onDecided={() => void andTell(story.remove())}
+            effect="It can be made again from its history, until that is compacted."
+            onConfirm={() => void notifyIfDone(model.remove())}
           />
         )}
       </p>
@@ -75,7 +75,7 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
         <History
           changes={history}
           newest={newest}
-          onRestore={(pair) => void andTell(story.restore(pair))}
+          onRestore={(pair) => void notifyIfDone(model.restore(pair))}
         />
       )}
     </article>
@@ -83,7 +83,7 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
 }
 
 /** Warns that the displayed value is out of date. */
-function Overtaken({ revision, onShow }: { revision: string; onShow: () => void }) {
+function StaleWarning({ revision, onShow }: { revision: string; onShow: () => void }) {
   return (
     <p class="row" role="status">
       Somebody has written revision {revision} meanwhile.
@@ -94,7 +94,7 @@ function Overtaken({ revision, onShow }: { revision: string; onShow: () => void 
   );
 }
 
-function Facts({ pair }: { pair: Pair }) {
+function Metadata({ pair }: { pair: Pair }) {
   const { mod_revision, version, create_revision } = pair;
   const lease = leaseOf(pair);
   return (
@@ -135,7 +135,7 @@ export function NewKey({ onDone }: { onDone: (key: Uint8Array) => void }) {
           }
         }}
       />
-      <Trouble text={error.value} />
+      <ErrorAlert text={error.value} />
     </article>
   );
 }

@@ -10,7 +10,7 @@ import { parentOf } from './folder.ts';
 import { FolderView } from './folder-view.tsx';
 import { KeyView, NewKey } from './key-view.tsx';
 import { Tree } from './tree.tsx';
-import { Up } from './up.tsx';
+import { ParentLink } from './up.tsx';
 import { V2File, V2Tree } from './v2-tree.tsx';
 import './keys.css';
 
@@ -52,37 +52,37 @@ export function Keys() {
 
   const { kind, path } = open.value;
   const bytes = path instanceof Uint8Array ? path : undefined;
-  const isAlone = isNarrow.value;
+  const isSingleColumn = isNarrow.value;
   const isFolder = kind === 'folder';
-  const root = isAlone && isFolder ? path : prefix.value;
-  const beside = <Beside open={open.value} {...{ onOpen, onOpenFolder, onChanged }} />;
+  const root = isSingleColumn && isFolder ? path : prefix.value;
+  const detailPane = <DetailPane open={open.value} {...{ onOpen, onOpenFolder, onChanged }} />;
   return (
     <main class="keys">
       <section>
         <Find onFind={(text) => onFind(readKey(text))} onNew={() => go({ kind: 'new' })} />
-        {isAlone && (!isFolder || path.length > 0) && (
-          <Up
+        {isSingleColumn && (!isFolder || path.length > 0) && (
+          <ParentLink
             key={bytes === undefined ? kind : toBase64(bytes)}
             to={parentOf(bytes, prefix.value)}
             onUp={(path) => go({ kind: 'folder', path }, bytes)}
           />
         )}
-        {isAlone && beside}
-        {(!isAlone || isFolder) && (
+        {isSingleColumn && detailPane}
+        {(!isSingleColumn || isFolder) && (
           <Tree
             key={toBase64(root)}
             prefix={root}
             edition={edition.value}
-            current={isAlone ? left.value : bytes}
-            isFlat={isAlone}
+            current={isSingleColumn ? left.value : bytes}
+            isFlat={isSingleColumn}
             {...{ onOpen, onOpenFolder, onFind }}
           />
         )}
-        {(!isAlone || (isFolder && path.length === 0)) && (
+        {(!isSingleColumn || (isFolder && path.length === 0)) && (
           <V2Tree path="/" onOpen={(path) => go({ kind: 'v2', path })} />
         )}
       </section>
-      {!isAlone && <section>{beside}</section>}
+      {!isSingleColumn && <section>{detailPane}</section>}
     </main>
   );
 }
@@ -107,14 +107,14 @@ function Find({ onFind, onNew }: FindProps) {
   );
 }
 
-type BesideProps = {
+type DetailPaneProps = {
   readonly open: Open;
   readonly onOpen: (key: Uint8Array) => void;
   readonly onOpenFolder: (prefix: Uint8Array) => void;
   readonly onChanged: () => void;
 };
 
-function Beside({ open: { kind, path }, onOpen, onOpenFolder, onChanged }: BesideProps) {
+function DetailPane({ open: { kind, path }, onOpen, onOpenFolder, onChanged }: DetailPaneProps) {
   switch (kind) {
     case 'new':
       return (

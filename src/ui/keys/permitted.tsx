@@ -7,7 +7,7 @@ import { compare, prefixEnd, showKey } from '../key-text.ts';
 import { readRole, readUser } from '../users.tsx';
 
 /** A prefix, a single key, or a range, which the tree cannot show. */
-type Place = {
+type ReadableRange = {
   readonly kind: 'folder' | 'key' | 'range';
   readonly path: Uint8Array;
   readonly text: string;
@@ -19,22 +19,22 @@ type PermittedProps = {
 };
 
 export function Permitted({ onOpen, onFind }: PermittedProps) {
-  const places = useSignal<readonly Place[]>([]);
+  const ranges = useSignal<readonly ReadableRange[]>([]);
   useEffect(() => {
     // If this request is rejected too, the user already sees the earlier error.
-    readPlaces(user.value).then(
+    readRanges(user.value).then(
       (found) => {
-        places.value = found;
+        ranges.value = found;
       },
       () => undefined,
     );
   }, []);
-  if (places.value.length === 0) return null;
+  if (ranges.value.length === 0) return null;
   return (
     <>
       <p>You may see:</p>
       <ul>
-        {places.value.map(({ kind, path, text }) => (
+        {ranges.value.map(({ kind, path, text }) => (
           <li key={text}>
             {kind === 'range' ? (
               <code class="entry">{text}</code>
@@ -54,10 +54,10 @@ export function Permitted({ onOpen, onFind }: PermittedProps) {
   );
 }
 
-async function readPlaces(name: string): Promise<readonly Place[]> {
+async function readRanges(name: string): Promise<readonly ReadableRange[]> {
   const { roles } = await readUser(name);
   const permitted = (await Promise.all(roles.map(readRole))).flatMap((role) => role.permissions);
-  return permitted.flatMap(({ permType, key, range_end }): readonly Place[] => {
+  return permitted.flatMap(({ permType, key, range_end }): readonly ReadableRange[] => {
     if (permType === 'WRITE') return [];
     const path = fromBase64(key);
     const text = showKey(path);

@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { toBase64 } from '../ask.ts';
 import { compare, showKey } from '../key-text.ts';
-import { Trouble } from '../trouble.tsx';
+import { ErrorAlert } from '../trouble.tsx';
 import { type Entry, readFolder } from './folder.ts';
 import { Permitted } from './permitted.tsx';
 
@@ -34,7 +34,7 @@ export function Tree(props: TreeProps) {
   const next = useSignal<Uint8Array | undefined>(undefined);
   const error = useSignal('');
   /** Loads entries from `from` and appends them to `known`, for both `More` and a reload. */
-  const look = async (known: readonly Entry[], from: Uint8Array, entriesMax: number) => {
+  const refresh = async (known: readonly Entry[], from: Uint8Array, entriesMax: number) => {
     try {
       const read = await readFolder(prefix, from, entriesMax);
       entries.value = [...known, ...read.entries];
@@ -45,16 +45,16 @@ export function Tree(props: TreeProps) {
     }
   };
   useEffect(() => {
-    void look([], prefix, Math.max(ENTRIES, entries.value?.length ?? 0));
+    void refresh([], prefix, Math.max(ENTRIES, entries.value?.length ?? 0));
   }, [edition]);
   if (entries.value === undefined) {
     // The view beside the tree shows why not all keys are readable.
     const isRoot = prefix.length === 0 && error.value !== '';
-    return isRoot ? <Permitted {...props} /> : <Trouble text={error.value} />;
+    return isRoot ? <Permitted {...props} /> : <ErrorAlert text={error.value} />;
   }
   return (
     <>
-      <Trouble text={error.value} />
+      <ErrorAlert text={error.value} />
       {entries.value.length === 0 && <p class="quiet">No keys.</p>}
       <ul>
         {entries.value.map((entry) => (
@@ -64,7 +64,7 @@ export function Tree(props: TreeProps) {
           <li>
             <button
               type="button"
-              onClick={() => void look(entries.value ?? [], next.value ?? prefix, ENTRIES)}
+              onClick={() => void refresh(entries.value ?? [], next.value ?? prefix, ENTRIES)}
             >
               More
             </button>

@@ -7,10 +7,10 @@ import { usePolled } from '../polled.ts';
 import { findContended } from './recipes.ts';
 
 /** Poll interval. Each poll sends one request per listed lease. */
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 
-export function Turns({ onOpenFolder }: { onOpenFolder: (prefix: Uint8Array) => void }) {
-  const leases = usePolled(LOOK_MS, readLeases).value.value?.leases ?? [];
+export function LockList({ onOpenFolder }: { onOpenFolder: (prefix: Uint8Array) => void }) {
+  const leases = usePolled(POLL_MS, readLeases).value.value?.leases ?? [];
   const found = findContended(leases);
   if (found.length === 0) return null;
   return (

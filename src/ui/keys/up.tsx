@@ -3,10 +3,10 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { showKey } from '../key-text.ts';
 
-type UpProps = { readonly to: Uint8Array; readonly onUp: (to: Uint8Array) => void };
+type ParentLinkProps = { readonly to: Uint8Array; readonly onUp: (to: Uint8Array) => void };
 
 /** Renders the link and focuses it, because the button that was pressed has been removed. */
-export function Up({ to, onUp }: UpProps) {
+export function ParentLink({ to, onUp }: ParentLinkProps) {
   const button = useRef<HTMLButtonElement>(null);
   useEffect(() => button.current?.focus(), []);
   return (

@@ -2,10 +2,10 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { change, fromText, read, remove } from '../ask.ts';
-import { useAttempts } from '../attempts.ts';
-import { Considered } from '../considered.tsx';
-import { Trouble } from '../trouble.tsx';
+import { fromText, getJson, sendDelete, sendPut } from '../ask.ts';
+import { useAction } from '../attempts.ts';
+import { ConfirmButton } from '../considered.tsx';
+import { ErrorAlert } from '../trouble.tsx';
 import { Value } from './value.tsx';
 
 /** A v2 file or directory. */
@@ -21,12 +21,12 @@ type V2Node = {
   readonly createdIndex?: number;
 };
 
-function placeOf(path: string): string {
+function urlOf(path: string): string {
   return `v2/keys${path.split('/').map(encodeURIComponent).join('/')}`;
 }
 
 async function readNode(path: string): Promise<V2Node> {
-  return (await read<{ node: V2Node }>(`${placeOf(path)}?sorted=true`)).node;
+  return (await getJson<{ node: V2Node }>(`${urlOf(path)}?sorted=true`)).node;
 }
 
 type V2TreeProps = { readonly path: string; readonly onOpen: (path: string) => void };
@@ -80,21 +80,21 @@ function Item({ node: { key = '', dir }, path, onOpen }: V2TreeProps & { node: V
 /** Shows and edits a v2 file. */
 export function V2File({ path }: { path: string }) {
   const node = useSignal<V2Node | undefined>(undefined);
-  const { attempt, trouble } = useAttempts(async () => {
+  const { attempt, errorMessage } = useAction(async () => {
     node.value = await readNode(path).catch(() => undefined);
   });
   useEffect(() => void attempt(async () => {}), []);
   const { value = '', ttl, modifiedIndex, createdIndex } = node.value ?? {};
-  const place = `${placeOf(path)}?prevIndex=${modifiedIndex}`;
+  const url = `${urlOf(path)}?prevIndex=${modifiedIndex}`;
   const save = (bytes: Uint8Array): Promise<void> => {
     const form = { value: new TextDecoder().decode(bytes) };
     // Resend the TTL, or the file would never expire.
-    return change(place, ttl === undefined ? form : { ...form, ttl: String(ttl) });
+    return sendPut(url, ttl === undefined ? form : { ...form, ttl: String(ttl) });
   };
   return (
     <article>
       <h1>{path}</h1>
-      <Trouble text={trouble.value} />
+      <ErrorAlert text={errorMessage.value} />
       {node.value === undefined ? (
         <p class="quiet">It is not there.</p>
       ) : (
@@ -110,10 +110,10 @@ export function V2File({ path }: { path: string }) {
             onSave={(bytes) => void attempt(() => save(bytes))}
           />
           <p class="row">
-            <Considered
+            <ConfirmButton
               label="Delete"
-              what="v2 has no history: it is gone for good."
-              onDecided={() => void attempt(() => remove(place))}
+              effect="v2 has no history: it is gone for good."
+              onConfirm={() => void attempt(() => sendDelete(url))}
             />
           </p>
         </>

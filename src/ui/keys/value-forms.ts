@@ -5,7 +5,7 @@ import { readKubernetes } from './kubernetes.ts';
 import { toYaml } from './yaml.ts';
 
 /** A display format of a value. */
-export type ValueForm = {
+export type ValueFormat = {
   readonly name: 'Kubernetes' | 'Image' | 'Text' | 'JSON' | 'YAML' | 'Hex';
   /** Returns the value as text, or the media type of an image. */
   readonly read: () => string;
@@ -23,13 +23,13 @@ const IMAGES: readonly (readonly [start: RegExp, type: string])[] = [
 ];
 
 /** Returns the formats that apply to a value, most informative first. */
-export function formsOf(bytes: Uint8Array): readonly ValueForm[] {
+export function formatsOf(bytes: Uint8Array): readonly ValueFormat[] {
   const start = String.fromCharCode(...bytes.subarray(0, 16));
   const image = IMAGES.find(([pattern]) => pattern.test(start))?.[1];
   const object = readKubernetes(bytes);
   const text = textOf(bytes);
   const json = text === undefined ? undefined : readJson(text);
-  const forms: (ValueForm | undefined)[] = [
+  const forms: (ValueFormat | undefined)[] = [
     object && { name: 'Kubernetes', read: () => toYaml(object) },
     image === undefined ? undefined : { name: 'Image', read: () => image },
     text === undefined ? undefined : { name: 'Text', read: () => text },
@@ -42,9 +42,9 @@ export function formsOf(bytes: Uint8Array): readonly ValueForm[] {
 
 /** Returns the text of a value that is used for diffs. */
 export function linesOf(bytes: Uint8Array): string {
-  const forms = formsOf(bytes);
-  const told = forms.find(({ name }) => name === 'JSON' || name === 'Kubernetes');
-  return (told ?? forms.find(({ name }) => name !== 'Image')!).read();
+  const forms = formatsOf(bytes);
+  const structured = forms.find(({ name }) => name === 'JSON' || name === 'Kubernetes');
+  return (structured ?? forms.find(({ name }) => name !== 'Image')!).read();
 }
 
 /** Parses a JSON object or array. Other text gains nothing from being shown as JSON. */

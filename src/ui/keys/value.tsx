@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
 import { fromText } from '../ask.ts';
 import { showBytes } from '../words.ts';
-import { formsOf, type ValueForm } from './value-forms.ts';
+import { formatsOf, type ValueFormat } from './value-forms.ts';
 
 /** Characters shown initially. A browser takes seconds to render a million. */
 const SHOWN_MAX = 65_536;
@@ -18,7 +18,7 @@ type ValueProps = {
 };
 
 export function Value({ bytes, action, onSave, onEdit }: ValueProps) {
-  const forms = useMemo(() => formsOf(bytes), []);
+  const forms = useMemo(() => formatsOf(bytes), []);
   const chosen = useSignal(forms[0]!.name);
   const form = forms.find(({ name }) => name === chosen.value) ?? forms[0]!;
   const shown = useMemo(() => form.read(), [form]);
@@ -78,10 +78,10 @@ export function Value({ bytes, action, onSave, onEdit }: ValueProps) {
 }
 
 type ChoiceProps = {
-  readonly names: readonly ValueForm['name'][];
-  readonly chosen: ValueForm['name'];
+  readonly names: readonly ValueFormat['name'][];
+  readonly chosen: ValueFormat['name'];
   readonly sizeBytes: number;
-  readonly onChoose: (name: ValueForm['name']) => void;
+  readonly onChoose: (name: ValueFormat['name']) => void;
 };
 
 /** Renders the format selector and the value's size. */

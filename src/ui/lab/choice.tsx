@@ -4,12 +4,12 @@ import { LAB_MEMBERS_MAX } from '../../../include/laboratory.ts';
 import type { Player } from './player.ts';
 
 /** Member count option that generates everything from the seed, as `make sim` does. */
-const DRAWN = 'drawn';
+const GENERATED = 'drawn';
 
 const COUNTS = Array.from({ length: LAB_MEMBERS_MAX }, (_, slot) => slot + 1);
 
-export function Choice({ player }: { player: Player }) {
-  const experiment = player.place.value?.experiment;
+export function ExperimentForm({ player }: { player: Player }) {
+  const experiment = player.position.value?.experiment;
   const seed = experiment !== undefined && 'seed' in experiment ? experiment.seed : 1;
   const members = experiment?.kind === 'cluster' ? experiment.members : 3;
   const scene = experiment?.kind === 'scene' ? experiment.name : '';
@@ -17,7 +17,7 @@ export function Choice({ player }: { player: Player }) {
     event.preventDefault();
     const form = new FormData(event.target as HTMLFormElement);
     const count = form.get('members');
-    const kind = count === DRAWN ? 'simulation' : `members=${count}&seed`;
+    const kind = count === GENERATED ? 'simulation' : `members=${count}&seed`;
     location.hash = `${kind}=${form.get('seed')}`;
   };
   return (
@@ -25,11 +25,11 @@ export function Choice({ player }: { player: Player }) {
       <form class="row" onSubmit={begin}>
         <label>
           Members{' '}
-          <select name="members" value={experiment?.kind === 'simulation' ? DRAWN : members}>
+          <select name="members" value={experiment?.kind === 'simulation' ? GENERATED : members}>
             {COUNTS.map((count) => (
               <option key={count}>{count}</option>
             ))}
-            <option value={DRAWN}>drawn, and faults too</option>
+            <option value={GENERATED}>drawn, and faults too</option>
           </select>
         </label>
         <label>

@@ -1,15 +1,15 @@
 /** Playback controls: play, step, speed and rewind. */
 
-import type { LabMoment } from '../../../include/laboratory.ts';
+import type { LabSnapshot } from '../../../include/laboratory.ts';
 import type { Player } from './player.ts';
 
 /** Simulated seconds per real second. */
 const SPEEDS = [0.02, 0.1, 0.25, 1, 5];
 
-export function Controls({ player, moment }: { player: Player; moment: LabMoment }) {
-  const { film, isPlaying, isBusy, speed } = player;
-  const lastMs = film.last?.atMs ?? 0;
-  const firstMs = film.moments[0]?.atMs ?? 0;
+export function Controls({ player, moment }: { player: Player; moment: LabSnapshot }) {
+  const { recording, isPlaying, isBusy, speed } = player;
+  const lastMs = recording.last?.atMs ?? 0;
+  const firstMs = recording.moments[0]?.atMs ?? 0;
   const toggle = (): void => {
     isPlaying.value = !isPlaying.value;
   };

@@ -3,25 +3,25 @@
  * moment is dropped. Each stays reachable, because the simulator can replay to any step.
  */
 
-import type { LabMoment } from '../../../include/laboratory.ts';
+import type { LabSnapshot } from '../../../include/laboratory.ts';
 
 /** Maximum number of recorded moments (about 10 MB). */
 export const MOMENTS_MAX = 3_000;
 
 /** Records the moments of a run. */
-export class Film {
-  #moments: LabMoment[] = [];
+export class Recording {
+  #moments: LabSnapshot[] = [];
 
   /** Ascending by time. */
-  get moments(): readonly LabMoment[] {
+  get moments(): readonly LabSnapshot[] {
     return this.#moments;
   }
 
-  get last(): LabMoment | undefined {
+  get last(): LabSnapshot | undefined {
     return this.#moments.at(-1);
   }
 
-  add(moments: readonly LabMoment[]): void {
+  add(moments: readonly LabSnapshot[]): void {
     this.#moments.push(...moments);
     while (this.#moments.length > MOMENTS_MAX) {
       const { length } = this.#moments;

@@ -11,7 +11,7 @@ import type { Experiment, Intervention } from '../../../include/laboratory.ts';
 import { LAB_MEMBERS_MAX } from '../../../include/laboratory.ts';
 
 /** The run and step that a link identifies. */
-export type Place = {
+export type RunPosition = {
   readonly experiment: Experiment;
   /** Ascending by step. */
   readonly interventions: readonly Intervention[];
@@ -26,7 +26,7 @@ const LINK = /^(cut|mend)\.(\d)-(\d)@(\d+)$/;
 const MESSAGE = /^(lose|delay)\.(\d+)@(\d+)$/;
 
 /** Parses a URL fragment, ignoring invalid parts. */
-export function readLink(text: string): Place {
+export function readLink(text: string): RunPosition {
   const fields = new URLSearchParams(text);
   const number = (name: string, most: number, otherwise: number): number => {
     const value = Number(fields.get(name) ?? Number.NaN);
@@ -48,7 +48,7 @@ export function readLink(text: string): Place {
 }
 
 /** Formats a URL fragment. */
-export function writeLink({ experiment, interventions, step }: Place): string {
+export function writeLink({ experiment, interventions, step }: RunPosition): string {
   const done = interventions.map(writeIntervention).join();
   return [beginningOf(experiment), `at=${step}`, ...(done === '' ? [] : [`do=${done}`])].join('&');
 }
@@ -65,26 +65,26 @@ function beginningOf(experiment: Experiment): string {
 }
 
 function readIntervention(text: string): Intervention[] {
-  const [, how, member, step] = MEMBER.exec(text) ?? [];
-  if (how !== undefined) {
-    return [{ do: how as 'kill', member: Number(member), step: Number(step) }];
+  const [, memberFault, member, step] = MEMBER.exec(text) ?? [];
+  if (memberFault !== undefined) {
+    return [{ do: memberFault as 'kill', member: Number(member), step: Number(step) }];
   }
-  const [, turn, one, other, at] = LINK.exec(text) ?? [];
-  if (turn !== undefined) {
-    return [{ do: turn as 'cut', between: [Number(one), Number(other)], step: Number(at) }];
+  const [, linkFault, one, other, at] = LINK.exec(text) ?? [];
+  if (linkFault !== undefined) {
+    return [{ do: linkFault as 'cut', between: [Number(one), Number(other)], step: Number(at) }];
   }
-  const [, meddle, message, when] = MESSAGE.exec(text) ?? [];
-  if (meddle === undefined) return [];
-  return [{ do: meddle as 'lose', message: Number(message), step: Number(when) }];
+  const [, messageFault, message, when] = MESSAGE.exec(text) ?? [];
+  if (messageFault === undefined) return [];
+  return [{ do: messageFault as 'lose', message: Number(message), step: Number(when) }];
 }
 
 function writeIntervention(intervention: Intervention): string {
   const { step } = intervention;
-  const whom =
+  const target =
     'member' in intervention
       ? intervention.member
       : 'message' in intervention
         ? intervention.message
         : intervention.between.join('-');
-  return `${intervention.do}.${whom}@${step}`;
+  return `${intervention.do}.${target}@${step}`;
 }

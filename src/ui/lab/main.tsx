@@ -4,13 +4,13 @@ import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { columnsOf, Logs } from '../log-drawing.tsx';
-import { Trouble } from '../trouble.tsx';
-import { Choice } from './choice.tsx';
+import { ErrorAlert } from '../trouble.tsx';
+import { ExperimentForm } from './choice.tsx';
 import { Controls } from './controls.tsx';
 import { Headline, Notes } from './happenings.tsx';
 import { readLink, writeLink } from './link.ts';
-import { Deeds, Messages } from './meddling.tsx';
-import { MovingRing, stillness } from './moving-ring.tsx';
+import { FaultControls, Messages } from './meddling.tsx';
+import { MovingRing, reducedMotion } from './moving-ring.tsx';
 import { Player } from './player.ts';
 import '../main.css';
 import './lab.css';
@@ -27,8 +27,8 @@ function Laboratory() {
         <span>Laboratory</span>
       </header>
       <main>
-        <Choice player={player} />
-        <Trouble text={player.trouble.value} />
+        <ExperimentForm player={player} />
+        <ErrorAlert text={player.errorMessage.value} />
         {moment === undefined ? (
           <p>The simulator begins.</p>
         ) : (
@@ -37,7 +37,7 @@ function Laboratory() {
             <div class="lab">
               <section>
                 <MovingRing player={player} />
-                <Deeds player={player} moment={moment} />
+                <FaultControls player={player} moment={moment} />
               </section>
               <section>
                 <div class="wide">
@@ -61,11 +61,11 @@ function follow(): () => void {
   let frame = requestAnimationFrame(draw);
   const go = (): void => {
     const link = location.hash.slice(1);
-    void player.open(readLink(link), !/\bat=/.test(link) && !stillness.matches);
+    void player.open(readLink(link), !/\bat=/.test(link) && !reducedMotion.matches);
   };
   addEventListener('hashchange', go);
   go();
-  const stop = effect(nameMoment);
+  const stop = effect(updateUrl);
   return () => {
     stop();
     removeEventListener('hashchange', go);
@@ -80,12 +80,12 @@ function follow(): () => void {
 }
 
 /** Updates the URL to the displayed moment while playback is paused. */
-function nameMoment(): void {
-  const { place, shown, isPlaying, isBusy } = player;
-  if (isPlaying.value || isBusy.value || place.value === undefined || !shown.value) return;
+function updateUrl(): void {
+  const { position, shown, isPlaying, isBusy } = player;
+  if (isPlaying.value || isBusy.value || position.value === undefined || !shown.value) return;
   const { step } = shown.value;
-  const interventions = place.value.interventions.filter((one) => one.step <= step);
-  history.replaceState(null, '', `#${writeLink({ ...place.value, interventions, step })}`);
+  const interventions = position.value.interventions.filter((one) => one.step <= step);
+  history.replaceState(null, '', `#${writeLink({ ...position.value, interventions, step })}`);
 }
 
 render(<Laboratory />, document.body);

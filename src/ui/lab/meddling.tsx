@@ -1,12 +1,15 @@
 /** Controls that inject faults into the simulated cluster. */
 
-import type { LabMoment } from '../../../include/laboratory.ts';
+import type { LabSnapshot } from '../../../include/laboratory.ts';
 import type { Player } from './player.ts';
 
-type Deed = readonly [deed: 'kill' | 'power' | 'tear' | 'start' | 'freeze' | 'thaw', name: string];
+type FaultButton = readonly [
+  deed: 'kill' | 'power' | 'tear' | 'start' | 'freeze' | 'thaw',
+  name: string,
+];
 
 /** Renders the fault buttons for the selected member. */
-export function Deeds({ player, moment }: { player: Player; moment: LabMoment }) {
+export function FaultControls({ player, moment }: { player: Player; moment: LabSnapshot }) {
   if (player.isScene) return null;
   const member = moment.members.find(({ id }) => id === player.chosen.value);
   if (member === undefined) {
@@ -14,7 +17,7 @@ export function Deeds({ player, moment }: { player: Player; moment: LabMoment })
   }
   const { id, role } = member;
   const isFrozen = moment.frozen.includes(id);
-  const deeds: readonly Deed[] =
+  const buttons: readonly FaultButton[] =
     role === 'unreachable'
       ? [['start', 'Start']]
       : [
@@ -26,8 +29,12 @@ export function Deeds({ player, moment }: { player: Player; moment: LabMoment })
   return (
     <fieldset class="row">
       <legend>Node {id}</legend>
-      {deeds.map(([deed, name]) => (
-        <button key={deed} type="button" onClick={() => player.meddle({ do: deed, member: id })}>
+      {buttons.map(([fault, name]) => (
+        <button
+          key={fault}
+          type="button"
+          onClick={() => player.injectFault({ do: fault, member: id })}
+        >
           {name}
         </button>
       ))}
@@ -36,10 +43,10 @@ export function Deeds({ player, moment }: { player: Player; moment: LabMoment })
 }
 
 /** Lists the messages in flight while playback is paused. */
-export function Messages({ player, moment }: { player: Player; moment: LabMoment }) {
+export function Messages({ player, moment }: { player: Player; moment: LabSnapshot }) {
   if (player.isScene || player.isPlaying.value) return null;
   // In a full simulation most messages travel over simulated TCP, which resends lost ones.
-  const isAlone = player.place.value?.experiment.kind === 'cluster';
+  const isAlone = player.position.value?.experiment.kind === 'cluster';
   return (
     <ul class="rows" aria-label="Messages on their way">
       {moment.messages.map(({ id, text, isLost }) => (
@@ -48,10 +55,13 @@ export function Messages({ player, moment }: { player: Player; moment: LabMoment
           {isLost && <span class="trouble">lost</span>}
           {isAlone && !isLost && (
             <span class="steps">
-              <button type="button" onClick={() => player.meddle({ do: 'lose', message: id })}>
+              <button type="button" onClick={() => player.injectFault({ do: 'lose', message: id })}>
                 Lose
               </button>
-              <button type="button" onClick={() => player.meddle({ do: 'delay', message: id })}>
+              <button
+                type="button"
+                onClick={() => player.injectFault({ do: 'delay', message: id })}
+              >
                 Delay
               </button>
             </span>

@@ -5,7 +5,7 @@ import { type Flight, Ring } from '../cluster-drawing.tsx';
 import type { Player } from './player.ts';
 
 /** Matches if the user prefers reduced motion. */
-export const stillness: MediaQueryList = matchMedia('(prefers-reduced-motion: reduce)');
+export const reducedMotion: MediaQueryList = matchMedia('(prefers-reduced-motion: reduce)');
 
 export function MovingRing({ player }: { player: Player }) {
   const moment = player.shown.value;
@@ -13,9 +13,9 @@ export function MovingRing({ player }: { player: Player }) {
   const { members, messages, cut, frozen } = moment;
   const atMs = player.atMs.value;
   const { isScene } = player;
-  const turnLink = (one: number, other: number): void => {
+  const toggleLink = (one: number, other: number): void => {
     const isCut = cut.some(([low, high]) => low === one && high === other);
-    void player.meddle({ do: isCut ? 'mend' : 'cut', between: [one, other] });
+    void player.injectFault({ do: isCut ? 'mend' : 'cut', between: [one, other] });
   };
   const choose = (id: number): void => {
     player.chosen.value = id;
@@ -25,7 +25,7 @@ export function MovingRing({ player }: { player: Player }) {
       {...{ members, cut, frozen }}
       flights={messages.map((message) => flightOf(message, atMs))}
       chosen={isScene ? undefined : player.chosen.value}
-      {...(isScene ? {} : { onMember: choose, onLink: turnLink })}
+      {...(isScene ? {} : { onMember: choose, onLink: toggleLink })}
     />
   );
 }
@@ -34,6 +34,6 @@ export function MovingRing({ player }: { player: Player }) {
 function flightOf(message: LabMessage, atMs: number): Flight {
   const { id, sentMs, arrivesMs } = message;
   const share = (atMs - sentMs) / Math.max(1, arrivesMs - sentMs);
-  const progress = stillness.matches ? 0.5 : Math.min(1, Math.max(0, share));
+  const progress = reducedMotion.matches ? 0.5 : Math.min(1, Math.max(0, share));
   return { ...message, key: String(id), progress };
 }

@@ -7,29 +7,29 @@ import { signal } from '@preact/signals';
 import type {
   Intervention,
   LabGreeting,
-  LabMoment,
   LabReply,
   LabRequest,
+  LabSnapshot,
   SceneTitle,
 } from '../../../include/laboratory.ts';
-import { Film } from './film.ts';
-import type { Place } from './link.ts';
+import { Recording } from './film.ts';
+import type { RunPosition } from './link.ts';
 
 /** An Intervention at the displayed moment. */
-export type Meddling = Intervention extends infer Each
+export type InjectedFault = Intervention extends infer Each
   ? Each extends Intervention
     ? Omit<Each, 'step'>
     : never
   : never;
 
 /** Maximum real time that one frame adds to playback, however long it took. */
-const PICTURE_MS_MAX = 100;
+const FRAME_MS_MAX = 100;
 
 /** Controls the playback of a simulator run. */
 export class Player {
   readonly scenes = signal<readonly SceneTitle[]>([]);
-  readonly place = signal<Place | undefined>(undefined);
-  readonly shown = signal<LabMoment | undefined>(undefined);
+  readonly position = signal<RunPosition | undefined>(undefined);
+  readonly shown = signal<LabSnapshot | undefined>(undefined);
   /** Simulated time: that of the displayed moment, or slightly later while playing. */
   readonly atMs = signal(0);
   readonly isPlaying = signal(false);
@@ -37,45 +37,45 @@ export class Player {
   readonly speed = signal(0.25);
   /** True while the simulator replays up to a moment. */
   readonly isBusy = signal(false);
-  readonly trouble = signal('');
+  readonly errorMessage = signal('');
   /** The member selected for fault injection. */
   readonly chosen = signal<number | undefined>(undefined);
-  film = new Film();
-  readonly #thread: Worker;
+  recording = new Recording();
+  readonly #worker: Worker;
   /** Pending requests to the worker, oldest first. */
-  readonly #asked: { readonly film: Film; readonly resolve: () => void }[] = [];
+  readonly #pending: { readonly recording: Recording; readonly resolve: () => void }[] = [];
   /** Resolves when all pending requests are complete. */
-  #before: Promise<void> = Promise.resolve();
+  #idle: Promise<void> = Promise.resolve();
 
   constructor() {
-    this.#thread = new Worker('simulator.js', { type: 'module' });
-    this.#thread.onmessage = ({ data }: MessageEvent<LabGreeting | LabReply>) => {
+    this.#worker = new Worker('simulator.js', { type: 'module' });
+    this.#worker.onmessage = ({ data }: MessageEvent<LabGreeting | LabReply>) => {
       if ('scenes' in data) this.scenes.value = data.scenes;
-      else this.#hear(data);
+      else this.#onReply(data);
     };
-    this.#thread.onerror = (event) => {
-      this.trouble.value = event.message || 'The simulator cannot be loaded.';
+    this.#worker.onerror = (event) => {
+      this.errorMessage.value = event.message || 'The simulator cannot be loaded.';
     };
   }
 
   /** True for a scripted scene, which is loaded in full and accepts no faults. */
   get isScene(): boolean {
-    return this.place.value?.experiment.kind === 'scene';
+    return this.position.value?.experiment.kind === 'scene';
   }
 
   /** Opens a run at a step. */
-  async open(place: Place, isPlaying = false): Promise<void> {
-    const { experiment, interventions, step } = place;
+  async open(position: RunPosition, isPlaying = false): Promise<void> {
+    const { experiment, interventions, step } = position;
     this.isPlaying.value = false;
     this.isBusy.value = true;
-    const film = new Film();
-    this.place.value = place;
-    await this.#ask({ kind: 'open', experiment, interventions, step }, film);
-    if (this.place.value !== place) return; // A later `open` has superseded this one.
-    this.film = film;
+    const recording = new Recording();
+    this.position.value = position;
+    await this.#send({ kind: 'open', experiment, interventions, step }, recording);
+    if (this.position.value !== position) return; // A later `open` has superseded this one.
+    this.recording = recording;
     this.isBusy.value = false;
-    const slot = this.isScene ? film.moments.findIndex((moment) => moment.step >= step) : -1;
-    this.#show(film.moments.at(slot));
+    const slot = this.isScene ? recording.moments.findIndex((moment) => moment.step >= step) : -1;
+    this.#show(recording.moments.at(slot));
     this.isPlaying.value = isPlaying;
   }
 
@@ -84,84 +84,84 @@ export class Player {
    *
    * @param goneMs real time since the previous call
    */
-  play(goneMs: number): void {
-    const { last } = this.film;
-    if (!this.isPlaying.value || this.#asked.length > 0 || last === undefined) return;
-    const wantedMs = this.atMs.value + Math.min(goneMs, PICTURE_MS_MAX) * this.speed.value;
+  play(elapsedMs: number): void {
+    const { last } = this.recording;
+    if (!this.isPlaying.value || this.#pending.length > 0 || last === undefined) return;
+    const wantedMs = this.atMs.value + Math.min(elapsedMs, FRAME_MS_MAX) * this.speed.value;
     if (wantedMs <= last.atMs) {
-      this.#show(this.film.moments[this.film.slotAt(wantedMs)], wantedMs);
+      this.#show(this.recording.moments[this.recording.slotAt(wantedMs)], wantedMs);
     } else if (this.#isOver(last)) {
       this.isPlaying.value = false;
       this.#show(last);
     } else {
-      void this.#goOn({ kind: 'advance', atMs: wantedMs }, wantedMs);
+      void this.#advance({ kind: 'advance', atMs: wantedMs }, wantedMs);
     }
   }
 
   /** Moves to the next or previous moment. */
   async step(by: 1 | -1): Promise<void> {
     this.isPlaying.value = false;
-    await this.#before;
-    const { film } = this;
-    const { last } = film;
-    const known = film.moments[Math.max(0, film.slotAt(this.atMs.value) + by)];
+    await this.#idle;
+    const { recording } = this;
+    const { last } = recording;
+    const known = recording.moments[Math.max(0, recording.slotAt(this.atMs.value) + by)];
     if (known !== undefined) this.#show(known);
-    else if (last !== undefined && !this.#isOver(last)) await this.#goOn({ kind: 'step' });
+    else if (last !== undefined && !this.#isOver(last)) await this.#advance({ kind: 'step' });
   }
 
   /** Pauses and shows the recorded moment at `atMs`. */
   slideTo(atMs: number): void {
     this.isPlaying.value = false;
-    this.#show(this.film.moments[this.film.slotAt(atMs)]);
+    this.#show(this.recording.moments[this.recording.slotAt(atMs)]);
   }
 
   /** Injects a fault at the displayed moment. */
-  async meddle(meddling: Meddling): Promise<void> {
-    await this.#before;
-    const place = this.place.value;
+  async injectFault(fault: InjectedFault): Promise<void> {
+    await this.#idle;
+    const position = this.position.value;
     const moment = this.shown.value;
-    if (place === undefined || moment === undefined) return;
+    if (position === undefined || moment === undefined) return;
     const { step } = moment;
-    const intervention: Intervention = { ...meddling, step };
-    const earlier = place.interventions.filter((one) => one.step <= step);
+    const intervention: Intervention = { ...fault, step };
+    const earlier = position.interventions.filter((one) => one.step <= step);
     const interventions = [...earlier, intervention];
-    if (moment === this.film.last) {
-      this.place.value = { ...place, interventions };
-      await this.#goOn({ kind: 'intervene', intervention });
+    if (moment === this.recording.last) {
+      this.position.value = { ...position, interventions };
+      await this.#advance({ kind: 'intervene', intervention });
       return;
     }
-    await this.open({ ...place, interventions, step }, this.isPlaying.value);
+    await this.open({ ...position, interventions, step }, this.isPlaying.value);
   }
 
-  #isOver({ end }: LabMoment): boolean {
+  #isOver({ end }: LabSnapshot): boolean {
     return end !== undefined || this.isScene;
   }
 
-  async #goOn(request: LabRequest, atMs = 0): Promise<void> {
-    const { film } = this;
-    await this.#ask(request, film);
-    if (film !== this.film || film.last === undefined) return;
-    this.#show(film.last, Math.max(atMs, film.last.atMs));
+  async #advance(request: LabRequest, atMs = 0): Promise<void> {
+    const { recording } = this;
+    await this.#send(request, recording);
+    if (recording !== this.recording || recording.last === undefined) return;
+    this.#show(recording.last, Math.max(atMs, recording.last.atMs));
   }
 
-  #ask(request: LabRequest, film: Film): Promise<void> {
-    this.#thread.postMessage(request);
-    this.#before = new Promise((resolve) => {
-      this.#asked.push({ film, resolve });
+  #send(request: LabRequest, recording: Recording): Promise<void> {
+    this.#worker.postMessage(request);
+    this.#idle = new Promise((resolve) => {
+      this.#pending.push({ recording, resolve });
     });
-    return this.#before;
+    return this.#idle;
   }
 
-  #hear({ moments, isDone, trouble = '' }: LabReply): void {
-    const [first] = this.#asked;
-    this.trouble.value = trouble;
-    first?.film.add(moments);
+  #onReply({ moments, isDone, trouble: errorMessage = '' }: LabReply): void {
+    const [first] = this.#pending;
+    this.errorMessage.value = errorMessage;
+    first?.recording.add(moments);
     if (!isDone) return;
-    this.#asked.shift();
+    this.#pending.shift();
     first?.resolve();
   }
 
-  #show(moment: LabMoment | undefined, atMs = moment?.atMs ?? 0): void {
+  #show(moment: LabSnapshot | undefined, atMs = moment?.atMs ?? 0): void {
     this.shown.value = moment;
     this.atMs.value = atMs;
   }

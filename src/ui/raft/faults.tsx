@@ -2,14 +2,14 @@
 
 import { type Signal, useSignal } from '@preact/signals';
 import type { RaftView } from '../../../include/raft-view.ts';
-import type { Break } from './break-it.ts';
+import type { InjectFaults } from './break-it.ts';
 import { leaderOf } from './history.ts';
 
 type FaultsProps = {
   readonly view: RaftView;
   /** The selected member. Defaults to the leader. */
   readonly chosen: Signal<number | undefined>;
-  readonly onBreak: Break;
+  readonly onBreak: InjectFaults;
 };
 
 export function Faults({ view, chosen, onBreak }: FaultsProps) {
@@ -21,7 +21,7 @@ export function Faults({ view, chosen, onBreak }: FaultsProps) {
   const isKilled = killed.includes(id);
   const isFrozen = frozen.includes(id);
   /** Applies faults and keeps the member selected, so that the user can repair it next. */
-  const act: Break = (...faults) => {
+  const act: InjectFaults = (...faults) => {
     chosen.value = id;
     onBreak(...faults);
   };

@@ -27,7 +27,7 @@ const BATCH_MS = 400;
 const CHANGE_MS = 3_000;
 
 /** Maximum messages drawn per view (250 per second). */
-const FLIGHTS_A_VIEW = 50;
+const FLIGHTS_PER_VIEW_MAX = 50;
 
 /** A period with one leader, or without one if `leader` is undefined. */
 export type Era = {
@@ -80,19 +80,20 @@ export class RaftHistory {
    *
    * @param isStill true for reduced motion: the latest messages are drawn halfway and do not move
    */
-  flightsAt(atMs: number, isStill: boolean): Flight[] {
+  flightsAt(atMs: number, isMotionReduced: boolean): Flight[] {
     const newest = this.#slotAt(atMs);
     const flights = new Map<string, Flight>();
     for (let slot = newest; slot >= 0; slot -= 1) {
       const view = this.views[slot];
-      if (view === undefined || (!isStill && view.atMs < atMs - FLIGHT_MS - REPLY_MS)) break;
+      if (view === undefined || (!isMotionReduced && view.atMs < atMs - FLIGHT_MS - REPLY_MS))
+        break;
       for (const message of drawnOf(view)) {
-        const flight = flightOf(view, message, atMs, isStill);
+        const flight = flightOf(view, message, atMs, isMotionReduced);
         const others = flights.get(flight.key);
         if (flight.progress < 0 || flight.progress > 1) continue;
         flights.set(flight.key, { ...flight, count: flight.count + (others?.count ?? 0) });
       }
-      if (isStill) break;
+      if (isMotionReduced) break;
     }
     return [...flights.values()];
   }
@@ -113,8 +114,8 @@ export class RaftHistory {
   lastSecond(atMs: number): { readonly messageCount: number; readonly readRounds: number } {
     let [messageCount, readRounds] = [0, 0];
     for (let slot = this.#slotAt(atMs); slot >= 0; slot -= 1) {
-      const { atMs: toldMs, messages, members } = this.views[slot]!;
-      if (toldMs <= atMs - 1_000) break;
+      const { atMs: reportedMs, messages, members } = this.views[slot]!;
+      if (reportedMs <= atMs - 1_000) break;
       for (const { count } of messages) messageCount += count;
       for (const member of members) readRounds += member.readRounds;
     }
@@ -144,28 +145,28 @@ export function leaderOf({ members }: RaftView): RaftMemberView | undefined {
 
 /** Returns the messages of a view to draw. Above the limit, heartbeats are dropped first. */
 function drawnOf({ messages }: RaftView): readonly RaftMessageView[] {
-  if (messages.length <= FLIGHTS_A_VIEW) return messages;
+  if (messages.length <= FLIGHTS_PER_VIEW_MAX) return messages;
   const isRare = ({ kind }: RaftMessageView): boolean => kind !== 'heartbeat';
   const others = messages.filter((message) => !isRare(message));
-  return [...messages.filter(isRare), ...others].slice(0, FLIGHTS_A_VIEW);
+  return [...messages.filter(isRare), ...others].slice(0, FLIGHTS_PER_VIEW_MAX);
 }
 
 /** Positions a message. Votes and leader transfers keep their own time; others are batched. */
 function flightOf(
-  { atMs: toldMs, members }: RaftView,
+  { atMs: reportedMs, members }: RaftView,
   message: RaftMessageView,
   atMs: number,
-  isStill: boolean,
+  isMotionReduced: boolean,
 ): Flight {
   const { from, to, kind, isReply, isRefusal } = message;
   const isRare = kind === 'vote' || kind === 'hand-over';
-  const sentMs = isRare ? toldMs : Math.floor(toldMs / BATCH_MS) * BATCH_MS;
+  const sentMs = isRare ? reportedMs : Math.floor(reportedMs / BATCH_MS) * BATCH_MS;
   const sender = members.find(({ id }) => id === from);
   const receiver = members.find(({ id }) => id === to);
   return {
     ...message,
     key: `${sentMs} ${from} ${to} ${kind} ${isReply} ${isRefusal}`,
-    progress: isStill ? 0.5 : (atMs - sentMs - (isReply ? REPLY_MS : 0)) / FLIGHT_MS,
+    progress: isMotionReduced ? 0.5 : (atMs - sentMs - (isReply ? REPLY_MS : 0)) / FLIGHT_MS,
     isLost: receiver?.role === 'unreachable' || sender?.unreached.includes(to) === true,
   };
 }

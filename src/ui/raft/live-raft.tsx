@@ -3,16 +3,16 @@
 import { type Signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { RaftView } from '../../../include/raft-view.ts';
-import { follow } from '../ask.ts';
-import { useAttempts } from '../attempts.ts';
+import { streamJson } from '../ask.ts';
+import { useAction } from '../attempts.ts';
 import { Legend, Ring } from '../cluster-drawing.tsx';
 import { columnsOf, Logs } from '../log-drawing.tsx';
-import { Trouble } from '../trouble.tsx';
+import { ErrorAlert } from '../trouble.tsx';
 import { showNumber } from '../words.ts';
-import { type Break, breakIt } from './break-it.ts';
+import { type InjectFaults, injectFaults } from './break-it.ts';
 import { Faults } from './faults.tsx';
 import { leaderOf, RaftHistory } from './history.ts';
-import { type Playing, Strip } from './strip.tsx';
+import { type Playback, ReplayBar } from './strip.tsx';
 import { Tour } from './tour.tsx';
 import { TOUR_MEMBERS_MIN } from './tour-steps.ts';
 import './raft.css';
@@ -21,52 +21,54 @@ import './raft.css';
 const BEHIND_MS = 250;
 
 /** Delay before reconnecting to an unresponsive node. */
-const AGAIN_MS = 1_000;
+const RECONNECT_MS = 1_000;
 
 /** Minimum interval between frames, normally and with reduced motion. */
 const DRAW_MS = 40;
 const DRAW_STILL_MS = 500;
-const STILL = matchMedia('(prefers-reduced-motion: reduce)');
+const REDUCED_MOTION = matchMedia('(prefers-reduced-motion: reduce)');
 
 /** Module-level, so that it survives navigation to other pages. */
 const history = new RaftHistory();
 
 export function LiveRaft() {
-  const trouble = useSignal('');
+  const errorMessage = useSignal('');
   const shown = useSignal<RaftView | undefined>(undefined);
   const newest = useSignal<RaftView | undefined>(undefined);
-  const playing: Playing = { atMs: useSignal(0), speed: useSignal<number | undefined>(undefined) };
-  useEffect(() => listen(newest, trouble), []);
+  const playing: Playback = { atMs: useSignal(0), speed: useSignal<number | undefined>(undefined) };
+  useEffect(() => listen(newest, errorMessage), []);
   useEffect(() => play(playing, shown), []);
   const chosen = useSignal<number | undefined>(undefined);
-  const { attempt, trouble: refusal } = useAttempts(async () => undefined);
-  const onBreak: Break = (...faults) => void attempt(() => breakIt(...faults));
+  const { attempt, errorMessage: faultError } = useAction(async () => undefined);
+  const onBreak: InjectFaults = (...faults) => void attempt(() => injectFaults(...faults));
   const view = shown.value;
-  if (view === undefined) return <main>{<Trouble text={trouble.value} />}</main>;
+  if (view === undefined) return <main>{<ErrorAlert text={errorMessage.value} />}</main>;
   const isNow = playing.speed.value === undefined;
-  const canBreak = isNow && view.faults !== undefined;
+  const canInjectFaults = isNow && view.faults !== undefined;
   return (
     <main>
-      {trouble.value === '' || !isNow ? (
+      {errorMessage.value === '' || !isNow ? (
         <h1 class={leaderOf(view) ? 'health well' : 'health bad'}>{headline(view)}</h1>
       ) : (
         <h1 class="health warning">Who leads now is not known.</h1>
       )}
-      <Trouble text={trouble.value === '' ? '' : `${trouble.value}: this is how it was.`} />
+      <ErrorAlert
+        text={errorMessage.value === '' ? '' : `${errorMessage.value}: this is how it was.`}
+      />
       <div class="live">
-        {canBreak && view.members.length >= TOUR_MEMBERS_MIN && <Tour view={view} />}
+        {canInjectFaults && view.members.length >= TOUR_MEMBERS_MIN && <Tour view={view} />}
         <div class="ringed">
-          <MovingRing {...{ playing, chosen, canBreak, onBreak }} />
+          <MovingRing {...{ playing, chosen, canInjectFaults, onBreak }} />
           <Legend />
           <LastSecond view={view} />
-          <Trouble text={refusal.value} />
+          <ErrorAlert text={faultError.value} />
         </div>
         <div class="wide">
           <Logs members={view.members} columns={columnsOf(innerWidth)} />
         </div>
-        {canBreak && <Faults {...{ view, chosen, onBreak }} />}
+        {canInjectFaults && <Faults {...{ view, chosen, onBreak }} />}
       </div>
-      <Strip history={history} playing={playing} newestMs={newest.value?.atMs ?? 0} />
+      <ReplayBar history={history} playing={playing} newestMs={newest.value?.atMs ?? 0} />
     </main>
   );
 }
@@ -90,14 +92,14 @@ function LastSecond({ view }: { readonly view: RaftView }) {
 }
 
 type MovingRingProps = {
-  readonly playing: Playing;
+  readonly playing: Playback;
   readonly chosen: Signal<number | undefined>;
-  readonly canBreak: boolean;
-  readonly onBreak: Break;
+  readonly canInjectFaults: boolean;
+  readonly onBreak: InjectFaults;
 };
 
 /** Draws the animated ring, the only component that renders on every frame. */
-function MovingRing({ playing, chosen, canBreak, onBreak }: MovingRingProps) {
+function MovingRing({ playing, chosen, canInjectFaults, onBreak }: MovingRingProps) {
   const atMs = playing.atMs.value;
   const view = history.at(atMs);
   if (view === undefined) return null;
@@ -108,7 +110,7 @@ function MovingRing({ playing, chosen, canBreak, onBreak }: MovingRingProps) {
     if (electionLeftMs === undefined) return { ...member, outgoing };
     return { ...member, outgoing, electionLeftMs: electionLeftMs - (atMs - view.atMs) };
   });
-  const turnLink = (a: number, b: number): void => {
+  const toggleLink = (a: number, b: number): void => {
     const isCut = cut.some(([low, high]) => low === a && high === b);
     onBreak({ kind: isCut ? 'mend' : 'cut', between: [a, b] });
   };
@@ -118,19 +120,19 @@ function MovingRing({ playing, chosen, canBreak, onBreak }: MovingRingProps) {
   return (
     <Ring
       {...{ members, cut, frozen }}
-      flights={history.flightsAt(atMs, STILL.matches)}
-      chosen={canBreak ? chosen.value : undefined}
-      {...(canBreak ? { onMember: choose, onLink: turnLink } : {})}
+      flights={history.flightsAt(atMs, REDUCED_MOTION.matches)}
+      chosen={canInjectFaults ? chosen.value : undefined}
+      {...(canInjectFaults ? { onMember: choose, onLink: toggleLink } : {})}
     />
   );
 }
 
 /** Streams views from the node while the page is visible. */
-function listen(newest: Signal<RaftView | undefined>, trouble: Signal<string>): () => void {
+function listen(newest: Signal<RaftView | undefined>, errorMessage: Signal<string>): () => void {
   let reading = new AbortController();
   let timer: ReturnType<typeof setTimeout>;
-  const tell = (view: RaftView): void => {
-    trouble.value = '';
+  const onView = (view: RaftView): void => {
+    errorMessage.value = '';
     history.add(view);
     newest.value = view;
   };
@@ -138,43 +140,44 @@ function listen(newest: Signal<RaftView | undefined>, trouble: Signal<string>): 
     reading = new AbortController();
     const { signal } = reading;
     try {
-      await follow<RaftView>('live', tell, signal);
+      await streamJson<RaftView>('live', onView, signal);
     } catch (cause) {
-      if (!signal.aborted) trouble.value = (cause as Error).message;
+      if (!signal.aborted) errorMessage.value = (cause as Error).message;
     }
-    if (!signal.aborted) timer = setTimeout(read, AGAIN_MS);
+    if (!signal.aborted) timer = setTimeout(read, RECONNECT_MS);
   };
   const stop = (): void => {
     reading.abort();
     clearTimeout(timer);
   };
-  const turn = (): void => {
+  const onVisibilityChange = (): void => {
     stop();
     if (!document.hidden) void read();
   };
-  document.addEventListener('visibilitychange', turn);
-  turn();
+  document.addEventListener('visibilitychange', onVisibilityChange);
+  onVisibilityChange();
   return () => {
-    document.removeEventListener('visibilitychange', turn);
+    document.removeEventListener('visibilitychange', onVisibilityChange);
     stop();
   };
 }
 
 /** Starts the animation loop that advances the displayed time. */
-function play({ atMs, speed }: Playing, shown: Signal<RaftView | undefined>): () => void {
+function play({ atMs, speed }: Playback, shown: Signal<RaftView | undefined>): () => void {
   let beforeMs = 0;
   let newest: RaftView | undefined;
   let newestMs = 0;
   const draw = (nowMs: number): void => {
     frame = requestAnimationFrame(draw);
-    const goneMs = nowMs - beforeMs;
+    const elapsedMs = nowMs - beforeMs;
     const last = history.views.at(-1);
-    if (goneMs < (STILL.matches ? DRAW_STILL_MS : DRAW_MS) || last === undefined) return;
+    if (elapsedMs < (REDUCED_MOTION.matches ? DRAW_STILL_MS : DRAW_MS) || last === undefined)
+      return;
     beforeMs = nowMs;
     if (last !== newest) newestMs = nowMs;
     newest = last;
     const liveMs = last.atMs + Math.min(BEHIND_MS, nowMs - newestMs) - BEHIND_MS;
-    const wantedMs = speed.value === undefined ? liveMs : atMs.value + goneMs * speed.value;
+    const wantedMs = speed.value === undefined ? liveMs : atMs.value + elapsedMs * speed.value;
     if (wantedMs >= liveMs) speed.value = undefined;
     // Do not jump back slightly when a view arrives early.
     const isEarly = liveMs < atMs.value && liveMs > atMs.value - BEHIND_MS;

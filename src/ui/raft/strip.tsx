@@ -8,20 +8,20 @@ import { HISTORY_MS, type RaftHistory } from './history.ts';
 const STEP_MS = 100;
 
 /** The playback state. */
-export type Playing = {
+export type Playback = {
   /** The displayed time, on the node's clock. */
   readonly atMs: Signal<number>;
   /** Playback speed: 0 is paused, and undefined is live. */
   readonly speed: Signal<number | undefined>;
 };
 
-type StripProps = {
+type ReplayBarProps = {
   readonly history: RaftHistory;
-  readonly playing: Playing;
+  readonly playing: Playback;
   readonly newestMs: number;
 };
 
-export function Strip({ history, playing, newestMs }: StripProps) {
+export function ReplayBar({ history, playing, newestMs }: ReplayBarProps) {
   const { atMs, speed } = playing;
   const firstMs = Math.max(history.views[0]?.atMs ?? newestMs, newestMs - HISTORY_MS);
   const lengthMs = Math.max(1, newestMs - firstMs);

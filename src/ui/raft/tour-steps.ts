@@ -14,7 +14,7 @@ export type TourStep = {
   /** Returns the faults to inject, or undefined if the step cannot start yet. */
   readonly begin: (view: RaftView) => readonly Fault[] | undefined;
   /** Returns true if the step is complete. @param before the view when the step started */
-  readonly hasHappened: (view: RaftView, before: RaftView) => boolean;
+  readonly isComplete: (view: RaftView, before: RaftView) => boolean;
 };
 
 /** With fewer members, a partition cannot leave the leader in a minority. */
@@ -31,19 +31,19 @@ export const TOUR: readonly TourStep[] = [
       ...members.map(({ id }) => ({ kind: 'kill', member: id }) as const),
       ...members.map(({ id }) => ({ kind: 'restart', member: id }) as const),
     ],
-    hasHappened: (view, before) => isLed(view) && termOf(view) > termOf(before),
+    isComplete: (view, before) => isLed(view) && termOf(view) > termOf(before),
   },
   {
     title: 'The leader dies',
     watch: 'Its followers miss it, and one of them is voted for in a new term.',
     begin: (view) => ofLeader(view, ({ id }) => [{ kind: 'kill', member: id }]),
-    hasHappened: (view, before) => termOf(view) > termOf(before) && leaderOf(view) !== undefined,
+    isComplete: (view, before) => termOf(view) > termOf(before) && leaderOf(view) !== undefined,
   },
   {
     title: 'It comes back',
     watch: 'It hears of the new term, follows, and is given the entries that it missed.',
     begin: ({ faults }) => faults?.killed.map((member) => ({ kind: 'restart', member }) as const),
-    hasHappened: (view) => isLed(view) && areLogsSame(view),
+    isComplete: (view) => isLed(view) && areLogsSame(view),
   },
   {
     title: 'much is written',
@@ -51,7 +51,7 @@ export const TOUR: readonly TourStep[] = [
       'The leader appends it and sends it to all. It is committed, and filled, once a majority ' +
       'has it.',
     begin: (view) => ofLeader(view, ({ id }) => [{ kind: 'write', member: id, key: 'much' }]),
-    hasHappened: ({ members }, before) =>
+    isComplete: ({ members }, before) =>
       members.every((member) => hasCommitted(member, 'much', before)),
   },
   {
@@ -67,7 +67,7 @@ export const TOUR: readonly TourStep[] = [
         );
         return [...cuts, { kind: 'write', member: id, key: 'wow' }];
       }),
-    hasHappened: (view, before) => {
+    isComplete: (view, before) => {
       const old = view.members.find(({ id }) => id === leaderOf(before)?.id);
       const isOpen = old?.log.some(
         (entry) => entry.text === 'wow' && entry.index > old.commitIndex,
@@ -79,7 +79,7 @@ export const TOUR: readonly TourStep[] = [
     title: 'cool is written on the other side',
     watch: 'There is a majority there, so cool is committed, while wow still stands open.',
     begin: (view) => ofLeader(view, ({ id }) => [{ kind: 'write', member: id, key: 'cool' }]),
-    hasHappened: (view, before) => {
+    isComplete: (view, before) => {
       const { members } = view;
       const holders = members.filter((member) => hasCommitted(member, 'cool', before));
       return holders.length > members.length / 2;
@@ -91,7 +91,7 @@ export const TOUR: readonly TourStep[] = [
       'The old leader hears of the later term and steps down. wow is dropped, as nobody was ever ' +
       'told that it is there; all hold much and cool.',
     begin: ({ faults }) => faults?.cut.map((between) => ({ kind: 'mend', between }) as const),
-    hasHappened: (view) =>
+    isComplete: (view) =>
       isLed(view) && areLogsSame(view) && view.members.every(({ log }) => !hasKey(log, 'wow')),
   },
 ];

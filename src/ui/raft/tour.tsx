@@ -3,8 +3,8 @@
 import { signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { RaftView } from '../../../include/raft-view.ts';
-import { Trouble } from '../trouble.tsx';
-import { breakIt } from './break-it.ts';
+import { ErrorAlert } from '../trouble.tsx';
+import { injectFaults } from './break-it.ts';
 import { TOUR } from './tour-steps.ts';
 
 const END =
@@ -12,31 +12,31 @@ const END =
   'nobody was told that it is there.';
 
 /** The current step and the view when it started. Both survive navigation to other pages. */
-const place = signal(0);
+const stepIndex = signal(0);
 const before = signal<RaftView | undefined>(undefined);
 
 export function Tour({ view }: { readonly view: RaftView }) {
-  const trouble = useSignal('');
+  const errorMessage = useSignal('');
   useEffect(() => {
-    const isDone = before.value && TOUR[place.value]?.hasHappened(view, before.value);
+    const isDone = before.value && TOUR[stepIndex.value]?.isComplete(view, before.value);
     if (isDone !== true) return;
     before.value = undefined;
-    trouble.value = '';
-    place.value += 1;
+    errorMessage.value = '';
+    stepIndex.value += 1;
   }, [view]);
-  const step = TOUR[place.value];
+  const step = TOUR[stepIndex.value];
   // A request may succeed although its response is lost, so a completed step is still ticked off.
-  const isPlaying = before.value !== undefined && trouble.value === '';
+  const isPlaying = before.value !== undefined && errorMessage.value === '';
   const faults = step?.begin(view) ?? [];
   const startOver = (): void => {
     before.value = undefined;
-    place.value = 0;
+    stepIndex.value = 0;
   };
   const play = (): void => {
     before.value = view;
-    trouble.value = '';
-    breakIt(...faults).catch((cause: Error) => {
-      trouble.value = cause.message;
+    errorMessage.value = '';
+    injectFaults(...faults).catch((cause: Error) => {
+      errorMessage.value = cause.message;
     });
   };
   return (
@@ -46,8 +46,8 @@ export function Tour({ view }: { readonly view: RaftView }) {
           <li
             key={title}
             title={title}
-            class={slot < place.value ? 'done' : ''}
-            aria-current={slot === place.value ? 'step' : undefined}
+            class={slot < stepIndex.value ? 'done' : ''}
+            aria-current={slot === stepIndex.value ? 'step' : undefined}
           >
             {slot + 1}
           </li>
@@ -66,13 +66,13 @@ export function Tour({ view }: { readonly view: RaftView }) {
             {isPlaying ? 'Watch …' : 'Play this step'}
           </button>
         )}
-        {(place.value > 0 || isPlaying) && (
+        {(stepIndex.value > 0 || isPlaying) && (
           <button type="button" onClick={startOver}>
             Start over
           </button>
         )}
       </div>
-      <Trouble text={trouble.value} />
+      <ErrorAlert text={errorMessage.value} />
     </section>
   );
 }

@@ -1,7 +1,7 @@
 /** The client's user and role requests. */
 
 import t from 'tap';
-import { AuthAction, AuthQuestion } from '../../../include/kvstore.ts';
+import { AuthAction, AuthQueryKind } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { headerOf, startFakeNode } from '../fake-node.ts';
@@ -33,5 +33,5 @@ t.test('an auth query returns the response of the node', async (t) => {
   );
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
-  t.match(await client.askAuth({ question: AuthQuestion.UserGet, name: 'ann' }), answer);
+  t.match(await client.askAuth({ question: AuthQueryKind.UserGet, name: 'ann' }), answer);
 });

@@ -17,22 +17,22 @@ async function startHistory(t: Test, events: readonly WatchEvent[], compactRevis
   const watches = new FakeWatches();
   watches.revision = REVISION;
   const state = { compactRevision };
-  watches.onCreated = ({ asked, body }) => {
+  watches.onCreated = ({ incoming, body }) => {
     if (body.startRevision < state.compactRevision) {
       const why = { code: ErrorCode.Compacted, compactRevision: state.compactRevision };
-      asked.tellCancelled(body.watchId, why);
+      incoming.sendCancelled(body.watchId, why);
       return;
     }
     const told = events.filter(({ kv }) => kv.modRevision >= body.startRevision);
     if (told.length === 0) return;
-    asked.tellEvents(body.watchId, { revision: REVISION, events: told, isFragment: false });
+    incoming.sendEvents(body.watchId, { revision: REVISION, events: told, isFragment: false });
   };
   const script: Script = (asked) => {
-    const { request, reply, refuse } = asked;
+    const { request, reply, reject } = asked;
     if (request.type !== FrameType.Range) {
       watches.script(asked);
     } else if (request.body.revision > 0 && request.body.revision < state.compactRevision) {
-      refuse(ErrorCode.Compacted);
+      reject(ErrorCode.Compacted);
     } else {
       const at = request.body.revision === 0 ? REVISION : request.body.revision;
       const last = events.filter(({ kv }) => kv.modRevision <= at).at(-1);
@@ -105,9 +105,9 @@ t.test('history fails with Compacted if compactions keep restarting it', async (
 
 t.test('history fails with Compacted if a compaction happens after the first entry', async (t) => {
   const { watches, client } = await startHistory(t, []);
-  watches.onCreated = ({ asked, body, tell }) => {
-    tell(3);
-    asked.tellCancelled(body.watchId, { code: ErrorCode.Compacted, compactRevision: 12 });
+  watches.onCreated = ({ incoming, body, sendPuts }) => {
+    sendPuts(3);
+    incoming.sendCancelled(body.watchId, { code: ErrorCode.Compacted, compactRevision: 12 });
   };
   const told: number[] = [];
   await t.rejects(
@@ -124,7 +124,7 @@ t.test('history waits for a lagging node to catch up', async (t) => {
   let askedCount = 0;
   watches.onProgress = ({ reply }) => {
     askedCount += 1;
-    if (askedCount === 3) watches.created[0]?.tell(REVISION - 1);
+    if (askedCount === 3) watches.created[0]?.sendPuts(REVISION - 1);
     const revision = askedCount === 3 ? REVISION : REVISION - 5;
     reply({ type: FrameType.WatchProgress, body: headerOf(0, revision) });
   };

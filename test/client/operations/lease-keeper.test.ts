@@ -101,7 +101,7 @@ t.test('a lease is lost when no renewal succeeds for a whole TTL', async (t) => 
   const { node, client } = await startServed(t, renewing(1));
   const lease = await client.holdLease(1);
   await new Promise<void>((resolve) => lease.onRenewed(() => resolve()));
-  node.script = ({ refuse }) => refuse(ErrorCode.NoLeader);
+  node.script = ({ reject }) => reject(ErrorCode.NoLeader);
   t.match(await aborted(lease.lost), { code: ErrorCode.DeadlineExceeded, message: /no leader/ });
   const count = renewalsAt(node);
   t.ok(count > 3, 'it was tried more than once');
@@ -155,9 +155,9 @@ t.test('a stopped lease is neither renewed nor revoked', async (t) => {
 t.test('releasing a lease ignores LeaseNotFound but reports other errors', async (t) => {
   const { node, client } = await startServed(t, renewing(5));
   const [first, second] = await Promise.all([client.holdLease(5), client.holdLease(5)]);
-  node.script = ({ refuse }) => refuse(ErrorCode.LeaseNotFound);
+  node.script = ({ reject }) => reject(ErrorCode.LeaseNotFound);
   await first.release();
-  node.script = ({ refuse }) => refuse(ErrorCode.NoSpace);
+  node.script = ({ reject }) => reject(ErrorCode.NoSpace);
   await t.rejects(second.release(), { code: ErrorCode.NoSpace });
 });
 

@@ -105,7 +105,7 @@ t.test('pagination fails if its revision is compacted between pages', async (t) 
   const asked: RangeRequest[] = [];
   const script = servePages(asked);
   const node = await startFakeNode(0, (each) => {
-    if (asked.length === 1) each.refuse(ErrorCode.Compacted);
+    if (asked.length === 1) each.reject(ErrorCode.Compacted);
     else script(each);
   });
   const client = connect({ endpoints: [node.endpoint] });

@@ -5,10 +5,10 @@ import { crc32 } from 'node:zlib';
 import t from 'tap';
 import { ErrorCode } from '../../../include/rpc.ts';
 import {
-  decodeSnapshotHead,
-  decodeSnapshotTail,
-  SNAPSHOT_HEAD_BYTES,
-  SNAPSHOT_TAIL_BYTES,
+  decodeSnapshotHeader,
+  decodeSnapshotTrailer,
+  SNAPSHOT_HEADER_BYTES,
+  SNAPSHOT_TRAILER_BYTES,
   SnapshotFileWriter,
 } from '../../../src/client/operations/snapshot-file.ts';
 
@@ -25,15 +25,15 @@ for (const sizeBytes of [0, 1, 439, 440, 441, 512, 5_000]) {
     const stream = Buffer.alloc(sizeBytes, 'x');
     const file = fileOf(stream);
     t.equal(file.length % 512, 32, 'etcdctl takes it for whole');
-    t.equal(decodeSnapshotHead(file.subarray(0, SNAPSHOT_HEAD_BYTES)), 0xabcn);
-    const tail = decodeSnapshotTail(file.subarray(-SNAPSHOT_TAIL_BYTES), file.length);
+    t.equal(decodeSnapshotHeader(file.subarray(0, SNAPSHOT_HEADER_BYTES)), 0xabcn);
+    const tail = decodeSnapshotTrailer(file.subarray(-SNAPSHOT_TRAILER_BYTES), file.length);
     t.equal(tail.streamBytes, sizeBytes);
-    t.strictSame(file.subarray(SNAPSHOT_HEAD_BYTES, SNAPSHOT_HEAD_BYTES + sizeBytes), stream);
+    t.strictSame(file.subarray(SNAPSHOT_HEADER_BYTES, SNAPSHOT_HEADER_BYTES + sizeBytes), stream);
     t.strictSame(tail.sha256, createHash('sha256').update(file.subarray(0, -32)).digest());
   });
 }
 
-const head = fileOf(Buffer.alloc(9)).subarray(0, SNAPSHOT_HEAD_BYTES);
+const head = fileOf(Buffer.alloc(9)).subarray(0, SNAPSHOT_HEADER_BYTES);
 
 function changed(change: (head: Buffer) => void): Buffer {
   const copy = Buffer.from(head);
@@ -49,7 +49,7 @@ const wrongHeads = [
 ] as const;
 for (const [name, bytes, message] of wrongHeads) {
   t.test(`a header ${name} is rejected`, async (t) => {
-    t.throws(() => decodeSnapshotHead(bytes), { code: ErrorCode.FrameMalformed, message });
+    t.throws(() => decodeSnapshotHeader(bytes), { code: ErrorCode.FrameMalformed, message });
   });
 }
 
@@ -61,7 +61,7 @@ t.test('a backup has the format that the oldest possible member can restore', as
   ] as const) {
     const [bytes] = new SnapshotFileWriter(clusterVersion).begin(0xabcn);
     t.equal(bytes!.readUInt32BE(8), format, `cluster version ${clusterVersion}`);
-    t.equal(decodeSnapshotHead(bytes!), 0xabcn);
+    t.equal(decodeSnapshotHeader(bytes!), 0xabcn);
   }
 });
 
@@ -70,16 +70,20 @@ t.test('a backup in a newer format is reported as newer, not as corrupt', async 
     bytes.writeUInt32BE(99, 8);
     bytes.writeUInt32BE(crc32(bytes.subarray(0, 20)), 20);
   });
-  t.throws(() => decodeSnapshotHead(newer), {
+  t.throws(() => decodeSnapshotHeader(newer), {
     message: /^it has format 99.*the release that saved it$/,
   });
 });
 
 t.test('a file truncated at any length is rejected by its size or its trailer', async (t) => {
   const file = fileOf(Buffer.alloc(700, 'x'));
-  for (let length = SNAPSHOT_HEAD_BYTES + SNAPSHOT_TAIL_BYTES; length < file.length; length += 1) {
+  for (
+    let length = SNAPSHOT_HEADER_BYTES + SNAPSHOT_TRAILER_BYTES;
+    length < file.length;
+    length += 1
+  ) {
     const cut = file.subarray(0, length);
-    t.throws(() => decodeSnapshotTail(cut.subarray(-SNAPSHOT_TAIL_BYTES), length), {
+    t.throws(() => decodeSnapshotTrailer(cut.subarray(-SNAPSHOT_TRAILER_BYTES), length), {
       message: /cut short/,
     });
   }

@@ -4,7 +4,7 @@ import t from 'tap';
 import type { PeerStatus } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
-import { surveyCluster } from '../../../src/client/operations/survey.ts';
+import { discoverNodes } from '../../../src/client/operations/survey.ts';
 import { type FakeNode, startFakeNode, statusOf, unusedPort } from '../fake-node.ts';
 
 function peer(id: number, port: number): PeerStatus {
@@ -29,7 +29,7 @@ t.test('one endpoint discovers all members, queried once each and sorted by ID',
   const nodes = [far, near, first];
   t.teardown(() => Promise.all([client.close(), ...nodes.map((node) => node.close())]));
 
-  const found = await surveyCluster(client);
+  const found = await discoverNodes(client);
   t.strictSame(
     found.map(({ nodeId, endpoint, error }) => [nodeId, endpoint, error]),
     [
@@ -50,7 +50,7 @@ t.test('an unreachable member is listed with its ID and the error', async (t) =>
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
 
-  const [, missing] = await surveyCluster(client);
+  const [, missing] = await discoverNodes(client);
   t.match(missing, { nodeId: 5, endpoint: `127.0.0.1:${port}`, status: undefined });
   t.match(missing?.error, /connection refused/);
 });
@@ -59,7 +59,7 @@ t.test('two endpoints of the same node are listed as one node', async (t) => {
   const node = await nodeWithPeers(0, []);
   const client = connect({ endpoints: [node.endpoint, `localhost:${node.port}`] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
-  t.equal((await surveyCluster(client)).length, 1);
+  t.equal((await discoverNodes(client)).length, 1);
 });
 
 t.test('an unreachable endpoint with an unknown ID is listed last', async (t) => {
@@ -67,7 +67,7 @@ t.test('an unreachable endpoint with an unknown ID is listed last', async (t) =>
   const node = await nodeWithPeers(3, []);
   const client = connect({ endpoints: [`127.0.0.1:${port}`, node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
-  const found = await surveyCluster(client);
+  const found = await discoverNodes(client);
   t.strictSame(
     found.map(({ nodeId }) => nodeId),
     [3, undefined],

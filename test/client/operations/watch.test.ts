@@ -58,27 +58,27 @@ t.test('batches are yielded in order, including those buffered before a read', a
   const { watches, client } = await startWatched(t);
   const watcher = client.watch('a');
   const watch = await watches.untilCreated(1);
-  watch.tell(8);
-  watch.tell(9, 10);
+  watch.sendPuts(8);
+  watch.sendPuts(9, 10);
   const taken = await take(watcher, 2);
   t.strictSame(
     taken.map(({ revision }) => revision),
     [8, 10],
   );
   const next = take(watcher, 1);
-  watch.tell(11);
+  watch.sendPuts(11);
   t.strictSame(revisionsOf(await next), [11]);
 });
 
 t.test('fragments of a revision are joined', async (t) => {
   const { watches, client } = await startWatched(t);
   const watcher = client.watch('a');
-  const { asked, body, tell } = await watches.untilCreated(1);
+  const { incoming, body, sendPuts } = await watches.untilCreated(1);
   const fragment = { revision: 20, isFragment: true };
-  asked.tellEvents(body.watchId, { ...fragment, events: [putAt(8), putAt(9)] });
-  asked.tellEvents(body.watchId, { ...fragment, events: [putAt(9)] });
-  asked.tellEvents(body.watchId, { ...fragment, isFragment: false, events: [putAt(9)] });
-  tell(10);
+  incoming.sendEvents(body.watchId, { ...fragment, events: [putAt(8), putAt(9)] });
+  incoming.sendEvents(body.watchId, { ...fragment, events: [putAt(9)] });
+  incoming.sendEvents(body.watchId, { ...fragment, isFragment: false, events: [putAt(9)] });
+  sendPuts(10);
   const taken = await take(watcher, 2);
   t.strictSame(
     taken.map(({ events }) => events.length),
@@ -91,18 +91,18 @@ t.test('after a disconnect a watch resumes at the first incomplete revision', as
   const { watches, client } = await startWatched(t);
   const watcher = client.watch('a', { startRevision: 3 });
   const first = await watches.untilCreated(1);
-  first.tell(3, 5);
+  first.sendPuts(3, 5);
   t.strictSame(revisionsOf(await take(watcher, 1)), [3, 5]);
-  first.tell(6);
+  first.sendPuts(6);
   const part = { revision: 20, isFragment: true, events: [putAt(7)] };
-  first.asked.tellEvents(first.body.watchId, part);
+  first.incoming.sendEvents(first.body.watchId, part);
   t.strictSame(revisionsOf(await take(watcher, 1)), [6]);
-  first.asked.hangUp();
+  first.incoming.hangUp();
 
   const second = await watches.untilCreated(2);
   t.equal(second.body.startRevision, 7, 'a revision that was not whole is asked for again');
   t.not(second.body.watchId, first.body.watchId);
-  second.tell(7);
+  second.sendPuts(7);
   t.strictSame(revisionsOf(await take(watcher, 1)), [7]);
 });
 
@@ -111,7 +111,7 @@ t.test('a watch without a start revision keeps its original start on reconnect',
   const watcher = client.watch('a');
   t.equal(await watcher.created, 8);
   watches.revision = 30;
-  watches.created[0]?.asked.hangUp();
+  watches.created[0]?.incoming.hangUp();
   t.equal((await watches.untilCreated(2)).body.startRevision, 8);
   t.equal(await watcher.created, 8);
 });
@@ -125,12 +125,12 @@ t.test('a watch fails over to another node when its node stops', async (t) => {
   t.teardown(() => Promise.all([client.close(), second.close()]));
 
   const watcher = client.watch('a');
-  (await watches[0].untilCreated(1)).tell(8);
+  (await watches[0].untilCreated(1)).sendPuts(8);
   t.strictSame(revisionsOf(await take(watcher, 1)), [8]);
   await first.close();
   const moved = await watches[1].untilCreated(1);
   t.equal(moved.body.startRevision, 9);
-  moved.tell(9);
+  moved.sendPuts(9);
   t.strictSame(revisionsOf(await take(watcher, 1)), [9]);
 });
 
@@ -153,8 +153,8 @@ t.test('a watch that its node cancels with NoLeader fails over', async (t) => {
   const endpoints = [first.endpoint, second.endpoint];
   const client = connect({ endpoints }, { random: { below: () => 0 } });
   t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
-  watches[0].onCreated = ({ asked, body }) =>
-    asked.tellCancelled(body.watchId, { code: ErrorCode.NoLeader, compactRevision: 0 });
+  watches[0].onCreated = ({ incoming, body }) =>
+    incoming.sendCancelled(body.watchId, { code: ErrorCode.NoLeader, compactRevision: 0 });
   client.watch('a');
   t.equal((await watches[1].untilCreated(1)).body.startRevision, 8);
 });
@@ -173,8 +173,8 @@ t.test('watches leave a leaderless node unless they are restricted to it', async
   t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
   const watcher = client.watch('a');
   client.watch('b', { endpoint: first.endpoint });
-  const { tell } = await watches[0].untilCreated(2).then(() => watches[0].created[0]!);
-  tell(8);
+  const { sendPuts } = await watches[0].untilCreated(2).then(() => watches[0].created[0]!);
+  sendPuts(8);
   t.strictSame(revisionsOf(await take(watcher, 1)), [8]);
   const moved = watches[1].untilCreated(1);
   let hasMoved = false;
@@ -196,7 +196,7 @@ t.test('a watch restricted to one node retries that node until it is accepted', 
   const other = await startFakeNode(1, ({ hangUp }) => hangUp());
   const watcher = client.watch('a', { endpoint: other.endpoint });
   while (other.requests.length < 2) await new Promise((resolve) => setImmediate(resolve));
-  other.script = ({ refuse }) => refuse(ErrorCode.NoLeader);
+  other.script = ({ reject }) => reject(ErrorCode.NoLeader);
   while (other.requests.length < 4) await new Promise((resolve) => setImmediate(resolve));
   other.script = watches.script;
   t.equal(await watcher.created, 8);
@@ -206,9 +206,9 @@ t.test('a watch restricted to one node retries that node until it is accepted', 
 
 t.test('a compacted watch yields its earlier events and then fails once', async (t) => {
   const { watches, client } = await startWatched(t);
-  watches.onCreated = ({ asked, body, tell }) => {
-    tell(3);
-    asked.tellCancelled(body.watchId, { code: ErrorCode.Compacted, compactRevision: 12 });
+  watches.onCreated = ({ incoming, body, sendPuts }) => {
+    sendPuts(3);
+    incoming.sendCancelled(body.watchId, { code: ErrorCode.Compacted, compactRevision: 12 });
   };
   const watcher = client.watch('a', { startRevision: 3 });
   await watches.untilCreated(1);
@@ -222,7 +222,7 @@ t.test('a compacted watch yields its earlier events and then fails once', async 
 });
 
 t.test('a rejected watch reports the error through created and the iterator', async (t) => {
-  const node = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.WatchRangeEmpty));
+  const node = await startFakeNode(0, ({ reject }) => reject(ErrorCode.WatchRangeEmpty));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   const watcher = client.watch('b', { rangeEnd: 'a' });
@@ -236,10 +236,10 @@ t.test('a rejected watch reports the error through created and the iterator', as
 t.test('an unread watch is suspended and resumes without gaps or duplicates', async (t) => {
   const { watches, client } = await startWatched(t);
   const value = Buffer.alloc(256 * 1024);
-  watches.onCreated = ({ asked, body }) => {
+  watches.onCreated = ({ incoming, body }) => {
     for (let revision = body.startRevision; revision < body.startRevision + 99; revision += 1) {
       const events = [putAt(revision, value)];
-      asked.tellEvents(body.watchId, { revision, events, isFragment: false });
+      incoming.sendEvents(body.watchId, { revision, events, isFragment: false });
     }
   };
   const watcher = client.watch('a', { startRevision: 8 });
@@ -265,10 +265,10 @@ t.test('an unread watch is suspended and resumes without gaps or duplicates', as
 t.test('a revision larger than the buffer limit is yielded in one batch', async (t) => {
   const { watches, client } = await startWatched(t);
   const watcher = client.watch('a');
-  const { asked, body } = await watches.untilCreated(1);
+  const { incoming, body } = await watches.untilCreated(1);
   const events = [putAt(8, Buffer.alloc(1024 * 1024))];
   for (let part = 0; part < 20; part += 1) {
-    asked.tellEvents(body.watchId, { revision: 8, events, isFragment: part < 19 });
+    incoming.sendEvents(body.watchId, { revision: 8, events, isFragment: part < 19 });
   }
   await watches.untilCancelled(1);
   t.equal((await take(watcher, 1))[0]?.events.length, 20);
@@ -282,12 +282,12 @@ t.test('a progress response follows earlier events and advances the resume point
   t.equal(await early, 7);
   watches.onProgress = ({ reply }) => {
     const { clusterId, nodeId, term } = { clusterId: 1n, nodeId: 0, term: 1 };
-    watches.created[0]?.tell(9);
+    watches.created[0]?.sendPuts(9);
     reply({ type: FrameType.WatchProgress, body: { clusterId, nodeId, term, revision: 15 } });
   };
   t.equal(await watcher.progress(), 15);
   t.strictSame(revisionsOf(await take(watcher, 1)), [9]);
-  watches.created[0]?.asked.hangUp();
+  watches.created[0]?.incoming.hangUp();
   t.equal(
     (await watches.untilCreated(2)).body.startRevision,
     16,
@@ -309,16 +309,16 @@ t.test('a progress request is resent after a reconnect', async (t) => {
 
 t.test('progress notifications are yielded as batches without events', async (t) => {
   const { watches, client } = await startWatched(t);
-  watches.onCreated = ({ asked, body }) => asked.tellNote(body.watchId, 12);
+  watches.onCreated = ({ incoming, body }) => incoming.sendProgress(body.watchId, 12);
   const watcher = client.watch('a', { progressNotify: true });
   t.strictSame(await take(watcher, 1), [{ revision: 12, events: [] }]);
-  watches.created[0]?.asked.hangUp();
+  watches.created[0]?.incoming.hangUp();
   t.equal((await watches.untilCreated(2)).body.startRevision, 13);
 });
 
 t.test('closing a watch or leaving its loop cancels it without an error', async (t) => {
   const { watches, client } = await startWatched(t);
-  watches.onCreated = ({ tell }) => tell(8);
+  watches.onCreated = ({ sendPuts }) => sendPuts(8);
   for await (const _batch of client.watch('a')) break;
   t.equal(watches.cancelled.length, 1);
 
@@ -347,7 +347,7 @@ t.test('many watches share one connection and each receives only its own events'
   const { watches, node, client } = await startWatched(t);
   const watchers = Array.from({ length: 5_000 }, (_, at) => client.watch(`${at}`));
   await Promise.all(watchers.map(({ created }) => created));
-  for (const [at, watch] of watches.created.entries()) watch.tell(8 + at);
+  for (const [at, watch] of watches.created.entries()) watch.sendPuts(8 + at);
   const taken = await Promise.all(watchers.map((watcher) => take(watcher, 1)));
   for (const [at, watcher] of watches.created.entries()) {
     const place = Number(watcher.body.key.toString());

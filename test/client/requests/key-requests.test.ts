@@ -8,7 +8,7 @@ import { connect } from '../../../src/client/connect.ts';
 import {
   compactRequest,
   deleteRequest,
-  moveRequest,
+  moveLeaderRequest,
   prefixEnd,
   putRequest,
   rangeRequest,
@@ -90,12 +90,12 @@ t.test('a number that does not fit its field is rejected before it is sent', asy
     t.throws(() => rangeRequest('a', { revision: wrong }), refusal);
     t.throws(() => rangeRequest('a', { minModRevision: wrong }), refusal);
     t.throws(() => compactRequest(wrong, {}), refusal);
-    t.throws(() => moveRequest(wrong), { code: ErrorCode.BadTransferee });
+    t.throws(() => moveLeaderRequest(wrong), { code: ErrorCode.BadTransferee });
   }
   t.throws(() => putRequest('a', 'b', { lease: 2n ** 63n }), refusal);
-  t.throws(() => moveRequest(-1), { code: ErrorCode.BadTransferee });
-  t.throws(() => moveRequest(NODE_ID_MAX + 1), { code: ErrorCode.BadTransferee });
-  t.strictSame(moveRequest(NODE_ID_MAX), { target: NODE_ID_MAX });
+  t.throws(() => moveLeaderRequest(-1), { code: ErrorCode.BadTransferee });
+  t.throws(() => moveLeaderRequest(NODE_ID_MAX + 1), { code: ErrorCode.BadTransferee });
+  t.strictSame(moveLeaderRequest(NODE_ID_MAX), { target: NODE_ID_MAX });
   t.match(putRequest('a', 'b', { lease: 2n ** 63n - 1n }), { lease: 2n ** 63n - 1n });
 });
 

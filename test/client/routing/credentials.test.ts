@@ -19,9 +19,9 @@ import { createSystemClock } from '../../../src/clock.ts';
 import { createRandom } from '../../../src/random.ts';
 import { openTcp } from '../../../src/rpc/connections/dial.ts';
 import {
-  type Asked,
   type FakeNode,
   headerOf,
+  type IncomingRequest,
   redirectTo,
   type Script,
   serve,
@@ -38,7 +38,7 @@ function guarded(judge: (login: LoginRequest) => ErrorCode | 0, secret = NOTHING
     const { request } = asked;
     if (request.type !== FrameType.Login) return serve(0)(asked);
     const refusal = judge(request.body);
-    if (refusal !== 0) return asked.refuse(refusal);
+    if (refusal !== 0) return asked.reject(refusal);
     const result = { user: '', authRevision: 7, token: '', secret };
     asked.reply({ type: FrameType.Login, body: { ...headerOf(0), ...result } });
   };
@@ -112,7 +112,7 @@ for (const code of outdated) {
       const isRefused = asked.request.type === FrameType.Put && refusals > 0;
       if (!isRefused) return guarded(() => 0)(asked);
       refusals -= 1;
-      asked.refuse(code);
+      asked.reject(code);
     });
     const client = connect({ endpoints: [node.endpoint], token: 'x' });
     t.teardown(() => Promise.all([client.close(), node.close()]));
@@ -130,12 +130,12 @@ for (const code of outdated) {
 
 t.test('a watch can be created and closed while its client logs in again', async (t) => {
   const watches = new FakeWatches();
-  const held: Asked[] = [];
+  const held: IncomingRequest[] = [];
   const takesAll = guarded(() => 0);
   const node = await startFakeNode(0, (asked) => {
     const { type } = asked.request;
     const isFirst = typesOf(node).filter((each) => each === type).length === 1;
-    if (type === FrameType.Put && isFirst) return asked.refuse(ErrorCode.AuthOldRevision);
+    if (type === FrameType.Put && isFirst) return asked.reject(ErrorCode.AuthOldRevision);
     if (type === FrameType.WatchCreate || (type === FrameType.Login && !isFirst)) held.push(asked);
     else if (type === FrameType.Login) takesAll(asked);
     else watches.script(asked);
@@ -156,7 +156,7 @@ t.test('a watch can be created and closed while its client logs in again', async
 });
 
 t.test('a client without credentials fails with UserEmpty and does not retry', async (t) => {
-  const node = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.UserEmpty));
+  const node = await startFakeNode(0, ({ reject }) => reject(ErrorCode.UserEmpty));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   await t.rejects(client.get('a'), { code: ErrorCode.UserEmpty });
@@ -218,7 +218,7 @@ t.test('a gateway gets the secret for the leader from its own node', async (t) =
   const leader = await startFakeNode(1, (asked) => {
     if (asked.request.type === FrameType.Login) return takesCluster(asked);
     const isProven = leader.requests.some(({ type }) => type === FrameType.Login);
-    if (!isProven) return asked.refuse(ErrorCode.UserEmpty);
+    if (!isProven) return asked.reject(ErrorCode.UserEmpty);
     asked.reply({ type: FrameType.Put, body: { ...headerOf(1), prevKv: undefined } });
   });
   // Users came to count after the gateway had logged in.
@@ -242,7 +242,7 @@ t.test('an authenticated gateway does not retry an auth error of its principal',
   const takesAll = guarded(() => 0);
   const node = await startFakeNode(0, (asked) => {
     if (asked.request.type === FrameType.Login) return takesAll(asked);
-    asked.refuse(ErrorCode.InvalidAuthToken);
+    asked.reject(ErrorCode.InvalidAuthToken);
   });
   const router = openGatewayRouter(node.endpoint, Buffer.from('of the node'));
   t.teardown(() => {

@@ -47,7 +47,7 @@ t.test('a put whose node is lost while it is in flight has an unknown outcome', 
 
 t.test('the deadline error includes the error message of the node', async (t) => {
   const why = 'etcdserver: no leader: cannot reach node 1 at 127.0.0.1:7002';
-  const node = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.NoLeader, why));
+  const node = await startFakeNode(0, ({ reject }) => reject(ErrorCode.NoLeader, why));
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
   t.teardown(() => Promise.all([client.close(), node.close()]));
 
@@ -59,9 +59,9 @@ t.test('the deadline error includes the error message of the node', async (t) =>
 t.test('an attempt without a response does not hide the previous error', async (t) => {
   const why = 'etcdserver: no leader';
   let count = 0;
-  const node = await startFakeNode(0, ({ refuse }) => {
+  const node = await startFakeNode(0, ({ reject }) => {
     count += 1;
-    if (count === 1) refuse(ErrorCode.NoLeader, why);
+    if (count === 1) reject(ErrorCode.NoLeader, why);
   });
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
   t.teardown(() => Promise.all([client.close(), node.close()]));

@@ -51,9 +51,9 @@ t.test('a client with one endpoint fails over to discovered members', async (t) 
 });
 
 t.test('DataLoss from the only configured endpoint is reported without failover', async (t) => {
-  const first = await startFakeNode(0, ({ request, refuse, ...asked }) => {
-    if (request.type === FrameType.Put) serve(0)({ request, refuse, ...asked });
-    else refuse(ErrorCode.DataLoss);
+  const first = await startFakeNode(0, ({ request, reject, ...asked }) => {
+    if (request.type === FrameType.Put) serve(0)({ request, reject, ...asked });
+    else reject(ErrorCode.DataLoss);
   });
   const second = await startFakeNode(1, serve(1));
   first.members = [first, second];
@@ -114,7 +114,7 @@ for (const [name, code] of retried) {
   t.test(`a put rejected with "${name}" is retried`, async (t) => {
     const node = await startFakeNode(0, () => {});
     node.script = (asked) => {
-      if (node.requests.length < 4) asked.refuse(code);
+      if (node.requests.length < 4) asked.reject(code);
       else serve(0)(asked);
     };
     const client = connect({ endpoints: [node.endpoint] });
@@ -131,7 +131,7 @@ const unknown = [
 ] as const;
 for (const [name, code] of unknown) {
   t.test(`without sessions, a put that fails with "${name}" has unknown outcome`, async (t) => {
-    const node = await startFakeNode(0, ({ refuse }) => refuse(code, 'it says why'));
+    const node = await startFakeNode(0, ({ reject }) => reject(code, 'it says why'));
     const client = connect({ endpoints: [node.endpoint], sessions: false });
     t.teardown(() => Promise.all([client.close(), node.close()]));
     await t.rejects(client.put('a', '1'), {
@@ -142,7 +142,7 @@ for (const [name, code] of unknown) {
   });
 
   t.test(`a read that fails with "${name}" is retried on another endpoint`, async (t) => {
-    const first = await startFakeNode(0, ({ refuse }) => refuse(code));
+    const first = await startFakeNode(0, ({ reject }) => reject(code));
     const second = await startFakeNode(1, serve(1));
     const endpoints = [first.endpoint, second.endpoint];
     const client = connect({ endpoints }, { random: { below: () => 0 } });
@@ -154,7 +154,7 @@ for (const [name, code] of unknown) {
 }
 
 t.test('a permanent error is not retried', async (t) => {
-  const node = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.Compacted));
+  const node = await startFakeNode(0, ({ reject }) => reject(ErrorCode.Compacted));
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   const refusal = {

@@ -5,12 +5,12 @@ import { CLIENT_CALLS_MAX } from '../../../include/client.ts';
 import { CLIENT_INFLIGHT_MAX, ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { createRandom } from '../../../src/random.ts';
-import { type Asked, headerOf, serve, startFakeNode } from '../fake-node.ts';
+import { headerOf, type IncomingRequest, serve, startFakeNode } from '../fake-node.ts';
 import { FakeWatches } from '../fake-watches.ts';
 
 t.test('replies are matched to their requests in any order', async (t) => {
   const random = createRandom(7);
-  const waiting: Asked[] = [];
+  const waiting: IncomingRequest[] = [];
   const node = await startFakeNode(0, (asked) => {
     waiting.push(asked);
     if (waiting.length < 500) return;
@@ -36,7 +36,7 @@ t.test('replies are matched to their requests in any order', async (t) => {
 t.test(
   'requests in flight stay below the limit of the node, and the rest are queued and sent',
   async (t) => {
-    const waiting: Asked[] = [];
+    const waiting: IncomingRequest[] = [];
     const node = await startFakeNode(0, (asked) => {
       waiting.push(asked);
     });

@@ -112,7 +112,7 @@ t.test('a cached leader is forgotten when it responds with NotLeader', async (t)
   t.teardown(() => Promise.all([client.close(), old.close(), follower.close()]));
 
   await client.put('a', '1');
-  old.script = ({ refuse }) => refuse(ErrorCode.NotLeader);
+  old.script = ({ reject }) => reject(ErrorCode.NotLeader);
   follower.script = serve(1);
   t.equal((await client.put('a', '2')).nodeId, 1);
   t.equal((await client.put('a', '3')).nodeId, 1);

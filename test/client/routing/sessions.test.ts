@@ -107,7 +107,7 @@ for (const [name, code] of [
   t.test(`a write that fails with "${name}" is resent with its sequence number`, async (t) => {
     const node = await startFakeNode(0, () => {});
     node.script = (asked) => {
-      if (node.requests.length < 3) asked.refuse(code);
+      if (node.requests.length < 3) asked.reject(code);
       else serve(0)(asked);
     };
     const client = connect({ endpoints: [node.endpoint] });
@@ -126,7 +126,7 @@ t.test('a write in an expired session is retried in a new session', async (t) =>
   t.teardown(() => Promise.all([client.close(), node.close()]));
   await client.put('a', '1');
   node.script = (asked) => {
-    if (asked.mark?.session === 1) asked.refuse(ErrorCode.SessionExpired);
+    if (asked.mark?.session === 1) asked.reject(ErrorCode.SessionExpired);
     else serve(0)(asked);
   };
   await Promise.all([client.put('a', '2'), client.put('b', '3')]);
@@ -142,7 +142,7 @@ t.test('a write in an expired session is retried in a new session', async (t) =>
 
 t.test('a write of unknown outcome fails when its session has expired', async (t) => {
   const first = await startFakeNode(0, ({ hangUp }) => hangUp());
-  const second = await startFakeNode(1, ({ refuse }) => refuse(ErrorCode.SessionExpired));
+  const second = await startFakeNode(1, ({ reject }) => reject(ErrorCode.SessionExpired));
   const endpoints = [first.endpoint, second.endpoint];
   const client = connect({ endpoints }, { random: { below: () => 0 } });
   t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
@@ -159,7 +159,7 @@ t.test('a write of unknown outcome fails when its session has expired', async (t
 t.test('a write is retried after NoSpace only if its outcome is unknown', async (t) => {
   const node = await startFakeNode(0, (asked) => {
     if (node.requests.length === 1) asked.hangUp();
-    else if (node.requests.length === 2) asked.refuse(ErrorCode.NoSpace);
+    else if (node.requests.length === 2) asked.reject(ErrorCode.NoSpace);
     else serve(0)(asked);
   });
   const client = connect({ endpoints: [node.endpoint] });
@@ -169,14 +169,14 @@ t.test('a write is retried after NoSpace only if its outcome is unknown', async 
     node.marks.map(({ sequence }) => sequence),
     [1, 1, 1],
   );
-  node.script = ({ refuse }) => refuse(ErrorCode.NoSpace);
+  node.script = ({ reject }) => reject(ErrorCode.NoSpace);
   await t.rejects(client.put('a', '2'), { code: ErrorCode.NoSpace }, 'of which there is no doubt');
 });
 
 t.test('a write that had no effect is retried when its session expires', async (t) => {
   const node = await startFakeNode(0, (asked) => {
-    if (node.requests.length === 1) asked.refuse(ErrorCode.NoLeader);
-    else if (node.requests.length === 2) asked.refuse(ErrorCode.SessionExpired);
+    if (node.requests.length === 1) asked.reject(ErrorCode.NoLeader);
+    else if (node.requests.length === 2) asked.reject(ErrorCode.SessionExpired);
     else serve(0)(asked);
   });
   const client = connect({ endpoints: [node.endpoint] });
@@ -186,7 +186,7 @@ t.test('a write that had no effect is retried when its session expires', async (
 });
 
 t.test('the client backs off if every new session expires immediately', async (t) => {
-  const node = await startFakeNode(0, ({ refuse }) => refuse(ErrorCode.SessionExpired));
+  const node = await startFakeNode(0, ({ reject }) => reject(ErrorCode.SessionExpired));
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   await t.rejects(client.put('a', '1'), {
@@ -198,7 +198,7 @@ t.test('the client backs off if every new session expires immediately', async (t
 
 t.test('a full session is replaced by a new one', async (t) => {
   const node = await startFakeNode(0, (asked) => {
-    if (asked.mark?.session === 1) asked.refuse(ErrorCode.SessionFull);
+    if (asked.mark?.session === 1) asked.reject(ErrorCode.SessionFull);
     else serve(0)(asked);
   });
   const client = connect({ endpoints: [node.endpoint] });
@@ -245,7 +245,7 @@ t.test('a session is opened at the leader', async (t) => {
 
 t.test('if no session can be opened, writes report the reason at their deadline', async (t) => {
   const node = await startFakeNode(0, serve(0));
-  node.onSession = ({ refuse }) => refuse(ErrorCode.TooManySessions);
+  node.onSession = ({ reject }) => reject(ErrorCode.TooManySessions);
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   await t.rejects(client.put('a', '1'), {

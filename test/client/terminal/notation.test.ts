@@ -4,7 +4,7 @@ import t from 'tap';
 import { formatByteSize } from '../../../src/client/terminal/byte-size.ts';
 import { formatGoDuration, parseGoDuration } from '../../../src/client/terminal/go-duration.ts';
 import { goQuote, hexString } from '../../../src/client/terminal/go-quote.ts';
-import { printJson, unlessEmpty } from '../../../src/client/terminal/json.ts';
+import { omitEmpty, printJson } from '../../../src/client/terminal/json.ts';
 
 const quoted = [
   ['', '""'],
@@ -123,7 +123,7 @@ t.test('JSON keeps every digit of 64 bits, and writes bytes as base64', async (t
 
 t.test('values that Go omits with omitempty are omitted', async (t) => {
   for (const empty of [0, 0n, false, '', null, Buffer.alloc(0), []]) {
-    t.equal(unlessEmpty(empty), undefined);
+    t.equal(omitEmpty(empty), undefined);
   }
-  for (const full of [1, 1n, true, 'a', Buffer.alloc(1), [0]]) t.equal(unlessEmpty(full), full);
+  for (const full of [1, 1n, true, 'a', Buffer.alloc(1), [0]]) t.equal(omitEmpty(full), full);
 });

@@ -243,13 +243,15 @@ t.test('endpoint status and health are drawn as aligned tables', async (t) => {
 
 t.test('each format lists the responses that it does not support', async (t) => {
   const output = (): void => {};
-  t.strictSame(createSimplePrinter(output, output).refused, []);
-  t.strictSame(createJsonPrinter(output).refused, []);
+  t.strictSame(createSimplePrinter(output, output).unsupported, []);
+  t.strictSame(createJsonPrinter(output).unsupported, []);
   // As etcdctl has it, but for kvorum's own memberChange.
   const withoutFields = ['moveLeader', 'memberChange', 'authStatus', 'userList', 'rolesOf'];
-  t.strictSame(createFieldsPrinter(output).refused, withoutFields);
-  const { refused, ...answers } = createTablePrinter(output);
-  const shown = Object.keys(answers).filter((answer) => !refused.some((name) => name === answer));
+  t.strictSame(createFieldsPrinter(output).unsupported, withoutFields);
+  const { unsupported, ...answers } = createTablePrinter(output);
+  const shown = Object.keys(answers).filter(
+    (answer) => !unsupported.some((name) => name === answer),
+  );
   t.strictSame(shown, [
     'memberList',
     'sessionList',

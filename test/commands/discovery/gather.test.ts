@@ -1,11 +1,11 @@
 /** Cluster bootstrap through discovery, against an in-memory registry. */
 
 import t from 'tap';
-import { gather, registrationId } from '../../../src/commands/discovery/gather.ts';
+import { registerAndWait, registrationId } from '../../../src/commands/discovery/gather.ts';
 import {
   type Registration,
   type Registry,
-  RegistryTrouble,
+  UnavailableError,
 } from '../../../src/commands/discovery/registry.ts';
 
 /** A registry, and what was said to those who wait. */
@@ -20,7 +20,7 @@ function createRegistry(size: string | undefined, ...values: string[]) {
     token: 't',
     size: async () => {
       const trouble = troubles.shift();
-      if (trouble !== undefined) throw new RegistryTrouble(trouble);
+      if (trouble !== undefined) throw new UnavailableError(trouble);
       return size;
     },
     members: async () => {
@@ -32,7 +32,7 @@ function createRegistry(size: string | undefined, ...values: string[]) {
       for (const tell of waiting) tell();
       waiting = [];
     },
-    news: async () => {
+    waitForChange: async () => {
       if (members.length === seen) await new Promise<void>((resolve) => void waiting.push(resolve));
     },
     close: async () => {},
@@ -45,7 +45,8 @@ function createRegistry(size: string | undefined, ...values: string[]) {
     },
     pause: async (ms: number) => void paused.push(ms),
   };
-  const join = (name: string, ...urls: string[]) => gather(registry, { name, urls }, patience);
+  const join = (name: string, ...urls: string[]) =>
+    registerAndWait(registry, { name, urls }, patience);
   return { members, told, firstTold, paused, troubles, join };
 }
 

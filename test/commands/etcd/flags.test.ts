@@ -5,7 +5,7 @@
 
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { ETCD_FLAGS, type FlagFate } from '../../../src/commands/etcd/flags.ts';
+import { ETCD_FLAGS, type FlagSupport } from '../../../src/commands/etcd/flags.ts';
 
 const here = import.meta.dirname;
 
@@ -34,7 +34,7 @@ t.test('every etcd 3.7 flag is known, and the docs list the unused ones', async 
 });
 
 t.test('every flag has help text and is treated like its experimental alias', async (t) => {
-  const fates = new Set<FlagFate>();
+  const fates = new Set<FlagSupport>();
   for (const [name, { fate, text }] of ETCD_FLAGS) {
     fates.add(fate);
     t.ok(text.length > 0, name);

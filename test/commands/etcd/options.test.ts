@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { readOptions } from '../../../src/commands/etcd/options.ts';
-import { initialCluster, otherPlaces, readPlan } from '../../../src/commands/etcd/plan.ts';
+import { initialCluster, otherPeerUrls, readPlan } from '../../../src/commands/etcd/plan.ts';
 import { runCommand } from '../fake-terminal.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'kvorum-etcd-options-'));
@@ -71,7 +71,7 @@ t.test('all members compute the same cluster, in any --initial-cluster order', a
 t.test('a joining member uses the peer URLs of the other members', async (t) => {
   const named = 'a=http://h1:2380,b=http://h2:2380,a=http://h3:2380';
   const plan = await planOf(['--name', 'b', '--initial-cluster', named]);
-  t.strictSame(otherPlaces(plan), ['http://h1:2380', 'http://h3:2380']);
+  t.strictSame(otherPeerUrls(plan), ['http://h1:2380', 'http://h3:2380']);
 });
 
 t.test('ETCD_ variables set flags, and an unknown one causes a warning', async (t) => {
@@ -151,7 +151,7 @@ t.test('the flags of the kubeadm manifest are accepted without a warning', async
 });
 
 t.test('feature gates can be repeated and set the corruption check interval', async (t) => {
-  const checkMs = async (...args: string[]) => (await planOf(args)).upkeep.corruptCheckMs;
+  const checkMs = async (...args: string[]) => (await planOf(args)).maintenance.corruptCheckMs;
   const [hour, minute] = [3_600_000, 60_000];
   t.equal(await checkMs(), hour);
   t.equal(await checkMs('--corrupt-check-time=0'), 0);

@@ -3,9 +3,9 @@
 import { Readable } from 'node:stream';
 import t from 'tap';
 import { bytesToText, textToBytes } from '../../../src/commands/line/byte-text.ts';
-import { cutLineWords } from '../../../src/commands/line/etcdctl-words.ts';
+import { tokenizeEtcdctlLine } from '../../../src/commands/line/etcdctl-words.ts';
 import { completeWords } from '../../../src/commands/line/next-words.ts';
-import { cutWords } from '../../../src/commands/line/shell-words.ts';
+import { tokenizeShellLine } from '../../../src/commands/line/shell-words.ts';
 import { PROGRAM_COMMANDS, SHELL_COMMANDS } from '../../../src/commands/table/command-words.ts';
 import { LineQueue } from '../../../src/commands/terminal/line-queue.ts';
 import { readFileLines } from '../../../src/commands/transfer/file-lines.ts';
@@ -30,13 +30,13 @@ const lines: readonly (readonly [
 ];
 for (const [line, words, endsWithBlank] of lines) {
   t.test(`the shell line ${JSON.stringify(line)} is split into the expected words`, async (t) => {
-    t.strictSame(cutWords(line), { words, endsWithBlank });
+    t.strictSame(tokenizeShellLine(line), { words, endsWithBlank });
   });
 }
 
 for (const line of ['put "a', "put 'a", 'put "a\\"']) {
   t.test(`${JSON.stringify(line)} is rejected for its unclosed quote`, async (t) => {
-    t.throws(() => cutWords(line), { message: /is not closed$/ });
+    t.throws(() => tokenizeShellLine(line), { message: /is not closed$/ });
   });
 }
 
@@ -66,7 +66,7 @@ const completions: readonly (readonly [line: string, found: readonly string[]])[
 ];
 for (const [line, found] of completions) {
   t.test(`${JSON.stringify(line)} has the expected completions`, async (t) => {
-    const { words, endsWithBlank } = cutWords(line);
+    const { words, endsWithBlank } = tokenizeShellLine(line);
     t.strictSame(completeWords(endsWithBlank ? [...words, ''] : words, SHELL_COMMANDS), found);
   });
 }
@@ -101,7 +101,7 @@ const scriptLines: readonly (readonly [line: string, words: readonly string[]])[
 ];
 for (const [line, words] of scriptLines) {
   t.test(`the script line ${JSON.stringify(line)} is split into the expected words`, async (t) => {
-    t.strictSame(cutLineWords(line), { words });
+    t.strictSame(tokenizeEtcdctlLine(line), { words });
   });
 }
 
@@ -118,7 +118,7 @@ const badLines = [
 ] as const;
 for (const [line, expected] of badLines) {
   t.test(`the script line ${JSON.stringify(line)} fails with what was expected`, async (t) => {
-    t.strictSame(cutLineWords(line), { expected });
+    t.strictSame(tokenizeEtcdctlLine(line), { expected });
   });
 }
 

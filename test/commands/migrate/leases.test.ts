@@ -15,7 +15,13 @@ function leaseHome(leases: Record<string, SideLease>) {
   };
   const unused = () => Promise.reject(new Error('not asked for here'));
   const side: Side = {
-    ...{ revision: unused, write: unused, countKeys: unused, readPage: unused, writesAtOnce: 1 },
+    ...{
+      revision: unused,
+      write: unused,
+      countKeys: unused,
+      readPage: unused,
+      writesInFlightMax: 1,
+    },
     changes: () => {
       throw new Error('not asked for here');
     },
@@ -63,7 +69,7 @@ t.test('a lease that ended at the source is revoked only after its keys are gone
   await mirror.compare(5);
   t.ok(destination.there.has(2n));
   destination.there.set(2n, { ttlSeconds: 60, hasKeys: false });
-  await mirror.need([2n], 7);
+  await mirror.ensure([2n], 7);
   await mirror.compare(6);
   t.ok(destination.there.has(2n), 'it is to have keys at revision 7');
   await mirror.compare(7);
@@ -73,7 +79,7 @@ t.test('a lease that ended at the source is revoked only after its keys are gone
 t.test('a lease that the source no longer has is granted if a revision needs it', async (t) => {
   const destination = leaseHome({});
   const mirror = new LeaseMirror(leaseHome({}).side, destination.side);
-  await mirror.need([9n], 4);
+  await mirror.ensure([9n], 4);
   t.match(destination.done, [/^grant 9 \d+$/]);
 });
 
@@ -84,7 +90,7 @@ t.test('leases are renewed while the source does not respond', async (t) => {
   const leases = () => new Promise<readonly bigint[]>((resolve) => (answer = resolve));
   const mirror = new LeaseMirror({ ...source.side, leases }, destination.side);
   const over = new AbortController();
-  const keeping = mirror.keep(over.signal, () => 1);
+  const keeping = mirror.maintain(over.signal, () => 1);
   await destination.until('renew 2', 3);
   over.abort();
   answer([]);

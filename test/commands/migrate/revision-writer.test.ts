@@ -2,10 +2,10 @@
 
 import t from 'tap';
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
-import { RegistryTrouble } from '../../../src/commands/discovery/registry.ts';
+import { UnavailableError } from '../../../src/commands/discovery/registry.ts';
 import { RevisionWriter } from '../../../src/commands/migrate/revision-writer.ts';
-import type { Made, Side, Tie, Write } from '../../../src/commands/migrate/side.ts';
-import { mayPass } from '../../../src/commands/transfer/persist.ts';
+import type { Guard, Side, TxnOutcome, Write } from '../../../src/commands/migrate/side.ts';
+import { isTransient } from '../../../src/commands/transfer/persist.ts';
 import { createRandom } from '../../../src/random.ts';
 
 /** What happens to a write on its way. */
@@ -27,36 +27,42 @@ class Destination {
     const unused = () => Promise.reject(new Error('not asked for here'));
     const leases = { leases: unused, findLease: unused, grantLease: unused, renewLease: unused };
     return {
-      ...{ ...leases, revokeLease: unused, countKeys: unused, readPage: unused, writesAtOnce: 8 },
+      ...{
+        ...leases,
+        revokeLease: unused,
+        countKeys: unused,
+        readPage: unused,
+        writesInFlightMax: 8,
+      },
       changes: () => {
         throw new Error('not asked for here');
       },
       revision: async () => this.revision,
       write: async (writes, ties = []) => {
         const fate = this.#fate();
-        if (fate === 'lost') throw new RegistryTrouble('lost');
+        if (fate === 'lost') throw new UnavailableError('lost');
         if (fate === 'late') await new Promise(setImmediate);
         const made = this.take(writes, ties);
-        if (fate === 'answer lost') throw new RegistryTrouble('the answer is lost');
+        if (fate === 'answer lost') throw new UnavailableError('the answer is lost');
         return made;
       },
     };
   }
 
-  take(writes: readonly Write[], ties: readonly Tie[]): Made {
-    const holds = ({ key, operator, modRevision }: Tie): boolean => {
+  take(writes: readonly Write[], ties: readonly Guard[]): TxnOutcome {
+    const holds = ({ key, operator, modRevision }: Guard): boolean => {
       const found = this.#keys.get(`${key}`) ?? 0;
       if (operator === '=') return found === modRevision;
       return operator === '<' ? found < modRevision : found > modRevision;
     };
-    if (!ties.every(holds)) return { isMade: false, revision: this.revision };
+    if (!ties.every(holds)) return { succeeded: false, revision: this.revision };
     this.revision += 1;
     for (const write of writes) {
       if (write.kind === 'put') this.#keys.set(`${write.pair.key}`, this.revision);
       if (write.kind === 'delete') this.#keys.delete(`${write.key}`);
       this.log.push(`${this.revision} ${textOf(write)}`);
     }
-    return { isMade: true, revision: this.revision };
+    return { succeeded: true, revision: this.revision };
   }
 }
 
@@ -87,7 +93,7 @@ t.test('each revision is applied once and in order despite lost or late writes',
     const writer = new RevisionWriter(destination.side);
     while (writer.revision < 31) {
       await writer.write(revisions).catch((error: unknown) => {
-        if (!mayPass(error)) throw error;
+        if (!isTransient(error)) throw error;
       });
     }
     const expected = revisions.flat().map(({ kind, kv }) => {

@@ -49,7 +49,7 @@ t.test('the young generation of a worker still grows to its maximum', async (t) 
 
 /** Makes 48 MiB of buffers, and nothing else: tells how often new objects were collected. */
 const LISTING = `
-  globalThis.ballast = new ArrayBuffer(${Ballast.BesideNode});
+  globalThis.ballast = new ArrayBuffer(${Ballast.Frontend});
   gc();
   gc();
   const profiler = new (require('node:v8').GCProfiler)();

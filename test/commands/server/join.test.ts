@@ -8,12 +8,16 @@ import { ErrorCode, FrameType, LoginMethod, type Request } from '../../../includ
 import { ClientCertificates, type TlsNodeSettings } from '../../../include/tls.ts';
 import { changeRequest } from '../../../src/client/operations/members.ts';
 import { putRequest, rangeRequest } from '../../../src/client/requests/key-requests.ts';
-import { type JoinSettings, joinCluster, nameMember } from '../../../src/commands/server/join.ts';
+import {
+  type JoinSettings,
+  joinCluster,
+  publishMemberName,
+} from '../../../src/commands/server/join.ts';
 import { connectAsJoiner } from '../../../src/commands/server/member-client.ts';
 import { decodeError, writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { decodeReply } from '../../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../../src/rpc/codecs/request.ts';
-import { guard } from '../../node/clients/guarded.ts';
+import { enableAuth } from '../../node/clients/guarded.ts';
 import { GrowingCluster } from '../../node/growing-cluster.ts';
 import { CLIENT_HELLO, RawClient } from '../../rpc/raw-client.ts';
 import { createPeerAuthority } from '../../tls/issued-peers.ts';
@@ -38,7 +42,7 @@ const MODES = {
 async function start(t: Test, tls: TlsNodeSettings | undefined) {
   const cluster = await GrowingCluster.start(t, { tls, secret: 'first' });
   const endpoints = [`${HOST}:${cluster.ports.get(0)}`];
-  const root = await guard(t, endpoints, tls?.client === undefined ? {} : { tls: operator });
+  const root = await enableAuth(t, endpoints, tls?.client === undefined ? {} : { tls: operator });
   const place = { address: HOST, port: await cluster.choosePort() };
   const settings: JoinSettings = {
     ...{ endpoints, place, clientPort: 2379, name: 'second', isLearner: false },
@@ -82,7 +86,7 @@ for (const [mode, tls] of Object.entries(MODES)) {
     cluster.ports.set(joined.id, place.port);
     const { openStream: openOwn } = await cluster.startNode(joined.id, { secret: 'second' });
     const own = { endpoint: `${HOST}:${place.port}`, tls, secret: 'second', openOwn };
-    await nameMember(joined, settings, own, NO_LOG, AbortSignal.timeout(20_000));
+    await publishMemberName(joined, settings, own, NO_LOG, AbortSignal.timeout(20_000));
     t.match((await root.members()).members[1], { name: 'second', clientPort: 2379 });
     if (mode in UNPROVEN) return;
     await t.rejects(joiner.members(), { code: ErrorCode.MemberNotFound }, 'the lookup has ended');

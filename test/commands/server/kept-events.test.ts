@@ -6,7 +6,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { KEPT_BYTES_MAX, KeptEvents } from '../../../src/commands/server/kept-events.ts';
+import { EVENTS_FILE_BYTES_MAX, KeptEvents } from '../../../src/commands/server/kept-events.ts';
 import { LogTail } from '../../../src/node/member/log-tail.ts';
 import { nextTick, startCluster } from '../../cluster/processes.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
@@ -25,12 +25,12 @@ t.test('logged events are restored after a restart', async (t) => {
   const path = await makeDirectory(t);
   const clock = new ManualClock();
   const before = new LogTail(() => 1);
-  before.note('info', 'node started', { port: 7 });
+  before.record('info', 'node started', { port: 7 });
   (await KeptEvents.open(path, before, clock)).begin();
-  before.note('info', 'backup sent');
+  before.record('info', 'backup sent');
   clock.advance(1_000);
   // Comes while the first are written.
-  before.note('warn', 'peer offline', { peer: 2 });
+  before.record('warn', 'peer offline', { peer: 2 });
   const file = join(path, 'events');
   const isThere = async (text: string): Promise<boolean> =>
     (await readFile(file, 'utf8').catch(() => '')).includes(text);
@@ -41,7 +41,7 @@ t.test('logged events are restored after a restart', async (t) => {
   }
 
   const after = new LogTail(() => 2);
-  after.note('info', 'node started', { port: 8 });
+  after.record('info', 'node started', { port: 8 });
   const kept = await KeptEvents.open(path, after, clock);
   kept.begin();
   const known = ['node started', 'backup sent', 'peer offline', 'node started'];
@@ -51,9 +51,9 @@ t.test('logged events are restored after a restart', async (t) => {
     ['{"port":7}', '{}', '{"peer":2}', '{"port":8}'],
   );
 
-  after.note('error', 'store damaged');
+  after.record('error', 'store damaged');
   t.notMatch(readFileSync(file, 'utf8'), 'store damaged', 'an error does not wait for the disk');
-  after.note('info', 'node stopping');
+  after.record('info', 'node stopping');
   kept.close();
   t.ok(await isThere('store damaged'));
   t.ok(await isThere('node stopping'));
@@ -91,11 +91,11 @@ t.test('the events file stays within its size limit and keeps the newest events'
   const tail = new LogTail(() => atMs);
   const kept = await KeptEvents.open(path, tail, new ManualClock());
   for (atMs = 1; atMs <= 200; atMs += 1)
-    tail.note('info', `kind ${atMs}`, { x: 'x'.repeat(4_000) });
+    tail.record('info', `kind ${atMs}`, { x: 'x'.repeat(4_000) });
   kept.close();
   const text = await readFile(join(path, 'events'), 'utf8');
-  t.ok(text.length <= KEPT_BYTES_MAX);
-  t.ok(text.length > KEPT_BYTES_MAX - 5_000);
+  t.ok(text.length <= EVENTS_FILE_BYTES_MAX);
+  t.ok(text.length > EVENTS_FILE_BYTES_MAX - 5_000);
   t.match(text, /kind 200/);
   t.notMatch(text, /kind 1"/);
 });

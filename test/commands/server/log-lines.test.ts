@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import t from 'tap';
 import type { LogFields, LogLevel } from '../../../include/log.ts';
-import { createLineFormat, SENTENCES } from '../../../src/commands/server/log-lines.ts';
+import { createLineFormat, EVENT_FORMATTERS } from '../../../src/commands/server/log-lines.ts';
 
 const NOON = new Date(2026, 11, 1, 12, 0, 0, 7);
 
@@ -58,5 +58,5 @@ t.test('every event that has a formatter is named elsewhere in the source', asyn
     .filter((path) => path.endsWith('.ts') && !path.endsWith('log-lines.ts'))
     .map((path) => readFileSync(join(root, path), 'utf8'))
     .join('\n');
-  for (const event of SENTENCES.keys()) t.match(sources, `'${event}'`);
+  for (const event of EVENT_FORMATTERS.keys()) t.match(sources, `'${event}'`);
 });

@@ -1,12 +1,12 @@
 /** Boolean server settings, from flags and from the environment. */
 
 import t from 'tap';
-import { flagReader, readSwitch } from '../../../src/commands/server/flags.ts';
+import { flagReader, readBooleanFlag } from '../../../src/commands/server/flags.ts';
 
 const NAME = 'client-cert-auth';
 
 function read(variable: string | undefined, argv = {}): boolean {
-  return readSwitch(argv, flagReader(argv, { KVORUM_CLIENT_CERT_AUTH: variable }), NAME);
+  return readBooleanFlag(argv, flagReader(argv, { KVORUM_CLIENT_CERT_AUTH: variable }), NAME);
 }
 
 t.test('a variable is understood or rejected, never ignored', async (t) => {

@@ -1,7 +1,7 @@
 /** Keys that Tab completes in `kvorum shell`. */
 
 import t from 'tap';
-import { cutWords } from '../../../src/commands/line/shell-words.ts';
+import { tokenizeShellLine } from '../../../src/commands/line/shell-words.ts';
 import { COMPLETED_KEYS_MAX, completeLine } from '../../../src/commands/shell/key-completion.ts';
 import { SHELL_COMMANDS } from '../../../src/commands/table/command-words.ts';
 import { startOneNode } from '../one-node.ts';
@@ -38,7 +38,7 @@ t.test('Tab completes keys', async (t) => {
 
   await t.test('each completion parses back to its key', async (t) => {
     const [found] = await completeLine('get ', client, SHELL_COMMANDS);
-    const words = found.flatMap((word) => cutWords(word).words);
+    const words = found.flatMap((word) => tokenizeShellLine(word).words);
     t.strictSame(words, keys.filter((key) => !/^-|\n/.test(key)).sort());
   });
 

@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { SNAPSHOT_HEAD_BYTES } from '../../../src/client/operations/snapshot-file.ts';
+import { SNAPSHOT_HEADER_BYTES } from '../../../src/client/operations/snapshot-file.ts';
 import { createNode } from '../../../src/kvorum.ts';
 import { runCommand } from '../fake-terminal.ts';
 import { startOneNode } from '../one-node.ts';
@@ -91,10 +91,10 @@ t.test('a corrupt file is rejected with one line, and nothing is written', async
   };
   const files = [
     ['cut short', whole.subarray(0, 5_000)],
-    ['cut to its head', whole.subarray(0, SNAPSHOT_HEAD_BYTES)],
+    ['cut to its head', whole.subarray(0, SNAPSHOT_HEADER_BYTES)],
     ['cut by a sector', Buffer.concat([whole.subarray(0, -544), whole.subarray(-32)])],
     ['too long', Buffer.concat([whole, Buffer.alloc(512)])],
-    ['with a changed pair', flip(SNAPSHOT_HEAD_BYTES + 40)],
+    ['with a changed pair', flip(SNAPSHOT_HEADER_BYTES + 40)],
     ['with a changed zero', flip(whole.length - 41)],
     ['with a changed checksum', flip(whole.length - 1)],
     ['empty', Buffer.alloc(0)],

@@ -7,7 +7,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import t, { type Test } from 'tap';
-import { createRandom, drawSeed } from '../../../src/random.ts';
+import { createRandom, generateSeed } from '../../../src/random.ts';
 import { startGateways } from '../../conformance/servers.ts';
 import { temporaryDirectory } from '../../kvstore/map/map-homes.ts';
 import { needs } from '../../requirements.ts';
@@ -93,7 +93,7 @@ async function compare(t: Test, open: typeof jsonCaller): Promise<void> {
     }
   }
   const { SEED } = process.env;
-  const first = SEED === undefined ? drawSeed() : Number(SEED);
+  const first = SEED === undefined ? generateSeed() : Number(SEED);
   const end = first + (SEED === undefined ? Math.ceil(SEQUENCES / 2) : 1);
   t.comment(`seeds ${first} to ${end - 1}`);
   for (let seed = first; seed < end; seed += 1) {

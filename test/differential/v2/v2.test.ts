@@ -7,7 +7,7 @@
 
 import { inspect } from 'node:util';
 import t, { type Test } from 'tap';
-import { createRandom, drawSeed } from '../../../src/random.ts';
+import { createRandom, generateSeed } from '../../../src/random.ts';
 import { startInProcess } from '../../gateway/in-process.ts';
 import { temporaryDirectory } from '../../kvstore/map/map-homes.ts';
 import { needs } from '../../requirements.ts';
@@ -62,7 +62,7 @@ t.test('kvorum responds to v2 requests as etcd does', needs('etcd'), async (t) =
     else await report(t, sides, name, sequence);
   }
   const { SEED } = process.env;
-  const first = SEED === undefined ? drawSeed() : Number(SEED);
+  const first = SEED === undefined ? generateSeed() : Number(SEED);
   const end = first + (SEED === undefined ? SEQUENCES : 1);
   t.comment(`seeds ${first} to ${end - 1}`);
   for (let seed = first; seed < end; seed += 1) {

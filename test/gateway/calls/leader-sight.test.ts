@@ -3,9 +3,9 @@
 import t from 'tap';
 import { NO_NODE } from '../../../include/node.ts';
 import type { Timer } from '../../../src/clock.ts';
-import { Asks } from '../../../src/gateway/calls/asks.ts';
+import { PendingRequests } from '../../../src/gateway/calls/asks.ts';
 import type { Call } from '../../../src/gateway/calls/call.ts';
-import { LeaderSight } from '../../../src/gateway/calls/leader-sight.ts';
+import { LeaderMonitor } from '../../../src/gateway/calls/leader-sight.ts';
 import { Outbox, Outboxes } from '../../../src/gateway/calls/outbox.ts';
 
 const ELECTION_MS = 1_000;
@@ -15,7 +15,7 @@ class FakeNode {
   nowMs = 0;
   leader = 1;
   asked = 0;
-  readonly sight: LeaderSight;
+  readonly sight: LeaderMonitor;
   #timers: { readonly atMs: number; readonly run: () => void }[] = [];
 
   constructor() {
@@ -32,7 +32,7 @@ class FakeNode {
       this.asked += 1;
       return { leader: this.leader };
     };
-    this.sight = new LeaderSight(
+    this.sight = new LeaderMonitor(
       { clock: { nowMs: () => this.nowMs, after }, status },
       ELECTION_MS,
     );
@@ -76,13 +76,13 @@ class FakeNode {
 class FakeCall implements Call<never> {
   fate = 'waits';
   isEnded = false;
-  readonly asker = undefined;
+  readonly principal = undefined;
   readonly origin = '127.0.0.1';
   onEnded: (() => void) | undefined = undefined;
   onDrain: (() => void) | undefined = undefined;
   readonly queuedBytes = 0;
   readonly outbox = new Outbox(new Outboxes({ nowMs: () => 0 }), () => {});
-  readonly asks = new Asks();
+  readonly pendingRequests = new PendingRequests();
   readonly #hasLeader: string;
 
   constructor(hasLeader: string) {
@@ -93,7 +93,7 @@ class FakeCall implements Call<never> {
     return name === 'hasleader' ? this.#hasLeader : undefined;
   }
 
-  answer(): void {}
+  respond(): void {}
   send(): void {}
 
   end({ message }: { readonly message: string }): void {

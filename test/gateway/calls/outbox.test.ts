@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
-import { NOWHERE } from '../../../src/bag.ts';
+import { NOT_IN_BAG } from '../../../src/bag.ts';
 import { Outbox, Outboxes, type Read } from '../../../src/gateway/calls/outbox.ts';
 
 /** A connection, and the reads that were begun on it and not taken back. */
@@ -15,20 +15,20 @@ function open(all: Outboxes) {
   const begun: Read[] = [];
   const add = (): Read => {
     const read: Read = {
-      place: NOWHERE,
+      place: NOT_IN_BAG,
       begin: () => {
         begun.push(read);
         underWay.push(read);
         return () => void underWay.splice(underWay.indexOf(read), 1);
       },
-      takeBack: () => {},
+      abort: () => {},
     };
     outbox.add(read);
     return read;
   };
   const answer = (bytes: number): void => {
     const read = underWay.shift()!;
-    outbox.settled(read, () => outbox.queued(outbox.queuedBytes + bytes));
+    outbox.settled(read, () => outbox.setQueuedBytes(outbox.queuedBytes + bytes));
   };
   return { state, outbox, underWay, begun, add, answer };
 }
@@ -51,7 +51,7 @@ t.test('a full backlog cancels in-flight reads and restarts them gradually', asy
   t.strictSame(underWay, []);
   const late = add();
   t.strictSame(underWay, []);
-  outbox.queued(OUTBOX_BYTES_MAX - 1);
+  outbox.setQueuedBytes(OUTBOX_BYTES_MAX - 1);
   t.strictSame(underWay, [reads[2]], 'it goes on where it was, with one');
   answer(0);
   t.strictSame(underWay, [late]);
@@ -66,16 +66,16 @@ t.test('a dropped read is cancelled or never starts', async (t) => {
   const first = add();
   outbox.drop(first);
   t.strictSame(underWay, []);
-  outbox.queued(OUTBOX_BYTES_MAX);
+  outbox.setQueuedBytes(OUTBOX_BYTES_MAX);
   const second = add();
   outbox.drop(second);
-  outbox.queued(0);
+  outbox.setQueuedBytes(0);
   t.strictSame(begun, [first]);
 });
 
 t.test('no read starts on a closed connection', async (t) => {
   const { outbox, underWay, add } = open(new Outboxes(still));
-  outbox.queued(OUTBOX_BYTES_MAX);
+  outbox.setQueuedBytes(OUTBOX_BYTES_MAX);
   add();
   outbox.close();
   add();
@@ -86,16 +86,16 @@ t.test('over the total limit, the longest-stalled client is disconnected', async
   let nowMs = 0;
   const all = new Outboxes({ nowMs: () => nowMs });
   const [reader, sleeper, other] = [open(all), open(all), open(all)];
-  for (const { outbox } of [reader, sleeper]) outbox.queued(UNREAD_BYTES_MAX / 2);
+  for (const { outbox } of [reader, sleeper]) outbox.setQueuedBytes(UNREAD_BYTES_MAX / 2);
   nowMs = 1;
-  reader.outbox.queued(UNREAD_BYTES_MAX / 2 - 1);
-  other.outbox.queued(3 * UNREAD_BYTES_MAX);
+  reader.outbox.setQueuedBytes(UNREAD_BYTES_MAX / 2 - 1);
+  other.outbox.setQueuedBytes(3 * UNREAD_BYTES_MAX);
   t.notOk(sleeper.state.isCut, 'one largest answer has room besides');
-  reader.outbox.queued(UNREAD_BYTES_MAX / 2 + 1);
+  reader.outbox.setQueuedBytes(UNREAD_BYTES_MAX / 2 + 1);
   t.ok(sleeper.state.isCut);
   t.notOk(reader.state.isCut || other.state.isCut);
   t.equal(all.queuedBytes, 3 * UNREAD_BYTES_MAX + UNREAD_BYTES_MAX / 2 + 1);
-  sleeper.outbox.queued(1_000);
+  sleeper.outbox.setQueuedBytes(1_000);
   sleeper.outbox.close();
   t.equal(sleeper.outbox.queuedBytes, 0, 'what is closed holds nothing');
 });

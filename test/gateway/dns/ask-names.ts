@@ -19,7 +19,7 @@ export type Asking = {
 /** The names of a cluster whose member 0 is at 10.0.0.9. */
 export class AskedNames {
   readonly clock = new ManualClock();
-  readonly table = new NameTable(() => this.responder.forget());
+  readonly table = new NameTable(() => this.responder.clearCache());
   isFresh = true;
   readonly responder: Responder;
 
@@ -53,8 +53,8 @@ export class AskedNames {
     const query = queryOf(name, type, how.udpBytes);
     const bytes =
       how.isTcp === true
-        ? this.responder.answerStream(query)
-        : this.responder.answerDatagram(query, how.address ?? '192.0.2.1');
+        ? this.responder.respondTcp(query)
+        : this.responder.respondUdp(query, how.address ?? '192.0.2.1');
     return { ...decode(bytes ?? Buffer.alloc(0)), bytes: bytes ?? Buffer.alloc(0) };
   }
 

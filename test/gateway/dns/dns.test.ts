@@ -85,7 +85,7 @@ t.test('the DNS listener keeps serving despite slow and malformed clients', asyn
     socket.write(all.subarray(0, 1));
     await new Promise((resolve) => setImmediate(resolve));
     socket.write(all.subarray(1));
-    const answer = framed(responder.answerStream(query)!);
+    const answer = framed(responder.respondTcp(query)!);
     let received = Buffer.alloc(0);
     while (received.length < 3 * answer.length) {
       const [chunk] = await once(socket, 'data');

@@ -73,7 +73,7 @@ t.test('malformed queries are rejected, and responses are ignored', async (t) =>
   const { responder } = withInstances(1);
   const query = queryOf('web.service.kvorum', 'A', 1_232);
   const rcodeOf = (bytes: Buffer) => {
-    const answer = responder.answerDatagram(bytes, '192.0.2.1');
+    const answer = responder.respondUdp(bytes, '192.0.2.1');
     return answer && answer.readUInt16BE(2) & 0xf;
   };
   const changed = (change: (bytes: Buffer) => void): Buffer => {
@@ -95,7 +95,7 @@ t.test('malformed queries are rejected, and responses are ignored', async (t) =>
   ] as const;
   for (const [what, bytes, rcode] of cases) t.equal(rcodeOf(bytes), rcode, what);
   const version = changed((bytes) => bytes.writeUInt8(1, bytes.length - 5));
-  const answer = responder.answerDatagram(version, '192.0.2.1');
+  const answer = responder.respondUdp(version, '192.0.2.1');
   t.equal(answer?.readUInt8(answer.length - 6), 1, 'BADVERS');
   for (let end = 0; end < query.length; end += 1) rcodeOf(query.subarray(0, end));
   const many = changed((bytes) => bytes.fill(255, 6, 12));
@@ -125,12 +125,12 @@ t.test('the name table limits its keys and bytes', async (t) => {
   const places = [{ name: 'a.example.com', entry }];
   t.ok(table.set('large', places, DNS_TABLE_BYTES_MAX));
   t.notOk(table.set('one more byte', places, 1));
-  t.notOk(table.isRoomy);
+  t.notOk(table.hasSpace);
   table.set('large', [], 0);
   for (let at = table.count; at < DNS_KEYS_MAX; at += 1) table.set(`${at}`, places, 1);
   t.notOk(table.set('one more', places, 1));
   t.ok(table.set('5', places, 1), 'what is there changes');
   table.keepOnly('', new Set(['5']));
-  t.ok(table.isRoomy);
+  t.ok(table.hasSpace);
   t.ok(table.set('one more', places, 1));
 });

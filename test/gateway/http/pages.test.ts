@@ -166,7 +166,7 @@ t.test('endpoints check the method and redirect unclean paths, as in etcd', asyn
 });
 
 t.test('a full store fails /health unless NOSPACE is excluded', async (t) => {
-  const { lone, page } = await openLone(t, { upkeep: { quotaBytes: 1 } });
+  const { lone, page } = await openLone(t, { maintenance: { quotaBytes: 1 } });
   while (lone.member.store.alarms().length === 0) await nextTick();
   const text = '{"health":"false","reason":"ALARM NOSPACE"}\n';
   t.strictSame(await page('/health'), { status: 503, text });

@@ -5,26 +5,26 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { createSystemClock } from '../../../src/clock.ts';
 import { Outboxes } from '../../../src/gateway/calls/outbox.ts';
-import { answerWith, type Exchange } from '../../../src/gateway/http/exchange.ts';
-import { KeptAnswers } from '../../../src/gateway/http/kept-answers.ts';
-import { PlainHttp1 } from '../../../src/gateway/http/plain-http1.ts';
+import { type Exchange, respondWith } from '../../../src/gateway/http/exchange.ts';
+import { ResponseCache } from '../../../src/gateway/http/kept-answers.ts';
+import { FastHttp1 } from '../../../src/gateway/http/plain-http1.ts';
 import { HEAD_BYTES_MAX, readHead } from '../../../src/gateway/http/request-head.ts';
 import { RequestTimeouts } from '../../../src/gateway/http/request-timeouts.ts';
-import { StateMark } from '../../../src/rpc/connections/state-mark.ts';
+import { StateVersion } from '../../../src/rpc/connections/state-mark.ts';
 
 /** A server that tells what it was asked, and what it gave away. */
 async function open(
   t: Test,
   onExchange: (exchange: Exchange) => void = tell,
-  kept: KeptAnswers | undefined = undefined,
+  cache: ResponseCache | undefined = undefined,
 ) {
   const given: string[] = [];
   const clock = createSystemClock();
-  const plain = new PlainHttp1({
-    ...{ clock, outboxes: new Outboxes(clock), onExchange, kept },
+  const plain = new FastHttp1({
+    ...{ clock, outboxes: new Outboxes(clock), onExchange, cache },
     timeouts: new RequestTimeouts(clock),
     target: '/mine',
-    giveAway: (socket, head) => {
+    handOver: (socket, head) => {
       given.push(head.toString());
       socket.end('given away');
     },
@@ -65,7 +65,7 @@ function tell(exchange: Exchange): void {
     },
     onEnd: () => {
       const { method, path, search } = exchange;
-      answerWith(exchange, 200, {}, `<${method} ${path} ${search} ${body} é>`);
+      respondWith(exchange, 200, {}, `<${method} ${path} ${search} ${body} é>`);
     },
     onClosed: () => {},
     onDrain: () => {},
@@ -120,14 +120,14 @@ t.test('a stream is sent in chunks and ends when the server stops', async (t) =>
 });
 
 t.test('an identical request gets the cached response until the state changes', async (t) => {
-  const mark = new StateMark();
+  const mark = new StateVersion();
   let askedCount = 0;
   const answerAndKeep = (exchange: Exchange): void => {
     askedCount += 1;
-    exchange.keep?.(mark.now, () => {});
-    answerWith(exchange, 200, {}, `<${askedCount} é>`);
+    exchange.cacheResponse?.(mark.current, () => {});
+    respondWith(exchange, 200, {}, `<${askedCount} é>`);
   };
-  const { socket, until } = await open(t, answerAndKeep, new KeptAnswers(mark));
+  const { socket, until } = await open(t, answerAndKeep, new ResponseCache(mark));
   const get = 'GET /mine HTTP/1.1\r\nHost: a\r\n\r\n';
   socket.write(get.repeat(3));
   // Another word, a body, or another state: it is asked anew.
@@ -138,7 +138,7 @@ t.test('an identical request gets the cached response until the state changes', 
     socket.write('GET /mine HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\n1');
     await until(`<${count} é>`);
   }
-  mark.raise();
+  mark.increment();
   socket.write(get);
   await until('<5 é>');
   t.equal(askedCount, 5);
@@ -196,7 +196,7 @@ t.test(
   'a body in pieces follows its head, and the connection serves the next request',
   async (t) => {
     const { socket, until } = await open(t, (exchange) =>
-      answerWith(exchange, 200, {}, [Buffer.from('é'), Buffer.from(exchange.path)]),
+      respondWith(exchange, 200, {}, [Buffer.from('é'), Buffer.from(exchange.path)]),
     );
     socket.write('GET /mine/1 HTTP/1.1\r\nhost: a\r\n\r\n');
     t.match(await until('/mine/1'), /^HTTP.*content-length: 9\r\n.*\r\n\r\né\/mine\/1$/s);

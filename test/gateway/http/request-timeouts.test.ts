@@ -6,9 +6,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { type Clock, createSystemClock } from '../../../src/clock.ts';
 import { Outboxes } from '../../../src/gateway/calls/outbox.ts';
-import { answerWith, type Exchange } from '../../../src/gateway/http/exchange.ts';
+import { type Exchange, respondWith } from '../../../src/gateway/http/exchange.ts';
 import { Http1Server } from '../../../src/gateway/http/http1.ts';
-import { PlainHttp1 } from '../../../src/gateway/http/plain-http1.ts';
+import { FastHttp1 } from '../../../src/gateway/http/plain-http1.ts';
 import {
   BODY_MS,
   BODY_SILENCE_MS,
@@ -28,7 +28,7 @@ function post(path: string, bodyBytes: number): string {
 
 /** Answers when the body has arrived; `/early` answers before that, and `/wait` never does. */
 function serve(exchange: Exchange): void {
-  const answer = (): void => answerWith(exchange, 200, {}, 'done');
+  const answer = (): void => respondWith(exchange, 200, {}, 'done');
   const ignore = (): void => {};
   if (exchange.path.endsWith('/early')) answer();
   else if (!exchange.path.endsWith('/wait')) {
@@ -42,9 +42,9 @@ async function open(t: Test) {
   const outboxes = new Outboxes(clock);
   const timeouts = new RequestTimeouts(clock);
   const http1 = new Http1Server(outboxes, timeouts, serve);
-  const plain = new PlainHttp1({
+  const plain = new FastHttp1({
     ...{ clock, outboxes, timeouts, target: '/plain', onExchange: serve },
-    giveAway: (socket, head) => http1.accept(socket, head),
+    handOver: (socket, head) => http1.accept(socket, head),
   });
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { MESSAGE_BYTES_MAX } from '../../../include/gateway.ts';
-import { BODY_SHARE_MAX } from '../../../src/gateway/http/json-call.ts';
+import { BODY_FACTOR_MAX } from '../../../src/gateway/http/json-call.ts';
 import {
   WebSocketError,
   WebSocketOp,
@@ -182,7 +182,7 @@ t.test('an unfinished message is rejected at the body size limit', async (t) => 
   const { port } = await startInProcess(t);
   const socket = await openRaw(t, port);
   await once(socket, 'data');
-  const piece = clientFrame(Continuation, '['.repeat((BODY_SHARE_MAX * MESSAGE_BYTES_MAX) / 8), {
+  const piece = clientFrame(Continuation, '['.repeat((BODY_FACTOR_MAX * MESSAGE_BYTES_MAX) / 8), {
     isLast: false,
   });
   socket.write(clientFrame(Text, '{"a":', { isLast: false }));

@@ -366,7 +366,7 @@ t.test('a draining connection finishes open streams and refuses new ones', async
   while (connections.size === 0 || [...connections][0]?.streamCount !== 1) {
     await new Promise((resolve) => setImmediate(resolve));
   }
-  for (const connection of connections) connection.leave();
+  for (const connection of connections) connection.shutdown();
   await client.until(({ type }) => type === H2Frame.GoAway);
   answer();
   client.send(headersFrame(3), frame(H2Frame.Data, H2Flag.EndStream, 1, Buffer.from('x')));

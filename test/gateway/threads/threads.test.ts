@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
 import { createSystemClock } from '../../../src/clock.ts';
 import { type GatewayOptions, startGateway } from '../../../src/gateway/gateway.ts';
-import { createPlaces } from '../../../src/gateway/threads/common-counts.ts';
+import { createThreadSlots } from '../../../src/gateway/threads/common-counts.ts';
 import { createRandom } from '../../../src/random.ts';
 import { startOneNode } from '../../commands/one-node.ts';
 import { create, WatchClient } from '../watch-client.ts';
@@ -19,7 +19,7 @@ async function startTwo(
   await client.get('any'); // it leads
   const { clusterId } = await client.status();
   const [one, other] = await Promise.all(
-    createPlaces(2, `test ${endpoint}`).map(async (place) => {
+    createThreadSlots(2, `test ${endpoint}`).map(async (place) => {
       const gateway = await startGateway({
         ...{ endpoint, clusterId, nodeId: 0, place, log: NO_LOG, ...limits },
         ...{ clock: createSystemClock(), random: createRandom(place.number) },

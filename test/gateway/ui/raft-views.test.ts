@@ -3,14 +3,14 @@
 import t from 'tap';
 import { MessageType, NO_NODE, Role } from '../../../include/node.ts';
 import type { Observation, ObservedTraffic } from '../../../include/rpc.ts';
-import { RaftViews, type Seen } from '../../../src/gateway/ui/raft-views.ts';
+import { type MemberObservation, RaftViews } from '../../../src/gateway/ui/raft-views.ts';
 
 const traffic = (sentCount: number, changes: Partial<ObservedTraffic> = {}): ObservedTraffic => ({
   ...{ peer: 1, type: MessageType.Append, isRefusal: false, sentCount, receivedCount: 0 },
   ...changes,
 });
 
-function seen(id: number, changes: Partial<Observation> = {}, ageMs = 0): Seen {
+function seen(id: number, changes: Partial<Observation> = {}, ageMs = 0): MemberObservation {
   const said = {
     ...{ term: 3, role: Role.Follower, leader: 0, vote: NO_NODE, commitIndex: 7, appliedIndex: 7 },
     ...{ electionLeftMs: 800, electionTimeoutMs: 1_500, readRounds: 40, entries: [] },

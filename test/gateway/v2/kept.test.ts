@@ -4,9 +4,12 @@ import t from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
 import { createSystemClock } from '../../../src/clock.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
-import { createRandom, drawSeed } from '../../../src/random.ts';
-import { createMarkMemory, type MarkMemory } from '../../../src/rpc/connections/state-mark.ts';
-import { clientOf, guard } from '../../node/clients/guarded.ts';
+import { createRandom, generateSeed } from '../../../src/random.ts';
+import {
+  createStateVersionMemory,
+  type StateVersionMemory,
+} from '../../../src/rpc/connections/state-mark.ts';
+import { clientOf, enableAuth } from '../../node/clients/guarded.ts';
 import { LoneMember } from '../../node/lone-member.ts';
 import { type V2Answer, type V2Gateway, v2At } from './ask.ts';
 
@@ -32,9 +35,9 @@ function timeless({ status, headers, text }: V2Answer): V2Answer {
 }
 
 t.test('cached responses equal uncached ones after any change', async (t) => {
-  const mark = createMarkMemory();
+  const mark = createStateVersionMemory();
   const { endpoint, member } = await LoneMember.start(t, { mark });
-  const open = async (more: { readonly mark?: MarkMemory }): Promise<V2Gateway> => {
+  const open = async (more: { readonly mark?: StateVersionMemory }): Promise<V2Gateway> => {
     const gateway = await startGateway({
       ...{ endpoint, clusterId: member.options.clusterId, nodeId: 0, log: NO_LOG, hasV2: true },
       ...{ clock: createSystemClock(), random: createRandom(1), ...more },
@@ -44,7 +47,7 @@ t.test('cached responses equal uncached ones after any change', async (t) => {
     return v2At(t, gateway.ports[0]!);
   };
   const [keeping, asking] = [await open({ mark }), await open({})];
-  const seed = drawSeed();
+  const seed = generateSeed();
   t.comment(`seed ${seed}`);
   const random = createRandom(seed);
   const one = <T>(of: readonly T[]): T => of[random.below(of.length)]!;
@@ -75,6 +78,6 @@ t.test('cached responses equal uncached ones after any change', async (t) => {
   for (let time = 0; time < 2; time += 1) {
     t.match(await keeping.ask('GET', '/v2/keys/a'), { status: 200, text: /secret/ });
   }
-  await guard(t, [endpoint]);
+  await enableAuth(t, [endpoint]);
   t.match(await keeping.ask('GET', '/v2/keys/a'), { status: 401 });
 });

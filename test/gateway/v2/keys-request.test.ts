@@ -3,7 +3,7 @@
 import t from 'tap';
 import { NO_V2_TIME, V2Method } from '../../../include/kvstore.ts';
 import { type KeysMethod, readKeysRequest } from '../../../src/gateway/v2/keys-request.ts';
-import { type Refused, RequestError } from '../../../src/gateway/v2/refusals.ts';
+import { type KeysErrorCode, RequestError } from '../../../src/gateway/v2/refusals.ts';
 
 const PUT = {
   method: V2Method.Put,
@@ -53,7 +53,12 @@ t.test('only a plain GET waits', async (t) => {
   t.match(readKeysRequest('HEAD', '/a', 'quorum=true', ''), { read: { isLinearizable: false } });
 });
 
-const refused: readonly (readonly [KeysMethod, query: string, code: Refused, cause: string])[] = [
+const refused: readonly (readonly [
+  KeysMethod,
+  query: string,
+  code: KeysErrorCode,
+  cause: string,
+])[] = [
   ['GET', 'a=%zz', 210, 'invalid URL escape "%zz"'],
   ['GET', 'prevIndex=x&waitIndex=x', 203, 'invalid value for "prevIndex"'],
   ['GET', 'waitIndex=18446744073709551616', 203, 'invalid value for "waitIndex"'],

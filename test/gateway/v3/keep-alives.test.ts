@@ -17,7 +17,7 @@ type Renew = { readonly body: { readonly id: bigint } };
 function create() {
   const pending: (() => void)[] = [];
   const node = {
-    ask: ({ body }: Renew, resolve: (reply: object) => void) =>
+    send: ({ body }: Renew, resolve: (reply: object) => void) =>
       pending.push(() => resolve({ id: body.id, ttlSeconds: 5 })),
     header: () => undefined,
   };

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import t from 'tap';
 import { ETCD_VERSION } from '../../../include/gateway.ts';
 import { BoltReader } from '../../../src/etcd-files/bbolt/reader.ts';
-import { surveyDatabase } from '../../../src/etcd-files/schema/survey.ts';
+import { computeSnapshotStatus } from '../../../src/etcd-files/schema/survey.ts';
 import { decode } from '../../../src/gateway/protobuf/decode.ts';
 import { SnapshotResponse } from '../../../src/gateway/schema/maintenance.ts';
 import { envelope, GrpcClient } from '../../conformance/grpc-client.ts';
@@ -31,5 +31,5 @@ t.test('every snapshot message reports the remaining bytes', async (t) => {
     if (said !== remaining) t.fail(`${said} remain, not ${remaining}`);
   }
   t.strictSame(hash, createHash('sha256').update(database).digest());
-  t.match(surveyDatabase(new BoltReader(sourceOf(database))), { revision: 21 });
+  t.match(computeSnapshotStatus(new BoltReader(sourceOf(database))), { revision: 21 });
 });

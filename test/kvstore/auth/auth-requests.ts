@@ -9,7 +9,7 @@ import {
   PermissionType,
   ROOT,
   type Store,
-  type StoreHome,
+  type StoreLocation,
 } from '../../../include/kvstore.ts';
 import { ERRORS, type ErrorCode } from '../../../include/rpc.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
@@ -70,7 +70,7 @@ export function addUser(store: Store, user: string, ...rules: readonly string[])
 }
 
 /** A store with auth enabled, and root. */
-export async function guardedStore(home: StoreHome = createMemoryHome()): Promise<Store> {
+export async function guardedStore(home: StoreLocation = createMemoryHome()): Promise<Store> {
   const store = await openStore(home);
   change(store, { action: AuthAction.UserAdd, user: ROOT, passwordHash: 'hash of root' });
   change(store, { action: AuthAction.UserGrantRole, user: ROOT, role: ROOT });

@@ -105,7 +105,7 @@ t.test('errors and the auth revision match etcd', async (t) => {
 t.test('a permission replaces an earlier permission on the same keys', async (t) => {
   const store = await guardedStore();
   addUser(store, 'ann', 'read a c', 'write a', 'readwrite a c', 'deny read a');
-  const answer = store.auth.ask('cluster', { question: 4, name: 'ann' });
+  const answer = store.auth.runQuery('cluster', { question: 4, name: 'ann' });
   if (typeof answer === 'number') throw new Error(nameOf(answer));
   const left = [permissionOf('readwrite a c'), permissionOf('deny read a')];
   t.strictSame(answer.permissions, left, 'as they were granted, where they begin with one key');
@@ -115,7 +115,7 @@ t.test('user names are listed in byte order', async (t) => {
   const store = await guardedStore();
   // UTF-16 has the last two the other way round.
   for (const user of ['\u{1f600}', '\uffee', 'b', 'B']) change(store, add(user));
-  const answer = store.auth.ask('cluster', { question: 3, name: '' });
+  const answer = store.auth.runQuery('cluster', { question: 3, name: '' });
   t.match(answer, { names: ['B', 'b', ROOT, '\uffee', '\u{1f600}'] });
 });
 

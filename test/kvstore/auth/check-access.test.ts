@@ -9,7 +9,7 @@ import {
   type TxnRequest,
 } from '../../../include/kvstore.ts';
 import { FrameType, type OwnRequest } from '../../../include/rpc.ts';
-import { checkAccess, checkAuthRequest } from '../../../src/kvstore/auth/check-access.ts';
+import { authorize, checkAuthRequest } from '../../../src/kvstore/auth/check-access.ts';
 import { deleteOf, delOp, putOf, putOp, rangeOf, rangeOp } from '../store-requests.ts';
 import { addUser, change, entry, guardedStore, nameOf, userNow } from './auth-requests.ts';
 
@@ -104,8 +104,8 @@ const REFUSED: readonly (readonly [name: string, request: OwnRequest])[] = [
 ];
 
 const ann = userNow(store, 'ann');
-const answerTo = (request: OwnRequest, asker: Parameters<typeof checkAccess>[1] = ann): string => {
-  return nameOf(checkAccess(store.auth, asker, request));
+const answerTo = (request: OwnRequest, asker: Parameters<typeof authorize>[1] = ann): string => {
+  return nameOf(authorize(store.auth, asker, request));
 };
 
 for (const [name, request] of PERMITTED) {
@@ -119,7 +119,7 @@ t.test('root and the cluster may make every request, and anonymous clients none'
   for (const [name, request] of [...PERMITTED, ...REFUSED]) {
     t.equal(answerTo(request, userNow(store, 'root')), 'ok', `root: ${name}`);
     t.equal(answerTo(request, CLUSTER), 'ok', `the cluster: ${name}`);
-    t.equal(checkAccess(store.auth, undefined, request), 116, `nobody: ${name}`);
+    t.equal(authorize(store.auth, undefined, request), 116, `nobody: ${name}`);
   }
 });
 
@@ -134,7 +134,7 @@ t.test('a role that filters ranges allows partly readable ranges, and nothing el
     ['a range that is to read in part', 'all keys from one to read on'],
   );
   t.equal(answerTo(range('c', '')), 'PermissionDenied', 'a key');
-  t.equal(nameOf(checkAccess(store.auth, undefined, range('a', 'd'))), 'UserEmpty', 'nobody');
+  t.equal(nameOf(authorize(store.auth, undefined, range('a', 'd'))), 'UserEmpty', 'nobody');
   filter(false);
   t.equal(answerTo(range('a', 'd')), 'PermissionDenied');
 });
@@ -181,6 +181,6 @@ t.test('with authentication disabled, anonymous requests are allowed', async (t)
   const open = await guardedStore();
   change(open, { action: AuthAction.Disable });
   for (const [name, request] of REFUSED) {
-    t.equal(checkAccess(open.auth, undefined, request), 0, name);
+    t.equal(authorize(open.auth, undefined, request), 0, name);
   }
 });

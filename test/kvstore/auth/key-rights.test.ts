@@ -11,8 +11,8 @@ import {
 } from '../../../include/kvstore.ts';
 import {
   covers,
-  endOfHolder,
-  mergeRights,
+  endOfContainingInterval,
+  mergePermissions,
   partsWithin,
 } from '../../../src/kvstore/auth/key-rights.ts';
 import { createRandom, type Random } from '../../../src/random.ts';
@@ -60,7 +60,7 @@ t.test('merged intervals permit the same keys as a check of each key', async (t)
   for (let seed = 1; seed <= 4_000; seed += 1) {
     const random = createRandom(seed);
     const roles = [drawRole(random, 'r'), drawRole(random, 's')];
-    const { read } = mergeRights(roles);
+    const { read } = mergePermissions(roles);
     const asked = drawSpan(random);
     const keys = KEYS.filter((key) => isIn(key, asked));
     const readable = keys.filter((key) => mayRead(roles, key));
@@ -72,7 +72,7 @@ t.test('merged intervals permit the same keys as a check of each key', async (t)
     const found = keys.filter((key) => parts.some((part) => isIn(key, part)));
     if (found.join() !== readable.join()) t.fail(`seed ${seed}: parts`);
     for (const key of KEYS) {
-      const isHeld = endOfHolder(read, Buffer.from(key, 'latin1')) !== undefined;
+      const isHeld = endOfContainingInterval(read, Buffer.from(key, 'latin1')) !== undefined;
       if (isHeld !== mayRead(roles, key)) t.fail(`seed ${seed}: holder`);
     }
   }
@@ -99,7 +99,7 @@ for (const [name, rules, asked, parts] of CASES) {
       const { key, rangeEnd } = permissionOf(text);
       return { key, rangeEnd };
     };
-    const { read } = mergeRights([role]);
+    const { read } = mergePermissions([role]);
     t.strictSame(partsWithin(read, spanOf(asked)), parts.map(spanOf));
     t.equal(covers(read, spanOf(asked)), parts.length === 1 && parts[0] === asked);
   });

@@ -4,7 +4,7 @@ import t from 'tap';
 import {
   type Auth,
   AuthAction,
-  AuthQuestion,
+  AuthQueryKind,
   CLUSTER,
   type Identity,
   PermissionType,
@@ -61,7 +61,7 @@ function describe({ auth }: Store): unknown {
     secret: auth.secret(),
     hash: auth.passwordHash('ann'),
     user: auth.user('ann'),
-    role: auth.ask(CLUSTER, { question: AuthQuestion.RoleGet, name: 'ann' }),
+    role: auth.runQuery(CLUSTER, { question: AuthQueryKind.RoleGet, name: 'ann' }),
     token: auth.tokenUser(DIGEST),
   };
 }
@@ -241,15 +241,15 @@ t.test('only the owner of a session may write in it', async (t) => {
 t.test('users may query their own record and roles, and root may query all', async (t) => {
   const store = await fullStore();
   addUser(store, 'bob');
-  const { UserGet, RoleGet, UserList, Status } = AuthQuestion;
-  const ask = (user: string, question: AuthQuestion, name = ''): string =>
-    nameOf(store.auth.ask(userNow(store, user), { question, name }));
+  const { UserGet, RoleGet, UserList, Status } = AuthQueryKind;
+  const ask = (user: string, question: AuthQueryKind, name = ''): string =>
+    nameOf(store.auth.runQuery(userNow(store, user), { question, name }));
   t.strictSame([ask('ann', UserGet, 'ann'), ask('ann', RoleGet, 'ann')], ['ok', 'ok']);
   t.equal(ask('ann', UserGet, 'bob'), 'PermissionDenied');
   t.equal(ask('ann', RoleGet, 'bob'), 'PermissionDenied');
   t.equal(ask('ann', UserList), 'PermissionDenied');
   t.strictSame([ask('root', UserList), ask('root', UserGet, 'x')], ['ok', 'UserNotFound']);
-  t.equal(nameOf(store.auth.ask(undefined, { question: Status, name: '' })), 'ok');
+  t.equal(nameOf(store.auth.runQuery(undefined, { question: Status, name: '' })), 'ok');
 });
 
 t.test('the lease permission check ignores keys of a deletion in progress', async (t) => {

@@ -2,7 +2,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'lmdb';
-import { SEAL_BYTES } from '../../../src/kvstore/lmdb/seal.ts';
+import { CHECKSUM_BYTES } from '../../../src/kvstore/lmdb/seal.ts';
 
 /**
  * Flips a bit wherever these bytes stand in a file.
@@ -31,7 +31,7 @@ export async function unseal(path: string): Promise<void> {
     const pairs = [...tree.getRange({})].map(
       ({ key, value }) => [key, Buffer.from(value)] as const,
     );
-    for (const [key, value] of pairs) await tree.put(key, value.subarray(SEAL_BYTES));
+    for (const [key, value] of pairs) await tree.put(key, value.subarray(CHECKSUM_BYTES));
   }
   await root.openDB<Buffer, Buffer>({ name: 'format', ...binary }).clearAsync();
   await root.close();

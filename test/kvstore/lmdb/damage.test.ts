@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { type Store, StoreDamage, type StoreHome } from '../../../include/kvstore.ts';
+import { type Store, StoreCorruption, type StoreLocation } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
@@ -31,7 +31,7 @@ function apply(store: Store, ...writes: (() => unknown)[]): void {
 }
 
 /** A store on disk with three keys, one of which was changed, closed. */
-async function fill(home: StoreHome): Promise<void> {
+async function fill(home: StoreLocation): Promise<void> {
   const store = await openStore(home);
   for (const key of ['a', 'precious', 'z']) apply(store, () => store.put(putOf(key, 'first')));
   apply(store, () => store.put(putOf('precious', PRECIOUS)));
@@ -58,9 +58,9 @@ t.test('every kind of read fails with DataLoss on a corrupt value', async (t) =>
   ];
   for (const [name, read] of reads) {
     const store = await openRotten(t, Buffer.from(PRECIOUS));
-    t.equal(store.damage(), undefined, `${name}: nobody has looked yet`);
+    t.equal(store.corruption(), undefined, `${name}: nobody has looked yet`);
     t.equal(read(store), ErrorCode.DataLoss, name);
-    t.ok(store.damage() instanceof StoreDamage, `${name}: it is remembered`);
+    t.ok(store.corruption() instanceof StoreCorruption, `${name}: it is remembered`);
     t.equal(store.isHalted(), false, `${name}: nothing was half done`);
     t.match(store.range(rangeOf('z')), { count: 1 }, `${name}: what is sound is told`);
   }
@@ -135,7 +135,7 @@ t.test('installing a snapshot repairs a halted store', async (t) => {
   await writer.finish();
   await store.installSnapshot();
   t.equal(store.isHalted(), false);
-  t.equal(store.damage(), undefined);
+  t.equal(store.corruption(), undefined);
   t.match(store.range(rangeOf('precious')), { kvs: [{ value: Buffer.from('sound') }] });
   apply(store, () => store.put(putOf('precious', 'newer')));
   await source.close();
@@ -152,7 +152,7 @@ t.test('no bit flip in a record goes undetected', async (t) => {
     home.rot(random.below);
     const isTold = await openStore(home).then(
       (store) => hashOf(store) === hash,
-      (error: unknown) => !(error instanceof StoreDamage),
+      (error: unknown) => !(error instanceof StoreCorruption),
     );
     if (isTold) told += 1;
   }
@@ -163,7 +163,7 @@ function hashOf(store: Store): number | undefined {
   try {
     return store.hash();
   } catch (error) {
-    if (error instanceof StoreDamage) return undefined;
+    if (error instanceof StoreCorruption) return undefined;
     throw error;
   }
 }
@@ -182,7 +182,7 @@ t.test('a file from an older release gets checksums when it is opened', async (t
 
   const store = await openStore(createLmdbHome(directory));
   t.equal(store.hash(), hash);
-  t.equal(store.damage(), undefined);
+  t.equal(store.corruption(), undefined);
   await store.close();
   t.ok(flipAll(path, Buffer.from('399 vvv')) > 0);
   const rotten = await openStore(createLmdbHome(directory));

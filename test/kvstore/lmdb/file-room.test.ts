@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
 import { createLmdbBase } from '../../../src/kvstore/lmdb/base.ts';
-import { ONCE } from '../../../src/kvstore/lmdb/file-room.ts';
+import { NO_RETRY } from '../../../src/kvstore/lmdb/file-room.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createRandom, type Random } from '../../../src/random.ts';
-import { Leavings } from '../../chaos/leavings.ts';
+import { Cleanup } from '../../chaos/leavings.ts';
 import { probeMachine } from '../../chaos/machine.ts';
 import { SmallDisk } from '../../chaos/small-disk.ts';
 import { needsAll } from '../../requirements.ts';
@@ -41,7 +41,7 @@ function drawOverlay(random: Random): Overlay {
 t.test('no transaction grows the file beyond its preallocated size', async (t) => {
   const random = createRandom(8);
   const path = join(await temporaryDirectory(t), 'store.lmdb');
-  const base = createLmdbBase(path, openLmdbTrees(path), ONCE);
+  const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
   let reservedBytes = 0;
   for (let round = 0; round < 60; round += 1) {
     await base.write(drawOverlay(random).share());
@@ -52,7 +52,7 @@ t.test('no transaction grows the file beyond its preallocated size', async (t) =
   }
   t.ok(reservedBytes > 0);
   await base.close();
-  const again = createLmdbBase(path, openLmdbTrees(path), ONCE);
+  const again = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
   t.ok(again.size().dbSizeBytes > 0, 'the zeros at the end do no harm');
   await again.close();
 });
@@ -100,7 +100,7 @@ t.test('on a full disk, a flush that may not wait fails before LMDB writes', asy
 
 t.test('on a real full disk, a flush waits until space has been freed', needsMounts, async (t) => {
   const place = join(await temporaryDirectory(t), 'mount');
-  const leavings = new Leavings();
+  const leavings = new Cleanup();
   t.teardown(() => leavings.putAway());
   const disk = new SmallDisk(place, 32, leavings);
   let attempts = 0;
@@ -132,7 +132,7 @@ t.test(
   needsMounts,
   async (t) => {
     const place = join(await temporaryDirectory(t), 'mount');
-    const leavings = new Leavings();
+    const leavings = new Cleanup();
     t.teardown(() => leavings.putAway());
     const disk = new SmallDisk(place, 32, leavings);
     const home = createLmdbHome(place);

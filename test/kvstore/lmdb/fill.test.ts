@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
-import { createFill } from '../../../src/kvstore/lmdb/fill.ts';
+import { createBulkLoader } from '../../../src/kvstore/lmdb/fill.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
-import { findPageFault } from '../../../src/kvstore/lmdb/scrub.ts';
+import { findCorruptPage } from '../../../src/kvstore/lmdb/scrub.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { WHOLE_KEY_BYTES_MAX } from '../../../src/kvstore/map/long-keys.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
@@ -49,7 +49,7 @@ for (const [name, shape] of SHAPES) {
     await fill.close();
     await home.installIncoming();
     const path = join(home.path, 'store.lmdb');
-    t.equal(findPageFault(path), undefined);
+    t.equal(findCorruptPage(path), undefined);
 
     const map = await home.open();
     let slot = 0;
@@ -71,13 +71,13 @@ for (const [name, shape] of SHAPES) {
     t.equal(map.count(Table.Revisions, ALL_PAIRS), Math.ceil(shape.count / 4));
     await map.close();
     await home.confirm();
-    t.equal(findPageFault(path), undefined);
+    t.equal(findCorruptPage(path), undefined);
   });
 }
 
 t.test('an interrupted bulk load leaves an empty store', async (t) => {
   const path = join(await temporaryDirectory(t), 'store.lmdb');
-  const fill = await createFill(path);
+  const fill = await createBulkLoader(path);
   for (let slot = 0; slot < 20_000; slot += 1) {
     fill.put(Table.Keys, Buffer.from(String(slot).padStart(9, '0')), Buffer.alloc(200));
   }

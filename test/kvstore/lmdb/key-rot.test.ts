@@ -6,7 +6,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { SCRUB_BEGIN, type ScrubPlace, type Store, StoreDamage } from '../../../include/kvstore.ts';
+import {
+  SCRUB_BEGIN,
+  type ScrubPosition,
+  type Store,
+  StoreCorruption,
+} from '../../../include/kvstore.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createRandom } from '../../../src/random.ts';
@@ -65,11 +70,11 @@ function isMissing(store: Store, key: string): boolean {
 /** Whether a look at everything finds damage. */
 function isDamaged(store: Store): boolean {
   try {
-    let place: ScrubPlace | undefined = SCRUB_BEGIN;
+    let place: ScrubPosition | undefined = SCRUB_BEGIN;
     while (place !== undefined) place = store.scrub(place).next;
     return false;
   } catch (cause) {
-    if (cause instanceof StoreDamage) return true;
+    if (cause instanceof StoreCorruption) return true;
     throw cause;
   }
 }

@@ -10,7 +10,7 @@ import t from 'tap';
 import { SCRUB_BEGIN, type Store } from '../../../include/kvstore.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
 import { readMeta } from '../../../src/kvstore/lmdb/pages.ts';
-import { findPageFault } from '../../../src/kvstore/lmdb/scrub.ts';
+import { findCorruptPage } from '../../../src/kvstore/lmdb/scrub.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createRandom } from '../../../src/random.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
@@ -56,7 +56,7 @@ function livePages(bytes: Buffer, path: string): number[] {
     const rotten = Buffer.from(bytes);
     rotten[number * PAGE_BYTES]! ^= 1;
     writeFileSync(path, rotten);
-    if (findPageFault(path) !== undefined) numbers.push(number);
+    if (findCorruptPage(path) !== undefined) numbers.push(number);
   }
   return numbers;
 }
@@ -73,7 +73,7 @@ function scrubAll(store: Store): void {
 
 t.test('an intact file passes the page check however its process ended', async (t) => {
   const { directory, path } = await fill(t);
-  t.equal(findPageFault(path), undefined);
+  t.equal(findCorruptPage(path), undefined);
   t.strictSame(readAll(directory), { status: 0, signal: null, stdout: 'all was read\n' });
 
   await t.test('repeated exits without a close do not prevent a start', async (t) => {
@@ -132,7 +132,7 @@ t.test('the page check detects a bit flip in the number, kind or bounds of a pag
       const rotten = Buffer.from(sound);
       rotten[page * PAGE_BYTES + at]! ^= 0x40;
       writeFileSync(path, rotten);
-      if (findPageFault(path) === undefined) t.fail(`${name} of page ${page}`);
+      if (findCorruptPage(path) === undefined) t.fail(`${name} of page ${page}`);
     }
   }
   const file = openSync(path, 'r');
@@ -150,12 +150,12 @@ t.test('a scrub detects corrupt records that no request reads', async (t) => {
     const { directory, path } = await fill(t);
     const sound = await openStore(createLmdbHome(directory));
     scrubAll(sound);
-    t.equal(sound.damage(), undefined);
+    t.equal(sound.corruption(), undefined);
     await sound.close();
     t.ok(damage(path) > 0, name);
     const store = await openStore(createLmdbHome(directory));
     t.throws(() => scrubAll(store), { message: /damaged/ }, name);
-    t.match(store.damage(), { message: /damaged/ }, name);
+    t.match(store.corruption(), { message: /damaged/ }, name);
     await store.close();
   }
 });
@@ -184,7 +184,7 @@ t.test('a flush that encounters corrupt pages halts the store without throwing',
     await store.flush();
     if (!wasHalted && store.isHalted()) {
       haltedCount += 1;
-      t.match(store.damage(), { message: /damaged/ });
+      t.match(store.corruption(), { message: /damaged/ });
       t.equal(store.durableApplied(), index, 'the log is needed from there on');
       await t.rejects(store.exportSnapshot(), { message: /damaged/ });
     }

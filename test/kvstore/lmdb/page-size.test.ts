@@ -4,9 +4,9 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { open } from 'lmdb';
 import t from 'tap';
-import { SCRUB_BEGIN, type ScrubPlace, Table } from '../../../include/kvstore.ts';
+import { SCRUB_BEGIN, type ScrubPosition, Table } from '../../../include/kvstore.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
-import { findPageFault } from '../../../src/kvstore/lmdb/scrub.ts';
+import { findCorruptPage } from '../../../src/kvstore/lmdb/scrub.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 
 const PAGE_BYTES_OFFSET = 48;
@@ -40,9 +40,9 @@ for (const pageBytes of [16_384, 65_536]) {
     // The last open was not confirmed, so this one checks all pages, as after a crash.
     const again = await home.open();
     t.teardown(() => again.close());
-    let place: ScrubPlace | undefined = SCRUB_BEGIN;
+    let place: ScrubPosition | undefined = SCRUB_BEGIN;
     while (place !== undefined) place = again.scrub(place).next;
-    t.equal(again.damage(), undefined);
+    t.equal(again.corruption(), undefined);
     t.equal(again.get(Table.Keys, keyOf(500))?.length, 150_000);
 
     const bytes = readFileSync(path);
@@ -51,7 +51,11 @@ for (const pageBytes of [16_384, 65_536]) {
       bytes[offset]! ^= 1;
     }
     writeFileSync(`${path}.corrupt`, bytes);
-    t.match(findPageFault(`${path}.corrupt`), /says that it is page/, 'corruption is still found');
+    t.match(
+      findCorruptPage(`${path}.corrupt`),
+      /says that it is page/,
+      'corruption is still found',
+    );
   });
 }
 

@@ -1,6 +1,6 @@
 /** A child process that opens the store in a directory and reads all of it. It may crash. */
 
-import { StoreDamage, StoreError, TABLE_COUNT, type Table } from '../../../include/kvstore.ts';
+import { StoreCorruption, StoreError, TABLE_COUNT, type Table } from '../../../include/kvstore.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 
@@ -14,7 +14,7 @@ try {
   console.log('all was read');
   process.exit(0);
 } catch (error) {
-  if (!(error instanceof StoreDamage) && !(error instanceof StoreError)) throw error;
+  if (!(error instanceof StoreCorruption) && !(error instanceof StoreError)) throw error;
   console.log(error.message);
   process.exit(1);
 }

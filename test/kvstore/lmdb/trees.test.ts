@@ -3,12 +3,12 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
-import { SEAL_BYTES } from '../../../src/kvstore/lmdb/seal.ts';
+import { CHECKSUM_BYTES } from '../../../src/kvstore/lmdb/seal.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 
 /** In the place of a record's seal. */
-const NO_SEAL = Buffer.alloc(SEAL_BYTES);
+const NO_SEAL = Buffer.alloc(CHECKSUM_BYTES);
 
 t.test('an iterator returns its values as copies in pooled memory', async (t) => {
   const { root, trees } = openLmdbTrees(join(await temporaryDirectory(t), 'store.lmdb'));

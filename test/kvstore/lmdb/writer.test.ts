@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
 import { createLmdbBase } from '../../../src/kvstore/lmdb/base.ts';
-import { ONCE } from '../../../src/kvstore/lmdb/file-room.ts';
+import { NO_RETRY } from '../../../src/kvstore/lmdb/file-room.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { LmdbWriter } from '../../../src/kvstore/lmdb/writer.ts';
 import { WHOLE_KEY_BYTES_MAX } from '../../../src/kvstore/map/long-keys.ts';
@@ -24,7 +24,7 @@ function recordsOf(written: Written) {
 
 t.test('revisions are stored correctly in whatever order they are written', async (t) => {
   const path = join(await temporaryDirectory(t), 'file');
-  const base = createLmdbBase(path, openLmdbTrees(path), ONCE);
+  const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
   t.teardown(() => base.close());
   const random = createRandom(7);
   const twin = new Map<string, string>();

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { Arena } from '../../../src/kvstore/map/arena.ts';
 
-const ROOM = { roomBytes: 1_000 };
+const ROOM = { capacityBytes: 1_000 };
 
 /** A piece that is filled with a byte. */
 function take(arena: Arena, sizeBytes: number, fill: number): Buffer {

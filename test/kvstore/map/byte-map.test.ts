@@ -4,7 +4,7 @@
  */
 
 import t from 'tap';
-import { LENT_BYTES, Table } from '../../../include/kvstore.ts';
+import { BORROW_BUFFER_BYTES, Table } from '../../../include/kvstore.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { createRandom, type Random } from '../../../src/random.ts';
 import { HOMES } from './map-homes.ts';
@@ -83,7 +83,9 @@ for (const home of HOMES) {
 
   t.test(`${home.name}: lent values stay intact while they fit in the buffer`, async (t) => {
     const map = await (await home.create(t)).open();
-    const values = Array.from({ length: 64 }, (_, slot) => Buffer.alloc(LENT_BYTES / 128, slot));
+    const values = Array.from({ length: 64 }, (_, slot) =>
+      Buffer.alloc(BORROW_BUFFER_BYTES / 128, slot),
+    );
     for (const value of values) map.put(Table.Revisions, value.subarray(0, 1), value);
     await map.flush();
     const bounds = { from: Buffer.alloc(0), to: undefined, reverse: false, lends: true };

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import t from 'tap';
-import { type ByteMap, SCRUB_BEGIN, type ScrubPlace, Table } from '../../../include/kvstore.ts';
+import { type ByteMap, SCRUB_BEGIN, type ScrubPosition, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
 import { PIECE_BYTES, WHOLE_KEY_BYTES_MAX } from '../../../src/kvstore/map/long-keys.ts';
@@ -81,7 +81,7 @@ t.test('a scan and a scrub detect a bit flip in a long key or its value', async 
 });
 
 function scrubAll(map: ByteMap): void {
-  for (let place: ScrubPlace | undefined = SCRUB_BEGIN; place !== undefined; ) {
+  for (let place: ScrubPosition | undefined = SCRUB_BEGIN; place !== undefined; ) {
     place = map.scrub(place).next;
   }
 }

@@ -1,9 +1,9 @@
-/** The two StoreHome implementations that the contract suites run against. */
+/** The two StoreLocation implementations that the contract suites run against. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { StoreHome } from '../../../include/kvstore.ts';
+import type { StoreLocation } from '../../../include/kvstore.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
 import { createMemoryHome } from '../memory-base.ts';
 
@@ -20,7 +20,7 @@ export async function temporaryDirectory(test: Test): Promise<string> {
 /** Each kind of home: a name for titles and how to make an empty one. */
 export const HOMES: readonly {
   readonly name: string;
-  readonly create: (test: Test) => Promise<StoreHome>;
+  readonly create: (test: Test) => Promise<StoreLocation>;
 }[] = [
   { name: 'lmdb', create: async (test) => createLmdbHome(await temporaryDirectory(test)) },
   { name: 'memory', create: async () => createMemoryHome() },

@@ -4,7 +4,7 @@ import {
   type ByteMap,
   type ByteMapSnapshot,
   type ScanBounds,
-  type StoreHome,
+  type StoreLocation,
   Table,
 } from '../../../include/kvstore.ts';
 import type { Random } from '../../../src/random.ts';
@@ -81,7 +81,7 @@ function sameBytes(a: readonly Pair[], b: readonly Pair[]): boolean {
  * @returns where they differ; undefined when they do not
  */
 export async function findDifference(
-  place: StoreHome,
+  place: StoreLocation,
   random: Random,
   steps: number,
   randomKey: DrawKey,

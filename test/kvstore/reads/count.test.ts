@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import type { Store } from '../../../include/kvstore.ts';
-import { RecentCounts } from '../../../src/kvstore/state/recent-counts.ts';
+import { CountCache } from '../../../src/kvstore/state/recent-counts.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createRandom } from '../../../src/random.ts';
@@ -57,7 +57,7 @@ t.test('counts are correct for pages in any order, at several revisions and ends
 });
 
 t.test('the count cache evicts its oldest entry, and skips ranges with long keys', async (t) => {
-  const counts = new RecentCounts();
+  const counts = new CountCache();
   const range = { from: Buffer.from('a'), to: undefined, reverse: false };
   for (let revision = 1; revision <= 65; revision += 1) counts.add(range, revision, 7);
   t.strictSame([counts.find(range, 1), counts.find(range, 2)?.count], [undefined, 7]);

@@ -7,7 +7,7 @@ import {
   SortOrder,
   SortTarget,
   type Store,
-  type StoreHome,
+  type StoreLocation,
 } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { HOMES } from '../map/map-homes.ts';
@@ -69,7 +69,7 @@ for (const home of HOMES) {
 }
 
 /** A home whose map counts the pairs that it hands out. */
-function countingHome(): { home: StoreHome; take: () => number } {
+function countingHome(): { home: StoreLocation; take: () => number } {
   let visits = 0;
   const memory = createMemoryHome();
   const counting = (map: ByteMap): ByteMap => ({

@@ -14,7 +14,7 @@ import {
   type Store,
 } from '../../../include/kvstore.ts';
 import type { ErrorCode } from '../../../include/rpc.ts';
-import { answeredParts } from '../../../src/kvstore/auth/check-access.ts';
+import { filteredParts } from '../../../src/kvstore/auth/check-access.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createRandom, type Random } from '../../../src/random.ts';
@@ -109,7 +109,7 @@ function readParts(
   request: RangeRequest,
   random: Random,
 ): RangeResult | ErrorCode {
-  const parts = answeredParts(store.auth, ann, request);
+  const parts = filteredParts(store.auth, ann, request);
   if (parts === undefined) throw new Error('the range is not filtered');
   const begun: RangeResult | ErrorCode | LongRead<RangeResult> = store.beginRange(
     request,

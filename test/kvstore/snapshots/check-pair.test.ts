@@ -4,7 +4,7 @@ import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
-import { isPair } from '../../../src/kvstore/snapshots/check-pair.ts';
+import { isValidPair } from '../../../src/kvstore/snapshots/check-pair.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createRandom } from '../../../src/random.ts';
 import { applyRandomCommands } from '../../fuzz/random-store.ts';
@@ -41,7 +41,7 @@ t.test('every pair that the store writes is accepted', async (t) => {
     const pairs = ALL.get(table) ?? [];
     t.ok(pairs.length > 0, name);
     t.strictSame(
-      pairs.filter(([key, value]) => !isPair(table, key, value)),
+      pairs.filter(([key, value]) => !isValidPair(table, key, value)),
       [],
     );
   }
@@ -59,29 +59,32 @@ t.test('a record of the wrong length is rejected', async (t) => {
   for (const table of [Table.Keys, Table.Tombstones, Table.Leases, Table.LeaseKeys]) {
     const [key, value] = first(table);
     for (let end = 0; end < value.length; end += 1) {
-      t.notOk(isPair(table, key, value.subarray(0, end)), `table ${table}, cut at ${end}`);
+      t.notOk(isValidPair(table, key, value.subarray(0, end)), `table ${table}, cut at ${end}`);
     }
-    t.notOk(isPair(table, key, Buffer.concat([value, Buffer.alloc(1)])), `${table}, a byte more`);
+    t.notOk(
+      isValidPair(table, key, Buffer.concat([value, Buffer.alloc(1)])),
+      `${table}, a byte more`,
+    );
   }
   for (const [key, value] of ALL.get(Table.Revisions) ?? []) {
     const keyEnd = 51 + value.readUInt16BE(1);
     for (let end = 0; end < keyEnd; end += 1) {
-      if (isPair(Table.Revisions, key, value.subarray(0, end))) t.fail(`cut at ${end}`);
+      if (isValidPair(Table.Revisions, key, value.subarray(0, end))) t.fail(`cut at ${end}`);
     }
     const isDeletion = value[0] === 1;
     const longer = Buffer.concat([value, Buffer.alloc(1)]);
-    t.equal(isPair(Table.Revisions, key, longer), !isDeletion, 'only a put has a value');
+    t.equal(isValidPair(Table.Revisions, key, longer), !isDeletion, 'only a put has a value');
   }
 });
 
 t.test('a key of the wrong length is rejected', async (t) => {
   for (const table of [Table.Revisions, Table.Leases]) {
     const [key, value] = first(table);
-    t.notOk(isPair(table, key.subarray(1), value));
-    t.notOk(isPair(table, Buffer.concat([key, Buffer.alloc(1)]), value));
+    t.notOk(isValidPair(table, key.subarray(1), value));
+    t.notOk(isValidPair(table, Buffer.concat([key, Buffer.alloc(1)]), value));
   }
   const [attached, nothing] = first(Table.LeaseKeys);
-  t.notOk(isPair(Table.LeaseKeys, attached.subarray(0, 8), nothing), 'a lease without a key');
+  t.notOk(isValidPair(Table.LeaseKeys, attached.subarray(0, 8), nothing), 'a lease without a key');
 });
 
 /** The key of the newest revision that there can be. */
@@ -94,15 +97,15 @@ t.test('a record with an out-of-range counter or a wrong first byte is rejected'
     for (const offset of offsets) {
       const spoilt = Buffer.from(value);
       spoilt.writeUInt32BE(0x20_0000, offset);
-      t.notOk(isPair(table, key, spoilt), `table ${table} at ${offset}`);
+      t.notOk(isValidPair(table, key, spoilt), `table ${table} at ${offset}`);
       spoilt.writeUInt32BE(0x1f_ffff, offset);
-      t.ok(isPair(table, key, spoilt), `table ${table} at ${offset}, the largest`);
+      t.ok(isValidPair(table, key, spoilt), `table ${table} at ${offset}, the largest`);
     }
   }
   const [key, value] = first(Table.Revisions);
   const spoilt = Buffer.from(value);
   spoilt[0] = 2;
-  t.notOk(isPair(Table.Revisions, key, spoilt));
+  t.notOk(isValidPair(Table.Revisions, key, spoilt));
 });
 
 /** Offsets in a revision's record of the keys of older ones. */
@@ -116,19 +119,25 @@ t.test('a revision that links to itself or to a newer revision is rejected', asy
     const [key, value] = linked;
     const spoilt = Buffer.from(value);
     key.copy(spoilt, offset);
-    t.notOk(isPair(Table.Revisions, key, spoilt), `${name} is the revision itself`);
+    t.notOk(isValidPair(Table.Revisions, key, spoilt), `${name} is the revision itself`);
     spoilt.writeUInt32BE(key.readUInt32BE(8) + 1, offset + 8);
-    t.notOk(isPair(Table.Revisions, key, spoilt), `${name} is a later one of its transaction`);
+    t.notOk(isValidPair(Table.Revisions, key, spoilt), `${name} is a later one of its transaction`);
     spoilt.writeUInt32BE(key.readUInt32BE(4) + 1, offset + 4);
-    t.notOk(isPair(Table.Revisions, key, spoilt), `${name} is of a newer revision`);
+    t.notOk(isValidPair(Table.Revisions, key, spoilt), `${name} is of a newer revision`);
   }
 });
 
 t.test('a key record whose landmarks do not ascend is rejected', async (t) => {
   const [key, value] = (ALL.get(Table.Keys) ?? []).find(([, value]) => value.length > 40)!;
-  t.ok(isPair(Table.Keys, key, value));
+  t.ok(isValidPair(Table.Keys, key, value));
   const older = value.subarray(28, 40);
-  t.notOk(isPair(Table.Keys, key, Buffer.concat([value.subarray(0, -12), older])), 'twice one');
+  t.notOk(
+    isValidPair(Table.Keys, key, Buffer.concat([value.subarray(0, -12), older])),
+    'twice one',
+  );
   const [newer, rest] = [value.subarray(-12), value.subarray(28, -12)];
-  t.notOk(isPair(Table.Keys, key, Buffer.concat([value.subarray(0, 28), newer, rest])), 'turned');
+  t.notOk(
+    isValidPair(Table.Keys, key, Buffer.concat([value.subarray(0, 28), newer, rest])),
+    'turned',
+  );
 });

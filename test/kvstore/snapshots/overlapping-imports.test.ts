@@ -1,14 +1,14 @@
 /** A snapshot that is being discarded while the next one arrives. */
 
 import t from 'tap';
-import type { StoreHome } from '../../../include/kvstore.ts';
+import type { StoreLocation } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryHome } from '../memory-base.ts';
 
 t.test('the next import is created only after the previous one is discarded', async (t) => {
   const home = createMemoryHome();
   const steps: string[] = [];
-  const slow: StoreHome = {
+  const slow: StoreLocation = {
     ...home,
     createIncoming: () => {
       steps.push('create');

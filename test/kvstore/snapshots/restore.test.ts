@@ -1,12 +1,7 @@
 /** Summarizing a snapshot from its stream, and restoring it as the store of a new cluster. */
 
 import t from 'tap';
-import {
-  AlarmAction,
-  AlarmKind,
-  type SnapshotFacts,
-  type Store,
-} from '../../../include/kvstore.ts';
+import { AlarmAction, AlarmKind, type SnapshotInfo, type Store } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import {
   type FillStore,
@@ -52,7 +47,7 @@ async function* cut(stream: Buffer, sizeBytes: number): AsyncIterable<Buffer> {
   }
 }
 
-function summarize(stream: Buffer, sizeBytes = stream.length): SnapshotFacts {
+function summarize(stream: Buffer, sizeBytes = stream.length): SnapshotInfo {
   const summary = new SnapshotSummary();
   for (let offset = 0; offset < stream.length; offset += sizeBytes) {
     summary.write(Buffer.from(stream.subarray(offset, offset + sizeBytes)));

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { RECENT_BYTES_MAX } from '../../../include/kvstore.ts';
-import { RecentValues } from '../../../src/kvstore/state/recent-values.ts';
+import { ValueCache } from '../../../src/kvstore/state/recent-values.ts';
 
 const VALUE_BYTES = 8_000;
 const MOST = RECENT_BYTES_MAX / VALUE_BYTES;
@@ -8,7 +8,7 @@ const MOST = RECENT_BYTES_MAX / VALUE_BYTES;
 const bytesOf = (main: number): Buffer => Buffer.alloc(VALUE_BYTES, String(main));
 
 t.test('the cache stays within its limit, and keeps recently read values', async (t) => {
-  const recent = new RecentValues();
+  const recent = new ValueCache();
   const given = bytesOf(1);
   recent.add(1, given);
   given.fill(0);
@@ -28,7 +28,7 @@ t.test('the cache stays within its limit, and keeps recently read values', async
 });
 
 t.test('a large value is not cached', async (t) => {
-  const recent = new RecentValues();
+  const recent = new ValueCache();
   recent.add(7, Buffer.alloc(1_000_000));
   t.equal(recent.get(7), undefined);
 });

@@ -3,9 +3,9 @@
 import t from 'tap';
 import {
   type Store,
-  V2_ANSWER_BYTES_MAX,
-  V2_ANSWER_NODES_MAX,
   V2_EXPIRE_NODES_MAX,
+  V2_RESPONSE_BYTES_MAX,
+  V2_RESPONSE_NODES_MAX,
   V2_WAITS_MAX,
   V2ErrorCode,
   type V2WriteRequest,
@@ -65,10 +65,10 @@ t.test('the event history is limited by count and size, but keeps the newest eve
 t.test('the number of waits is limited, and ending a wait frees its slot', async (t) => {
   const { store } = await open();
   const request = { path: '/a', isRecursive: false, fromIndex: 0, eventsMax: 1 };
-  const waiters = Array.from({ length: V2_WAITS_MAX }, () => ({ onAnswer: () => {} }));
+  const waiters = Array.from({ length: V2_WAITS_MAX }, () => ({ onResponse: () => {} }));
   for (const waiter of waiters) store.v2.wait(request, waiter);
   t.equal(store.v2.waitsCount(), V2_WAITS_MAX);
-  const late = { onAnswer: () => {} };
+  const late = { onResponse: () => {} };
   t.equal(store.v2.wait(request, late), ErrorCode.TooManyWatches);
   store.v2.endWait(waiters[7]!);
   t.match(store.v2.wait(request, late), { events: [] });
@@ -76,7 +76,7 @@ t.test('the number of waits is limited, and ending a wait frees its slot', async
 
 t.test('reading a directory that exceeds the response size limit is rejected', async (t) => {
   const { store, write } = await open();
-  const fitting = Math.floor(V2_ANSWER_BYTES_MAX / (MIB.length + 100));
+  const fitting = Math.floor(V2_RESPONSE_BYTES_MAX / (MIB.length + 100));
   for (let count = 0; count < fitting; count += 1) write(treePut(`/d/${count}`, MIB));
   t.match(store.v2.read(treeGet('/d'), 0), { refusal: undefined });
   write(treePut('/d/more', MIB));
@@ -94,7 +94,7 @@ t.test('reading a directory that exceeds the response size limit is rejected', a
 
 t.test('a response is limited to V2_ANSWER_NODES_MAX nodes, however small', async (t) => {
   const { store, write } = await open();
-  for (let count = 0; count < V2_ANSWER_NODES_MAX; count += 1) {
+  for (let count = 0; count < V2_RESPONSE_NODES_MAX; count += 1) {
     write(treePut(`/${count % 1_000}/${count}`));
   }
   t.equal(store.v2.read(treeGet(), 0), ErrorCode.ReplyTooLarge);

@@ -52,7 +52,7 @@ function waitAtPaths({ v2 }: Store): string[] {
     v2.wait(
       { path, isRecursive: true, fromIndex: 0, eventsMax: 1 },
       {
-        onAnswer: ({ index, logIndex, events }) =>
+        onResponse: ({ index, logIndex, events }) =>
           answers.push(`${path} ${index} ${logIndex} ${events.map(eventText)}`),
       },
     );

@@ -58,8 +58,8 @@ t.test('a snapshot carries the v2 tree, its events and its time', async (t) => {
   const store = await openStore(createMemoryHome());
   const told: unknown[] = [];
   const request = { path: '/app', isRecursive: true, eventsMax: 1 };
-  store.v2.wait({ ...request, fromIndex: 2 }, { onAnswer: (answer) => told.push(answer) });
-  store.v2.wait({ ...request, fromIndex: 9 }, { onAnswer: (answer) => told.push(answer) });
+  store.v2.wait({ ...request, fromIndex: 2 }, { onResponse: (answer) => told.push(answer) });
+  store.v2.wait({ ...request, fromIndex: 9 }, { onResponse: (answer) => told.push(answer) });
   const writer = await store.importSnapshot();
   for (const chunk of await streamOf(source)) await writer.write(chunk);
   await writer.finish();
@@ -81,7 +81,7 @@ t.test('a wait for an event that a snapshot lacks ends with WatcherCleared', asy
   const store = await openStore(createMemoryHome());
   const told: unknown[] = [];
   const request = { path: '/a', isRecursive: false, eventsMax: 1, fromIndex: 1 };
-  store.v2.wait(request, { onAnswer: (answer) => told.push(answer) });
+  store.v2.wait(request, { onResponse: (answer) => told.push(answer) });
   const writer = await store.importSnapshot();
   for (const chunk of await streamOf(source)) await writer.write(chunk);
   await writer.finish();

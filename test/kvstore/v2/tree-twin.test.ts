@@ -10,7 +10,7 @@ import {
 import { eventAt } from '../../../src/kvstore/state/v2-history.ts';
 import { scanLevel } from '../../../src/kvstore/state/v2-table.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { tell } from '../../../src/kvstore/v2/tree.ts';
+import { toResponseNode } from '../../../src/kvstore/v2/tree.ts';
 import { createRandom } from '../../../src/random.ts';
 import { createMemoryHome } from '../memory-base.ts';
 import { eventText, nodeText, TreeModel } from './tree-model.ts';
@@ -74,7 +74,7 @@ t.test('the v2 tree matches a model of etcd after random writes', async (t) => {
     let timed = 0;
     for (let level = 1; level <= 5; level += 1) {
       scanLevel(state, '/', level, (path, record) => {
-        found.push(nodeText(tell(state, path, record)));
+        found.push(nodeText(toResponseNode(state, path, record)));
         timed += record.expirationMs === 0 ? 0 : 1;
         return true;
       });

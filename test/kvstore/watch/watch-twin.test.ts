@@ -14,7 +14,7 @@ import {
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { isHeldUp } from '../../../src/node/applying/held-by-deletion.ts';
+import { isBlockedByDeletion } from '../../../src/node/applying/held-by-deletion.ts';
 import { createRandom, type Random } from '../../../src/random.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { createMemoryHome } from '../memory-base.ts';
@@ -166,7 +166,7 @@ class Run {
     this.#apply((store) => {
       const [op] = ops;
       const body = { compares: [], success: ops, failure: [] };
-      while (isHeldUp(store, { type: FrameType.Txn, body })) this.#step(store);
+      while (isBlockedByDeletion(store, { type: FrameType.Txn, body })) this.#step(store);
       // By itself a deletion may be carried out in steps.
       if (op?.kind === OpKind.DeleteRange && ops.length === 1) store.deleteRange(op.request);
       else store.txn(body);

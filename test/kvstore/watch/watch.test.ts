@@ -97,7 +97,7 @@ t.test('a watch with a future start revision gets no earlier events', async (t) 
     stream.create(1, watchOf('a', end, { startRevision: 5, progressNotify: true }));
     stream.create(2, watchOf('a', end));
     write(store, 'put a 2', 'put a 3');
-    store.watches.tellProgress();
+    store.watches.notifyProgress();
     write(store, 'put a 4', 'put a 5', 'put a 6');
     const lines = listener.take();
     t.strictSame(
@@ -211,17 +211,17 @@ t.test('progress is reported only to synced, idle watches that requested it', as
   stream.create(4, watchOf('a', '', { progressNotify: true, startRevision: 1 }));
   write(store, 'put a 2');
   listener.take();
-  store.watches.tellProgress();
+  store.watches.notifyProgress();
   t.strictSame(listener.take(), ['2: progress 3']);
   catchUp(store);
   listener.take();
-  store.watches.tellProgress();
+  store.watches.notifyProgress();
   t.strictSame(listener.take(), ['1: progress 3', '2: progress 3']);
-  store.watches.tellProgress();
+  store.watches.notifyProgress();
   t.strictSame(listener.take().length, 3);
   stream.cancel(1);
   listener.isFull = true;
-  store.watches.tellProgress();
+  store.watches.notifyProgress();
   t.strictSame(listener.take(), []);
   await store.close();
 });
@@ -230,7 +230,7 @@ t.test('many progress notifications are sent in steps, once per watch', async (t
   const { store, listener, stream } = await openWatched('put a 1');
   const ids = Array.from({ length: 5000 }, (_, id) => id);
   for (const id of ids) stream.create(id, watchOf('a', '', { progressNotify: true }));
-  store.watches.tellProgress();
+  store.watches.notifyProgress();
   t.ok(listener.lines.length < ids.length);
   stream.cancel(4999);
   catchUp(store);

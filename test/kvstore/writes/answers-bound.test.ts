@@ -2,9 +2,9 @@
 
 import t from 'tap';
 import {
-  ANSWERS_BOUND_VERSION,
+  RESPONSE_LIMITS_VERSION,
   type Store,
-  type StoreHome,
+  type StoreLocation,
   Table,
 } from '../../../include/kvstore.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
@@ -46,11 +46,11 @@ function write(store: Store, session: number, sequence: number, acknowledged = 0
 }
 
 function raise(store: Store): void {
-  apply(store, () => store.raiseClusterVersion(ANSWERS_BOUND_VERSION));
+  apply(store, () => store.raiseClusterVersion(RESPONSE_LIMITS_VERSION));
 }
 
 /** A store with a value to be answered, and sessions. */
-async function begin(home: StoreHome, count: number, limits = LIMITS) {
+async function begin(home: StoreLocation, count: number, limits = LIMITS) {
   const store = await openStore(home, limits);
   apply(store, () => store.put(putOf('a', 'v'.repeat(VALUE_BYTES))));
   return { store, sessions: Array.from({ length: count }, () => open(store)) };

@@ -4,8 +4,8 @@ import t, { type Test } from 'tap';
 import {
   CompareResult,
   CompareTarget,
-  DELETE_ANSWER_BYTES_MAX,
   DELETE_AT_ONCE_KEYS_MAX,
+  DELETE_RESULT_BYTES_MAX,
   NO_RANGE_END,
   SortOrder,
   SortTarget,
@@ -205,19 +205,19 @@ t.test('the response is available once the deletion has ended', async (t) => {
   account(store);
   const revision = store.revision();
   t.strictSame(begun, { revision, isUnderWay: true });
-  t.strictSame(store.deletions.takeEnded(), []);
+  t.strictSame(store.deletions.takeFinished(), []);
   while (store.deletions.step());
-  const [ended] = store.deletions.takeEnded();
+  const [ended] = store.deletions.takeFinished();
   t.match(ended, { revision, answer: { revision, deleted: 3 } });
   t.match(ended?.answer, { prevKvs: ['a', 'b', 'c'].map((key) => ({ key: Buffer.from(key) })) });
-  t.strictSame(store.deletions.takeEnded(), [], 'it is taken once');
+  t.strictSame(store.deletions.takeFinished(), [], 'it is taken once');
 });
 
 t.test('previous pairs that exceed the response limit are dropped', async (t) => {
   const store = await openStore(createMemoryHome(), SMALL);
   t.teardown(() => store.close());
   const value = 'v'.repeat(1_500_000);
-  const count = Math.ceil(DELETE_ANSWER_BYTES_MAX / value.length);
+  const count = Math.ceil(DELETE_RESULT_BYTES_MAX / value.length);
   for (let number = 0; number < count; number += 1) {
     store.put(putOf(`k${number}`, value));
     account(store);
@@ -227,7 +227,7 @@ t.test('previous pairs that exceed the response limit are dropped', async (t) =>
   while (store.deletions.step());
   const revision = store.revision();
   const ended = [{ revision, answer: ErrorCode.AnswerForgotten }];
-  t.strictSame(store.deletions.takeEnded(), ended);
+  t.strictSame(store.deletions.takeFinished(), ended);
 });
 
 t.test('a session caches a deletion as in progress, and then caches its result', async (t) => {
@@ -252,9 +252,12 @@ t.test('a session caches a deletion as in progress, and then caches its result',
   const revision = store.revision();
   t.strictSame(begun, { revision, isUnderWay: true });
   t.strictSame(send(1, 0, false), begun, 'sent again');
-  t.ok(store.deletions.isAnswered({ session: 1, sequence: 1, acknowledged: 0 }));
-  t.notOk(store.deletions.isAnswered({ session: 1, sequence: 2, acknowledged: 0 }));
-  t.ok(store.deletions.isAnswered({ session: 99, sequence: 1, acknowledged: 0 }), 'it has ended');
+  t.ok(store.deletions.hasCachedResponse({ session: 1, sequence: 1, acknowledged: 0 }));
+  t.notOk(store.deletions.hasCachedResponse({ session: 1, sequence: 2, acknowledged: 0 }));
+  t.ok(
+    store.deletions.hasCachedResponse({ session: 99, sequence: 1, acknowledged: 0 }),
+    'it has ended',
+  );
   while (store.deletions.step());
   t.strictSame(send(1, 0, false), { revision, deleted: 3, prevKvs: [] });
 

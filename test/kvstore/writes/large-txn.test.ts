@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import {
   CompareResult,
   CompareTarget,
-  SESSION_ANSWER_BYTES_MAX,
+  SESSION_RESPONSE_BYTES_MAX,
   SortOrder,
   SortTarget,
   type Store,
@@ -32,7 +32,7 @@ import { account } from '../watch/watched-store.ts';
 const STEPPED: StoreLimits = {
   ...STORE_LIMITS,
   ...{ deleteAtOnceKeysMax: 10, deleteStepKeysMax: 5, readVisitsMax: 10 },
-  responseBytesMax: 2 * SESSION_ANSWER_BYTES_MAX,
+  responseBytesMax: 2 * SESSION_RESPONSE_BYTES_MAX,
 };
 const AT_ONCE: StoreLimits = { ...STORE_LIMITS, deleteAtOnceKeysMax: 1_000_000 };
 
@@ -169,7 +169,7 @@ t.test('no range or deletion returns more pairs than the limit', async (t) => {
   store.deleteRange(deleteOf('k', 'l', true));
   account(store);
   while (store.deletions.step());
-  t.match(store.deletions.takeEnded(), [{ answer: ErrorCode.AnswerForgotten }]);
+  t.match(store.deletions.takeFinished(), [{ answer: ErrorCode.AnswerForgotten }]);
 });
 
 t.test('deleting a few large values returns no more than the response limit', async (t) => {

@@ -2,15 +2,15 @@
 
 import t from 'tap';
 import {
-  SESSION_ANSWER_BYTES_MAX,
-  SESSION_ANSWERS_BYTES_MAX,
-  SESSION_ANSWERS_MAX,
+  SESSION_CACHE_BYTES_MAX,
+  SESSION_RESPONSE_BYTES_MAX,
+  SESSION_RESPONSES_MAX,
   SESSION_TTL_SECONDS_MAX,
   SESSIONS_MAX,
   type Session,
   type Store,
 } from '../../../include/kvstore.ts';
-import { decodeAnswer, encodeAnswer } from '../../../src/kvstore/records/answer.ts';
+import { decodeResponse, encodeResponse } from '../../../src/kvstore/records/answer.ts';
 import { CHANGED_SESSIONS_MAX } from '../../../src/kvstore/state/session-table.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createRandom } from '../../../src/random.ts';
@@ -176,8 +176,8 @@ t.test('transaction responses round-trip through their encoding', async (t) => {
       const request = randomTxn(random, store.revision());
       const result = store.txn(request);
       apply(store, () => 0);
-      const bytes = encodeAnswer(result);
-      const again = bytes === undefined ? 'none' : showAnswer(decodeAnswer(bytes));
+      const bytes = encodeResponse(result);
+      const again = bytes === undefined ? 'none' : showAnswer(decodeResponse(bytes));
       if (again === showAnswer(result)) continue;
       t.equal(again, showAnswer(result), `seed ${seed}`);
       return;
@@ -190,7 +190,7 @@ t.test('a response that is too large is cached only as a placeholder', async (t)
   const store = await openStore(createMemoryHome());
   const session = open(store);
   // An answer to a put with the pair before it takes 50 bytes besides key and value.
-  const largest = 'v'.repeat(SESSION_ANSWER_BYTES_MAX - 51);
+  const largest = 'v'.repeat(SESSION_RESPONSE_BYTES_MAX - 51);
   put(store, session, 1, 0, largest);
   const fits = put(store, session, 2, 0, `${largest}v`, { prevKv: true });
   t.equal(put(store, session, 2), fits);
@@ -205,8 +205,8 @@ t.test('a response that is too large is cached only as a placeholder', async (t)
 t.test('responses beyond the size limit of a session are cached as placeholders', async (t) => {
   const store = await openStore(createMemoryHome());
   const session = open(store);
-  const value = 'v'.repeat(SESSION_ANSWER_BYTES_MAX - 51);
-  const fit = SESSION_ANSWERS_BYTES_MAX / SESSION_ANSWER_BYTES_MAX;
+  const value = 'v'.repeat(SESSION_RESPONSE_BYTES_MAX - 51);
+  const fit = SESSION_CACHE_BYTES_MAX / SESSION_RESPONSE_BYTES_MAX;
   put(store, session, 1, 0, value);
   const large = (sequence: number, acknowledged: number) =>
     put(store, session, sequence, acknowledged, value, { prevKv: true });
@@ -221,9 +221,9 @@ t.test('responses beyond the size limit of a session are cached as placeholders'
 t.test('a write too far ahead of the acknowledged sequence number is rejected', async (t) => {
   const store = await openStore(createMemoryHome());
   const session = open(store);
-  t.equal(put(store, session, SESSION_ANSWERS_MAX + 1), 'SessionFull');
-  t.match(put(store, session, SESSION_ANSWERS_MAX), /revision:2/);
-  t.match(put(store, session, SESSION_ANSWERS_MAX + 1, 1), /revision:3/, 'it was not remembered');
+  t.equal(put(store, session, SESSION_RESPONSES_MAX + 1), 'SessionFull');
+  t.match(put(store, session, SESSION_RESPONSES_MAX), /revision:2/);
+  t.match(put(store, session, SESSION_RESPONSES_MAX + 1, 1), /revision:3/, 'it was not remembered');
   await store.close();
 });
 

@@ -5,7 +5,7 @@ import {
   CompareResult,
   CompareTarget,
   type Store,
-  TXN_ANSWER_BYTES_MAX,
+  TXN_RESULT_BYTES_MAX,
   type TxnOp,
   type TxnRequest,
 } from '../../../include/kvstore.ts';
@@ -231,7 +231,7 @@ t.test('a transaction whose response is too large still takes effect', async (t)
   const store = await openStore(createMemoryHome());
   const value = 'v'.repeat(1024 * 1024);
   put(store, 'large', value);
-  const reads = Array.from({ length: TXN_ANSWER_BYTES_MAX / value.length }, () => rangeOp('large'));
+  const reads = Array.from({ length: TXN_RESULT_BYTES_MAX / value.length }, () => rangeOp('large'));
   t.equal(apply(store, txnOf([], [...reads, putOp('done', '1')])), 'AnswerForgotten');
   t.match(store.range(rangeOf('done')), { count: 1 });
   t.match(apply(store, txnOf([], [...reads.slice(1), putOp('done', '2')])), /^@4 succeeded/);

@@ -7,16 +7,16 @@
  */
 
 type Task = () => void;
-type StrayEvent = 'uncaughtException' | 'unhandledRejection';
+type UncaughtEvent = 'uncaughtException' | 'unhandledRejection';
 
 const immediates: Task[] = [];
 let ticks: Task[] = [];
-let isTurnDue = false;
+let isIterationScheduled = false;
 const { port1: here, port2: there } = new MessageChannel();
-here.addEventListener('message', turn);
+here.addEventListener('message', runIteration);
 here.start();
 
-const listeners: Map<StrayEvent, Set<(cause: unknown) => void>> = new Map([
+const listeners: Map<UncaughtEvent, Set<(cause: unknown) => void>> = new Map([
   ['uncaughtException', new Set()],
   ['unhandledRejection', new Set()],
 ]);
@@ -27,34 +27,34 @@ export const process = {
   constrainedMemory: (): number => 0,
   nextTick: (run: (...args: unknown[]) => void, ...args: unknown[]): void => {
     ticks.push(() => run(...args));
-    askForTurn();
+    scheduleIteration();
   },
-  on: (event: StrayEvent, listen: (cause: unknown) => void): void => {
+  on: (event: UncaughtEvent, listen: (cause: unknown) => void): void => {
     listeners.get(event)?.add(listen);
   },
-  off: (event: StrayEvent, listen: (cause: unknown) => void): void => {
+  off: (event: UncaughtEvent, listen: (cause: unknown) => void): void => {
     listeners.get(event)?.delete(listen);
   },
 };
 
 export function setImmediate(run: Task): void {
   immediates.push(run);
-  askForTurn();
+  scheduleIteration();
 }
 
 /** Reports an uncaught exception or unhandled rejection to its listeners. */
-export function tellStray(event: StrayEvent, cause: unknown): void {
+export function reportUncaught(event: UncaughtEvent, cause: unknown): void {
   for (const listen of listeners.get(event) ?? []) listen(cause);
 }
 
-function askForTurn(): void {
-  if (isTurnDue) return;
-  isTurnDue = true;
+function scheduleIteration(): void {
+  if (isIterationScheduled) return;
+  isIterationScheduled = true;
   there.postMessage(undefined);
 }
 
-function turn(): void {
-  isTurnDue = false;
+function runIteration(): void {
+  isIterationScheduled = false;
   // Ticks scheduled by promise jobs run before the next immediate.
   if (ticks.length === 0) attempt(immediates.shift());
   while (ticks.length > 0) {
@@ -62,13 +62,13 @@ function turn(): void {
     ticks = [];
     for (const run of due) attempt(run);
   }
-  if (immediates.length > 0) askForTurn();
+  if (immediates.length > 0) scheduleIteration();
 }
 
 function attempt(run: Task | undefined): void {
   try {
     run?.();
   } catch (cause) {
-    tellStray('uncaughtException', cause);
+    reportUncaught('uncaughtException', cause);
   }
 }

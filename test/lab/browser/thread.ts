@@ -4,7 +4,7 @@ import type { LabGreeting, LabReply, LabRequest } from '../../../include/laborat
 import { Laboratory } from '../laboratory.ts';
 import { titlesOf } from '../scene.ts';
 import { scripts } from '../scripts.ts';
-import { tellStray } from './event-loop.ts';
+import { reportUncaught } from './event-loop.ts';
 
 /** The parts of the worker's global scope that this file uses. */
 declare const self: {
@@ -15,7 +15,7 @@ declare const self: {
 
 self.onunhandledrejection = (event) => {
   event.preventDefault();
-  tellStray('unhandledRejection', event.reason);
+  reportUncaught('unhandledRejection', event.reason);
 };
 
 const laboratory = new Laboratory();
@@ -27,12 +27,14 @@ self.onmessage = ({ data }) => {
     wanted = data;
     laboratory.interrupt();
   }
-  const tell = (reply: LabReply): void => self.postMessage(reply);
+  const sendReply = (reply: LabReply): void => self.postMessage(reply);
   before = before
     .then(() => {
       const isStale = data.kind === 'open' && data !== wanted;
-      return isStale ? tell({ moments: [], isDone: true }) : laboratory.answer(data, tell);
+      return isStale
+        ? sendReply({ moments: [], isDone: true })
+        : laboratory.handle(data, sendReply);
     })
-    .catch((cause: Error) => tell({ moments: [], isDone: true, trouble: cause.message }));
+    .catch((cause: Error) => sendReply({ moments: [], isDone: true, trouble: cause.message }));
 };
 self.postMessage({ scenes: titlesOf(scripts) });

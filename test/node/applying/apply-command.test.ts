@@ -4,9 +4,9 @@ import t from 'tap';
 import {
   AlarmAction,
   AlarmKind,
-  type Asker,
   AuthAction,
   CLUSTER,
+  type Principal,
   type Store,
   V2Method,
   type V2WriteRequest,
@@ -32,12 +32,12 @@ const once = (session: number, sequence: number, command: ReturnType<typeof put>
   return { type: FrameType.Once, mark: { session, sequence, acknowledged: 0 }, command } as const;
 };
 const v2 = (body: V2WriteRequest) => ({ type: FrameType.V2Write, body }) as const;
-const apply = (store: Store, command: Command | OnceCommand, asker: Asker) => {
+const apply = (store: Store, command: Command | OnceCommand, asker: Principal) => {
   const logged = asker === undefined ? command : { type: FrameType.As, asker, command };
   return entry(store, () => applyCommand(store, logged));
 };
 
-function openSession(store: Store, asker: Asker): number {
+function openSession(store: Store, asker: Principal): number {
   const result = apply(store, { type: FrameType.SessionOpen, body: { ttlSeconds: 60 } }, asker);
   if (typeof result === 'number' || !('session' in result)) throw new Error('it was not opened');
   return result.session;
@@ -47,7 +47,7 @@ t.test('a write is authorized by the permissions at its log position', async (t)
   const store = await guardedStore();
   addUser(store, 'ann', 'readwrite a');
   const ann = userNow(store, 'ann');
-  const answer = (asker: Asker): string => nameOf(apply(store, put('a'), asker));
+  const answer = (asker: Principal): string => nameOf(apply(store, put('a'), asker));
   t.strictSame([answer(ann), answer(undefined), answer(CLUSTER)], ['ok', 'UserEmpty', 'ok']);
   const { key, rangeEnd } = permissionOf('read a');
   change(store, { action: AuthAction.RoleRevokePermission, role: 'ann', key, rangeEnd });

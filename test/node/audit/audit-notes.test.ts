@@ -6,7 +6,7 @@ import {
   CLUSTER,
   OpKind,
   PermissionType,
-  type Asker as Who,
+  type Principal,
 } from '../../../include/kvstore.ts';
 import type { AuditLevel } from '../../../include/node.ts';
 import {
@@ -23,33 +23,33 @@ import {
   rangeRequest,
   spanOf,
 } from '../../../src/client/requests/key-requests.ts';
-import { AuditNotes } from '../../../src/node/audit/audit-notes.ts';
-import { AuditText } from '../../../src/node/audit/audit-text.ts';
+import { ConnectionAudit } from '../../../src/node/audit/audit-notes.ts';
+import { AuditBuffer } from '../../../src/node/audit/audit-text.ts';
 
 const HEADER = { clusterId: 1n, nodeId: 0, revision: 7, term: 2 };
 const ANN = { user: 'ann', authRevision: 3, isVouchedFor: false };
 
-type Party = Exclude<Who, undefined> | 'nobody';
+type Party = Exclude<Principal, undefined> | 'nobody';
 type End = { readonly reply: Reply } | { readonly refusal: ErrorCode };
 
 /** The notes of a connection, and the lines that come of them. */
 function keepNotes(level: AuditLevel) {
   const lines: unknown[] = [];
-  const text = new AuditText();
+  const text = new AuditBuffer();
   const end = (): void => {
     lines.push(JSON.parse(`{${text.bytes.toString().slice(1)}}`));
     text.clear();
   };
   const trail = { level, begin: () => text, end, droppedCount: 0, close: async () => {} };
-  return { lines, notes: new AuditNotes(trail, '10.0.0.9:5') };
+  return { lines, notes: new ConnectionAudit(trail, '10.0.0.9:5') };
 }
 
 /** The lines that a request leaves behind. */
 function linesOf(request: OwnRequest, outcome: End, level: AuditLevel = 'reads', who: Party = ANN) {
   const { lines, notes } = keepNotes(level);
   notes.begin(1, request, who === 'nobody' ? undefined : who);
-  if ('reply' in outcome) notes.answered(1, outcome.reply);
-  else notes.refused(1, outcome.refusal);
+  if ('reply' in outcome) notes.responded(1, outcome.reply);
+  else notes.rejected(1, outcome.refusal);
   return lines;
 }
 
@@ -165,10 +165,10 @@ t.test('ending a session is logged unless the connection opened it', async (t) =
   const { lines, notes } = keepNotes('writes');
   const { SessionOpen, SessionEnd } = FrameType;
   notes.begin(1, { type: SessionOpen, body: { ttlSeconds: 60 } }, ANN);
-  notes.answered(1, { type: SessionOpen, body: { ...HEADER, session: 5, ttlSeconds: 60 } });
+  notes.responded(1, { type: SessionOpen, body: { ...HEADER, session: 5, ttlSeconds: 60 } });
   for (const session of [5, 6]) {
     notes.begin(2, { type: SessionEnd, body: { session } }, ANN);
-    notes.answered(2, { type: SessionEnd, body: { ...HEADER, session, ended: true } });
+    notes.responded(2, { type: SessionEnd, body: { ...HEADER, session, ended: true } });
   }
   t.match(lines, [{ method: 'session-end' }]);
   t.equal(lines.length, 1);

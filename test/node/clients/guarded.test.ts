@@ -6,7 +6,7 @@ import { AuthAction, ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { Client } from '../../../src/client/connect.ts';
 import { LoneMember } from '../lone-member.ts';
-import { addUser, clientOf, grant, guard, PASSWORD, revoke } from './guarded.ts';
+import { addUser, clientOf, enableAuth, grant, PASSWORD, revoke } from './guarded.ts';
 
 t.setTimeout(120_000);
 
@@ -61,14 +61,14 @@ async function outcomes(client: Client): Promise<Record<string, string>> {
 
 t.test('CVE-2026-33413: nothing is served without a login', async (t) => {
   const lone = await LoneMember.start(t);
-  await guard(t, [lone.endpoint]);
+  await enableAuth(t, [lone.endpoint]);
   const answers = await outcomes(clientOf(t, [lone.endpoint]));
   t.strictSame(new Set(Object.values(answers)), new Set(['UserEmpty']), JSON.stringify(answers));
 });
 
 t.test('a user can do what the roles permit, and no admin operation', async (t) => {
   const lone = await LoneMember.start(t);
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
   await root.put('b', '1');
   const ann = clientOf(t, [lone.endpoint], asUser('ann'));
@@ -86,7 +86,7 @@ t.test('a user can do what the roles permit, and no admin operation', async (t) 
 
 t.test('GHSA-xg4h-6gfc-h4m8: a watch from one readable key on shows no others', async (t) => {
   const lone = await LoneMember.start(t);
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
   const ann = clientOf(t, [lone.endpoint], asUser('ann'));
   for (const how of [{ fromKey: true }, { rangeEnd: 'c' }, { prefix: true }]) {
@@ -98,7 +98,7 @@ t.test('GHSA-xg4h-6gfc-h4m8: a watch from one readable key on shows no others', 
 
 t.test('a range returns only readable keys if a role filters ranges', async (t) => {
   const lone = await LoneMember.start(t);
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   await addUser(root, 'ann', 'b', 'd');
   await root.changeAuth(grant('ann', 'f'));
   for (const key of ['a', 'b', 'c', 'd', 'e', 'f', 'g']) await root.put(key, key);
@@ -123,7 +123,7 @@ t.test('a range returns only readable keys if a role filters ranges', async (t) 
 
 t.test('a watch is cancelled when its user loses read permission', async (t) => {
   const lone = await LoneMember.start(t);
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
   await root.changeAuth(grant('ann', 'b'));
   const ann = clientOf(t, [lone.endpoint], asUser('ann'));
@@ -150,7 +150,7 @@ t.test('a watch is cancelled when its user loses read permission', async (t) => 
 
 t.test('after a password change a client logs in again or fails with AuthFailed', async (t) => {
   const lone = await LoneMember.start(t);
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
   const ann = clientOf(t, [lone.endpoint], asUser('ann'));
   await ann.put('a', '1');
@@ -166,7 +166,7 @@ t.test('after a password change a client logs in again or fails with AuthFailed'
 
 t.test('requests of a deleted user fail with AuthFailed', async (t) => {
   const lone = await LoneMember.start(t);
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
   const ann = clientOf(t, [lone.endpoint], asUser('ann'));
   await ann.put('a', '1');
@@ -177,7 +177,7 @@ t.test('requests of a deleted user fail with AuthFailed', async (t) => {
 
 t.test('a wrong password, an unknown user and a wrong token are rejected', async (t) => {
   const lone = await LoneMember.start(t, { gate: { bcryptCost: 4 } });
-  await guard(t, [lone.endpoint]);
+  await enableAuth(t, [lone.endpoint]);
   const refused = [
     [{ user: ROOT, password: 'wrong' }, ErrorCode.AuthFailed],
     [{ user: 'nobody', password: PASSWORD }, ErrorCode.AuthFailed],

@@ -40,7 +40,7 @@ export function revoke(role: string, key: string, end = ''): AuthRequest {
 }
 
 /** Makes users count; returns root's client. */
-export async function guard(
+export async function enableAuth(
   t: Test,
   endpoints: readonly string[],
   how: Pick<ClientOptions, 'tls'> = {},

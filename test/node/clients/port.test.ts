@@ -15,7 +15,7 @@ import { decodeWatchEvents } from '../../../src/rpc/codecs/watch.ts';
 import { RawClient } from '../../rpc/raw-client.ts';
 import { startServer } from '../../rpc/test-server.ts';
 import { LoneMember } from '../lone-member.ts';
-import { addUser, guard } from './guarded.ts';
+import { addUser, enableAuth } from './guarded.ts';
 
 const MIB = 1024 * 1024;
 
@@ -46,14 +46,18 @@ function ask(client: RawClient, id: number, request: Request): void {
 
 t.test('with auth enabled, a client is the user that its certificate names', async (t) => {
   const lone = await LoneMember.start(t);
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   await addUser(root, 'ann', 'a');
   const guest = { isSecure: true, isPeer: false, isValidFor: () => false };
   const names = { hostnames: [], addresses: [], serialNumber: '1' };
   const { port } = await startServer(t, {
     onClient: (each) => {
       const certificate = { ...names, commonName: 'ann' };
-      each.guest = { ...guest, certificate, refusal: undefined } as unknown as typeof each.guest;
+      each.accepted = {
+        ...guest,
+        certificate,
+        refusal: undefined,
+      } as unknown as typeof each.accepted;
       serveClient(lone.member, each);
     },
   });

@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { nextTick } from '../../cluster/processes.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 import { LoneMember } from '../lone-member.ts';
-import { addUser, clientOf, guard, PASSWORD } from './guarded.ts';
+import { addUser, clientOf, enableAuth, PASSWORD } from './guarded.ts';
 
 t.setTimeout(240_000);
 
@@ -16,7 +16,7 @@ t.test('a token is accepted by every member and survives a leader change', async
   const third = await cluster.addVoter(cluster.client());
   const ids = [0, second, third];
   const endpoints = ids.map((id) => `127.0.0.1:${cluster.ports.get(id)}`);
-  const root = await guard(t, endpoints);
+  const root = await enableAuth(t, endpoints);
   await addUser(root, 'ann', 'a');
   const leader = await cluster.leader();
   // Asked for at a follower, which sends on only who has proved himself.
@@ -34,7 +34,7 @@ t.test('a token is accepted by every member and survives a leader change', async
 
 t.test('a token survives a restart and ends with a password change', async (t) => {
   const lone = await LoneMember.start(t);
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   const { token } = await root.logIn(ROOT, PASSWORD);
   await lone.restart();
   await clientOf(t, [lone.endpoint], { token }).put('a', '1');
@@ -46,7 +46,7 @@ t.test('a token survives a restart and ends with a password change', async (t) =
 
 t.test('an unused token expires', async (t) => {
   const lone = await LoneMember.start(t, { gate: { tokenTtlMs: 400 } });
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   const { token } = await root.logIn(ROOT, PASSWORD);
   await clientOf(t, [lone.endpoint], { token }).put('a', '1');
   const { auth } = lone.member.store;

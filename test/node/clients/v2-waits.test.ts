@@ -1,11 +1,11 @@
 /** The v2 waits (long-poll watches) of one client. */
 
 import t from 'tap';
-import { NO_V2_TIME, type V2Answer } from '../../../include/kvstore.ts';
+import { NO_V2_TIME, type V2Response } from '../../../include/kvstore.ts';
 import { ERRORS, type ErrorCode, FrameType, type V2WatchRequest } from '../../../include/rpc.ts';
 import { ClientV2Waits } from '../../../src/node/clients/v2-waits.ts';
 import type { Member } from '../../../src/node/member/member.ts';
-import { PATIENT } from '../../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL } from '../../../src/node/requests/asker.ts';
 import { treePut } from '../../kvstore/v2/tree-requests.ts';
 import { LoneMember } from '../lone-member.ts';
 
@@ -18,18 +18,18 @@ class Waiter {
   constructor(member: Member) {
     this.waits = new ClientV2Waits(member, {
       isFull: () => this.isFull,
-      told: (watchId, answer) => this.told.push(`${watchId} told ${show(answer)}`),
+      deliver: (watchId, answer) => this.told.push(`${watchId} told ${show(answer)}`),
       cancelled: (watchId, code) => this.told.push(`${watchId} ended ${nameOf(code)}`),
     });
   }
 
   wait(watchId: number, path: string, more: Partial<V2WatchRequest> = {}): void {
     const asker = {
-      ...PATIENT,
-      answer: (_id: number, reply: { readonly type: number; readonly body: object }) => {
-        this.told.push(`${watchId} answer ${show(reply.body as V2Answer)}`.trim());
+      ...NO_FLOW_CONTROL,
+      respond: (_id: number, reply: { readonly type: number; readonly body: object }) => {
+        this.told.push(`${watchId} answer ${show(reply.body as V2Response)}`.trim());
       },
-      refuse: (_id: number, code: ErrorCode) =>
+      reject: (_id: number, code: ErrorCode) =>
         this.told.push(`${watchId} refused ${nameOf(code)}`),
       redirect: () => this.told.push('redirected'),
     };
@@ -40,7 +40,7 @@ class Waiter {
 
 const nameOf = (code: ErrorCode): string => ERRORS.get(code)?.name ?? `${code}`;
 
-function show({ events, refusal }: V2Answer): string {
+function show({ events, refusal }: V2Response): string {
   if (refusal !== undefined) return `refusal ${refusal.errorCode}`;
   return events.map(({ node }) => `${node.key}@${node.modifiedIndex}`).join(' ');
 }

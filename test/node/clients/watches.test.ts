@@ -25,7 +25,7 @@ t.test('watches are reauthorized in batches and deliver no denied event', async 
   const secret = Buffer.alloc(32);
   proposer.propose({ type: FrameType.Auth, body: { action: AuthAction.Enable, secret } });
   const put = { type: FrameType.Put, body: putRequest('a', '1', {}) } as const;
-  proposer.propose({ type: FrameType.As, asker: CLUSTER, command: put });
+  proposer.propose({ type: FrameType.As, responder: CLUSTER, command: put });
   await watcher.heard(WATCHES + 1);
   t.ok(watcher.told.length < 2 * WATCHES, 'others have their turn before the last is looked at');
   const ended = (await watcher.heard(2 * WATCHES)).slice(WATCHES);

@@ -68,9 +68,9 @@ t.test('a compaction ends the shortage although the file does not shrink', async
 t.test('a burst of writes cannot outrun the measurements', async (t) => {
   const { space, isLowWith } = start();
   await isLowWith({ free: 114 });
-  space.take(9 * MIB);
+  space.reserve(9 * MIB);
   t.notOk(space.isLow);
-  space.take(2 * MIB);
+  space.reserve(2 * MIB);
   t.ok(space.isLow);
 });
 

@@ -159,7 +159,7 @@ t.test('a WAL on the system disk rolls over, is truncated and recovers', async (
     });
   }
   t.ok(wal.segmentCount > 2);
-  wal.cutBefore({ ...INITIAL, index: 150, term: 1 });
+  wal.markCompacted({ ...INITIAL, index: 150, term: 1 });
   await new Promise<void>((done) => wal.close(done));
   const again = open(() => {});
   t.strictSame(show(again.recovered.entries), show(entries(151, 50, 1, 800)));

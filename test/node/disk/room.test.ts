@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import type { Disk, DiskDone } from '../../../src/node/disk/disk.ts';
-import { DiskRoom, withRoom } from '../../../src/node/disk/room.ts';
+import { DiskFullRetry, withDiskFullRetry } from '../../../src/node/disk/room.ts';
 import { createRandom } from '../../../src/random.ts';
 import { createFaultDisk } from '../../fault-disk.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
@@ -13,7 +13,7 @@ function createRoom() {
   const clock = new ManualClock();
   const events: string[] = [];
   const note = (event: string): void => void events.push(event);
-  const room = new DiskRoom(clock, { debug: note, info: note, warn: note, error: note });
+  const room = new DiskFullRetry(clock, { debug: note, info: note, warn: note, error: note });
   return { clock, room, events };
 }
 
@@ -54,13 +54,13 @@ t.test('after close, waiting and new operations fail on a full disk', async (t) 
   const failing = async (): Promise<void> => {
     throw codeOf('ENOSPC');
   };
-  const waiting = room.until(failing);
+  const waiting = room.runAsync(failing);
   // The attempt has failed once by then.
   await new Promise(setImmediate);
   t.ok(room.isFull);
   room.close();
   await t.rejects(waiting, { code: 'ENOSPC' });
-  await t.rejects(room.until(failing), { code: 'ENOSPC' });
+  await t.rejects(room.runAsync(failing), { code: 'ENOSPC' });
   t.notOk(room.isFull);
 });
 
@@ -83,7 +83,7 @@ t.test('create, write and rename complete intact once space is available', async
       ifRoom(done, () => fault.disk.write(file, chunks, offset, done)),
     rename: (from, to, done) => ifRoom(done, () => fault.disk.rename(from, to, done)),
   };
-  const disk = withRoom(full, room);
+  const disk = withDiskFullRetry(full, room);
   const clear = (): void => {
     isFull = false;
     clock.advance(1_000);

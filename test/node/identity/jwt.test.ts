@@ -11,7 +11,7 @@ import { createSystemClock } from '../../../src/clock.ts';
 import { JWT_METHODS, Jwt, type KeyFile, readKeyFile } from '../../../src/node/identity/jwt.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { KeptLog } from '../../tls/port.ts';
-import { clientOf, guard, PASSWORD } from '../clients/guarded.ts';
+import { clientOf, enableAuth, PASSWORD } from '../clients/guarded.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 import { LoneMember } from '../lone-member.ts';
 
@@ -45,10 +45,10 @@ for (const signMethod of JWT_METHODS) {
     const token = (await jwt.sign(ANN, NOW)) ?? '';
     const claims = JSON.parse(String(Buffer.from(token.split('.')[1]!, 'base64url')));
     t.strictSame(claims, { username: 'ann', revision: 7, exp: NOW / 1_000 + 60 });
-    t.equal(jwt.known(token, NOW), undefined, 'it was not looked at yet');
+    t.equal(jwt.cached(token, NOW), undefined, 'it was not looked at yet');
     t.strictSame((await jwt.read(token, NOW))?.identity, ANN);
-    t.strictSame(jwt.known(token, NOW + 59_000)?.identity, ANN);
-    t.equal(jwt.known(token, NOW + 60_000), undefined);
+    t.strictSame(jwt.cached(token, NOW + 59_000)?.identity, ANN);
+    t.equal(jwt.cached(token, NOW + 60_000), undefined);
     t.equal(await jwt.read(token, NOW + 61_000), undefined);
     const other = new Jwt({ signMethod, ttlMs: 60_000, ...keysFor(signMethod) });
     t.equal(await other.read(token, NOW), undefined, 'nor does another key take it');
@@ -76,7 +76,7 @@ t.test('invalid, missing or mismatched keys are rejected at start-up', async (t)
 t.test('a node issues tokens and accepts them until the password changes', async (t) => {
   const jwt = new Jwt({ signMethod: 'ES256', ttlMs: 60_000, ...keysFor('ES256') });
   const lone = await LoneMember.start(t, { gate: { jwt } });
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   const { token } = await root.logIn(ROOT, PASSWORD);
   t.equal(token.split('.').length, 3);
   await clientOf(t, [lone.endpoint], { token }).put('a', '1');
@@ -98,7 +98,7 @@ t.test('keys are reloaded from their file, and a new key invalidates tokens', as
   const jwt = new Jwt({ signMethod: 'EdDSA', ttlMs: 60_000, privateKey });
   const clock = new ManualClock();
   const log = new KeptLog();
-  const following = jwt.follow(clock, log);
+  const following = jwt.watchKeyFiles(clock, log);
   const change = (content: string | Buffer): void => {
     put(content);
     clock.advance(2 * TLS_RELOAD_MS);
@@ -112,10 +112,10 @@ t.test('keys are reloaded from their file, and a new key invalidates tokens', as
     fields: { reason: /key\.pem holds no such key/ },
   });
   change(`${first.privateKey.content}\n`);
-  t.ok(jwt.holds(proof, NOW), 'the same key, written anew');
+  t.ok(jwt.isValid(proof, NOW), 'the same key, written anew');
   change(second.privateKey.content);
-  t.notOk(jwt.holds(proof, NOW));
-  t.equal(jwt.known(token, NOW), undefined);
+  t.notOk(jwt.isValid(proof, NOW));
+  t.equal(jwt.cached(token, NOW), undefined);
   t.equal(await jwt.read(token, NOW), undefined);
   const next = (await jwt.sign(ANN, NOW)) ?? '';
   t.strictSame((await jwt.read(next, NOW))?.identity, ANN);
@@ -130,7 +130,7 @@ t.test('a connection loses its login when its token expires', async (t) => {
     gate: { jwt },
     clock: { ...clock, wallMs: () => clock.wallMs() + aheadMs },
   });
-  const root = await guard(t, [lone.endpoint]);
+  const root = await enableAuth(t, [lone.endpoint]);
   const { token } = await root.logIn(ROOT, PASSWORD);
   const client = clientOf(t, [lone.endpoint], { token });
   await client.put('a', '1');
@@ -157,7 +157,7 @@ t.test('a node with the public key verifies tokens; another key rejects them', a
     await cluster.startNode(id, { gate: { jwt } });
   }
   const at = (id: number) => [`127.0.0.1:${cluster.ports.get(id)}`];
-  const root = await guard(t, at(0));
+  const root = await enableAuth(t, at(0));
   const { token } = await root.logIn(ROOT, PASSWORD);
   await root.put('a', '1');
   const read = async (id: number) => (await clientOf(t, at(id), { token }).get('a'))?.value;

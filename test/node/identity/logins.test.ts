@@ -4,8 +4,8 @@ import t from 'tap';
 import { ErrorCode } from '../../../include/rpc.ts';
 import {
   FAILURES_KEPT_MAX,
-  LOGINS_OF_ORIGIN_MAX,
-  LoginLanes,
+  LOGINS_PER_ORIGIN_MAX,
+  LoginQueue,
 } from '../../../src/node/identity/login-lanes.ts';
 import { Logins } from '../../../src/node/identity/logins.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
@@ -20,7 +20,7 @@ function create(users: Record<string, string>) {
     passwordHash: (name: string) => users[name] || undefined,
     user: (name: string) =>
       name in users
-        ? { name, roles: [], provenSince: 1, hasPassword: users[name] !== '' }
+        ? { name, roles: [], passwordRevision: 1, hasPassword: users[name] !== '' }
         : undefined,
   };
   const isRight = async (password: string, hash: string): Promise<boolean> => {
@@ -111,7 +111,7 @@ t.test('wrong passwords cause a backoff for that user and origin only', async (t
 });
 
 t.test('origins are served round-robin, each with a limited share of the queue', async (t) => {
-  const lanes = new LoginLanes(new ManualClock());
+  const lanes = new LoginQueue(new ManualClock());
   const begun: string[] = [];
   const ends: (() => void)[] = [];
   const add = (user: string, origin: string): boolean =>
@@ -119,7 +119,7 @@ t.test('origins are served round-robin, each with a limited share of the queue',
       begun.push(user);
       ends.push(() => done(true));
     });
-  for (let count = 0; count <= LOGINS_OF_ORIGIN_MAX; count += 1) add(`guess${count}`, 'bad');
+  for (let count = 0; count <= LOGINS_PER_ORIGIN_MAX; count += 1) add(`guess${count}`, 'bad');
   t.notOk(add('guess', 'bad'), 'one is under way, the others fill its share');
   t.ok(add('ann', HOME));
   for (let count = 0; count < 3; count += 1) ends[count]!();
@@ -127,7 +127,7 @@ t.test('origins are served round-robin, each with a limited share of the queue',
 });
 
 t.test('the number of tracked login failures is bounded', async (t) => {
-  const lanes = new LoginLanes(new ManualClock());
+  const lanes = new LoginQueue(new ManualClock());
   const fail = (user: string): void => void lanes.add(user, HOME, (done) => done(false));
   for (let count = 0; count < 4; count += 1) fail('first');
   for (let count = 0; count < FAILURES_KEPT_MAX; count += 1) fail(`${count}`);

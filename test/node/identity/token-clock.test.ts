@@ -3,12 +3,12 @@
 import t from 'tap';
 import { Role } from '../../../include/node.ts';
 import type { MemberReport } from '../../../include/rpc.ts';
-import { digestOf, TokenClock } from '../../../src/node/identity/token-clock.ts';
+import { digestOf, TokenExpiry } from '../../../src/node/identity/token-clock.ts';
 
 t.test('a reported use of an unknown token is not forwarded to the leader', async (t) => {
   const known = digestOf('known');
   const told: MemberReport[] = [];
-  const clock = new TokenClock({
+  const clock = new TokenExpiry({
     auth: {
       visitTokens: (visit) => visit(known, 'ann'),
       tokenUser: (digest) => (digest.equals(known) ? 'ann' : undefined),
@@ -19,7 +19,7 @@ t.test('a reported use of an unknown token is not forwarded to the leader', asyn
     propose: () => {},
     report: (_to, report) => told.push(report),
   });
-  clock.hear([digestOf('forged'), known, digestOf('forged too')]);
+  clock.recordPeerUses([digestOf('forged'), known, digestOf('forged too')]);
   clock.tick();
   t.match(told, [{ body: { digests: [known] } }]);
   t.equal(told.length, 1);

@@ -82,14 +82,14 @@ t.test('work that becomes due earlier moves the wake-up forward', async (t) => {
 });
 
 t.test('a paused process counts no more ticks than it had planned to sleep', async (t) => {
-  for (const wake of ['catchUp', 'visit'] as const) {
+  for (const wake of ['catchUp', 'poll'] as const) {
     const { raft, clock, ticker } = start();
     // Ticks that no timer rang for: the message is heard first.
     const nowMs = 1_000 + 60_000;
     Object.assign(clock, { nowMs: () => nowMs });
     ticker[wake]();
     t.equal(raft.electionElapsedTicks, TICKS_SLEPT_MAX - 1, wake);
-    if (wake === 'visit') t.ok(ticker.countedMs >= nowMs - TICK_MS, 'the rest is not made up for');
+    if (wake === 'poll') t.ok(ticker.countedMs >= nowMs - TICK_MS, 'the rest is not made up for');
   }
 });
 
@@ -97,7 +97,7 @@ t.test('a member that other events wake often enough needs no timer wake-up', as
   const { raft, clock, ticker, lateness, looks } = start();
   for (let beat = 1; beat <= 10; beat += 1) {
     clock.advance(DEADLINE_CHECK_MS + 3);
-    ticker.visit();
+    ticker.poll();
     t.equal(looks.count, beat);
   }
   t.strictSame(lateness, []);
@@ -127,7 +127,7 @@ t.test('a ticker that is stopped from onDue never fires again', async (t) => {
       clock.advance(SLEPT_MS + 1);
     } else {
       clock.advance(DEADLINE_CHECK_MS);
-      ticker.visit();
+      ticker.poll();
     }
     t.equal(looks.count, 1, wake);
     clock.advance(10 * SLEPT_MS);

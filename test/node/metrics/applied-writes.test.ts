@@ -29,5 +29,5 @@ t.test('operations of the branch taken count, even nested; rejections do not', a
   apply({ type: FrameType.LeaseRevoke, body: { id: 7n } });
   apply({ type: FrameType.LeaseRevoke, body: { id: 7n } });
   t.match(writes, { leasesRevoked: 1, leasesExpired: 0 });
-  t.equal(writes.leaseTimes.count, 1);
+  t.equal(writes.leaseTtls.count, 1);
 });

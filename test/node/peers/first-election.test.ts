@@ -24,7 +24,7 @@ function start(id: number): { raft: Raft; reach: (...ids: number[]) => void } {
   const election = new FirstElection(raft, { peers });
   const reach = (...ids: number[]): void => {
     online = ids;
-    election.hurry();
+    election.trigger();
   };
   return { raft, reach };
 }

@@ -26,7 +26,7 @@ t.test('messages are counted by peer and type, and only while observed', async (
     },
   });
   traffic.sent(message({}));
-  t.strictSame(traffic.look(), []);
+  t.strictSame(traffic.observe(), []);
   traffic.sent(message({}));
   traffic.sent(message({}));
   traffic.received(message({ type: MessageType.VoteReply, from: 2, to: 1, reject: true }));
@@ -34,14 +34,14 @@ t.test('messages are counted by peer and type, and only while observed', async (
     { peer: 2, type: MessageType.Vote, isRefusal: false, sentCount: 2, receivedCount: 0 },
     { peer: 2, type: MessageType.VoteReply, isRefusal: true, sentCount: 0, receivedCount: 1 },
   ];
-  t.strictSame(traffic.look(), seen);
+  t.strictSame(traffic.observe(), seen);
 
   ring();
   traffic.sent(message({}));
-  t.equal(traffic.look()[0]?.sentCount, 3, 'somebody has looked meanwhile');
+  t.equal(traffic.observe()[0]?.sentCount, 3, 'somebody has looked meanwhile');
   ring();
   ring();
   t.notOk(isRunning);
   traffic.sent(message({}));
-  t.strictSame(traffic.look(), []);
+  t.strictSame(traffic.observe(), []);
 });

@@ -6,8 +6,8 @@
 import t from 'tap';
 import { NO_NODE, Role } from '../../../include/node.ts';
 import { entryAt, sizeOf } from '../../../src/node/raft/log.ts';
-import { confirmRound } from '../../../src/node/raft/read-index.ts';
-import { enforceConfiguration } from '../../../src/node/raft/state.ts';
+import { confirmReadRound } from '../../../src/node/raft/read-index.ts';
+import { activateConfiguration } from '../../../src/node/raft/state.ts';
 import type { Canary, Outcome } from './chaos.ts';
 import { NoAgreement, runChaos } from './chaos.ts';
 import { SafetyViolation } from './safety.ts';
@@ -83,7 +83,7 @@ const canaries: readonly (readonly [string, Canary])[] = [
         if (raft.role !== Role.Leader || newest.configuration.outgoing.length === 0) return;
         const configuration = { ...newest.configuration, outgoing: [] };
         raft.configurations[raft.configurations.length - 1] = { ...newest, configuration };
-        enforceConfiguration(raft);
+        activateConfiguration(raft);
       },
     },
   ],
@@ -92,7 +92,7 @@ const canaries: readonly (readonly [string, Canary])[] = [
     {
       sabotage: ({ raft }) => {
         for (const progress of raft.progress.values()) progress.readEcho = raft.reads.sequence;
-        if (raft.role === Role.Leader) confirmRound(raft);
+        if (raft.role === Role.Leader) confirmReadRound(raft);
       },
     },
   ],

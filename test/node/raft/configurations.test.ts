@@ -4,13 +4,13 @@ import t from 'tap';
 import { type Configuration, type Entry, EntryType } from '../../../include/node.ts';
 import { encodeConfiguration } from '../../../src/configuration.ts';
 import {
+  compactConfigurations,
   configurationAsOf,
   createConfigurations,
-  forgetBefore,
-  forgetFrom,
-  newestOf,
-  noteEntry,
+  latestConfiguration,
   restoreConfigurations,
+  trackConfiguration,
+  truncateConfigurations,
 } from '../../../src/node/raft/configurations.ts';
 import { createRandom } from '../../../src/random.ts';
 
@@ -34,14 +34,14 @@ t.test('the configuration as of each entry matches a scan of the log', async (t)
       if (choice < 14) {
         const id = random.below(3) === 0 ? random.below(1_000) : undefined;
         log.push(id);
-        noteEntry(configurations, entryOf(last + 1, id));
+        trackConfiguration(configurations, entryOf(last + 1, id));
       } else if (choice < 16) {
         const from = start + 1 + random.below(last - start + 1);
         log.length = from;
-        forgetFrom(configurations, from);
+        truncateConfigurations(configurations, from);
       } else if (choice < 19) {
         start += random.below(last - start + 1);
-        forgetBefore(configurations, start);
+        compactConfigurations(configurations, start);
       } else {
         start = last + 5;
         log = [...log, ...Array<undefined>(4), random.below(1_000)];
@@ -52,7 +52,7 @@ t.test('the configuration as of each entry matches a scan of the log', async (t)
         const [found] = configurationAsOf(configurations, index).voters;
         if (found !== expected) t.equal(found, expected, `run ${run}, step ${step}, at ${index}`);
       }
-      const [inForce] = newestOf(configurations).configuration.voters;
+      const [inForce] = latestConfiguration(configurations).configuration.voters;
       const expected = log.findLast((id) => id !== undefined);
       if (inForce !== expected) t.equal(inForce, expected, `run ${run}, step ${step}`);
     }
@@ -68,6 +68,6 @@ t.test('configurations are rebuilt from the log entries at start-up', async (t) 
 
 t.test('looking up a compacted configuration fails an assertion', async (t) => {
   const configurations = createConfigurations(0, named(3), [entryOf(1, 4), entryOf(2, 5)]);
-  forgetBefore(configurations, 1);
+  compactConfigurations(configurations, 1);
   t.throws(() => configurationAsOf(configurations, 0), /what was in force is still known/);
 });

@@ -5,7 +5,7 @@ import {
   COMMITTED_BYTES_MAX,
   ENTRY_OVERHEAD_BYTES,
   EntryType,
-  HASTY_CAMPAIGNS_MAX,
+  FAST_CAMPAIGNS_MAX,
   MessageType,
   NO_ENTRIES,
   NO_NODE,
@@ -204,7 +204,7 @@ t.test('fast election retries after leader loss are bounded', async (t) => {
     tick(raft);
     campaigns += ready(raft).events.filter((event) => event.kind === 'role').length;
   }
-  t.equal(campaigns, HASTY_CAMPAIGNS_MAX);
+  t.equal(campaigns, FAST_CAMPAIGNS_MAX);
 });
 
 t.test('a hint about a non-member or the member itself is ignored', async (t) => {

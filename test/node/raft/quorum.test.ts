@@ -5,11 +5,11 @@
 
 import t from 'tap';
 import {
-  agreedValue,
   majorityOf,
   majorityValue,
-  Verdict,
-  verdictOf,
+  quorumValue,
+  tallyVotes,
+  VoteResult,
 } from '../../../src/node/raft/quorum.ts';
 import { createRandom } from '../../../src/random.ts';
 
@@ -30,7 +30,7 @@ function dumbMajorityValue(values: readonly number[]): number {
 function dumbVerdict(
   lists: readonly (readonly number[])[],
   votes: ReadonlyMap<number, boolean>,
-): Verdict {
+): VoteResult {
   const missing = [...new Set(lists.flat())].filter((id) => !votes.has(id));
   const ends = new Set<boolean>();
   for (let way = 0; way < 2 ** missing.length; way += 1) {
@@ -44,8 +44,8 @@ function dumbVerdict(
       }),
     );
   }
-  if (ends.size === 2) return Verdict.Pending;
-  return ends.has(true) ? Verdict.Won : Verdict.Lost;
+  if (ends.size === 2) return VoteResult.Pending;
+  return ends.has(true) ? VoteResult.Won : VoteResult.Lost;
 }
 
 t.test('a majority is more than half', async (t) => {
@@ -75,7 +75,7 @@ t.test('a joint quorum reaches the lower of its two majority values', async (t) 
     const voters = draw();
     const outgoing = draw();
     const expected = Math.min(dumbMajorityValue(voters), dumbMajorityValue(outgoing));
-    const found = agreedValue(voters, outgoing, identity);
+    const found = quorumValue(voters, outgoing, identity);
     if (found !== expected) t.equal(found, expected, `${voters} | ${outgoing}`);
   }
 });
@@ -90,13 +90,13 @@ t.test('an election is won or lost when the missing votes cannot change it', asy
       if (random.below(3) > 0) votes.set(id, random.below(2) === 0);
     }
     const expected = dumbVerdict([ids, outgoing], votes);
-    const found = verdictOf(ids, outgoing, votes);
+    const found = tallyVotes(ids, outgoing, votes);
     if (found !== expected) t.equal(found, expected, `${ids} | ${outgoing} ${[...votes]}`);
   }
 });
 
 t.test('an empty majority agrees to everything', async (t) => {
   t.equal(majorityValue([]), Number.POSITIVE_INFINITY);
-  t.equal(verdictOf([], [], new Map()), Verdict.Won);
-  t.equal(agreedValue([3], [], identity), 3);
+  t.equal(tallyVotes([], [], new Map()), VoteResult.Won);
+  t.equal(quorumValue([3], [], identity), 3);
 });

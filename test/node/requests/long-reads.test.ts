@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { PATIENT } from '../../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL } from '../../../src/node/requests/asker.ts';
 import { LongReads } from '../../../src/node/requests/long-reads.ts';
 
 /** A read of so many steps; counts those it took. */
@@ -21,13 +21,13 @@ t.test('a read that completes at once returns its result synchronously', async (
   const longReads = new LongReads();
   const told: unknown[] = [];
   longReads.add<object>(
-    PATIENT,
+    NO_FLOW_CONTROL,
     1,
     () => ({ answer: 1 }),
     (result) => told.push(result),
   );
   longReads.add<object>(
-    PATIENT,
+    NO_FLOW_CONTROL,
     1,
     () => ErrorCode.Compacted,
     (result) => told.push(result),
@@ -42,7 +42,7 @@ t.test('a long read blocks no short one and gets every second step', async (t) =
   const ended: string[] = [];
   const long = readOf(1_000);
   longReads.add<object>(
-    PATIENT,
+    NO_FLOW_CONTROL,
     1,
     () => long,
     () => ended.push('long'),
@@ -50,7 +50,7 @@ t.test('a long read blocks no short one and gets every second step', async (t) =
   for (let count = 0; count < 5; count += 1) {
     const read = readOf(3);
     longReads.add<object>(
-      PATIENT,
+      NO_FLOW_CONTROL,
       1,
       () => read,
       () => ended.push(`short ${count}`),
@@ -81,7 +81,7 @@ t.test('buffering is bounded for all reads but the oldest, however many start', 
         read.step();
         return read;
       };
-      longReads.addLong<object>(PATIENT, 1, begin, () => ended.add(number));
+      longReads.addLong<object>(NO_FLOW_CONTROL, 1, begin, () => ended.add(number));
     }
     let most = 0;
     while (longReads.count > 0) {
@@ -110,7 +110,7 @@ t.test('a cancelled read ends at the next step', async (t) => {
   const left = readOf(1_000);
   const told: unknown[] = [];
   longReads.add<object>(
-    PATIENT,
+    NO_FLOW_CONTROL,
     1,
     () => readOf(1_000),
     () => t.fail('it has not ended'),
@@ -153,7 +153,7 @@ t.test('no read starts or continues for a backpressured client', async (t) => {
   t.notOk(hasBegun);
   const others: unknown[] = [];
   longReads.add<object>(
-    PATIENT,
+    NO_FLOW_CONTROL,
     3,
     () => readOf(2),
     (result) => others.push(result),
@@ -175,14 +175,14 @@ t.test(
     let most = 0;
     for (let id = 0; id < 300; id += 1) {
       longReads.add<object>(
-        PATIENT,
+        NO_FLOW_CONTROL,
         id,
         () => readOf(10),
         () => {
           held += 1;
           most = Math.max(most, held);
           let left = 10;
-          longReads.addSteps(PATIENT, id, () => {
+          longReads.addSteps(NO_FLOW_CONTROL, id, () => {
             left -= 1;
             if (left === 0) held -= 1;
             return left === 0;

@@ -12,8 +12,8 @@ import {
 } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/clock.ts';
-import { requestRead, requestWrite } from '../../../src/node/clients/requests.ts';
-import { type Asker, PATIENT } from '../../../src/node/requests/asker.ts';
+import { handleRead, handleWrite } from '../../../src/node/clients/requests.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/requests/asker.ts';
 import { LongReads } from '../../../src/node/requests/long-reads.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { nextTick } from '../../cluster/processes.ts';
@@ -26,12 +26,12 @@ const range = { type: FrameType.Range, body: rangeOf('key', '') } as const;
 /** Counts what it is told. */
 function createCounter() {
   const told = { answered: 0, refused: [] as ErrorCode[] };
-  const asker: Asker = {
-    ...PATIENT,
-    answer: () => {
+  const asker: Responder = {
+    ...NO_FLOW_CONTROL,
+    respond: () => {
       told.answered += 1;
     },
-    refuse: (_id, code) => told.refused.push(code),
+    reject: (_id, code) => told.refused.push(code),
     redirect: () => {},
   };
   return { asker, told };
@@ -42,10 +42,10 @@ t.test('a write above the limit is rejected at once, and the others are not', as
   const { asker, told } = createCounter();
   const data = encodeCommand(put);
   for (let count = 0; count < WRITES_WAITING_MAX; count += 1) {
-    requestWrite(lone.member, asker, count, data, put);
+    handleWrite(lone.member, asker, count, data, put);
   }
   t.strictSame(told.refused, []);
-  requestWrite(lone.member, asker, WRITES_WAITING_MAX, data, put);
+  handleWrite(lone.member, asker, WRITES_WAITING_MAX, data, put);
   t.strictSame(told.refused, [ErrorCode.TooManyRequests]);
   while (told.answered + told.refused.length <= WRITES_WAITING_MAX) await nextTick();
   // What a slow machine does not apply in time is given up, and says so.
@@ -57,7 +57,7 @@ t.test('writes are rejected while the apply backlog is too long', async (t) => {
   const { asker, told } = createCounter();
   const data = encodeCommand(put);
   const count = APPLY_BACKLOG_MAX + 10 * APPLY_SLICE_ENTRIES;
-  for (let id = 0; id < count; id += 1) requestWrite(lone.member, asker, id, data, put);
+  for (let id = 0; id < count; id += 1) handleWrite(lone.member, asker, id, data, put);
   while (lone.member.serving.backlog < APPLY_BACKLOG_MAX) await nextTick();
   await t.rejects(lone.write(put), { code: ErrorCode.TooManyRequests });
   while (lone.member.serving.backlog >= APPLY_BACKLOG_MAX) await nextTick();
@@ -69,10 +69,10 @@ t.test('a read above the limit is rejected at once', async (t) => {
   const lone = await LoneMember.start(t);
   const { asker, told } = createCounter();
   for (let count = 0; count < READS_WAITING_MAX; count += 1) {
-    requestRead(lone.member, asker, count, range);
+    handleRead(lone.member, asker, count, range);
   }
   t.strictSame(told.refused, []);
-  requestRead(lone.member, asker, READS_WAITING_MAX, range);
+  handleRead(lone.member, asker, READS_WAITING_MAX, range);
   t.strictSame(told.refused, [ErrorCode.TooManyRequests]);
   while (told.answered < READS_WAITING_MAX) await nextTick();
 });
@@ -99,7 +99,7 @@ t.test('a long read above the limit is rejected at once', async (t) => {
   const reading = { step: () => undefined };
   for (let count = 0; count < LONG_READS_MAX; count += 1) {
     longReads.add<object>(
-      PATIENT,
+      NO_FLOW_CONTROL,
       1,
       () => reading,
       (result) => ends.push(result),
@@ -107,14 +107,14 @@ t.test('a long read above the limit is rejected at once', async (t) => {
   }
   t.strictSame(ends, []);
   longReads.add<object>(
-    PATIENT,
+    NO_FLOW_CONTROL,
     1,
     () => reading,
     (result) => ends.push(result),
   );
   t.strictSame(ends, [ErrorCode.TooManyRequests]);
   longReads.add<object>(
-    PATIENT,
+    NO_FLOW_CONTROL,
     1,
     () => ({ answer: 1 }),
     (result) => ends.push(result),

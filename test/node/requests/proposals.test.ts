@@ -1,14 +1,19 @@
 import t from 'tap';
 import { MEMBER_TIMEOUT_MS } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { type Asker, PATIENT } from '../../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/requests/asker.ts';
 import { type Proposal, Proposals } from '../../../src/node/requests/proposals.ts';
 
-const asker: Asker = { ...PATIENT, answer: () => {}, refuse: () => {}, redirect: () => {} };
+const asker: Responder = {
+  ...NO_FLOW_CONTROL,
+  respond: () => {},
+  reject: () => {},
+  redirect: () => {},
+};
 const command = { type: FrameType.Compact, body: { revision: 1, physical: false } } as const;
 
 function proposal(index: number, term: number, receivedMs = 0): Proposal {
-  return { index, term, asker, id: index * 100 + term, command, receivedMs };
+  return { index, term, responder: asker, id: index * 100 + term, command, receivedMs };
 }
 
 function collector(): { lost: number[]; onLost: (proposal: Proposal) => void } {
@@ -58,7 +63,7 @@ t.test('proposals that a snapshot covers fail, and later ones keep waiting', asy
   const proposals = new Proposals();
   const { lost, onLost } = collector();
   for (const index of [4, 5, 6]) proposals.add(proposal(index, 2), onLost);
-  proposals.passOver(5, onLost);
+  proposals.dropThrough(5, onLost);
   t.strictSame(lost, [402, 502]);
   t.equal(proposals.take(6, 2, onLost)?.id, 602);
 });

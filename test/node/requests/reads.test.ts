@@ -1,20 +1,25 @@
 import t from 'tap';
 import { MEMBER_TIMEOUT_MS } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { type Asker, PATIENT } from '../../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/requests/asker.ts';
 import {
   type Read,
+  ReadIndexQueue,
   type ReadRequest,
   type ReadStage,
-  Reads,
   type Round,
 } from '../../../src/node/requests/reads.ts';
 
-const asker: Asker = { ...PATIENT, answer: () => {}, refuse: () => {}, redirect: () => {} };
+const asker: Responder = {
+  ...NO_FLOW_CONTROL,
+  respond: () => {},
+  reject: () => {},
+  redirect: () => {},
+};
 const request: ReadRequest = { type: FrameType.LeaseKeepAlive, body: { id: 7n } };
 
 function read(id: number, receivedMs = 90): Read {
-  return { asker, id, request, term: 1, receivedMs };
+  return { responder: asker, id, request, term: 1, receivedMs };
 }
 
 function ids(round: Round | undefined): number[] | undefined {
@@ -22,7 +27,7 @@ function ids(round: Round | undefined): number[] | undefined {
 }
 
 t.test('reads that arrive during a round share the next one', async (t) => {
-  const reads = new Reads({ nowMs: () => 0 });
+  const reads = new ReadIndexQueue({ nowMs: () => 0 });
   t.equal(reads.beginRound(), 0);
   reads.add(read(1));
   t.equal(reads.beginRound(), 1);
@@ -38,7 +43,7 @@ t.test('reads that arrive during a round share the next one', async (t) => {
 });
 
 t.test('a granted read waits until the store has reached its index', async (t) => {
-  const reads = new Reads({ nowMs: () => 0 });
+  const reads = new ReadIndexQueue({ nowMs: () => 0 });
   reads.add(read(1));
   reads.grant({ id: reads.beginRound(), index: 7 });
   t.equal(reads.takeReady(6), undefined);
@@ -46,11 +51,11 @@ t.test('a granted read waits until the store has reached its index', async (t) =
 });
 
 t.test('a rejected round is retried with the reads that arrived since', async (t) => {
-  const reads = new Reads({ nowMs: () => 0 });
+  const reads = new ReadIndexQueue({ nowMs: () => 0 });
   reads.add(read(1));
   const round = reads.beginRound();
   reads.add(read(2));
-  reads.refuse(round);
+  reads.requeue(round);
   const again = reads.beginRound();
   t.not(again, round);
   reads.grant({ id: again, index: 1 });
@@ -58,10 +63,10 @@ t.test('a rejected round is retried with the reads that arrived since', async (t
 });
 
 t.test('a grant for an abandoned round releases no read', async (t) => {
-  const reads = new Reads({ nowMs: () => 0 });
+  const reads = new ReadIndexQueue({ nowMs: () => 0 });
   reads.add(read(1));
   const round = reads.beginRound();
-  reads.refuse(round);
+  reads.requeue(round);
   reads.grant({ id: round, index: 1 });
   t.equal(reads.takeReady(9), undefined);
   t.equal(reads.count, 1);
@@ -69,7 +74,7 @@ t.test('a grant for an abandoned round releases no read', async (t) => {
 
 t.test('reads time out in every stage, and an empty round is abandoned', async (t) => {
   let nowMs = 11;
-  const reads = new Reads({ nowMs: () => nowMs });
+  const reads = new ReadIndexQueue({ nowMs: () => nowMs });
   const expired = new Map<number, ReadStage>();
   reads.add(read(1, 10));
   const round = reads.beginRound();
@@ -79,8 +84,8 @@ t.test('reads time out in every stage, and an empty round is abandoned', async (
   reads.beginRound();
   reads.add(read(3, 10));
   reads.expire(10 + MEMBER_TIMEOUT_MS, (one, stage) => expired.set(one.id, stage));
-  t.match(expired.get(1), { askedMs: 11, grantedMs: 12 });
-  t.strictSame(expired.get(2), { askedMs: 12 });
+  t.match(expired.get(1), { requestedMs: 11, grantedMs: 12 });
+  t.strictSame(expired.get(2), { requestedMs: 12 });
   t.strictSame(expired.get(3), {});
   reads.add(read(4));
   t.ok(reads.beginRound() > 0, 'a new round may begin');

@@ -4,20 +4,25 @@ import { NO_LOG } from '../../../include/log.ts';
 import {
   type Entry,
   EntryType,
-  LOCAL_READS_A_TIMING,
+  LOCAL_READS_PER_SAMPLE,
   SLOW_REQUESTS_LOG_MS,
   SLOW_REQUESTS_LOGGED_MAX,
 } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
-import { type Asker, PATIENT } from '../../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/requests/asker.ts';
 import type { Proposal } from '../../../src/node/requests/proposals.ts';
 import type { Read, ReadRequest } from '../../../src/node/requests/reads.ts';
-import { RequestTimes, UNTIMED } from '../../../src/node/requests/request-times.ts';
+import { RequestLatency, UNTIMED } from '../../../src/node/requests/request-times.ts';
 import { createRandom } from '../../../src/random.ts';
 import { drawPut, drawRange } from '../../rpc/codecs/draw-requests.ts';
 
-const asker: Asker = { ...PATIENT, answer: () => {}, refuse: () => {}, redirect: () => {} };
+const asker: Responder = {
+  ...NO_FLOW_CONTROL,
+  respond: () => {},
+  reject: () => {},
+  redirect: () => {},
+};
 const body = { ...drawPut(createRandom(1)), key: Buffer.from('key') };
 const point: ReadRequest = {
   type: FrameType.Range,
@@ -35,7 +40,7 @@ function createStage() {
   };
   const log = { ...NO_LOG, warn };
   const metrics = new NodeMetrics();
-  const times = new RequestTimes({ clock, metrics, log, slowRequestMs: 300 });
+  const times = new RequestLatency({ clock, metrics, log, slowRequestMs: 300 });
   const at = (ms: number): void => {
     time.nowMs = ms;
   };
@@ -44,11 +49,11 @@ function createStage() {
 
 function proposal(index: number, receivedMs: number): Proposal {
   const command = { type: FrameType.Put, body } as const;
-  return { index, term: 1, asker, id: 1, command, receivedMs };
+  return { index, term: 1, responder: asker, id: 1, command, receivedMs };
 }
 
 function read(request: ReadRequest, receivedMs: number): Read {
-  return { asker, id: 1, request, term: 1, receivedMs };
+  return { responder: asker, id: 1, request, term: 1, receivedMs };
 }
 
 const entry = (index: number): Entry => ({
@@ -63,7 +68,7 @@ t.test('a slow write is logged with its phases', async (t) => {
   times.synced(3);
   at(300);
   times.committed([entry(6), entry(7)]);
-  times.wrote(proposal(7, 100), 420);
+  times.recordWrite(proposal(7, 100), 420);
   t.strictSame(lines, [
     {
       ...{ type: 'put', key: 'key', tookMs: 320 },
@@ -76,14 +81,14 @@ t.test('a slow write is logged with its phases', async (t) => {
 
 t.test('a write below the threshold counts and is not logged', async (t) => {
   const { lines, metrics, times } = createStage();
-  times.wrote(proposal(7, 0), 299);
+  times.recordWrite(proposal(7, 0), 299);
   t.strictSame(lines, []);
   t.equal(metrics.requests.of(FrameType.Put)?.count, 1);
 });
 
 t.test('a slow linearizable read is logged with its phases', async (t) => {
   const { lines, times } = createStage();
-  const round = { index: 1, askedMs: 20, grantedMs: 320, reads: [] };
+  const round = { index: 1, requestedMs: 20, grantedMs: 320, reads: [] };
   times.read(read(point, 10), round, 321);
   t.strictSame(lines, [
     { type: 'range', key: 'k', tookMs: 311, queueMs: 10, confirmationMs: 300, applyMs: 1 },
@@ -117,7 +122,7 @@ for (const [what, reached, parts] of givenUp) {
     at(120);
     if (reached.includes('synced')) times.synced(3);
     if (reached.includes('committed')) times.committed([entry(7)]);
-    times.gaveUpWrite(proposal(7, 100), 4_100);
+    times.recordWriteTimeout(proposal(7, 100), 4_100);
     const queueMs = 10;
     t.strictSame(lines, [{ type: 'put', key: 'key', tookMs: 4000, queueMs, ...parts }]);
     t.strictSame(events, ['request timed out']);
@@ -128,9 +133,9 @@ for (const [what, reached, parts] of givenUp) {
 t.test('a read that times out is logged with its phases', async (t) => {
   const { events, lines, times } = createStage();
   const given = read(point, 100);
-  times.gaveUpRead(given, {}, 4_100);
-  times.gaveUpRead(given, { askedMs: 110 }, 4_100);
-  times.gaveUpRead(given, { askedMs: 110, grantedMs: 120 }, 4_100);
+  times.recordReadTimeout(given, {}, 4_100);
+  times.recordReadTimeout(given, { requestedMs: 110 }, 4_100);
+  times.recordReadTimeout(given, { requestedMs: 110, grantedMs: 120 }, 4_100);
   const head = { type: 'range', key: 'k', tookMs: 4000 };
   t.strictSame(lines, [
     { ...head, queueMs: 4000 },
@@ -143,9 +148,9 @@ t.test('a read that times out is logged with its phases', async (t) => {
 t.test('logging of slow requests is rate-limited, and the rest are counted', async (t) => {
   const { lines, metrics, times } = createStage();
   const count = SLOW_REQUESTS_LOGGED_MAX + 5;
-  for (let each = 0; each < count; each += 1) times.wrote(proposal(each, 0), 1_000);
+  for (let each = 0; each < count; each += 1) times.recordWrite(proposal(each, 0), 1_000);
   t.equal(lines.length, SLOW_REQUESTS_LOGGED_MAX);
-  times.wrote(proposal(count, 0), 1_000 + SLOW_REQUESTS_LOG_MS);
+  times.recordWrite(proposal(count, 0), 1_000 + SLOW_REQUESTS_LOG_MS);
   t.equal(lines.length, SLOW_REQUESTS_LOGGED_MAX + 1);
   t.equal(lines.at(-1)?.notLogged, 5);
   t.equal(metrics.slowRequests, count + 1);
@@ -153,11 +158,11 @@ t.test('logging of slow requests is rate-limited, and the rest are counted', asy
 
 t.test('local single-key reads are sampled and weighted', async (t) => {
   const { metrics, times } = createStage();
-  for (let each = 0; each < 3 * LOCAL_READS_A_TIMING; each += 1) {
+  for (let each = 0; each < 3 * LOCAL_READS_PER_SAMPLE; each += 1) {
     const receivedMs = times.beginLocal(point);
     if (receivedMs !== UNTIMED) times.read(read(point, receivedMs), undefined, 1);
   }
-  t.equal(metrics.requests.of(FrameType.Range)?.count, 3 * LOCAL_READS_A_TIMING);
+  t.equal(metrics.requests.of(FrameType.Range)?.count, 3 * LOCAL_READS_PER_SAMPLE);
 });
 
 t.test('every read of a range is timed', async (t) => {

@@ -3,8 +3,8 @@
 import t from 'tap';
 import { type LogFields, NO_LOG } from '../../../include/log.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { requestWrite } from '../../../src/node/clients/requests.ts';
-import { PATIENT } from '../../../src/node/requests/asker.ts';
+import { handleWrite } from '../../../src/node/clients/requests.ts';
+import { NO_FLOW_CONTROL } from '../../../src/node/requests/asker.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { putOf } from '../../kvstore/store-requests.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
@@ -25,9 +25,9 @@ t.test('a write without a majority is logged when it times out', async (t) => {
   const put = { type: FrameType.Put, body: putOf('key', 'v') } as const;
   const code = await new Promise<ErrorCode>((resolve, reject) => {
     const refuse = (_: number, code: ErrorCode): void => resolve(code);
-    const asker = { ...PATIENT, answer: reject, refuse };
+    const asker = { ...NO_FLOW_CONTROL, respond: reject, reject: refuse };
     const redirect = (): void => reject(new Error('it does not lead'));
-    requestWrite(member, { ...asker, redirect }, 1, encodeCommand(put), put);
+    handleWrite(member, { ...asker, redirect }, 1, encodeCommand(put), put);
   });
   await stopped;
   t.equal(code, ErrorCode.TimedOut);

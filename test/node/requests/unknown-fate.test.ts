@@ -7,7 +7,7 @@ import t from 'tap';
 import { NO_NODE } from '../../../include/node.ts';
 import { ErrorCode, FrameType, MemberStepKind } from '../../../include/rpc.ts';
 import * as core from '../../../src/node/raft/raft.ts';
-import { type Asker, PATIENT } from '../../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/requests/asker.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { putOf } from '../../kvstore/store-requests.ts';
 import { LoneMember } from '../lone-member.ts';
@@ -15,12 +15,12 @@ import { LoneMember } from '../lone-member.ts';
 const put = { type: FrameType.Put, body: putOf('key', 'v') } as const;
 
 /** Remembers how each request ended. */
-function createAsker(): { readonly asker: Asker; readonly told: string[] } {
+function createAsker(): { readonly asker: Responder; readonly told: string[] } {
   const told: string[] = [];
-  const asker: Asker = {
-    ...PATIENT,
-    answer: (id) => told.push(`${id} answered`),
-    refuse: (id, code) => told.push(`${id} refused ${code}`),
+  const asker: Responder = {
+    ...NO_FLOW_CONTROL,
+    respond: (id) => told.push(`${id} answered`),
+    reject: (id, code) => told.push(`${id} refused ${code}`),
     redirect: (id) => told.push(`${id} redirected`),
   };
   return { asker, told };
@@ -31,7 +31,7 @@ t.test('a write whose log index is reused fails with LeaderChanged', async (t) =
   const { asker, told } = createAsker();
   const { raft, proposals, proposer } = member;
   const index = core.lastIndex(raft) + 1;
-  const old = { index, term: raft.term - 1, asker, id: 1, command: put, receivedMs: 0 };
+  const old = { index, term: raft.term - 1, responder: asker, id: 1, command: put, receivedMs: 0 };
   proposals.add(old, () => t.fail('it is the only one'));
   proposer.proposeFor(asker, 2, encodeCommand(put), put);
   t.strictSame(told, [`1 refused ${ErrorCode.LeaderChanged}`]);
@@ -44,8 +44,8 @@ t.test('a membership change that a snapshot covers fails with LeaderChanged', as
   const add = { kind: MemberStepKind.Add, id: NO_NODE, ...place, isLearner: true };
   member.membership.change(asker, 1, { steps: [add], force: false });
   const index = core.lastIndex(member.raft);
-  member.membership.replaced(index - 1);
+  member.membership.snapshotInstalled(index - 1);
   t.strictSame(told, [], 'it is behind the snapshot');
-  member.membership.replaced(index);
+  member.membership.snapshotInstalled(index);
   t.strictSame(told, [`1 refused ${ErrorCode.LeaderChanged}`]);
 });

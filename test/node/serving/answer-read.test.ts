@@ -6,9 +6,9 @@ import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { memoryBudget } from '../../../src/memory.ts';
-import { type Asker, PATIENT } from '../../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/requests/asker.ts';
 import { LongReads } from '../../../src/node/requests/long-reads.ts';
-import { type AnswerOptions, answerRead } from '../../../src/node/serving/answer-read.ts';
+import { type ReadContext, serveRead } from '../../../src/node/serving/answer-read.ts';
 import { Lessor } from '../../../src/node/serving/lessor.ts';
 import {
   addUser,
@@ -35,7 +35,7 @@ async function createStore(): Promise<Store> {
   return store;
 }
 
-function memberOf(store: Store, longReads: LongReads): AnswerOptions {
+function memberOf(store: Store, longReads: LongReads): ReadContext {
   const nothing = (): void => {};
   return {
     store,
@@ -46,9 +46,9 @@ function memberOf(store: Store, longReads: LongReads): AnswerOptions {
     header: (revision) => ({ clusterId: 1n, nodeId: 1, revision, term: 1 }),
     isCorrupt: () => false,
     alarms: () => [],
-    answerMembers: nothing,
+    listMembers: nothing,
     redirect: nothing,
-    onAnswered: nothing,
+    onResponded: nothing,
     propose: () => false,
   };
 }
@@ -62,18 +62,18 @@ async function readWhile(
   for (const request of before) change(store, request);
   const longReads = new LongReads();
   const told: string[] = [];
-  const asker: Asker = {
-    ...PATIENT,
-    who: userNow(store, 'ann'),
-    answer: (_, reply) => {
+  const asker: Responder = {
+    ...NO_FLOW_CONTROL,
+    principal: userNow(store, 'ann'),
+    respond: (_, reply) => {
       if (reply.type === FrameType.Range) told.push(`${reply.body.kvs.length} ${reply.body.count}`);
     },
-    refuse: (_, code) => told.push(code === ErrorCode.PermissionDenied ? 'denied' : `${code}`),
+    reject: (_, code) => told.push(code === ErrorCode.PermissionDenied ? 'denied' : `${code}`),
     redirect: () => told.push('redirected'),
   };
   const request = { type: FrameType.Range, body: rangeOf('a', 'd') } as const;
-  const read = { asker, id: 1, request, term: 1, receivedMs: 0 };
-  answerRead(memberOf(store, longReads), read, undefined);
+  const read = { responder: asker, id: 1, request, term: 1, receivedMs: 0 };
+  serveRead(memberOf(store, longReads), read, undefined);
   for (let turn = 0; turn < 5; turn += 1) longReads.step();
   for (const request of meanwhile) change(store, request);
   while (longReads.count > 0) longReads.step();

@@ -3,7 +3,7 @@ import {
   DELETE_AT_ONCE_KEYS_MAX,
   DELETIONS_MAX,
   DowngradeAction,
-  StoreDamage,
+  StoreCorruption,
   type TxnOp,
 } from '../../../include/kvstore.ts';
 import {
@@ -21,9 +21,9 @@ import {
 } from '../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { isHeldUp } from '../../../src/node/applying/held-by-deletion.ts';
+import { isBlockedByDeletion } from '../../../src/node/applying/held-by-deletion.ts';
 import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
-import { type Asker, PATIENT } from '../../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/requests/asker.ts';
 import { Proposals } from '../../../src/node/requests/proposals.ts';
 import { Applier } from '../../../src/node/serving/applier.ts';
 import { Lessor, NO_TERM } from '../../../src/node/serving/lessor.ts';
@@ -59,20 +59,20 @@ async function createStage(t: Test, lookMs = 0) {
     lessor,
     metrics,
     slowApplyMs: 100,
-    onAnswered: ({ id }) => answered.push(id),
+    onResponded: ({ id }) => answered.push(id),
     header: (revision) => ({ clusterId: 1n, nodeId: 0, revision, term: TERM }),
     configurationAt: () => CONFIGURATION,
     onHashCheck: () => {},
     onConfiguration: () => {},
     onLost: ({ id }) => told.push(`${id} lost`),
   });
-  const asker: Asker = {
-    ...PATIENT,
-    answer: (id, reply) => {
+  const asker: Responder = {
+    ...NO_FLOW_CONTROL,
+    respond: (id, reply) => {
       told.push(`${id} answered`);
       replies.push(reply);
     },
-    refuse: (id, code: ErrorCode) => told.push(`${id} refused ${code}`),
+    reject: (id, code: ErrorCode) => told.push(`${id} refused ${code}`),
     redirect: (id) => told.push(`${id} redirected`),
   };
   let index = 0;
@@ -82,7 +82,7 @@ async function createStage(t: Test, lookMs = 0) {
     const data = encodeCommand(command);
     const entry: Entry = { index, term: TERM, type: EntryType.Command, data };
     if (id !== undefined) {
-      const proposal = { index, term: TERM, asker, id, command, receivedMs: 0 };
+      const proposal = { index, term: TERM, responder: asker, id, command, receivedMs: 0 };
       proposals.add(proposal, () => t.fail('nothing is lost here'));
     }
     applier.add([entry]);
@@ -119,7 +119,7 @@ t.test('a slice ends after APPLY_SLICE_MS, and applies at least one entry', asyn
 
 t.test('the lessor is notified of applied grants, revocations and expiries', async (t) => {
   const { applier, commit, lessor, store } = await createStage(t);
-  lessor.follow(TERM);
+  lessor.setTerm(TERM);
   for (const id of [1n, 2n, 3n]) {
     commit({ type: FrameType.LeaseGrant, body: { id, ttlSeconds: 10 } });
   }
@@ -140,7 +140,7 @@ t.test('the lessor is notified of applied grants, revocations and expiries', asy
 
 t.test('a keep-alive gets its response when its checkpoint is cleared', async (t) => {
   const { applier, commit, lessor, told, replies } = await createStage(t);
-  lessor.follow(TERM);
+  lessor.setTerm(TERM);
   commit({ type: FrameType.LeaseGrant, body: { id: 7n, ttlSeconds: 1_000 } });
   const checkpoints = [{ id: 7n, remainingSeconds: 0 }];
   commit({ type: FrameType.LeaseCheckpoint, body: { checkpoints } }, 5);
@@ -151,11 +151,11 @@ t.test('a keep-alive gets its response when its checkpoint is cleared', async (t
 
 t.test('a member that lost leadership does not complete a keep-alive', async (t) => {
   const { applier, commit, lessor, told } = await createStage(t);
-  lessor.follow(TERM);
+  lessor.setTerm(TERM);
   commit({ type: FrameType.LeaseGrant, body: { id: 7n, ttlSeconds: 1_000 } });
   const checkpoints = [{ id: 7n, remainingSeconds: 0 }];
   commit({ type: FrameType.LeaseCheckpoint, body: { checkpoints } }, 5);
-  lessor.follow(NO_TERM);
+  lessor.setTerm(NO_TERM);
   applier.run();
   t.strictSame(told, ['5 lost'], 'a time of 0 would say that the lease is gone');
 });
@@ -231,7 +231,7 @@ t.test('a write that a snapshot covers fails with LeaderChanged', async (t) => {
   for (let entries = 0; entries < 2; entries += 1) account(ahead);
   await replace(store, ahead);
   applier.clear();
-  applier.replaced();
+  applier.snapshotInstalled();
   const unknown = `refused ${ErrorCode.LeaderChanged}`;
   t.strictSame(told, [`1 ${unknown}`, `2 ${unknown}`], 'the third is behind it');
 });
@@ -248,7 +248,7 @@ t.test('a deletion that a snapshot completes fails with LeaderChanged', async (t
   while (ahead.deletions.step());
   await replace(store, ahead);
   applier.clear();
-  applier.replaced();
+  applier.snapshotInstalled();
   t.strictSame(told, [`1 refused ${ErrorCode.LeaderChanged}`]);
 });
 
@@ -300,15 +300,20 @@ t.test('a deletion in progress blocks only the commands that depend on its keys'
   }
   commit({ type: FrameType.SessionOpen, body: { ttlSeconds: 60 } });
   applier.run();
-  for (const [name, command] of held) t.notOk(isHeldUp(store, command), `${name}, before`);
+  for (const [name, command] of held)
+    t.notOk(isBlockedByDeletion(store, command), `${name}, before`);
   const session = store.applied().index;
   commit(deletion('big/', 'big0'));
   applier.run();
   for (const [name, command, expected] of held) {
-    t.equal(isHeldUp(store, command), expected, name);
+    t.equal(isBlockedByDeletion(store, command), expected, name);
     if (!isWrite(command)) continue;
     const mark = { session, sequence: 1, acknowledged: 0 };
-    t.equal(isHeldUp(store, { type: FrameType.Once, mark, command }), expected, `once: ${name}`);
+    t.equal(
+      isBlockedByDeletion(store, { type: FrameType.Once, mark, command }),
+      expected,
+      `once: ${name}`,
+    );
   }
 });
 
@@ -323,9 +328,9 @@ t.test('further large deletions wait when there are many', async (t) => {
   }
   for (let number = 0; number <= DELETIONS_MAX; number += 1) {
     const command = deletion(String(number).padStart(2, '0'), String(number + 1).padStart(2, '0'));
-    t.equal(isHeldUp(store, command), number === DELETIONS_MAX);
-    t.equal(isHeldUp(store, expiry()), number === DELETIONS_MAX);
-    t.notOk(isHeldUp(store, put('x')));
+    t.equal(isBlockedByDeletion(store, command), number === DELETIONS_MAX);
+    t.equal(isBlockedByDeletion(store, expiry()), number === DELETIONS_MAX);
+    t.notOk(isBlockedByDeletion(store, put('x')));
     if (number === DELETIONS_MAX) break;
     store.deleteRange(command.body);
     account(store);
@@ -355,7 +360,7 @@ t.test('corruption found while a transaction is planned fails it with DataLoss',
   const { store, applier, commit, told } = await createStage(t);
   t.intercept(store, 'prepareTxn', {
     value: () => {
-      throw new StoreDamage('in memory', 'a checksum does not match');
+      throw new StoreCorruption('in memory', 'a checksum does not match');
     },
   });
   commit(put('a'), 1);

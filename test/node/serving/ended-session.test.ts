@@ -20,7 +20,7 @@ t.test('no expiry is proposed for a session that has ended', async (t) => {
     },
     propose: (command) => proposed.push(command) > 0,
   });
-  lessor.follow(1);
+  lessor.setTerm(1);
   for (const session of [1, 2]) {
     sessions.set(session, { session, ttlSeconds: 5, lastIndex: session });
     lessor.sessionOpened(session);

@@ -122,7 +122,7 @@ class Stage {
     for (const { session, lastIndex } of request.sessions) {
       if (this.sessions.get(session)?.lastIndex === lastIndex) this.sessions.delete(session);
     }
-    this.lessor.settle(request);
+    this.lessor.expiryApplied(request);
   }
 
   #checkpoint(request: LeaseCheckpointRequest): void {
@@ -135,7 +135,7 @@ class Stage {
 
 function leading(): Stage {
   const stage = new Stage();
-  stage.lessor.follow(1);
+  stage.lessor.setTerm(1);
   return stage;
 }
 
@@ -227,12 +227,12 @@ t.test('a new leader gives every lease and session its full TTL again', async (t
   stage.grant(7n, 10);
   stage.open(8, 10);
   stage.pass(9);
-  stage.lessor.follow(NO_TERM);
+  stage.lessor.setTerm(NO_TERM);
   t.equal(stage.lessor.count, 0, 'who does not lead does not count');
   stage.grant(9n, 10);
   stage.pass(60);
   t.strictSame(stage.proposed, []);
-  stage.lessor.follow(3);
+  stage.lessor.setTerm(3);
   stage.pass(9.9);
   t.strictSame(stage.proposed, []);
   stage.pass(0.1);
@@ -244,7 +244,7 @@ t.test('a new leader loads leases and sessions in slices, or on demand', async (
   for (let id = 1n; id <= 1_500n; id += 1n) stage.grant(id, 10);
   stage.grant(-1n, 10);
   for (let id = 1; id <= 1_000; id += 1) stage.open(id, 10);
-  stage.lessor.follow(1);
+  stage.lessor.setTerm(1);
   t.equal(stage.lessor.count, 1_000);
   t.equal(stage.lessor.renew(1_400n), 10);
   t.equal(stage.lessor.secondsLeft(-1n), 10);
@@ -266,7 +266,7 @@ t.test('an expiry proposed in an earlier term is proposed again in the next', as
   stage.grant(7n, 10);
   stage.pass(10);
   stage.take();
-  stage.lessor.follow(2);
+  stage.lessor.setTerm(2);
   stage.pass(10);
   t.strictSame(stage.expiring(), [7n]);
 });
@@ -355,7 +355,7 @@ t.test('a long lease is checkpointed periodically until little time remains', as
 t.test('a new leader starts a checkpointed lease with its remaining TTL', async (t) => {
   const stage = new Stage();
   stage.grant(7n, 1_000, 400);
-  stage.lessor.follow(4);
+  stage.lessor.setTerm(4);
   t.equal(stage.lessor.secondsLeft(7n), 400);
   t.ok(stage.lessor.isCheckpointed(7n));
   stage.pass(LEASE_CHECKPOINT_SECONDS);

@@ -7,8 +7,8 @@ import { RANGE_BYTES_MAX } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { readLimits } from '../../../src/commands/server/limit-flags.ts';
 import { memoryBudget } from '../../../src/memory.ts';
-import { requestRead } from '../../../src/node/clients/requests.ts';
-import { PATIENT } from '../../../src/node/requests/asker.ts';
+import { handleRead } from '../../../src/node/clients/requests.ts';
+import { NO_FLOW_CONTROL } from '../../../src/node/requests/asker.ts';
 import { LongReads } from '../../../src/node/requests/long-reads.ts';
 import type { ReadRequest } from '../../../src/node/requests/reads.ts';
 import { deleteOf, putOf, rangeOf, rangeOp, txnOf } from '../../kvstore/store-requests.ts';
@@ -35,8 +35,8 @@ t.test('with less memory, concurrent reads buffer less', async (t) => {
   const youngSteps = (gatheredBytesMax: number): number => {
     const longReads = new LongReads(gatheredBytesMax);
     let count = 0;
-    longReads.addSteps(PATIENT, 1, () => false);
-    longReads.addSteps(PATIENT, 2, () => {
+    longReads.addSteps(NO_FLOW_CONTROL, 1, () => false);
+    longReads.addSteps(NO_FLOW_CONTROL, 2, () => {
       count += 1;
       return false;
     });
@@ -56,7 +56,12 @@ t.test('a member rejects responses that its memory cannot hold, and says why', a
     new Promise<string | undefined>((resolve) => {
       const answer = () => resolve('answered');
       const refuse = (_id: number, _code: ErrorCode, detail?: string) => resolve(detail);
-      requestRead(lone.member, { ...PATIENT, answer, refuse, redirect: answer }, 1, request);
+      handleRead(
+        lone.member,
+        { ...NO_FLOW_CONTROL, respond: answer, reject: refuse, redirect: answer },
+        1,
+        request,
+      );
     });
   const message =
     /more than 16777216 bytes.* 104857600 bytes of memory; set a limit.*--memory-limit/;

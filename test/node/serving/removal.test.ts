@@ -5,7 +5,7 @@ import t from 'tap';
 import { FLUSH_BYTES } from '../../../include/kvstore.ts';
 import type { Store } from '../../../src/kvstore/store.ts';
 import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
-import { Removal } from '../../../src/node/serving/removal.ts';
+import { BackgroundRemoval } from '../../../src/node/serving/removal.ts';
 import { Throttle } from '../../../src/node/serving/throttle.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 
@@ -41,7 +41,7 @@ function createRemoval() {
       });
     },
   } as unknown as Store;
-  const removal = new Removal({
+  const removal = new BackgroundRemoval({
     store,
     clock,
     throttle: new Throttle(clock, () => 0),

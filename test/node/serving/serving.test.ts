@@ -16,7 +16,7 @@ import { EntryType } from '../../../include/node.ts';
 import { type Command, ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/clock.ts';
 import { propose } from '../../../src/node/raft/raft.ts';
-import { type Asker, PATIENT } from '../../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/requests/asker.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { LoneMember } from '../lone-member.ts';
 
@@ -266,14 +266,14 @@ t.test('a lease request is served only in the term in which it arrived', async (
   const { serving, raft } = lone.member;
   for (const request of [keepAlive(7n), timeToLive(7n)]) {
     const told: string[] = [];
-    const asker: Asker = {
-      ...PATIENT,
-      answer: () => told.push('answered'),
-      refuse: (_id, code) => told.push(`refused ${code}`),
+    const asker: Responder = {
+      ...NO_FLOW_CONTROL,
+      respond: () => told.push('answered'),
+      reject: (_id, code) => told.push(`refused ${code}`),
       redirect: () => told.push('redirected'),
     };
-    serving.answerRead({ asker, id: 1, request, term: raft.term, receivedMs: 0 });
-    serving.answerRead({ asker, id: 1, request, term: raft.term - 1, receivedMs: 0 });
+    serving.serveRead({ responder: asker, id: 1, request, term: raft.term, receivedMs: 0 });
+    serving.serveRead({ responder: asker, id: 1, request, term: raft.term - 1, receivedMs: 0 });
     t.strictSame(told, ['answered', `refused ${ErrorCode.NoLeader}`]);
   }
 });

@@ -71,7 +71,7 @@ t.test('a stall does not count against leases and sessions, but later time does'
   pass(1_500 * TTL_SECONDS);
   resume();
   await stalled;
-  while (lone.member.isLate) await nextTick();
+  while (lone.member.isWriteOverdue) await nextTick();
   await lone.write(PUT);
   t.ok(store.lease(1n));
   t.ok(store.session(session));

@@ -268,7 +268,7 @@ t.test('the read transaction ends with the last chunk, before the peer responds'
 
 t.test('a member aborts a stalled snapshot, and its file stops growing', async (t) => {
   const quotaBytes = 4_000_000;
-  const { endpoint, member } = await LoneMember.start(t, { upkeep: { quotaBytes } });
+  const { endpoint, member } = await LoneMember.start(t, { maintenance: { quotaBytes } });
   const client = clientOf(t, [endpoint]);
   const view = await member.serving.snapshots.open({ ...BACKUP_LIMITS, stallMsMax: 0 });
   const overwrite = async (): Promise<number> => {

@@ -1,18 +1,18 @@
 import t from 'tap';
 import { type HeapTimer, NO_SLOT, TimerHeap } from '../../../src/node/serving/timer-heap.ts';
-import { createRandom, drawSeed } from '../../../src/random.ts';
+import { createRandom, generateSeed } from '../../../src/random.ts';
 
 function timer(ringMs: number): HeapTimer {
-  return { ringMs, slot: NO_SLOT };
+  return { fireMs: ringMs, slot: NO_SLOT };
 }
 
 t.test('the earliest timer is first after any additions and removals', async (t) => {
-  const seed = drawSeed();
+  const seed = generateSeed();
   t.comment(`seed ${seed}`);
   const random = createRandom(seed);
   const heap = new TimerHeap<HeapTimer>();
   const twin = new Set<HeapTimer>();
-  const earliest = (): number => Math.min(...[...twin].map(({ ringMs }) => ringMs));
+  const earliest = (): number => Math.min(...[...twin].map(({ fireMs }) => fireMs));
   for (let step = 0; step < 5_000; step += 1) {
     if (twin.size === 0 || random.below(5) < 3) {
       const added = timer(random.below(200));
@@ -24,7 +24,7 @@ t.test('the earliest timer is first after any additions and removals', async (t)
       twin.delete(taken);
     }
     if (heap.count !== twin.size) t.fail(`${heap.count} timers, expected ${twin.size}`);
-    if (twin.size > 0 && heap.peek()?.ringMs !== earliest()) t.fail('not the earliest rings first');
+    if (twin.size > 0 && heap.peek()?.fireMs !== earliest()) t.fail('not the earliest rings first');
     if (twin.size > 100)
       for (const each of [...twin].slice(0, 80)) {
         heap.remove(each);

@@ -79,9 +79,9 @@ t.test('a directory stores the read lease promise until it is cleared', async (t
   const path = t.testdir();
   const promisedMs = async (change?: number): Promise<number> => {
     const directory = await open(path);
-    if (change !== undefined) directory.notePromise(change);
+    if (change !== undefined) directory.savePromise(change);
     await directory.close();
-    directory.notePromise(1); // It may be another's by now.
+    directory.savePromise(1); // It may be another's by now.
     return directory.promisedMs;
   };
   t.equal(await promisedMs(250), 0);

@@ -14,7 +14,7 @@ import {
 import { decodeConfiguration, encodeConfiguration } from '../../../src/configuration.ts';
 import { createSystemDisk } from '../../../src/node/disk/disk.ts';
 import { forceNewCluster } from '../../../src/node/start/force-new-cluster.ts';
-import { refuseSpentTerm } from '../../../src/node/start/usable-term.ts';
+import { checkTermUsable } from '../../../src/node/start/usable-term.ts';
 import type { Recovered } from '../../../src/node/wal/recover.ts';
 import { openWal, type Wal } from '../../../src/node/wal/wal.ts';
 
@@ -99,8 +99,8 @@ t.test('a member whose term is near the maximum does not start', async (t) => {
     ...recovered,
     hardState: { term, vote: 1, commit: 0 },
   });
-  t.doesNotThrow(() => refuseSpentTerm(of(TERM_USABLE_MAX), '/wal'));
-  t.throws(() => refuseSpentTerm(of(TERM_USABLE_MAX + 1), '/wal'), {
+  t.doesNotThrow(() => checkTermUsable(of(TERM_USABLE_MAX), '/wal'));
+  t.throws(() => checkTermUsable(of(TERM_USABLE_MAX + 1), '/wal'), {
     kind: FaultKind.TermSpent,
     message: /near the largest.*--force-new-cluster/,
   });

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { openDataDirectory } from '../../../src/node/start/data-directory.ts';
-import { settleIncarnation } from '../../../src/node/start/incarnation.ts';
+import { ensureIncarnation } from '../../../src/node/start/incarnation.ts';
 import { writeIncarnationFile } from '../../../src/node/start/incarnation-file.ts';
 import { createRandom } from '../../../src/random.ts';
 
@@ -16,7 +16,7 @@ async function used(t: Test) {
   const random = createRandom(1);
   const open = async (options = {}) => {
     const directory = await openDataDirectory({ path, clusterId: 1n, nodeId: 0 });
-    settleIncarnation(directory, random, options);
+    ensureIncarnation(directory, random, options);
     return directory;
   };
   const directory = await open();
@@ -59,7 +59,7 @@ t.test('the format is 3 exactly while the data holds incarnations', async (t) =>
     [false, 'format 1'],
   ] as const) {
     const directory = await open();
-    directory.noteFormat(holds);
+    directory.saveFormat(holds);
     await directory.close();
     await restart();
     t.equal(format(), expected);

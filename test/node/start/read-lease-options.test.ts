@@ -9,7 +9,7 @@ import { ManualClock } from '../../rpc/manual-clock.ts';
 function start(promisedMs: number, reads: ReadMode, heartbeatMs = 100) {
   const clock = new ManualClock();
   const noted: number[] = [];
-  const directory = { promisedMs, notePromise: (ms: number) => noted.push(ms) };
+  const directory = { promisedMs, savePromise: (ms: number) => noted.push(ms) };
   const { promiseMs, boundMs } = readLeaseOptions({ reads, heartbeatMs, clock }, directory);
   return { clock, noted, promiseMs, boundMs };
 }

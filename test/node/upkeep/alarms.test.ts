@@ -49,7 +49,7 @@ async function alarmed(lone: LoneMember, count: number): Promise<void> {
 }
 
 t.test('a store that exceeds its quota rejects puts until the alarm is disarmed', async (t) => {
-  const lone = await LoneMember.start(t, { upkeep: { quotaBytes: QUOTA_BYTES } });
+  const lone = await LoneMember.start(t, { maintenance: { quotaBytes: QUOTA_BYTES } });
   t.strictSame(await alarms(lone), []);
   for (let number = 0; number < 15; number += 1) await lone.write(put(`key-${number}`));
   await alarmed(lone, 1);

@@ -1,7 +1,7 @@
 /** Which members have diverged, given the hashes that they report. */
 
 import t from 'tap';
-import { oddMembers } from '../../../src/node/upkeep/differing-members.ts';
+import { divergedMembers } from '../../../src/node/upkeep/differing-members.ts';
 
 /** Reports by members 0, 1, …: a letter a hash, `-` none yet; a digit behind: what is compacted. */
 function judge(voterCount: number, reports: string): readonly number[] {
@@ -12,7 +12,7 @@ function judge(voterCount: number, reports: string): readonly number[] {
       return [[id, { revision: 9, compactRevision, hash: report.charCodeAt(0) }] as const];
     }),
   );
-  return oddMembers({ voters: Array.from({ length: voterCount }, (_, id) => id) }, heard);
+  return divergedMembers({ voters: Array.from({ length: voterCount }, (_, id) => id) }, heard);
 }
 
 const cases: readonly (readonly [name: string, voters: number, reports: string, odd: number[]])[] =

@@ -14,7 +14,7 @@ t.setTimeout(280_000);
  * (healing.test.ts).
  */
 const PATIENT = {
-  upkeep: { corruptCheckMs: 300 },
+  maintenance: { corruptCheckMs: 300 },
   heartbeatMs: 100,
   electionMs: 1_000,
   protocolVersion: 2,
@@ -120,7 +120,7 @@ t.test('if the only two members differ, neither serves', async (t) => {
 t.test('healthy members raise no alarm across compactions, joins and restarts', async (t) => {
   const cluster = await GrowingCluster.start(t, {
     ...PATIENT,
-    upkeep: { corruptCheckMs: 100 },
+    maintenance: { corruptCheckMs: 100 },
     logKept: { entriesMax: 5, bytesMax: 1_000 },
   });
   const client = cluster.client();

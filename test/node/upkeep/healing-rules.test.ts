@@ -5,17 +5,17 @@ import { AlarmAction, AlarmKind, type HashResult } from '../../../include/kvstor
 import { NO_LOG } from '../../../include/log.ts';
 import {
   type Configuration,
-  HEAL_AGAIN_MS,
   type NodeId,
   type PeerStatus,
   ProgressState,
+  REPAIR_RETRY_MS,
   Role,
 } from '../../../include/node.ts';
 import { FrameType, type LoggedCommand } from '../../../include/rpc.ts';
 import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
 import type { OnSnapshotDone } from '../../../src/node/peers/transport.ts';
 import { createProgress } from '../../../src/node/raft/progress.ts';
-import { Healing } from '../../../src/node/upkeep/healing.ts';
+import { Repair } from '../../../src/node/upkeep/healing.ts';
 
 const SOUND: HashResult = { revision: 9, compactRevision: 1, hash: 7 };
 const ODD: HashResult = { ...SOUND, hash: 8 };
@@ -40,7 +40,7 @@ function ward(voters: readonly NodeId[], more: Partial<Configuration> = {}) {
     ...{ id, address: '', port: 1, isOnline: !state.offline.has(id), isLearner: false },
     ...{ roundTripMicros: 1, matchIndex: 0, snapshotSentBytes: 0, snapshotSizeBytes: 0 },
   });
-  const healing = new Healing({
+  const healing = new Repair({
     raft: {
       id: 0,
       get role() {
@@ -60,7 +60,7 @@ function ward(voters: readonly NodeId[], more: Partial<Configuration> = {}) {
     },
     proposer: { propose: (command) => state.proposed.push(command) > 0 },
     check: {
-      ask: () => {
+      request: () => {
         state.asked += 1;
       },
     },
@@ -73,7 +73,7 @@ function ward(voters: readonly NodeId[], more: Partial<Configuration> = {}) {
   const hear = (index: number, reports: Readonly<Record<NodeId, HashResult>>): void => {
     const heard = new Map(Object.entries(reports).map(([id, report]) => [Number(id), report]));
     const odd = [...heard].filter(([, { hash }]) => hash === ODD.hash).map(([id]) => id);
-    healing.judge(index, heard, odd);
+    healing.evaluateHashes(index, heard, odd);
   };
   /** A check in which all agree that are not corrupt. */
   const agree = (): void => {
@@ -101,7 +101,7 @@ t.test(
     t.equal(state.sent.at(-1)?.to, 2);
     hear(20, { 0: SOUND, 1: SOUND, 2: SOUND });
     t.equal(state.proposed.length, 0, 'what it was given is not there yet');
-    pass(10 * HEAL_AGAIN_MS);
+    pass(10 * REPAIR_RETRY_MS);
     t.equal(state.sent.length, 1, 'a large snapshot takes its time');
     state.sent[0]?.done(true, 30);
     pass(1_000);
@@ -113,7 +113,7 @@ t.test(
     hear(32, { 0: SOUND, 1: SOUND, 2: SOUND });
     const body = { nodeId: 2, kind: AlarmKind.Corrupt, action: AlarmAction.Disarm };
     t.strictSame(state.proposed, [{ type: FrameType.AlarmSet, body }]);
-    t.equal(metrics.membersHealed, 1);
+    t.equal(metrics.membersRepaired, 1);
   },
 );
 
@@ -123,19 +123,19 @@ t.test('two corrupt members are repaired one after the other', async (t) => {
   pass(1_000);
   agree();
   pass(1_000);
-  pass(HEAL_AGAIN_MS);
+  pass(REPAIR_RETRY_MS);
   t.strictSame(
     state.sent.map(({ to }) => to),
     [3],
   );
   state.sent[0]?.done(true, 30);
-  pass(HEAL_AGAIN_MS);
+  pass(REPAIR_RETRY_MS);
   t.equal(state.sent.length, 1, 'it is not yet known to be sound');
   hear(31, { 0: SOUND, 1: SOUND, 2: SOUND, 3: SOUND, 4: ODD });
   state.corrupt.delete(3);
   pass(1_000);
   agree();
-  pass(HEAL_AGAIN_MS);
+  pass(REPAIR_RETRY_MS);
   t.strictSame(
     state.sent.map(({ to }) => to),
     [3, 4],
@@ -160,7 +160,7 @@ t.test('no member is repaired without a healthy online majority', async (t) => {
     for (const id of offline) state.offline.add(id);
     pass(1_000);
     agree();
-    pass(HEAL_AGAIN_MS);
+    pass(REPAIR_RETRY_MS);
     t.equal(state.sent.length, 0, name);
   }
 });
@@ -203,18 +203,18 @@ t.test(
     agree();
     pass(1_000);
     state.sent[0]?.done(false, 0);
-    pass(HEAL_AGAIN_MS - 1);
+    pass(REPAIR_RETRY_MS - 1);
     t.equal(state.sent.length, 1);
     pass(1_000);
     t.equal(state.sent.length, 2, 'did not arrive');
     state.sent[1]?.done(true, 30);
     hear(31, { 0: SOUND, 1: ODD, 2: SOUND });
-    pass(HEAL_AGAIN_MS);
+    pass(REPAIR_RETRY_MS);
     t.equal(state.sent.length, 3, 'did not help');
     state.sent[2]?.done(true, 40);
-    pass(10 * HEAL_AGAIN_MS);
+    pass(10 * REPAIR_RETRY_MS);
     t.equal(state.sent.length, 3, 'nobody has looked yet');
-    healing.peerIsBack();
+    healing.peerReconnected();
     pass(1_000);
     agree();
     pass(1_000);

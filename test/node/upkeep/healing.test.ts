@@ -17,7 +17,7 @@ async function startThree(t: Test): Promise<Watched> {
     if (/corrupt|differs/.test(event) && told.at(-1) !== event) told.push(event);
   };
   const cluster = await GrowingCluster.start(t, {
-    upkeep: { corruptCheckMs: 300 },
+    maintenance: { corruptCheckMs: 300 },
     heartbeatMs: 100,
     electionMs: 1_000,
     log: { debug: note, info: note, warn: note, error: note },
@@ -77,7 +77,7 @@ for (const who of ['follower', 'leader'] as const) {
     t.equal(new Set(hashes).size, 1);
     const metrics = [...cluster.nodes.values()].map(({ member }) => member.metrics);
     t.equal(
-      metrics.reduce((sum, { membersHealed }) => sum + membersHealed, 0),
+      metrics.reduce((sum, { membersRepaired }) => sum + membersRepaired, 0),
       1,
     );
     t.strictSame(

@@ -3,8 +3,8 @@
 import t from 'tap';
 import { type Alarm, AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { requestWrite } from '../../../src/node/clients/requests.ts';
-import { PATIENT } from '../../../src/node/requests/asker.ts';
+import { handleWrite } from '../../../src/node/clients/requests.ts';
+import { NO_FLOW_CONTROL } from '../../../src/node/requests/asker.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { nextTick } from '../../cluster/processes.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
@@ -19,7 +19,7 @@ t.test('a follower over its quota stops growth on the whole cluster', async (t) 
   await client.put('before', '1');
   await cluster.addVoter(client);
   await cluster.stopNode(1);
-  await cluster.startNode(1, { upkeep: { quotaBytes: 1 } });
+  await cluster.startNode(1, { maintenance: { quotaBytes: 1 } });
   while ((await client.alarms()).alarms.length === 0) await nextTick();
   t.strictSame((await client.alarms()).alarms, NODE_ONE_FULL);
   const alarmIndex = cluster.nodes.get(0)!.member.store.applied().index;
@@ -107,7 +107,7 @@ async function raise(cluster: GrowingCluster, alarm: Alarm): Promise<void> {
   const { member } = cluster.nodes.get(await cluster.leader())!;
   await new Promise<void>((resolve, reject) => {
     const answer = (): void => resolve();
-    const asker = { ...PATIENT, answer, refuse: reject, redirect: reject };
-    requestWrite(member, asker, 1, encodeCommand(command), command);
+    const asker = { ...NO_FLOW_CONTROL, respond: answer, reject, redirect: reject };
+    handleWrite(member, asker, 1, encodeCommand(command), command);
   });
 }

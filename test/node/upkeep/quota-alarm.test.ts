@@ -24,7 +24,7 @@ function start() {
     store: {
       alarms: () => state.alarms,
       size: () => ({ dbSizeBytes: 1_000, dbSizeInUseBytes: state.inUseBytes }),
-      damage: () => undefined,
+      corruption: () => undefined,
       isHalted: () => false,
       applied: () => ({ index: state.applied }) as never,
       durableApplied: () => state.durable,

@@ -1,13 +1,13 @@
 /** The store scrub: its rate, its schedule, and what stops it. */
 
 import t from 'tap';
-import { SCRUB_BEGIN, StoreDamage } from '../../../include/kvstore.ts';
+import { SCRUB_BEGIN, StoreCorruption } from '../../../include/kvstore.ts';
 import { NO_LOG } from '../../../include/log.ts';
 import {
   SCRUB_BYTES_PER_SECOND,
   SCRUB_FIRST_MS,
   SCRUB_STEP_BYTES_MAX,
-  STORE_PROVEN_MS,
+  STORE_CONFIRM_MS,
 } from '../../../include/node.ts';
 import { Scrub } from '../../../src/node/upkeep/scrub.ts';
 
@@ -16,11 +16,16 @@ const TICK_MS = 20;
 
 /** A store of so many pages, the last of which may be damaged. */
 function createStore(pages: number, isDamaged = false) {
-  const found = new StoreDamage('store', 'a page');
-  const state = { page: 0, reads: 0, confirmed: 0, damage: undefined as StoreDamage | undefined };
+  const found = new StoreCorruption('store', 'a page');
+  const state = {
+    page: 0,
+    reads: 0,
+    confirmed: 0,
+    damage: undefined as StoreCorruption | undefined,
+  };
   return {
     state,
-    damage: () => state.damage,
+    corruption: () => state.damage,
     confirm: async () => {
       state.confirmed += 1;
     },
@@ -98,8 +103,8 @@ t.test('an interval of 0 disables scrubs; otherwise the first starts early', asy
 t.test('a store is confirmed once, after STORE_PROVEN_MS', async (t) => {
   const store = createStore(10);
   const { run } = createScrub(store, 0);
-  run(STORE_PROVEN_MS - TICK_MS);
+  run(STORE_CONFIRM_MS - TICK_MS);
   t.equal(store.state.confirmed, 0);
-  run(STORE_PROVEN_MS);
+  run(STORE_CONFIRM_MS);
   t.equal(store.state.confirmed, 1);
 });

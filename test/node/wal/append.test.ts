@@ -198,7 +198,7 @@ t.test('using a closed log fails an assertion', async (t) => {
   });
   t.throws(() => log.wal.append(undefined, entries(1, 1), true), /closed log/);
   t.throws(() => log.wal.saveSnapshot(INITIAL), /closed log/);
-  t.throws(() => log.wal.cutBefore(INITIAL), /closed log/);
+  t.throws(() => log.wal.markCompacted(INITIAL), /closed log/);
   t.throws(() => log.wal.close(() => {}), /closed once/);
   disk.finishAll();
   t.equal(closed, 1);

@@ -2,10 +2,10 @@
 
 import { type Entry, WAL_BLOCK_BYTES, WAL_EXTEND_BYTES } from '../../../include/node.ts';
 import type { Disk } from '../../../src/node/disk/disk.ts';
-import { type Group, sealGroup } from '../../../src/node/wal/group.ts';
+import { finalizeGroup, type Group } from '../../../src/node/wal/group.ts';
 import { readGroups } from '../../../src/node/wal/read-segment.ts';
 import { type Recovered, recoverLog } from '../../../src/node/wal/recover.ts';
-import { decodeSegmentHead } from '../../../src/node/wal/segment-head.ts';
+import { decodeSegmentHeader } from '../../../src/node/wal/segment-head.ts';
 import type { FaultDisk } from '../../fault-disk.ts';
 import {
   createDisk,
@@ -47,7 +47,7 @@ export function build(): { files: File[]; all: Entry[]; disk: FaultDisk } {
 
 export function examine(disk: FaultDisk, path: string): File {
   const bytes = disk.contentOf(path);
-  const head = decodeSegmentHead(bytes, path, path.slice(DIRECTORY.length + 1), OWNER);
+  const head = decodeSegmentHeader(bytes, path, path.slice(DIRECTORY.length + 1), OWNER);
   const groups: { offset: number; end: number }[] = [];
   const extent = readGroups(bytes, head, path, (_header, payload, offset) => {
     groups.push({ offset, end: offset + 64 + payload.length });
@@ -117,7 +117,7 @@ export function addGroup(disk: FaultDisk, file: File, group: Group, skip = 0): v
     salt: file.salt,
     allocatedBytes: WAL_EXTEND_BYTES,
   };
-  const bytes = Buffer.concat(sealGroup(group, place));
+  const bytes = Buffer.concat(finalizeGroup(group, place));
   const content = disk.contentOf(file.path);
   const grown = Buffer.alloc(Math.max(content.length, offset + bytes.length));
   content.copy(grown);

@@ -48,7 +48,7 @@ function step(run: Run, random: Random): void {
   if (choice === 0 && twin.entries.length > 0) {
     const cut = twin.entries[random.below(twin.entries.length)]!;
     const base = { ...twin.base, index: cut.index, term: cut.term };
-    ticket = wal.cutBefore(base);
+    ticket = wal.markCompacted(base);
     next = twinCut(twin, base);
   } else if (choice === 1) {
     const base = { ...twin.base, index: last + random.below(5), term: twin.hardState.term };

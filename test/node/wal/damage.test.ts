@@ -146,13 +146,13 @@ t.test(
     const wrongs: readonly (readonly [string, (group: Group) => void])[] = [
       ['a gap', (group) => addEntry(group, entries(18, 1)[0]!)],
       ['an entry below the marker', (group) => addEntry(group, entries(0, 1)[0]!)],
-      ['a cut beyond the log', (group) => addMarker(group, MarkerKind.Cut, meta(17))],
-      ['a cut of another term', (group) => addMarker(group, MarkerKind.Cut, meta(3, 2))],
+      ['a cut beyond the log', (group) => addMarker(group, MarkerKind.Compaction, meta(17))],
+      ['a cut of another term', (group) => addMarker(group, MarkerKind.Compaction, meta(3, 2))],
       [
         'a marker below the newest',
         (group) => {
-          addMarker(group, MarkerKind.Cut, meta(5));
-          addMarker(group, MarkerKind.Anew, meta(4));
+          addMarker(group, MarkerKind.Compaction, meta(5));
+          addMarker(group, MarkerKind.Snapshot, meta(4));
         },
       ],
     ];

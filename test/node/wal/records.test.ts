@@ -6,7 +6,7 @@ import {
   type SnapshotMeta,
   WAL_CONFIGURATION_MEMBERS_MAX,
 } from '../../../include/node.ts';
-import { addEntry, addMarker, createGroup, sealGroup } from '../../../src/node/wal/group.ts';
+import { addEntry, addMarker, createGroup, finalizeGroup } from '../../../src/node/wal/group.ts';
 import { GROUP_HEADER_BYTES } from '../../../src/node/wal/group-header.ts';
 import { decodeRecords, encodeMarker, MarkerKind } from '../../../src/node/wal/records.ts';
 import { createRandom } from '../../../src/random.ts';
@@ -26,12 +26,12 @@ function payloadOf(): { payload: Buffer; ends: number[] } {
   const ends: number[] = [];
   addEntry(group, ENTRY);
   ends.push(group.payloadBytes);
-  addMarker(group, MarkerKind.Anew, META);
+  addMarker(group, MarkerKind.Snapshot, META);
   ends.push(group.payloadBytes);
   addEntry(group, ENTRY);
   ends.push(group.payloadBytes);
   const place = { group: 1, flags: 0, hardState: hardState(1), offset: 0, salt: 1 };
-  const bytes = Buffer.concat(sealGroup(group, { ...place, allocatedBytes: 4096 }));
+  const bytes = Buffer.concat(finalizeGroup(group, { ...place, allocatedBytes: 4096 }));
   return { payload: bytes.subarray(GROUP_HEADER_BYTES, GROUP_HEADER_BYTES + ends[2]!), ends };
 }
 
@@ -54,7 +54,7 @@ function decode(payload: Buffer) {
 t.test('entries and markers round-trip with counters above 32 bits', async (t) => {
   const { payload } = payloadOf();
   t.strictSame(decode(payload), {
-    found: [ENTRY, [MarkerKind.Anew, META], ENTRY],
+    found: [ENTRY, [MarkerKind.Snapshot, META], ENTRY],
     fault: undefined,
   });
 });
@@ -100,10 +100,10 @@ t.test('a marker holds members up to the limit and no more', async (t) => {
     configuration: { voters: ids(count), outgoing: [], learners: [] },
   });
   const most = meta(WAL_CONFIGURATION_MEMBERS_MAX);
-  const bytes = encodeMarker(MarkerKind.Cut, most);
-  t.strictSame(decode(bytes), { found: [[MarkerKind.Cut, most]], fault: undefined });
+  const bytes = encodeMarker(MarkerKind.Compaction, most);
+  t.strictSame(decode(bytes), { found: [[MarkerKind.Compaction, most]], fault: undefined });
   const beyond = meta(WAL_CONFIGURATION_MEMBERS_MAX + 1);
-  t.throws(() => encodeMarker(MarkerKind.Cut, beyond), /a configuration has its limit/);
+  t.throws(() => encodeMarker(MarkerKind.Compaction, beyond), /a configuration has its limit/);
   bytes.writeUInt32BE(WAL_CONFIGURATION_MEMBERS_MAX + 1, 21);
   t.match(decode(bytes).fault, { offset: 0, why: /kind 65/ });
   bytes.writeUInt32BE(WAL_CONFIGURATION_MEMBERS_MAX, 21);

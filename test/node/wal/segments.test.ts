@@ -40,7 +40,7 @@ t.test('a segment name holds its sequence number and first index', async (t) => 
 t.test('compaction deletes obsolete segments but never the current one', async (t) => {
   const { disk, log } = grow();
   const before = log.wal.segmentCount;
-  const ticket = log.wal.cutBefore(meta(20));
+  const ticket = log.wal.markCompacted(meta(20));
   t.equal(log.wal.segmentCount, before, 'not before the marker is synced');
   disk.finishAll();
   t.equal(log.synced.at(-1), ticket);
@@ -49,7 +49,7 @@ t.test('compaction deletes obsolete segments but never the current one', async (
   t.strictSame(again.recovered.snapshot, meta(20));
   t.strictSame(show(again.recovered.entries), show(entries(21, 20, 1, 2000)));
 
-  again.wal.cutBefore(meta(40));
+  again.wal.markCompacted(meta(40));
   disk.finishAll();
   t.equal(again.wal.segmentCount, 1);
   again = reopen(disk, again, SMALL);
@@ -62,25 +62,25 @@ t.test('compaction deletes obsolete segments but never the current one', async (
 
 t.test('repeating a compaction is confirmed and changes nothing', async (t) => {
   const { disk, log } = grow();
-  log.wal.cutBefore(meta(20));
-  const ticket = log.wal.cutBefore(meta(20));
+  log.wal.markCompacted(meta(20));
+  const ticket = log.wal.markCompacted(meta(20));
   disk.finishAll();
   t.equal(log.synced.at(-1), ticket);
-  t.throws(() => log.wal.cutBefore(meta(19)), /markers never go back/);
-  t.throws(() => log.wal.cutBefore(meta(41)), /a cut leaves no gap/);
+  t.throws(() => log.wal.markCompacted(meta(19)), /markers never go back/);
+  t.throws(() => log.wal.markCompacted(meta(41)), /a cut leaves no gap/);
 });
 
 t.test('hard state and marker outlive the segments that first held them', async (t) => {
   const disk = createDisk();
   const log = openLog(disk, SMALL);
   log.wal.append(hardState(9, 0, 1), entries(1, 1, 9), true);
-  log.wal.cutBefore(meta(1, 9));
+  log.wal.markCompacted(meta(1, 9));
   disk.finishAll();
   for (let index = 2; index <= 40; index += 1) {
     log.wal.append(undefined, entries(index, 1, 9, 9000), true);
     disk.finishAll();
   }
-  log.wal.cutBefore(meta(30, 9));
+  log.wal.markCompacted(meta(30, 9));
   disk.finishAll();
   t.notOk(disk.paths().includes(join(DIRECTORY, '0000000000000001-0000000000000001.wal')));
   const { recovered } = reopen(disk, log, SMALL);
@@ -121,7 +121,7 @@ t.test('overwriting an old suffix keeps the segments before it', async (t) => {
   const again = reopen(disk, log, SMALL);
   const expected = [...entries(1, 14, 1, 2000), ...entries(15, 10, 2, 2000)];
   t.strictSame(show(again.recovered.entries), show(expected));
-  again.wal.cutBefore(meta(14));
+  again.wal.markCompacted(meta(14));
   disk.finishAll();
   const { recovered } = reopen(disk, again, SMALL);
   t.strictSame(show(recovered.entries), show(entries(15, 10, 2, 2000)));
@@ -129,7 +129,7 @@ t.test('overwriting an old suffix keeps the segments before it', async (t) => {
 
 t.test('obsolete segments left by a crash are deleted at start-up', async (t) => {
   const { disk, log } = grow();
-  log.wal.cutBefore(meta(40));
+  log.wal.markCompacted(meta(40));
   disk.finishOne();
   disk.crashProcess();
   const again = openLog(disk, SMALL);
@@ -141,7 +141,7 @@ t.test('obsolete segments left by a crash are deleted at start-up', async (t) =>
 t.test('closing waits for a segment deletion in progress', async (t) => {
   const { disk, log } = grow();
   let isClosed = false;
-  log.wal.cutBefore(meta(40));
+  log.wal.markCompacted(meta(40));
   disk.finishOne();
   log.wal.close(() => {
     isClosed = true;
@@ -162,7 +162,7 @@ t.test('a temporary segment left by a crash is deleted at start-up', async (t) =
 
 t.test('a failed removal is fatal', async (t) => {
   const { disk, log } = grow();
-  log.wal.cutBefore(meta(40));
+  log.wal.markCompacted(meta(40));
   disk.failAfter(0);
   disk.finishAll();
   t.match(log.faults, [{ kind: FaultKind.DiskFailed }]);
@@ -183,7 +183,7 @@ t.test('a marker can be added when the current group or chunk is full', async (t
         list.map((entry, slot) => ({ ...entry, index: index + slot })),
         true,
       );
-      log.wal.cutBefore({ ...large, index });
+      log.wal.markCompacted({ ...large, index });
     }
     disk.finishAll();
     t.equal(log.wal.baseIndex, reopen(disk, log).recovered.snapshot.index);

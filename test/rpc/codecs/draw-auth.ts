@@ -2,9 +2,9 @@
 
 import {
   AuthAction,
-  type AuthAnswer,
   type AuthQuery,
-  type AuthQuestion,
+  type AuthQueryKind,
+  type AuthQueryResult,
   type AuthRequest,
   CLUSTER,
   type Permission,
@@ -14,11 +14,11 @@ import {
 import {
   type AsCommand,
   type AsRequest,
+  type ForwardedPrincipal,
   FrameType,
   LoginMethod,
   type LoginRequest,
   type LoginResult,
-  type SpokenFor,
 } from '../../../include/rpc.ts';
 import type { Random } from '../../../src/random.ts';
 import { drawBytes, drawCounter, drawFlag, drawMany, drawText } from '../draw.ts';
@@ -70,11 +70,11 @@ export function drawAuth(random: Random): AuthRequest {
 export const drawTokenUses = (random: Random) => ({ digests: drawMany(random, drawDigest) });
 
 export const drawAuthQuery = (random: Random): AuthQuery => ({
-  question: (1 + random.below(5)) as AuthQuestion,
+  question: (1 + random.below(5)) as AuthQueryKind,
   name: drawText(random),
 });
 
-export const drawAuthAnswer = (random: Random): AuthAnswer => ({
+export const drawAuthAnswer = (random: Random): AuthQueryResult => ({
   status: { isEnabled: drawFlag(random), revision: drawCounter(random) },
   names: drawMany(random, drawText),
   permissions: drawMany(random, drawPermission),
@@ -110,8 +110,8 @@ const drawIdentity = (random: Random) => ({
   isVouchedFor: drawFlag(random),
 });
 
-function drawSpokenFor(random: Random): SpokenFor {
-  const drawn: SpokenFor[] = [CLUSTER, drawIdentity(random), { token: drawText(random) }];
+function drawSpokenFor(random: Random): ForwardedPrincipal {
+  const drawn: ForwardedPrincipal[] = [CLUSTER, drawIdentity(random), { token: drawText(random) }];
   return drawn[random.below(drawn.length)]!;
 }
 
@@ -132,6 +132,6 @@ export function drawAsRequest(random: Random): AsRequest {
 /** An entry that says who asked. */
 export const drawAsCommand = (random: Random): AsCommand => ({
   type: FrameType.As,
-  asker: drawFlag(random) ? CLUSTER : drawIdentity(random),
+  responder: drawFlag(random) ? CLUSTER : drawIdentity(random),
   command: drawFlag(random) ? drawCommand(random) : drawOnce(random),
 });

@@ -4,12 +4,12 @@ import {
   V2_ACTIONS,
   V2_TTL_SECONDS_MAX,
   V2_WAIT_EVENTS_MAX,
-  type V2Answer,
   V2ErrorCode,
   type V2Event,
   type V2Method,
   type V2Node,
   type V2ReadRequest,
+  type V2Response,
   type V2Time,
   type V2WriteRequest,
 } from '../../../include/kvstore.ts';
@@ -76,7 +76,7 @@ export const drawV2Event = (random: Random): V2Event => ({
   isRefresh: drawFlag(random),
 });
 
-export function drawV2Answer(random: Random): V2Answer {
+export function drawV2Answer(random: Random): V2Response {
   const codes = Object.values(V2ErrorCode);
   const refusal = { errorCode: codes[random.below(codes.length)]!, cause: drawText(random) };
   return {

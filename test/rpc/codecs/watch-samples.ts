@@ -1,7 +1,7 @@
 /** Samples of the frames that deliver watch events and v2 wait results. */
 
 import { FrameType } from '../../../include/rpc.ts';
-import { decodeV2Told, writeV2Told } from '../../../src/rpc/codecs/v2.ts';
+import { decodeV2WaitResult, writeV2WaitResult } from '../../../src/rpc/codecs/v2.ts';
 import {
   decodeWatchAgain,
   decodeWatchCancelled,
@@ -57,8 +57,8 @@ export const WATCH_SAMPLES: readonly Sample<unknown>[] = [
     name: 'V2_TOLD',
     type: FrameType.V2Told,
     draw: drawV2Answer,
-    write: writeV2Told,
-    decode: decodeV2Told,
+    write: writeV2WaitResult,
+    decode: decodeV2WaitResult,
     isCutRefused: true,
   }),
 ];

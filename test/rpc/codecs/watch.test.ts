@@ -7,7 +7,7 @@ import {
   decodeWatchAgain,
   decodeWatchCancelled,
   decodeWatchEvents,
-  tellWatch,
+  sendWatchBatch,
   writeWatchCancelled,
   writeWatchEvents,
   writeWatchNote,
@@ -58,7 +58,7 @@ t.test('a batch is sent once per connection, then repeated by WATCH_AGAIN', asyn
     const slot = random.below(3);
     // Mostly the same one many times in a row, as a cohort of watches is told.
     const batch = batches[Math.floor(turn / 20) % 3]!;
-    numbers[slot] = tellWatch(writers[slot]!, turn + 1, batch, numbers[slot]!);
+    numbers[slot] = sendWatchBatch(writers[slot]!, turn + 1, batch, numbers[slot]!);
     told[slot]!.push(batch);
   }
   for (const [slot, writer] of writers.entries()) {
@@ -85,7 +85,7 @@ t.test('watch notifications do not count as responses', async (t) => {
   writeWatchEvents(writer, 1, drawBatch(random));
   writeWatchNote(writer, 1, 7);
   writeWatchCancelled(writer, 1, { code: ErrorCode.Compacted, compactRevision: 7 });
-  t.equal(writer.answerCount, 0);
+  t.equal(writer.responseCount, 0);
 });
 
 t.test('a watch id must be an integer from 1 that fits a frame id', async (t) => {

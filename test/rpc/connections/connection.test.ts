@@ -322,7 +322,7 @@ t.test('a closed connection calls onClose once and ignores writes', async (t) =>
   connection.close();
   answer(connection, 1, 1_000_000);
   connection.flush();
-  connection.refuse(new KvorumError(ErrorCode.Stopped));
+  connection.reject(new KvorumError(ErrorCode.Stopped));
   connection.tick();
   await client.closed;
   t.equal(reported, 1);
@@ -334,10 +334,10 @@ t.test('a rejected connection is destroyed after CLOSE_LINGER_MS at most', async
   const { connection, client, clock } = await pair(t);
   client.socket.pause();
   const gone = new Promise<void>((resolve) => {
-    connection.onGone = () => resolve();
+    connection.onSocketClosed = () => resolve();
   });
   answer(connection, 1, 50_000_000);
-  connection.refuse(new KvorumError(ErrorCode.Stopped));
+  connection.reject(new KvorumError(ErrorCode.Stopped));
   t.equal(connection.isClosed, true);
   clock.advance(CLOSE_LINGER_MS);
   await gone;

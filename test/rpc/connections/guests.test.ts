@@ -9,7 +9,7 @@ import { dial, openTcp } from '../../../src/rpc/connections/dial.ts';
 import { NODE_LIMITS } from '../../../src/rpc/connections/limits.ts';
 import { createMemoryPair } from '../../../src/rpc/connections/memory-pair.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
-import { openPeerWay, openPortTls } from '../../../src/tls/member-tls.ts';
+import { openPeerDialer, openPortTls } from '../../../src/tls/member-tls.ts';
 import { createAuthority } from '../../tls/authority.ts';
 import { KeptLog, openWay, Today } from '../../tls/port.ts';
 import { CLUSTER_ID, startServer } from '../test-server.ts';
@@ -59,9 +59,9 @@ const ways = {
   nobody: openWay(trust, {}).open,
   alice: openWay({ ...trust, ...alice }, {}).open,
   /** A client's certificate, shown as peers show theirs. */
-  bold: openPeerWay({ peer: { ...peer, ...alice } }, openTcp, machine)!.open,
-  peer: openPeerWay({ peer }, openTcp, machine)!.open,
-  elsewhere: openPeerWay({ peer: { ...peer, ...elsewhere } }, openTcp, machine)!.open,
+  bold: openPeerDialer({ peer: { ...peer, ...alice } }, openTcp, machine)!.open,
+  peer: openPeerDialer({ peer }, openTcp, machine)!.open,
+  elsewhere: openPeerDialer({ peer: { ...peer, ...elsewhere } }, openTcp, machine)!.open,
 };
 
 const [TLS, REFUSED, WELCOME] = ['TlsExpected', 'CertificateRefused', 'welcome'];

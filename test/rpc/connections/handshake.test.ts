@@ -1,7 +1,7 @@
 import t from 'tap';
 import { NO_NODE } from '../../../include/node.ts';
 import { ConnectionRole, ErrorCode, type Hello, PROTOCOL_VERSION } from '../../../include/rpc.ts';
-import { checkAnswer, checkCaller } from '../../../src/rpc/connections/handshake.ts';
+import { checkHelloResponse, checkIncomingHello } from '../../../src/rpc/connections/handshake.ts';
 
 const CLUSTER = 0xfeed_0000_0000_0001n;
 const SELF = 1;
@@ -39,7 +39,7 @@ const callers: readonly (readonly [string, Hello, ErrorCode | undefined])[] = [
 ];
 for (const [name, hello, code] of callers) {
   t.test(`${name} is ${code === undefined ? 'accepted' : 'rejected'}`, async (t) => {
-    const check = (): void => checkCaller(hello, CLUSTER, SELF, (id) => id === 9);
+    const check = (): void => checkIncomingHello(hello, CLUSTER, SELF, (id) => id === 9);
     if (code === undefined) t.doesNotThrow(check);
     else t.throws(check, { code });
   });
@@ -47,7 +47,7 @@ for (const [name, hello, code] of callers) {
 
 t.test('a HELLO from a member below the cluster version is rejected', async (t) => {
   const check = (versionMin: number) => (): void =>
-    checkAnswer(peer, answer, 'there:1', versionMin);
+    checkHelloResponse(peer, answer, 'there:1', versionMin);
   t.doesNotThrow(check(answer.version));
   t.throws(check(answer.version + 1), { code: ErrorCode.VersionMismatch });
 });
@@ -64,7 +64,7 @@ const answers: readonly (readonly [string, Hello, Hello, ErrorCode | undefined])
 ];
 for (const [name, said, heard, code] of answers) {
   t.test(`a HELLO from ${name} is ${code === undefined ? 'accepted' : 'rejected'}`, async (t) => {
-    const check = (): void => checkAnswer(said, heard, 'there:1');
+    const check = (): void => checkHelloResponse(said, heard, 'there:1');
     if (code === undefined) t.doesNotThrow(check);
     else t.throws(check, { code });
   });

@@ -71,7 +71,7 @@ t.test('frames written during encoding precede the reply, and later ones follow'
   writeStatus(writer, 3);
   const ids = framesOf(takeBytes(writer)).map(({ id }) => id);
   t.strictSame(ids, [1, 2, 5, 3]);
-  t.equal(writer.answerCount, 1);
+  t.equal(writer.responseCount, 1);
 });
 
 t.test('a reply is queued for sending only when it is complete', async (t) => {

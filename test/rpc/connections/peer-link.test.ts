@@ -59,7 +59,7 @@ function createLink(t: Test, port: number, options: Partial<PeerLinkOptions> = {
     flushQueue: new FlushQueue(clock),
     log: createTestLog(lines, signal),
     onMessage: () => {},
-    onRefused: () => {},
+    onRejected: () => {},
     onOnline: () => {
       transitions.push('online');
       signal.fire();

@@ -11,8 +11,8 @@ import {
   HELLO_TIMEOUT_MS,
   type Hello,
   KvorumError,
-  NEWCOMER_CONNECTIONS_MAX,
   PEER_SILENCE_MAX_MS,
+  UNKNOWN_PEER_CONNECTIONS_MAX,
 } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/random.ts';
 import {
@@ -23,7 +23,7 @@ import {
 } from '../../../src/rpc/codecs/connection.ts';
 import { decodeMessage, writeMessage } from '../../../src/rpc/codecs/raft.ts';
 import { CONNECTION_TICK_MS } from '../../../src/rpc/connections/limits.ts';
-import { REFUSALS_LOG_MS } from '../../../src/rpc/connections/refusals.ts';
+import { REJECTIONS_LOG_MS } from '../../../src/rpc/connections/refusals.ts';
 import { listen } from '../../../src/rpc/connections/server.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
 import { drawMessage } from '../draw.ts';
@@ -179,7 +179,7 @@ t.test('rejections are logged once per cause and period, with their count', asyn
   for (let count = 0; count < 4; count += 1) await refuse();
   await signal.until(() => lines.length > 0);
   t.equal(lines.length, 1);
-  clock.advance(REFUSALS_LOG_MS);
+  clock.advance(REJECTIONS_LOG_MS);
   await refuse();
   await signal.until(() => lines.length > 1);
   t.match(lines[1]?.fields, { cause: 'FrameTooLong', count: 4 });
@@ -204,8 +204,8 @@ t.test('a message can be sent over the connection that the peer opened', async (
   const { port, server } = await startServer(t);
   const peer = await RawClient.greet(port, PEER_HELLO);
   const answer = { ...drawMessage(createRandom(1), MessageType.AppendReply), from: 1, to: 2 };
-  server.answerPeer(answer);
-  server.answerPeer({ ...answer, to: 3 }); // To one that is not there: dropped.
+  server.sendOnInboundLink(answer);
+  server.sendOnInboundLink({ ...answer, to: 3 }); // To one that is not there: dropped.
   await peer.heard(2);
   const { type, body } = peer.frames[1]!;
   t.strictSame(decodeMessage(type, body, 0, body.length), answer);
@@ -298,7 +298,7 @@ t.test('a PONG from a peer is not delivered as a message', async (t) => {
 t.test('non-member peers are limited, and do not lock out members', async (t) => {
   const { port } = await startServer(t);
   const newcomers = await Promise.all(
-    Array.from({ length: NEWCOMER_CONNECTIONS_MAX }, (_, slot) => {
+    Array.from({ length: UNKNOWN_PEER_CONNECTIONS_MAX }, (_, slot) => {
       const role = slot % 2 === 0 ? ConnectionRole.Peer : ConnectionRole.Snapshot;
       return RawClient.greet(port, { ...PEER_HELLO, role, nodeId: 100 + slot });
     }),

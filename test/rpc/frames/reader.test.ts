@@ -91,7 +91,7 @@ t.test('a frame is preallocated only up to the trusted length', async (t) => {
       frame.writeUInt32BE(length);
       const frames: Buffer[] = [];
       const reader = new FrameReader(length, (_type, _flags, _id, buffer) => frames.push(buffer));
-      reader.believedBytes = believedBytes;
+      reader.preallocatedBytes = believedBytes;
       reader.read(frame.subarray(0, firstBytes));
       reader.read(frame.subarray(firstBytes, 20));
       t.equal(reader.heldBytes, Math.min(frame.length, believedBytes));

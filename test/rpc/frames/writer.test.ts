@@ -123,7 +123,7 @@ t.test('a taken segment is not reused until it is returned to the pool', async (
   const next = writer.take()!;
   t.not(next, inFlight);
   t.strictSame(inFlight.bytes.subarray(0, inFlight.usedBytes), bytes.subarray(0, 19));
-  pool.give(inFlight);
+  pool.release(inFlight);
   writeBody(writer, Buffer.from('third'));
   t.equal(writer.take(), inFlight, 'a free segment is used again');
 });
@@ -148,7 +148,7 @@ t.test('only REPLY, ERROR and REDIRECT frames count as responses', async (t) => 
     writer.begin(type, 1);
     writer.end();
   }
-  t.equal(writer.answerCount, 3);
+  t.equal(writer.responseCount, 3);
 });
 
 t.test('a closed writer drops new frames and keeps earlier ones', async (t) => {

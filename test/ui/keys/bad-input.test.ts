@@ -4,7 +4,7 @@ import t from 'tap';
 import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { needsBrowser, openBrowser, openPage } from '../../browser.ts';
 import { startGateways } from '../../conformance/servers.ts';
-import { addUser, guard, PASSWORD, revoke } from '../../node/clients/guarded.ts';
+import { addUser, enableAuth, PASSWORD, revoke } from '../../node/clients/guarded.ts';
 
 t.setTimeout(180_000);
 
@@ -75,7 +75,7 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
 
   await t.test('a user whose permission is revoked sees an error on the open key', async (t) => {
     await client.put('b', '1');
-    const root = await guard(t, cluster.endpoints);
+    const root = await enableAuth(t, cluster.endpoints);
     await addUser(root, 'ann', 'a', 'c');
     const page = await openPage(t, browser, address);
     await page.getByLabel('User').fill('ann');

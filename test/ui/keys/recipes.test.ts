@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import type { Pair } from '../../../src/ui/ask.ts';
-import { whenMade } from '../../../src/ui/keys/history.ts';
+import { describeRevisionTime } from '../../../src/ui/keys/history.ts';
 import { findContended, recipeOf } from '../../../src/ui/keys/recipes.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -43,8 +43,8 @@ t.test('locks and elections are found through the keys attached to leases', asyn
 t.test('the time of a revision is bounded by the two samples around it', async (t) => {
   const at = (seconds: number): string => new Date(seconds * 1_000).toLocaleTimeString('en-GB');
   const past = [10, 20, 30].map((atSeconds) => ({ atSeconds, revision: atSeconds * 10 }));
-  t.equal(whenMade(250, past), `${at(20)} to ${at(30)}`);
-  t.equal(whenMade(100, past), `before ${at(10)}`);
-  t.equal(whenMade(301, past), `after ${at(30)}`);
-  t.equal(whenMade(1, []), '');
+  t.equal(describeRevisionTime(250, past), `${at(20)} to ${at(30)}`);
+  t.equal(describeRevisionTime(100, past), `before ${at(10)}`);
+  t.equal(describeRevisionTime(301, past), `after ${at(30)}`);
+  t.equal(describeRevisionTime(1, []), '');
 });

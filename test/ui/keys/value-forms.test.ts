@@ -1,8 +1,8 @@
 /** The display formats of a value, and diffs between values. */
 
 import t from 'tap';
-import { difference } from '../../../src/ui/keys/difference.ts';
-import { formsOf, linesOf } from '../../../src/ui/keys/value-forms.ts';
+import { diffLines } from '../../../src/ui/keys/difference.ts';
+import { formatsOf, linesOf } from '../../../src/ui/keys/value-forms.ts';
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 
@@ -46,7 +46,7 @@ fields by number:
     "4": 30`;
 
 t.test('a Kubernetes object shows its metadata by name and other fields by number', async (t) => {
-  const [first] = formsOf(pod);
+  const [first] = formatsOf(pod);
   t.equal(first?.name, 'Kubernetes');
   t.equal(first?.read(), POD);
 });
@@ -60,7 +60,7 @@ const NAMESPACE =
   'fX1CABIMCgprdWJlcm5ldGVzGggKBkFjdGl2ZRoAIgA=';
 
 t.test('an object stored by a real kube-apiserver is decoded', async (t) => {
-  const yaml = formsOf(Buffer.from(NAMESPACE, 'base64'))[0]?.read() ?? '';
+  const yaml = formatsOf(Buffer.from(NAMESPACE, 'base64'))[0]?.read() ?? '';
   const expected = [
     ...['apiVersion: v1', 'kind: Namespace', 'metadata:', '  name: default'],
     '    kubernetes.io/metadata.name: default',
@@ -84,7 +84,7 @@ const cases: readonly (readonly [string, Uint8Array, string])[] = [
 for (const [name, bytes, forms] of cases) {
   t.test(`${name} is offered in the formats ${forms}`, async (t) => {
     t.equal(
-      formsOf(bytes)
+      formatsOf(bytes)
         .map((form) => form.name)
         .join(' '),
       forms,
@@ -99,7 +99,7 @@ t.test('the hex dump of a large value is truncated', async (t) => {
 });
 
 const show = (before: string, after: string): string =>
-  difference(before, after)
+  diffLines(before, after)
     .map(({ sign, text }) => sign + text)
     .join('|');
 
@@ -114,7 +114,7 @@ t.test('two values are diffed line by line', async (t) => {
 
 t.test('a diff that is too expensive treats all lines as changed', async (t) => {
   const lines = (name: string): string => `${`${name}\nsame\n`.repeat(1_000)}${name}`;
-  const shown = difference(lines('a'), lines('b'));
+  const shown = diffLines(lines('a'), lines('b'));
   t.equal(shown.length, 201);
   t.strictSame(shown.at(-1), { sign: '…', text: '3802 lines' });
 });

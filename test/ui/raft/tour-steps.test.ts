@@ -43,29 +43,29 @@ t.test('the partition step isolates the leader in a minority and writes to it', 
 });
 
 t.test('the partition step completes with a new leader and wow uncommitted', async (t) => {
-  const { hasHappened } = step('The cluster is torn in two');
+  const { isComplete } = step('The cluster is torn in two');
   const alone = member(1, 'leader', 1, '1:a | 1:wow');
   const others = [member(0, 'leader', 2, '1:a 2:(leader) |'), member(2, 'follower', 2, '1:a |')];
-  t.notOk(hasHappened(view(alone, calm.members[0]!, calm.members[2]!), calm));
-  t.ok(hasHappened(view(alone, ...others), calm));
-  t.notOk(hasHappened(view(member(1, 'leader', 1, '1:a 1:wow |'), ...others), calm));
+  t.notOk(isComplete(view(alone, calm.members[0]!, calm.members[2]!), calm));
+  t.ok(isComplete(view(alone, ...others), calm));
+  t.notOk(isComplete(view(member(1, 'leader', 1, '1:a 1:wow |'), ...others), calm));
 });
 
 t.test('the heal step completes when all logs match and wow is gone', async (t) => {
-  const { hasHappened } = step('The cluster heals');
+  const { isComplete } = step('The cluster heals');
   const log = '1:a 2:(leader) 2:cool |';
   const [leader, other] = [member(0, 'leader', 2, log), member(2, 'follower', 2, log)];
-  t.notOk(hasHappened(view(leader, member(1, 'follower', 2, '1:a | 1:wow'), other), calm));
-  t.notOk(hasHappened(view(leader, member(1, 'follower', 2, '1:a 2:(leader) |'), other), calm));
-  t.ok(hasHappened(view(leader, member(1, 'follower', 2, log), other), calm));
+  t.notOk(isComplete(view(leader, member(1, 'follower', 2, '1:a | 1:wow'), other), calm));
+  t.notOk(isComplete(view(leader, member(1, 'follower', 2, '1:a 2:(leader) |'), other), calm));
+  t.ok(isComplete(view(leader, member(1, 'follower', 2, log), other), calm));
 });
 
 t.test('the write step completes only when a new write of the key commits', async (t) => {
-  const { hasHappened } = step('much is written');
+  const { isComplete } = step('much is written');
   const all = (log: string): RaftView =>
     view(member(0, 'leader', 1, log), member(1, 'follower', 1, log), member(2, 'follower', 1, log));
   const before = all('1:a 1:much |');
-  t.notOk(hasHappened(before, before));
-  t.notOk(hasHappened(all('1:a 1:much | 1:much'), before));
-  t.ok(hasHappened(all('1:a 1:much 1:much |'), before));
+  t.notOk(isComplete(before, before));
+  t.notOk(isComplete(all('1:a 1:much | 1:much'), before));
+  t.ok(isComplete(all('1:a 1:much 1:much |'), before));
 });
