@@ -9,8 +9,9 @@
  * - NoSpace, on any member: all members reject writes that would grow the store.
  * - Corrupt: the named member stops serving requests; the others continue.
  *
- * Disk alarms are the exception (src/node/upkeep/fitness.ts). STALLED, and NoSpace for lack of free
- * disk space, are reported while their cause lasts. They are not replicated and need no disarming.
+ * Disk alarms are the exception (src/node/maintenance/fitness.ts). STALLED, and NoSpace for lack of
+ * free disk space, are reported while their cause lasts. They are not replicated and need no
+ * disarming.
  */
 
 import type { NodeId } from './configuration.ts';

@@ -265,8 +265,8 @@ export type KeySpan = { readonly key: Buffer; readonly rangeEnd: Buffer };
  * authorize in src/kvstore/auth/check-access.ts authorizes a request; it knows which keys each
  * request type accesses. It is called:
  *
- * - for each write at apply time, by applyCommand (src/node/applying/apply-command.ts), with the
- *   principal recorded in the entry. The check before proposing is only an optimization;
+ * - for each write at apply time, by applyCommand (src/node/state-machine/apply-command.ts), with
+ *   the principal recorded in the entry. The check before proposing is only an optimization;
  * - when a read is served, and before each further step of a long read if `status().revision` has
  *   changed;
  * - when a watch is created, and again for every watch whenever `status().revision` changes.

@@ -3,7 +3,7 @@
  * include/kvstore.ts.
  */
 
-import type { StoreCorruption } from './store-damage.ts';
+import type { StoreCorruption } from './store-corruption.ts';
 
 /** Sizes of the store's file. */
 export type StoreSize = {
@@ -61,7 +61,8 @@ export type ScanBounds = {
   readonly reverse: boolean;
   /**
    * If true, values may be borrowed from a reused buffer. A value stays valid until more than 3/4
-   * of BORROW_BUFFER_BYTES has been lent after it. This avoids garbage in large scans that retain nothing.
+   * of BORROW_BUFFER_BYTES has been lent after it. This avoids garbage in large scans that retain
+   * nothing.
    */
   readonly lends?: boolean;
 };

@@ -131,7 +131,7 @@ export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
  * Maximum bytes in the gateway's response cache, which is valid while the node's state is unchanged
- * (src/gateway/http/kept-answers.ts). Beyond it, the cache is cleared.
+ * (src/gateway/http/response-cache.ts). Beyond it, the cache is cleared.
  */
 export const RESPONSE_CACHE_BYTES_MAX = 8 * 1024 * 1024;
 

@@ -43,7 +43,7 @@ import type {
   SessionOpenRequest,
   SessionOpenResult,
 } from './session.ts';
-import type { StoreCorruption } from './store-damage.ts';
+import type { StoreCorruption } from './store-corruption.ts';
 import type { V2Result, V2Tree } from './v2.ts';
 import type { WatchHub } from './watch.ts';
 
@@ -55,7 +55,7 @@ export * from './downgrade.ts';
 export * from './key-values.ts';
 export * from './lease.ts';
 export * from './session.ts';
-export * from './store-damage.ts';
+export * from './store-corruption.ts';
 export * from './v2.ts';
 export * from './watch.ts';
 

@@ -1,5 +1,5 @@
 /**
- * The limits that depend on how much memory a server has (src/memory.ts computes them).
+ * The limits that depend on how much memory a server has (src/base/memory.ts computes them).
  *
  * They are local to one member. Nothing that is replicated may depend on them.
  */

@@ -136,7 +136,7 @@ export type OnceCommand = {
  */
 export type AsCommand = {
   readonly type: typeof FrameType.As;
-  readonly responder: Identity | typeof CLUSTER;
+  readonly principal: Identity | typeof CLUSTER;
   readonly command: Command | OnceCommand;
 };
 

@@ -1,4 +1,4 @@
-/** Replaces src/thread.ts in the binary, where a worker thread's entry point is an asset. */
+/** Replaces src/base/thread.ts in the binary, where a worker thread's entry point is an asset. */
 
 import { basename } from 'node:path';
 import { getAsset } from 'node:sea';

@@ -16,7 +16,7 @@
  * - Use `await import('x')` inside a function to avoid loading code that a command does not need.
  *   Top-level await is not allowed, because the chunks are scripts.
  * - Give each worker thread its own entry file, list it in ENTRIES, and start it with
- *   src/thread.ts.
+ *   src/base/thread.ts.
  * - Use `import.meta` only to name such an entry file. The binary has no other files to read.
  * - Load JSON with `import x from './x.json' with { type: 'json' }`, which bundles it.
  * - Packages that start worker threads by file name do not work. For example, pino must write to a
@@ -56,7 +56,7 @@ const ENTRIES = {
   'gateway-thread': join(built, 'commands', 'server', 'gateway-thread.js'),
   'node-thread': join(built, 'commands', 'server', 'node-thread.js'),
   'writer-thread': join(built, 'kvstore', 'lmdb', 'writer-thread.js'),
-  'password-thread': join(built, 'passwords', 'password-thread.js'),
+  'password-thread': join(built, 'base', 'passwords', 'password-thread.js'),
 };
 
 /** The Node-API build for glibc, which works with every Node version. */

@@ -1,4 +1,4 @@
-/** Generates the source of src/gateway/schema: types, field tables and file descriptors. */
+/** Generates the source of src/etcd/schema: types, field tables and file descriptors. */
 
 import type { ProtoEnum, ProtoField, ProtoFile, ProtoMessage } from './schema-parser.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Generates the gateway's message types. Each proto/*.proto becomes one file in src/gateway/schema,
+ * Generates the gateway's message types. Each proto/*.proto becomes one file in src/etcd/schema,
  * and descriptors.ts holds the descriptors for server reflection.
  *
  *   node scripts/schema.ts           writes the files
@@ -14,7 +14,7 @@ import { type ProtoFile, parseProto } from './schema-parser.ts';
 import { writeDescriptors, writeSchema } from './schema-typescript.ts';
 
 const root = resolve(import.meta.dirname, '..');
-const folder = join(root, 'src', 'gateway', 'schema');
+const folder = join(root, 'src', 'etcd', 'schema');
 
 main();
 

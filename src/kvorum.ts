@@ -9,10 +9,10 @@ import type { CreateNodeOptions, EmbeddedNode } from '../include/embed.ts';
 import { NO_LOG } from '../include/log.ts';
 import type { ClusterConfig } from '../include/node.ts';
 import { RELEASE } from '../include/release.ts';
+import { createSystemClock } from './base/clock.ts';
 import { connect } from './client/connect.ts';
 import { formatEndpoint, parseEndpoint } from './client/routing/endpoint.ts';
-import { openMemberTransport } from './client/routing/member-way.ts';
-import { createSystemClock } from './clock.ts';
+import { openMemberTransport } from './client/routing/member-transport.ts';
 
 export * from '../include/embed.ts';
 export { type Log, type LogEvent, type LogFields, NO_LOG } from '../include/log.ts';

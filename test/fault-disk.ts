@@ -11,8 +11,8 @@
  * Operations never complete by themselves: `finishOne` completes the oldest one in progress.
  */
 
+import type { Random } from '../src/base/random.ts';
 import type { Disk, DiskDone, FileId } from '../src/node/disk/disk.ts';
-import type { Random } from '../src/random.ts';
 import { bytesOf, type Content, contentFrom, put } from './file-content.ts';
 
 /** Sectors survive or vanish as a whole. */

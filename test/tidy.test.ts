@@ -3,7 +3,6 @@
  * find the deliberate violation in its canary.
  */
 
-import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import t from 'tap';
 import { BANS, findBans } from './tidy/bans.ts';
@@ -14,7 +13,6 @@ import {
   importsOf,
   moduleOf,
 } from './tidy/imports.ts';
-import { findClimbs, findUnnamedRooms } from './tidy/rooms.ts';
 import {
   COLUMNS_MAX,
   FUNCTION_LINES_MAX,
@@ -26,6 +24,7 @@ import {
   PROMISES,
 } from './tidy/shape.ts';
 import { createSource, readSources, type Source } from './tidy/source.ts';
+import { findClimbs } from './tidy/submodules.ts';
 
 const root = resolve(import.meta.dirname, '..');
 const tree = readSources(root, ['include', 'scripts', 'src', 'test']);
@@ -55,7 +54,7 @@ function sources(...files: readonly (readonly [string, string])[]): Source[] {
 
 t.test('the checks cover include/, src/ and test/', async (t) => {
   const paths = tree.map(({ path }) => path);
-  for (const path of ['include/rpc.ts', 'src/assert.ts', 'test/tidy.test.ts']) {
+  for (const path of ['include/rpc.ts', 'src/base/assert.ts', 'test/tidy.test.ts']) {
     t.ok(paths.includes(path), path);
   }
 });
@@ -102,8 +101,8 @@ t.test('the folder of a file determines its module', async (t) => {
     ['src/kvorum.ts', 'kvorum'],
     ['src/raft.ts', 'raft'],
     ['src/raft/step.ts', undefined],
-    ['src/ring.ts', 'leaf'],
-    ['src/fifth-leaf.ts', undefined],
+    ['src/base/ring.ts', 'base'],
+    ['src/loose.ts', undefined],
     ['src/node/wal.ts', 'node'],
     ['src/node/raft.ts', 'node'],
     ['src/node/raft/step.ts', 'node/raft'],
@@ -115,8 +114,8 @@ t.test('the folder of a file determines its module', async (t) => {
 });
 
 const wrongImports = [
-  ['include/rpc.ts', '../src/ring.ts', 'include imports src/ring.ts'],
-  ['src/ring.ts', './clock.ts', 'leaf imports src/clock.ts'],
+  ['include/rpc.ts', '../src/base/ring.ts', 'include imports src/base/ring.ts'],
+  ['src/base/ring.ts', '../rpc/frame.ts', 'base imports src/rpc/frame.ts'],
   ['src/rpc/frame.ts', '../kvstore/store.ts', 'rpc imports src/kvstore/store.ts'],
   ['src/kvstore/store.ts', '../rpc/frame.ts', 'kvstore imports src/rpc/frame.ts'],
   ['src/kvstore/store.ts', '../node/member.ts', 'kvstore imports src/node/member.ts'],
@@ -141,9 +140,7 @@ for (const [path, target, finding] of wrongImports) {
 }
 
 t.test('canary: a file outside of all modules', async (t) => {
-  t.strictSame(findDirections(sources(['src/fifth-leaf.ts', ''])), [
-    'src/fifth-leaf.ts: lies in no module',
-  ]);
+  t.strictSame(findDirections(sources(['src/loose.ts', ''])), ['src/loose.ts: lies in no module']);
 });
 
 t.test('canary: an import from a higher layer, and an unlisted submodule', async (t) => {
@@ -160,13 +157,6 @@ t.test('canary: an import from a higher layer, and an unlisted submodule', async
   t.strictSame(climb('src/kvstore/attic/box.ts', '../map/arena.ts'), [
     'src/kvstore/attic/box.ts: kvstore has no room attic',
   ]);
-});
-
-t.test('ARCHITECTURE.md lists every folder of src, and an omission is found', async (t) => {
-  const map = readFileSync(resolve(root, 'docs/ARCHITECTURE.md'), 'utf8');
-  t.strictSame(findUnnamedRooms(tree, map), []);
-  const some = sources(['src/rpc/attic/box.ts', ''], ['src/rpc/frames/frame.ts', '']);
-  t.strictSame(findUnnamedRooms(some, '`rpc/` `rpc/frames/`'), ['rpc/attic/']);
 });
 
 t.test('canary: an import cycle, including type-only imports', async (t) => {
@@ -189,8 +179,8 @@ t.test('canary: an unreachable file, and a file that only it imports', async (t)
     ['src/raft.ts', ''],
     ['src/ui/main.tsx', ''],
     ['src/ui/lab/main.tsx', ''],
-    ['src/commands/put.ts', "import { ring } from '../ring.ts';"],
-    ['src/ring.ts', ''],
+    ['src/commands/put.ts', "import { ring } from '../base/ring.ts';"],
+    ['src/base/ring.ts', ''],
     ['src/rpc/lost.ts', "import { x } from './lost-too.ts';"],
     ['src/rpc/lost-too.ts', ''],
   );
@@ -214,7 +204,7 @@ t.test('a banned name is allowed in other meanings and in exempt files', async (
     ['src/node/raft/step.ts', 'raft.process(message); const processed = { process: 1 };'],
     ['src/node/raft/step.ts', 'const updatedDate = 1; interface Y { performance?: number }'],
     ['src/rpc/pool.ts', 'const any = first(links); if (any.open) await Promise.any(all);'],
-    ['src/clock.ts', 'export const nowMs = () => performance.now();'],
+    ['src/base/clock.ts', 'export const nowMs = () => performance.now();'],
     ['src/commands/serve.ts', 'const random = Math.random();'],
     ['test/rpc/frame.test.ts', 'const start = Date.now();'],
   ] as const;

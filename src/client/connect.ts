@@ -25,9 +25,9 @@ import {
   LoginMethod,
   REQUEST_TIMEOUT_MS,
 } from '../../include/rpc.ts';
-import { type Clock, createSystemClock } from '../clock.ts';
-import { checkPassword } from '../passwords/check-password.ts';
-import { createRandom, generateSeed, type Random } from '../random.ts';
+import { type Clock, createSystemClock } from '../base/clock.ts';
+import { checkPassword } from '../base/passwords/check-password.ts';
+import { createRandom, generateSeed, type Random } from '../base/random.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { FileSettings } from '../tls/server-side.ts';
 import { authRequests } from './operations/auth.ts';
@@ -49,6 +49,9 @@ import {
   watchRequest,
 } from './requests/key-requests.ts';
 import { swapReply, swapRequest, txnRequest } from './requests/transactions.ts';
+import { type Credentials, credentialsOf } from './routing/credentials.ts';
+import { type Endpoint, parseEndpoint } from './routing/endpoint.ts';
+import { Router } from './routing/router.ts';
 import {
   createSendRequest,
   pickAlarms,
@@ -73,11 +76,8 @@ import {
   pickTimeToLive,
   pickTxn,
   type SendRequest,
-} from './routing/ask.ts';
-import { type Credentials, credentialsOf } from './routing/credentials.ts';
-import { type Endpoint, parseEndpoint } from './routing/endpoint.ts';
-import { Router } from './routing/router.ts';
-import { openTransport } from './routing/way.ts';
+} from './routing/send-request.ts';
+import { openTransport } from './routing/transport.ts';
 
 export * from '../../include/client.ts';
 export {

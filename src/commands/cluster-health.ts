@@ -2,13 +2,13 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CommandModule, InferredOptionTypes } from 'yargs';
-import { type DiscoveredNode, discoverNodes } from '../client/operations/survey.ts';
-import { hexId } from '../client/terminal/printer.ts';
+import { type DiscoveredNode, discoverNodes } from '../client/operations/discovery.ts';
 import { checkHealth } from './endpoint.ts';
 import { type CommandContext, type Invocation, openInvocation } from './line/context.ts';
 import { ReportedFailure } from './line/errors.ts';
 import { untilInterrupted } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
+import { hexId } from './printers/printer.ts';
 
 /** Flags of `kvorum cluster-health`. */
 export const CLUSTER_HEALTH_FLAGS = {

@@ -8,7 +8,7 @@ import type { CommandModule } from 'yargs';
 import { commandArguments } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 import { UsageError } from './line/errors.ts';
-import { COMPLETE_COMMAND } from './line/program-words.ts';
+import { COMPLETE_COMMAND } from './line/special-commands.ts';
 
 const BASH = `# kvorum: completion for bash. source <(kvorum completion bash)
 _kvorum() {

@@ -5,7 +5,7 @@
 
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { KvorumError } from '../../include/rpc.ts';
-import { formatByteSize } from '../client/terminal/byte-size.ts';
+import { formatByteSize } from '../base/byte-size.ts';
 import { chooseEndpoints, ENDPOINT_FLAGS, targetOf } from './endpoint.ts';
 import { rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';

@@ -2,8 +2,7 @@
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { KvorumError } from '../../include/rpc.ts';
-import { discoverNodes } from '../client/operations/survey.ts';
-import type { EndpointHealth, EndpointStatus } from '../client/terminal/printer.ts';
+import { discoverNodes } from '../client/operations/discovery.ts';
 import { rejectPositionals } from './line/arguments.ts';
 import {
   type CommandContext,
@@ -15,6 +14,7 @@ import { CommandError, ExitCode, ReportedFailure } from './line/errors.ts';
 import { integerFlag } from './line/flag-values.ts';
 import type { Flags } from './line/settings.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
+import type { EndpointHealth, EndpointStatus } from './printers/printer.ts';
 
 /** Flags of `kvorum endpoint`. */
 export const ENDPOINT_FLAGS = {

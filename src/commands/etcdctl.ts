@@ -8,7 +8,7 @@ import { ETCD_VERSION } from '../../include/gateway.ts';
 import { CommandError, ExitCode } from './line/errors.ts';
 import { flagTakesValue } from './line/parser-configuration.ts';
 import { environmentName, type Flags, GLOBAL_FLAGS } from './line/settings.ts';
-import { V2_SUBCOMMANDS } from './v2/words.ts';
+import { V2_SUBCOMMANDS } from './v2/subcommands.ts';
 
 /** etcdctl's default endpoint. */
 const ENDPOINT = '127.0.0.1:2379';

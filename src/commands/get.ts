@@ -7,13 +7,13 @@ import type { CommandModule, InferredOptionTypes } from 'yargs';
 import type { Client, PageOptions, RangeOptions } from '../../include/client.ts';
 import { type KeyValue, SortOrder, SortTarget } from '../../include/kvstore.ts';
 import type { RangeReply } from '../../include/rpc.ts';
-import { printPair } from '../client/terminal/pair-lines.ts';
-import type { PairStyle } from '../client/terminal/printer.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, type Invocation, openInvocation } from './line/context.ts';
 import { rejectArguments } from './line/errors.ts';
 import type { Flags, Format } from './line/settings.ts';
 import { GET_FLAGS, type RangeFlags, readRange } from './operations/range.ts';
+import { printPair } from './printers/pair-lines.ts';
+import type { PairStyle } from './printers/printer.ts';
 
 /** Flags of `kvorum get`. A get inside a transaction takes GET_FLAGS only. */
 export const GET_COMMAND_FLAGS = {

@@ -12,7 +12,7 @@ import type { CommandModule } from 'yargs';
 import type { Client } from '../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../include/errors.ts';
 import { TXN_OPS_MAX } from '../../include/kvstore.ts';
-import { formatByteSize } from '../client/terminal/byte-size.ts';
+import { formatByteSize } from '../base/byte-size.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { CommandError, ExitCode, exitCodeOf, rejectArguments } from './line/errors.ts';

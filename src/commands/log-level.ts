@@ -2,7 +2,7 @@
 
 import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { LOG_LEVELS } from '../../include/log.ts';
-import { discoverNodes } from '../client/operations/survey.ts';
+import { discoverNodes } from '../client/operations/discovery.ts';
 import { ENDPOINT_FLAGS, targetOf } from './endpoint.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';

@@ -16,8 +16,8 @@ import {
 } from './line/interrupts.ts';
 import { type Flags, readLogin, type Settings } from './line/settings.ts';
 import { readTls } from './line/tls-flags.ts';
+import type { MigrationRunner, Outcome } from './migrate/runner.ts';
 import type { Side } from './migrate/side.ts';
-import type { MigrationRunner, Outcome } from './migrate/takeover.ts';
 
 /** Flags of `kvorum migrate`. */
 export const MIGRATE_FLAGS = {
@@ -91,7 +91,7 @@ async function migrate(
   source: Side,
   destination: Side,
 ): Promise<void> {
-  const { MigrationRunner } = await import('./migrate/takeover.ts');
+  const { MigrationRunner } = await import('./migrate/runner.ts');
   const runner = new MigrationRunner(context.terminal, source, destination);
   const outcome = await runUntilCutover(context, argv, runner);
   const { revision, keyCount, differences, sourceRevision } = outcome;

@@ -7,7 +7,6 @@ import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import type { KeySpan } from '../../include/client.ts';
 import { PermissionType } from '../../include/kvstore.ts';
 import { spanOf } from '../client/requests/key-requests.ts';
-import { describeKeys } from '../client/terminal/auth-printer.ts';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
 import { textToBytes } from './line/byte-text.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
@@ -15,6 +14,7 @@ import { rejectArguments } from './line/errors.ts';
 import { SPAN_FLAGS } from './line/key-arguments.ts';
 import type { Flags } from './line/settings.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
+import { describeKeys } from './printers/auth-printer.ts';
 
 /** The flags of `role grant-permission`. */
 export const ROLE_GRANT_FLAGS = {

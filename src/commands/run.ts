@@ -5,7 +5,7 @@
 
 import { basename } from 'node:path';
 import type { Argv } from 'yargs';
-import { startThread } from '../thread.ts';
+import { startThread } from '../base/thread.ts';
 import { type CommandContext, closeClients, type StartWorker } from './line/context.ts';
 import { ExitCode, exitCodeOf, ReportedFailure, UsageError } from './line/errors.ts';
 import {
@@ -13,8 +13,8 @@ import {
   isFollowedByBoolean,
   PARSER_CONFIGURATION,
 } from './line/parser-configuration.ts';
-import { COMPLETE_COMMAND, ETCD_COMMAND, ETCDCTL_COMMANDS } from './line/program-words.ts';
 import { GLOBAL_FLAGS } from './line/settings.ts';
+import { COMPLETE_COMMAND, ETCD_COMMAND, ETCDCTL_COMMANDS } from './line/special-commands.ts';
 import { unknownCommand } from './line/subcommands.ts';
 import { addCommands } from './table/commands.ts';
 import { createTerminal, withEnvironment } from './terminal/terminal.ts';
@@ -126,8 +126,8 @@ function translate(args: readonly string[]): readonly string[] {
 /** Parses boolean flags as etcdctl does. Loads the flags of all commands only when needed. */
 async function readBooleanFlags(line: readonly string[]): Promise<readonly string[]> {
   if (!line.some((_, place) => isFollowedByBoolean(line, place))) return line;
-  const { PROGRAM_COMMANDS } = await import('./table/command-words.ts');
-  const { takesValue } = await import('./line/next-words.ts');
+  const { PROGRAM_COMMANDS } = await import('./table/command-flags.ts');
+  const { takesValue } = await import('./line/tab-completion.ts');
   return bindBooleanFlags(line, (word) => takesValue(word, PROGRAM_COMMANDS));
 }
 
@@ -135,8 +135,8 @@ async function printCompletions(
   words: readonly string[],
   { terminal }: CommandContext,
 ): Promise<void> {
-  const { PROGRAM_COMMANDS } = await import('./table/command-words.ts');
-  const { completeWords } = await import('./line/next-words.ts');
+  const { PROGRAM_COMMANDS } = await import('./table/command-flags.ts');
+  const { completeWords } = await import('./line/tab-completion.ts');
   for (const word of completeWords(words, PROGRAM_COMMANDS)) terminal.write(`${word}\n`);
 }
 

@@ -12,11 +12,10 @@ import { rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { CommandError, ExitCode, ReportedFailure, rejectArguments } from './line/errors.ts';
 import { createInterrupts, untilInterrupted } from './line/interrupts.ts';
-import { type CommandTables, positionalWords } from './line/next-words.ts';
-import { ETCD_COMMAND } from './line/program-words.ts';
 import { environmentName, GLOBAL_FLAGS, type Login, loginVariables } from './line/settings.ts';
-import { tokenizeShellLine } from './line/shell-words.ts';
-import { MutedOutput } from './shell/curtain.ts';
+import { tokenizeShellLine } from './line/shell-tokenizer.ts';
+import { ETCD_COMMAND } from './line/special-commands.ts';
+import { type CommandTables, positionalWords } from './line/tab-completion.ts';
 import {
   HISTORY_LINES_MAX,
   historyPath,
@@ -25,6 +24,7 @@ import {
   saveHistory,
 } from './shell/history.ts';
 import { type Completion, completeLine } from './shell/key-completion.ts';
+import { MutedOutput } from './shell/muted-output.ts';
 import { LineQueue } from './terminal/line-queue.ts';
 import { isTtyStream, type Terminal } from './terminal/terminal.ts';
 

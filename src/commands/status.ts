@@ -1,12 +1,12 @@
 /** `kvorum status`: prints the status of all nodes in one table. */
 
 import type { CommandModule } from 'yargs';
-import { discoverNodes } from '../client/operations/survey.ts';
-import { printClusterStatus } from '../client/terminal/cluster-status.ts';
+import { discoverNodes } from '../client/operations/discovery.ts';
 import { rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { ExitCode, ReportedFailure } from './line/errors.ts';
 import { textFormat } from './line/settings.ts';
+import { printClusterStatus } from './printers/cluster-status.ts';
 
 /** Creates the `kvorum status` command. */
 export function statusCommand(context: CommandContext): CommandModule {

@@ -5,15 +5,15 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CommandModule, InferredOptionTypes } from 'yargs';
-import { ClusterMonitor } from '../client/operations/lookout.ts';
-import { drawTop } from '../client/terminal/top-table.ts';
-import { createSystemClock } from '../clock.ts';
+import { createSystemClock } from '../base/clock.ts';
+import { ClusterMonitor } from '../client/operations/cluster-monitor.ts';
 import { rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { CommandError, ExitCode } from './line/errors.ts';
 import { durationFlag } from './line/flag-values.ts';
 import { whenAborted, withInterruptCleanup } from './line/interrupts.ts';
 import type { Flags } from './line/settings.ts';
+import { drawTop } from './printers/top-table.ts';
 import { Screen } from './terminal/screen.ts';
 import { isTtyStream } from './terminal/terminal.ts';
 

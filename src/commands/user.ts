@@ -4,7 +4,7 @@ import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { rejectArguments } from './line/errors.ts';
-import { promptNewPassword, readPassword } from './line/secrets.ts';
+import { promptNewPassword, readPassword } from './line/password-prompt.ts';
 import type { Flags } from './line/settings.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
 

@@ -6,7 +6,7 @@ import { commandArguments, type ParsedArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { ExitCode, exitCodeOf } from './line/errors.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
-import { V2_FLAGS, V2_SUBCOMMANDS, type V2Command } from './v2/words.ts';
+import { V2_FLAGS, V2_SUBCOMMANDS, type V2Command } from './v2/subcommands.ts';
 
 const COMMANDS = Object.keys(V2_SUBCOMMANDS) as readonly V2Command[];
 
@@ -42,7 +42,7 @@ async function run(
   argv: ParsedArguments & Readonly<Record<string, unknown>>,
   context: CommandContext,
 ): Promise<void> {
-  const { v2Error, EXIT_REJECTED, readFormat } = await import('./v2/answers.ts');
+  const { v2Error, EXIT_REJECTED, readFormat } = await import('./v2/responses.ts');
   const format = readFormat(String(argv.output ?? 'simple'));
   const { client } = await openInvocation(context, argv, undefined);
   const { terminal } = context;
@@ -52,7 +52,7 @@ async function run(
       const { runRequest } = await import('./v2/requests.ts');
       return await runRequest(command, line);
     }
-    const { runForChanges, watchKey } = await import('./v2/follow.ts');
+    const { runForChanges, watchKey } = await import('./v2/watch.ts');
     await (command === 'watch' ? watchKey : runForChanges)(line, context);
   } catch (failure) {
     const isRejection = failure instanceof KvorumError && exitCodeOf(failure) === ExitCode.Error;

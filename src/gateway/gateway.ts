@@ -11,19 +11,19 @@ import {
   etcdRelease,
 } from '../../include/gateway.ts';
 import type { Log } from '../../include/log.ts';
-import { Passwords } from '../passwords/passwords.ts';
+import { Passwords } from '../base/passwords/passwords.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
 import { unixPath } from '../rpc/connections/unix-path.ts';
 import { CallMeters } from './calls/call-meters.ts';
-import { LeaderMonitor } from './calls/leader-sight.ts';
+import { LeaderMonitor } from './calls/leader-monitor.ts';
 import { Methods } from './calls/methods.ts';
 import { NodeClient, type NodeClientOptions } from './calls/node-client.ts';
+import { ConnectionDispatcher } from './connection-dispatcher.ts';
 import { ClientTraffic } from './connections/client-traffic.ts';
 import { type ListenAddress, listen } from './connections/listen.ts';
-import { ConnectionDispatcher } from './front.ts';
 import { HealthCounts } from './http/health-counts.ts';
 import { createPages, metricsPages } from './http/pages.ts';
-import { SharedCounters, singleThreadSlot, type ThreadSlot } from './threads/common-counts.ts';
+import { SharedCounters, singleThreadSlot, type ThreadSlot } from './threads/shared-counters.ts';
 import { Siblings } from './threads/siblings.ts';
 import type { Tracer } from './tracing/tracer.ts';
 import type { FaultSwitch } from './ui/faults-page.ts';

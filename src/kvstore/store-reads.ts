@@ -2,7 +2,7 @@
 
 import type { KeySpan, LongRead, RangeRequest, RangeResult, Store } from '../../include/kvstore.ts';
 import type { ErrorCode } from '../../include/rpc.ts';
-import { beginLongRead, guardRead } from './halt-on-damage.ts';
+import { beginLongRead, guardRead } from './halt-on-corruption.ts';
 import { isSingleKey } from './reads/key-range.ts';
 import { range, readRange } from './reads/range.ts';
 import { beginSteps, runAll } from './reads/steps.ts';

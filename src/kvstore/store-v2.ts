@@ -1,8 +1,8 @@
 /** The store's public interface to the tree of etcd's v2 API (V2Tree in include/v2.ts). */
 
 import type { V2Tree } from '../../include/kvstore.ts';
-import { assert } from '../assert.ts';
-import { guardRead } from './halt-on-damage.ts';
+import { assert } from '../base/assert.ts';
+import { guardRead } from './halt-on-corruption.ts';
 import type { StoreState } from './state/store-state.ts';
 import { findNode, nextExpiring } from './state/v2-table.ts';
 import { expireTree, writeTree } from './v2/change-tree.ts';

@@ -25,9 +25,9 @@ import {
 } from '../../include/kvstore.ts';
 import type { LogIndex } from '../../include/node.ts';
 import type { ErrorCode } from '../../include/rpc.ts';
-import { assert } from '../assert.ts';
+import { assert } from '../base/assert.ts';
 import { createAuth } from './auth/store-auth.ts';
-import { Halt } from './halt-on-damage.ts';
+import { Halt } from './halt-on-corruption.ts';
 import { ALL_PAIRS } from './map/pair-cursor.ts';
 import { leaseKeys } from './reads/live-keys.ts';
 import { saveClusterVersion } from './records/cluster-version.ts';

@@ -4,10 +4,10 @@
  */
 
 import { LEADER_TRANSFER_TIMEOUT_MS, Role } from '../../include/node.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../base/clock.ts';
 import type { Member } from './member/member.ts';
 import { chooseSuccessor } from './peers/successor.ts';
-import { NO_FLOW_CONTROL, type Responder } from './requests/asker.ts';
+import { NO_FLOW_CONTROL, type Responder } from './respond/responder.ts';
 
 /** Milliseconds between checks that the successor is still online. */
 const POLL_MS = 50;

@@ -30,12 +30,12 @@ import {
   type Redirect,
 } from '../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../include/tls.ts';
-import { assert } from '../assert.ts';
-import type { Clock } from '../clock.ts';
+import { assert } from '../base/assert.ts';
+import type { Clock } from '../base/clock.ts';
+import { memoryBudget } from '../base/memory.ts';
+import { counter } from '../base/metrics.ts';
+import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
-import { memoryBudget } from '../memory.ts';
-import { counter } from '../metrics.ts';
-import type { Random } from '../random.ts';
 import type { Connection } from '../rpc/connections/connection.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { Introducer } from '../rpc/connections/handshake.ts';
@@ -46,17 +46,17 @@ import { listen, type Server } from '../rpc/connections/server.ts';
 import { FlushQueue } from '../rpc/frames/flush-queue.ts';
 import { receiveSnapshot } from '../rpc/snapshots/receiver.ts';
 import { sendSnapshot } from '../rpc/snapshots/sender.ts';
+import type { TlsDialer } from '../tls/dialer.ts';
 import { openPeerDialer, openPortTls, type PortTls } from '../tls/member-tls.ts';
-import type { TlsDialer } from '../tls/way-out.ts';
-import { Authenticator, type AuthenticatorOptions } from './clients/gate.ts';
-import { serveClient } from './clients/port.ts';
-import { IncomingSnapshots } from './clients/snapshot-intake.ts';
+import { Authenticator, type AuthenticatorOptions } from './admit/authenticator.ts';
+import { serveClient } from './admit/client-connection.ts';
 import type { Member } from './member/member.ts';
 import { networkFamilies } from './metrics/network-families.ts';
 import { wasRemoved } from './peers/roster.ts';
 import { Traffic } from './peers/traffic.ts';
 import type { OnSnapshotDone, Transport } from './peers/transport.ts';
-import { PEER_SNAPSHOT_LIMITS } from './serving/snapshot-views.ts';
+import { IncomingSnapshots } from './snapshot-receiver.ts';
+import { PEER_SNAPSHOT_LIMITS } from './snapshots/snapshot-views.ts';
 
 /** The options of a Network. */
 export type NetworkOptions = {

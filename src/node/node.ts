@@ -22,13 +22,13 @@ import {
   UNCOMMITTED_BYTES_MAX,
 } from '../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { createLmdbHome, storeFileOf } from '../kvstore/lmdb/home.ts';
+import { memoryBudget } from '../base/memory.ts';
+import { createRandom, generateSeed, type Random } from '../base/random.ts';
+import { createLmdbHome, storeFileOf } from '../kvstore/lmdb/store-directory.ts';
 import { STORE_LIMITS } from '../kvstore/state/store-state.ts';
 import { openStore } from '../kvstore/store.ts';
-import { memoryBudget } from '../memory.ts';
-import { createRandom, generateSeed, type Random } from '../random.ts';
 import { openTcp } from '../rpc/connections/dial.ts';
-import { StateVersion } from '../rpc/connections/state-mark.ts';
+import { StateVersion } from '../rpc/connections/state-version.ts';
 import { createSystemDisk, type Disk } from './disk/disk.ts';
 import { DiskSpace, type DiskSpaceOptions } from './disk/disk-space.ts';
 import { handOver } from './handover.ts';
@@ -45,7 +45,6 @@ import {
   type NodeMachine,
   type NodeOptions,
 } from './options.ts';
-import { closeStorage, type NodeStorage, openStorage, setAside } from './parts.ts';
 import { nodeOf } from './peers/nodes-conf.ts';
 import { recordOf, rosterOfNodes } from './peers/roster.ts';
 import { createRaft, type Raft } from './raft/raft.ts';
@@ -53,8 +52,9 @@ import { type Node, type StartRun, type StopOptions, startRestartable } from './
 import { type DataDirectory, openDataDirectory } from './start/data-directory.ts';
 import { planRollback } from './start/incarnation.ts';
 import { readLeaseOptions } from './start/read-lease-options.ts';
-import { checkClusterVersion, checkNotRemoved, removedFault } from './start/refused-starts.ts';
 import { reportStart } from './start/report-start.ts';
+import { checkClusterVersion, checkNotRemoved, removedFault } from './start/start-checks.ts';
+import { closeStorage, type NodeStorage, openStorage, setAside } from './storage.ts';
 
 export type { MemberAddress, Node, NodeMachine, NodeOptions, StopOptions };
 

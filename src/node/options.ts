@@ -9,15 +9,15 @@ import {
   type ReadMode,
 } from '../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../base/clock.ts';
+import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
-import type { Random } from '../random.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
-import type { StateVersionMemory } from '../rpc/connections/state-mark.ts';
-import type { AuthenticatorOptions } from './clients/gate.ts';
+import type { StateVersionMemory } from '../rpc/connections/state-version.ts';
+import type { AuthenticatorOptions } from './admit/authenticator.ts';
 import type { Disk } from './disk/disk.ts';
-import type { DiskFullRetry } from './disk/room.ts';
+import type { DiskFullRetry } from './disk/disk-full-retry.ts';
 import type { LevelledLog } from './member/levelled-log.ts';
 import type { LogRetention } from './member/log-trim.ts';
 import type { RuntimeMeter } from './metrics/runtime-families.ts';
@@ -88,7 +88,9 @@ export type NodeMachine = {
   readonly disk: Disk;
   /** Size of a WAL segment in bytes. Default: WAL_SEGMENT_BYTES. */
   readonly segmentBytes?: number;
-  /** Opens the store in a data directory. @param room makes flushes wait for free disk space */
+  /**
+   * Opens the store in a data directory. @param diskRetry makes flushes wait for free disk space
+   */
   readonly openStore: (path: string, diskRetry: DiskFullRetry) => Promise<Store>;
   /** Dials another member. */
   readonly openStream: OpenStream;

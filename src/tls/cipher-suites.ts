@@ -51,8 +51,9 @@ export function cipherList(names: readonly string[] = []): string {
   const listed = chosen.map((name) => {
     const known = NAMES.get(name);
     if (known !== undefined) return known;
-    const reason = `--cipher-suites: no such suite: ${JSON.stringify(name)}; one is ${TLS13_SUITES[0]}`;
-    throw new KvorumError(ErrorCode.BadCredentials, reason);
+    const quoted = JSON.stringify(name);
+    const text = `--cipher-suites: no such suite: ${quoted}; one is ${TLS13_SUITES[0]}`;
+    throw new KvorumError(ErrorCode.BadCredentials, text);
   });
   return [...TLS13_SUITES, ...listed].join(':');
 }

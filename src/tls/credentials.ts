@@ -7,8 +7,8 @@
 import { CERTIFICATE_WARNING_DAYS } from '../../include/certificates.ts';
 import type { Log } from '../../include/log.ts';
 import { TLS_RELOAD_MS } from '../../include/tls.ts';
-import type { Clock, Timer } from '../clock.ts';
-import { FilePoller } from './followed-files.ts';
+import type { Clock, Timer } from '../base/clock.ts';
+import { FilePoller } from './file-poller.ts';
 import { type CredentialFiles, type LoadedCredentials, loadCredentials } from './secure-context.ts';
 
 const DAY_MS = 24 * 3_600_000;

@@ -6,7 +6,7 @@
 
 import type { Socket } from 'node:net';
 import { TLS_HANDSHAKE_TIMEOUT_MS, TLS_HANDSHAKES_MAX } from '../../include/tls.ts';
-import type { Clock, Timer } from '../clock.ts';
+import type { Clock, Timer } from '../base/clock.ts';
 
 /** The handshakes in progress on one port. */
 export class Handshakes {

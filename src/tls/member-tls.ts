@@ -8,10 +8,10 @@ import {
   type TlsPeerSettings,
   type TlsServerSettings,
 } from '../../include/tls.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../base/clock.ts';
+import { type OpenPlain, TlsDialer } from './dialer.ts';
 import { allowedNamesOf } from './names.ts';
 import { CLIENT_FLAGS, openServerSide, PEER_FLAGS, type ServerSide } from './server-side.ts';
-import { type OpenPlain, TlsDialer } from './way-out.ts';
 
 /** The clock and log used to reload credentials. */
 export type TlsEnvironment = { readonly clock: Clock; readonly log: Log };

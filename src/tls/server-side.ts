@@ -9,9 +9,9 @@ import {
   type TlsClientSettings,
   type TlsServerSettings,
 } from '../../include/tls.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../base/clock.ts';
 import { type Credentials, openCredentials } from './credentials.ts';
-import { TLS_ERROR_MESSAGES } from './fault-words.ts';
+import { TLS_ERROR_MESSAGES } from './error-messages.ts';
 import { type AllowedNames, allowedNamesOf, checkAllowedNames } from './names.ts';
 import type { PemFile } from './pem-files.ts';
 import { isRevoked } from './revocation.ts';

@@ -2,9 +2,9 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import { ApiError, fromBase64, readLines } from './ask.ts';
-import type { Attempt } from './attempts.ts';
-import { showBytes } from './words.ts';
+import { ApiError, fromBase64, readLines } from './api-client.ts';
+import { showBytes } from './format.ts';
+import type { Attempt } from './use-action.ts';
 
 /** Number of chunks merged into the Blob at a time, so that the browser can keep them on disk. */
 const PIECES_MAX = 1_000;

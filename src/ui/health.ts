@@ -2,7 +2,7 @@
 
 import { CERTIFICATE_WARNING_DAYS } from '../../include/certificates.ts';
 import type { ClusterView, MemberView } from '../../include/dashboard.ts';
-import { list } from './words.ts';
+import { list } from './format.ts';
 
 /** A health summary: one message and its severity. */
 export type Health = {

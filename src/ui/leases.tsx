@@ -1,11 +1,11 @@
 /** Lists the leases with their remaining TTLs and attached keys. */
 
-import { callGateway, fromBase64 } from './ask.ts';
-import type { Attempt } from './attempts.ts';
-import { ConfirmButton } from './considered.tsx';
+import { callGateway, fromBase64 } from './api-client.ts';
+import { ConfirmButton } from './confirm-button.tsx';
+import { ErrorAlert } from './error-alert.tsx';
 import { showKey } from './key-text.ts';
 import { usePolled } from './polled.ts';
-import { ErrorAlert } from './trouble.tsx';
+import type { Attempt } from './use-action.ts';
 
 const POLL_MS = 3_000;
 

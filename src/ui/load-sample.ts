@@ -3,7 +3,7 @@
  * runs once, when the user requests it.
  */
 
-import { callGateway, fromBase64, type RangeResponse, toBase64 } from './ask.ts';
+import { callGateway, fromBase64, type RangeResponse, toBase64 } from './api-client.ts';
 import { prefixEnd, showKey } from './key-text.ts';
 import { readFolder } from './keys/folder.ts';
 import { CompactedError, watch } from './watch.ts';

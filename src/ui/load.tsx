@@ -2,10 +2,10 @@
 
 import { useSignal } from '@preact/signals';
 import type { LoadView } from '../../include/dashboard.ts';
-import { fromBase64, getJson } from './ask.ts';
-import type { Attempt } from './attempts.ts';
+import { fromBase64, getJson } from './api-client.ts';
+import { showBytes, showNumber } from './format.ts';
 import { folderOf, type Part, sampleSizes, sampleWrites } from './load-sample.ts';
-import { showBytes, showNumber } from './words.ts';
+import type { Attempt } from './use-action.ts';
 
 /** The sampling results. */
 type Found = {

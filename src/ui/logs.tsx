@@ -2,12 +2,12 @@
 
 import type { MemberLog } from '../../include/dashboard.ts';
 import { LOG_LEVELS } from '../../include/log.ts';
-import { getJson, sendPut } from './ask.ts';
-import type { Attempt } from './attempts.ts';
+import { getJson, sendPut } from './api-client.ts';
+import { ErrorAlert } from './error-alert.tsx';
+import { list, showMoment, showSeconds } from './format.ts';
 import { HeadedTable } from './headed-table.tsx';
 import { usePolled } from './polled.ts';
-import { ErrorAlert } from './trouble.tsx';
-import { list, showMoment, showSeconds } from './words.ts';
+import type { Attempt } from './use-action.ts';
 
 const POLL_MS = 5_000;
 

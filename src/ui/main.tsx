@@ -2,12 +2,12 @@
 
 import { computed, effect, signal, useSignal } from '@preact/signals';
 import { type ComponentChildren, render } from 'preact';
-import { isLoginRequired, logIn, logOut, user } from './ask.ts';
+import { isLoginRequired, logIn, logOut, user } from './api-client.ts';
+import { ErrorAlert } from './error-alert.tsx';
 import { Keys } from './keys/keys.tsx';
 import { Operate } from './operate.tsx';
 import { Overview } from './overview.tsx';
 import { LiveRaft } from './raft/live-raft.tsx';
-import { ErrorAlert } from './trouble.tsx';
 import { Users } from './users.tsx';
 import './main.css';
 

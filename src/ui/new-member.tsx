@@ -1,9 +1,9 @@
 /** The form that adds or replaces a member. The new member's row then shows its start command. */
 
 import { useSignal } from '@preact/signals';
-import { sendPut } from './ask.ts';
-import type { Attempt } from './attempts.ts';
+import { sendPut } from './api-client.ts';
 import { useFocus } from './focus.ts';
+import type { Attempt } from './use-action.ts';
 
 type NewMemberProps = {
   readonly label: string;

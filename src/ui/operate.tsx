@@ -1,16 +1,16 @@
 /** The operations page. Each action describes its effect before the operator confirms it. */
 
-import { callGateway, sendPut } from './ask.ts';
-import { type Attempt, useAction } from './attempts.ts';
+import { callGateway, sendPut } from './api-client.ts';
 import { Backup } from './backup.tsx';
-import { ConfirmButton } from './considered.tsx';
+import { ConfirmButton } from './confirm-button.tsx';
+import { ErrorAlert } from './error-alert.tsx';
+import { showBytes, showNumber } from './format.ts';
 import { Leases } from './leases.tsx';
 import { Load } from './load.tsx';
 import { Logs } from './logs.tsx';
 import { NewMember } from './new-member.tsx';
 import { usePolled } from './polled.ts';
-import { ErrorAlert } from './trouble.tsx';
-import { showBytes, showNumber } from './words.ts';
+import { type Attempt, useAction } from './use-action.ts';
 import './operate.css';
 
 const POLL_MS = 3_000;

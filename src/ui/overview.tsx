@@ -7,15 +7,15 @@ import type {
   MemberLog,
   MemberView,
 } from '../../include/dashboard.ts';
-import { getJson } from './ask.ts';
+import { getJson } from './api-client.ts';
+import { ErrorAlert } from './error-alert.tsx';
+import { showBytes, showNumber, showSeconds } from './format.ts';
 import { HeadedTable } from './headed-table.tsx';
 import { assessHealth, nameOf } from './health.ts';
 import { Plot } from './plot.tsx';
 import { type Polled, usePolled } from './polled.ts';
 import { Requests } from './requests.tsx';
-import { Timeline } from './times.tsx';
-import { ErrorAlert } from './trouble.tsx';
-import { showBytes, showNumber, showSeconds } from './words.ts';
+import { Timeline } from './timeline-view.tsx';
 
 const POLL_MS = 2_000;
 const PAST_POLL_MS = 10_000;
@@ -88,7 +88,7 @@ function isKnown({ value, errorMessage }: Polled<unknown>): boolean {
   return value.value !== undefined || errorMessage.value !== '';
 }
 
-/** @param pace entries that the leader applies per second */
+/** @param applyRate entries that the leader applies per second */
 type Show = (member: MemberView, work: MemberActivity, applyRate: number) => string;
 type Column = readonly [head: string, show: Show];
 

@@ -3,7 +3,7 @@
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
-import { showTime } from './words.ts';
+import { showTime } from './format.ts';
 
 /** A plot's data. Each named line has one value per time. */
 export type PlotData = {

@@ -1,8 +1,8 @@
 /** Shows the cluster's request rate and latency by request type. */
 
 import type { MemberView, RequestStats } from '../../include/dashboard.ts';
+import { showNumber, showSeconds } from './format.ts';
 import { HeadedTable } from './headed-table.tsx';
-import { showNumber, showSeconds } from './words.ts';
 
 export function Requests({ members }: { members: readonly MemberView[] }) {
   const kinds = addUp(members);

@@ -1,11 +1,11 @@
 /** The RBAC page: users with their roles, and roles with their permissions. */
 
-import { callGateway, fromBase64, toBase64 } from './ask.ts';
-import { type Attempt, useAction } from './attempts.ts';
-import { ConfirmButton } from './considered.tsx';
+import { callGateway, fromBase64, toBase64 } from './api-client.ts';
+import { ConfirmButton } from './confirm-button.tsx';
+import { ErrorAlert } from './error-alert.tsx';
 import { compare, prefixEnd, readKey, showKey } from './key-text.ts';
 import { usePolled } from './polled.ts';
-import { ErrorAlert } from './trouble.tsx';
+import { type Attempt, useAction } from './use-action.ts';
 
 const POLL_MS = 5_000;
 

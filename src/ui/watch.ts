@@ -1,6 +1,6 @@
 /** Watches keys through etcd's JSON gateway, which sends one response per line. */
 
-import { ApiError, type Pair, readLines } from './ask.ts';
+import { ApiError, type Pair, readLines } from './api-client.ts';
 
 /** An event of a watch; a put when it has no type. */
 export type WatchEvent = { readonly type?: 'DELETE'; readonly kv: Pair };
@@ -43,7 +43,7 @@ export class CompactedError extends ApiError {
  * Delivers each change to a key or range from a start revision. Rejects with an AbortError when
  * `signal` aborts.
  *
- * @param tell receives the events of a revision
+ * @param onEvents receives the events of a revision
  * @param onCaughtUp called once all past events have been delivered
  * @throws Refusal
  */

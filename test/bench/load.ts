@@ -10,7 +10,7 @@
 
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createRandom, type Random } from '../../src/random.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import { openSocket } from './certificates.ts';
 import { createHistogram, type Histogram, percentileMicros, record } from './histogram.ts';
 import { cpuMicros } from './proc.ts';

@@ -4,7 +4,7 @@
  */
 
 import { DISK_STALL_MS_MIN } from '../../include/node.ts';
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 import type { Cluster } from './cluster.ts';
 import { SEVERITIES } from './namespaces.ts';
 import type { Path } from './network.ts';

@@ -2,7 +2,7 @@
 
 import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cleanup } from './leavings.ts';
+import type { Cleanup } from './cleanup.ts';
 import { run, succeeds } from './system.ts';
 
 /** An ext4 file system on a loop device. */

@@ -9,7 +9,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { NO_NODE } from '../../include/node.ts';
 import { ConnectionRole, FrameType, LoginMethod, PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { createRandom, type Random } from '../../src/random.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import { writeHello } from '../../src/rpc/codecs/connection.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
 import { mutate } from '../fuzz/mutate.ts';

@@ -17,11 +17,11 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Client, TlsClientSettings } from '../../include/client.ts';
 import { ROOT } from '../../include/kvstore.ts';
-import { assert } from '../../src/assert.ts';
+import { assert } from '../../src/base/assert.ts';
 import { connect } from '../../src/client/connect.ts';
 import { freePorts } from '../free-ports.ts';
+import { Cleanup } from './cleanup.ts';
 import { startHandshakeFlood, startHostileStream, startLoginFlood } from './hostile-stream.ts';
-import { Cleanup } from './leavings.ts';
 import { NodeProcess } from './node-process.ts';
 
 const WINDOW_MS = 3_000;

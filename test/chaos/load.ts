@@ -5,14 +5,14 @@
 
 import type { Client, Watcher } from '../../include/client.ts';
 import { KvorumError } from '../../include/rpc.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import { connect } from '../../src/client/connect.ts';
-import { createRandom, type Random } from '../../src/random.ts';
+import type { GroundTruth } from '../sim/ground-truth.ts';
 import type { History } from '../sim/history.ts';
-import type { LeaseOwner, LeaseWorkload } from '../sim/leases.ts';
+import type { LeaseOwner, LeaseWorkload } from '../sim/lease-workload.ts';
+import { pickRecentRevision, RequestGenerator } from '../sim/request-generator.ts';
 import { executeAction } from '../sim/requests.ts';
-import type { GroundTruth } from '../sim/truth.ts';
-import type { WatchWorkload } from '../sim/watches.ts';
-import { pickRecentRevision, RequestGenerator } from '../sim/worker.ts';
+import type { WatchWorkload } from '../sim/watch-workload.ts';
 import type { Recorder } from './recorder.ts';
 
 const CLIENT_COUNT = 3;

@@ -3,8 +3,8 @@
 import { mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Cleanup } from './cleanup.ts';
 import { FreezableDisk } from './freezable-disk.ts';
-import { Cleanup } from './leavings.ts';
 import { run, succeeds } from './system.ts';
 
 /** How links can be made bad. */

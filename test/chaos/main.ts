@@ -12,12 +12,12 @@
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { generateSeed } from '../../src/random.ts';
+import { generateSeed } from '../../src/base/random.ts';
 import { Violation } from '../sim/violation.ts';
-import { Cleanup } from './leavings.ts';
+import { Cleanup } from './cleanup.ts';
+import { showFigures } from './format-stats.ts';
 import { canFreeze, probeMachine } from './machine.ts';
 import { type Figures, Round } from './round.ts';
-import { showFigures } from './show-figures.ts';
 import { sweep } from './sweep.ts';
 
 const MINUTES_DEFAULT = 5;

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import t from 'tap';
 import { needsAll } from '../requirements.ts';
-import { Cleanup } from './leavings.ts';
+import { Cleanup } from './cleanup.ts';
 import { probeMachine } from './machine.ts';
 import { NamespaceNetwork } from './namespaces.ts';
 import { run } from './system.ts';

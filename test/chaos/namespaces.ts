@@ -7,7 +7,7 @@
  * works.
  */
 
-import type { Cleanup } from './leavings.ts';
+import type { Cleanup } from './cleanup.ts';
 import { Impairment, type Machine } from './machine.ts';
 import type { Network, Path } from './network.ts';
 import { run, succeeds } from './system.ts';

@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import type { Cleanup } from './leavings.ts';
+import type { Cleanup } from './cleanup.ts';
 
 /** What a node is made from. */
 export type NodeOptions = {

@@ -3,18 +3,18 @@
  * checked against the history that the nodes report.
  */
 
-import { createRandom, type Random } from '../../src/random.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import { checkHistory } from '../sim/check-history.ts';
+import { GroundTruth, isSamePair } from '../sim/ground-truth.ts';
 import { History } from '../sim/history.ts';
-import { LeaseWorkload } from '../sim/leases.ts';
+import { LeaseWorkload } from '../sim/lease-workload.ts';
 import { pairOf } from '../sim/requests.ts';
-import { GroundTruth, isSamePair } from '../sim/truth.ts';
 import { must } from '../sim/violation.ts';
-import { WatchWorkload } from '../sim/watches.ts';
-import { ACCIDENTS, findNotVoting } from './accidents.ts';
+import { WatchWorkload } from '../sim/watch-workload.ts';
+import type { Cleanup } from './cleanup.ts';
 import { Cluster } from './cluster.ts';
+import { ACCIDENTS, findNotVoting } from './directory-faults.ts';
 import { drawFault } from './faults.ts';
-import type { Cleanup } from './leavings.ts';
 import { Load } from './load.ts';
 import type { Machine } from './machine.ts';
 import type { NodeProcess } from './node-process.ts';

@@ -2,7 +2,7 @@
 
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cleanup } from './leavings.ts';
+import type { Cleanup } from './cleanup.ts';
 import { run, succeeds } from './system.ts';
 
 /** Written at once. */

@@ -6,7 +6,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { LogFields } from '../../include/log.ts';
-import { createSystemClock } from '../../src/clock.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
 import { startNode } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 

@@ -19,7 +19,7 @@ import {
   type StatusReply,
   type WatchCancellation,
 } from '../../include/rpc.ts';
-import { createSystemClock } from '../../src/clock.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
 import { writeError, writeRedirect } from '../../src/rpc/codecs/connection.ts';
 import { writeReply } from '../../src/rpc/codecs/reply.ts';
 import { decodeRequest } from '../../src/rpc/codecs/request.ts';

@@ -7,7 +7,7 @@ import type { Client } from '../../include/client.ts';
 import { AlarmKind } from '../../include/kvstore.ts';
 import { DEADLINE_CHECK_MS } from '../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
-import { Cleanup } from '../chaos/leavings.ts';
+import { Cleanup } from '../chaos/cleanup.ts';
 import { probeMachine } from '../chaos/machine.ts';
 import { SmallDisk } from '../chaos/small-disk.ts';
 import { needsAll } from '../requirements.ts';

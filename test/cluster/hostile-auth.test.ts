@@ -20,12 +20,12 @@ import {
   PROTOCOL_VERSION,
 } from '../../include/rpc.ts';
 import { PEER_SERVER_NAME } from '../../include/tls.ts';
-import { createRandom } from '../../src/random.ts';
+import { createRandom } from '../../src/base/random.ts';
 import { decodeError, writeHello, writePing } from '../../src/rpc/codecs/connection.ts';
 import { writeMessage } from '../../src/rpc/codecs/raft.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
 import { freePorts } from '../free-ports.ts';
-import { addUser, enableAuth } from '../node/clients/guarded.ts';
+import { addUser, enableAuth } from '../node/admit/auth-fixture.ts';
 import { CLIENT_HELLO, RawClient } from '../rpc/raw-client.ts';
 import { SAMPLES } from '../rpc/samples.ts';
 import { createAuthority, type Issued } from '../tls/authority.ts';

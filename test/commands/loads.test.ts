@@ -62,7 +62,7 @@ t.test('get loads the client and the parser, but no server code or other command
   t.ok(loads.includes('src/client/connect.ts'));
   t.ok(loads.includes('yargs'));
   t.strictSame(
-    loads.filter((name) => /^src\/(node|kvstore|gateway)\//.test(name)),
+    loads.filter((name) => /^src\/(node|kvstore|gateway|dns|etcd)\//.test(name)),
     [],
   );
   t.strictSame(
@@ -106,10 +106,9 @@ t.test('a busy client port is found before anything is started or written', asyn
   t.notOk(existsSync(dataDir));
 
   t.ok(loads.includes('src/commands/server/run-server.ts'));
-  const other =
-    /^(src\/gateway\/(?!.*listen)|src\/kvstore\/|yargs|yaml|src\/commands\/(get|put|serve)\.ts)/;
+  const otherSource = /^src\/((gateway|dns)\/(?!.*listen)|kvstore\/|commands\/(get|put|serve)\.ts)/;
   t.strictSame(
-    loads.filter((name) => other.test(name)),
+    loads.filter((name) => otherSource.test(name) || /^(yargs|yaml)/.test(name)),
     [],
     'a server loads what it needs',
   );

@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { createRandom } from '../../src/random.ts';
+import { createRandom } from '../../src/base/random.ts';
 import { runCommand } from '../commands/fake-terminal.ts';
 import { needs } from '../requirements.ts';
 import { etcdctl } from './etcdctl.ts';

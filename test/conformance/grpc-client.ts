@@ -1,9 +1,9 @@
 /** gRPC calls by node's own HTTP/2: any path, any bytes, and what comes back. */
 
 import { connect, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http2';
-import { decode } from '../../src/gateway/protobuf/decode.ts';
-import { encode } from '../../src/gateway/protobuf/encode.ts';
-import type { Method } from '../../src/gateway/protobuf/schema.ts';
+import { decode } from '../../src/etcd/protobuf/decode.ts';
+import { encode } from '../../src/etcd/protobuf/encode.ts';
+import type { Method } from '../../src/etcd/protobuf/schema.ts';
 
 /** What a call came to. */
 export type Told = {

@@ -1,8 +1,8 @@
 /** gRPC edge cases and malformed calls get the same status and message as from etcd. */
 
 import t from 'tap';
-import { encode } from '../../src/gateway/protobuf/encode.ts';
-import type { MessageType } from '../../src/gateway/protobuf/schema.ts';
+import { encode } from '../../src/etcd/protobuf/encode.ts';
+import type { MessageType } from '../../src/etcd/protobuf/schema.ts';
 import {
   type Compare,
   KVService,
@@ -10,8 +10,8 @@ import {
   RangeRequest,
   type RequestOp,
   TxnRequest,
-} from '../../src/gateway/schema/kv.ts';
-import { LeaseGrantRequest } from '../../src/gateway/schema/lease.ts';
+} from '../../src/etcd/schema/kv.ts';
+import { LeaseGrantRequest } from '../../src/etcd/schema/lease.ts';
 import { needs } from '../requirements.ts';
 import { envelope, GrpcClient, type Told } from './grpc-client.ts';
 import { startEtcd, startGateways } from './servers.ts';

@@ -2,9 +2,9 @@
 
 import { connect } from 'node:http2';
 import t from 'tap';
-import { encode } from '../../src/gateway/protobuf/encode.ts';
-import { PutRequest, RangeRequest } from '../../src/gateway/schema/kv.ts';
-import { WatchCreateRequest, WatchRequest } from '../../src/gateway/schema/watch.ts';
+import { encode } from '../../src/etcd/protobuf/encode.ts';
+import { PutRequest, RangeRequest } from '../../src/etcd/schema/kv.ts';
+import { WatchCreateRequest, WatchRequest } from '../../src/etcd/schema/watch.ts';
 import { envelope, GrpcClient } from './grpc-client.ts';
 import { startGateways } from './servers.ts';
 

@@ -1,16 +1,16 @@
 /** Services that Debian's etcd is too old to have, and the standard gRPC services. */
 
 import t from 'tap';
-import { decode } from '../../src/gateway/protobuf/decode.ts';
-import { encode } from '../../src/gateway/protobuf/encode.ts';
-import type { Method } from '../../src/gateway/protobuf/schema.ts';
-import { AuthService } from '../../src/gateway/schema/auth.ts';
-import { ClusterService } from '../../src/gateway/schema/cluster.ts';
-import { HealthService } from '../../src/gateway/schema/health.ts';
-import { KVService, type RangeResponse } from '../../src/gateway/schema/kv.ts';
-import { MaintenanceService } from '../../src/gateway/schema/maintenance.ts';
-import { ServerReflectionService as V1 } from '../../src/gateway/schema/reflection-v1.ts';
-import { ServerReflectionService as V1Alpha } from '../../src/gateway/schema/reflection-v1alpha.ts';
+import { decode } from '../../src/etcd/protobuf/decode.ts';
+import { encode } from '../../src/etcd/protobuf/encode.ts';
+import type { Method } from '../../src/etcd/protobuf/schema.ts';
+import { AuthService } from '../../src/etcd/schema/auth.ts';
+import { ClusterService } from '../../src/etcd/schema/cluster.ts';
+import { HealthService } from '../../src/etcd/schema/health.ts';
+import { KVService, type RangeResponse } from '../../src/etcd/schema/kv.ts';
+import { MaintenanceService } from '../../src/etcd/schema/maintenance.ts';
+import { ServerReflectionService as V1 } from '../../src/etcd/schema/reflection-v1.ts';
+import { ServerReflectionService as V1Alpha } from '../../src/etcd/schema/reflection-v1alpha.ts';
 import { startInProcess } from '../gateway/in-process.ts';
 import { envelope, GrpcClient, type Told } from './grpc-client.ts';
 

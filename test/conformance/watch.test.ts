@@ -1,7 +1,7 @@
 /** Compares the order and headers of Watch responses with etcd's. */
 
 import t, { type Test } from 'tap';
-import { KVService } from '../../src/gateway/schema/kv.ts';
+import { KVService } from '../../src/etcd/schema/kv.ts';
 import { cancel, create, PROGRESS, show, WatchClient } from '../gateway/watch-client.ts';
 import { needs } from '../requirements.ts';
 import { GrpcClient } from './grpc-client.ts';

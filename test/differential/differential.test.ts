@@ -7,7 +7,7 @@
  */
 
 import t, { type Test } from 'tap';
-import { createRandom, generateSeed } from '../../src/random.ts';
+import { createRandom, generateSeed } from '../../src/base/random.ts';
 import { needs } from '../requirements.ts';
 import { FIXED, NEVER_COMPACTED } from './fixed.ts';
 import { generate } from './generate.ts';

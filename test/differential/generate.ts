@@ -18,7 +18,7 @@
 
 import type { CompareOperator, Condition, Operation, Transaction } from '../../include/client.ts';
 import { SortOrder, SortTarget } from '../../include/kvstore.ts';
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 import type { Sequence, Step, WatchStep } from './steps.ts';
 
 /** Longer than a page of the store takes. */

@@ -4,13 +4,13 @@
  */
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
-import { decode } from '../../src/gateway/protobuf/decode.ts';
-import { encode } from '../../src/gateway/protobuf/encode.ts';
-import { fromJson, toJson } from '../../src/gateway/protobuf/json.ts';
-import type { Method } from '../../src/gateway/protobuf/schema.ts';
-import { KVService } from '../../src/gateway/schema/kv.ts';
-import { LeaseService } from '../../src/gateway/schema/lease.ts';
-import { WatchService } from '../../src/gateway/schema/watch.ts';
+import { decode } from '../../src/etcd/protobuf/decode.ts';
+import { encode } from '../../src/etcd/protobuf/encode.ts';
+import { fromJson, toJson } from '../../src/etcd/protobuf/json.ts';
+import type { Method } from '../../src/etcd/protobuf/schema.ts';
+import { KVService } from '../../src/etcd/schema/kv.ts';
+import { LeaseService } from '../../src/etcd/schema/lease.ts';
+import { WatchService } from '../../src/etcd/schema/watch.ts';
 import { answerOf, isJson, type Json, refusalOf, requestOf, watchBody } from './etcd-json.ts';
 import type { Refusal, Subject, Watching } from './side.ts';
 import type { Answer, Step, WatchStep } from './steps.ts';

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import type { Bytes } from '../../include/client.ts';
-import { createRandom } from '../../src/random.ts';
+import { createRandom } from '../../src/base/random.ts';
 import { generate } from './generate.ts';
 import { findDifference } from './run.ts';
 import { shrink, smallerTransactionsOf } from './shrink.ts';

@@ -1,6 +1,6 @@
 /** Generates each case from only the seed and its number, so any case can be rerun alone. */
 
-import { createRandom } from '../../src/random.ts';
+import { createRandom } from '../../src/base/random.ts';
 import { mutate } from './mutate.ts';
 import type { Target } from './target.ts';
 

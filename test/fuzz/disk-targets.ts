@@ -8,8 +8,9 @@ import {
   WAL_BLOCK_BYTES,
   WAL_EXTEND_BYTES,
 } from '../../include/node.ts';
-import { assert } from '../../src/assert.ts';
-import { decodeConfiguration, encodeConfiguration } from '../../src/configuration.ts';
+import { assert } from '../../src/base/assert.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../src/base/configuration.ts';
+import type { Random } from '../../src/base/random.ts';
 import {
   addEntry,
   addMarker,
@@ -26,9 +27,8 @@ import {
   encodeSegmentHeader,
   logCorruptFault,
   segmentName,
-} from '../../src/node/wal/segment-head.ts';
-import type { Random } from '../../src/random.ts';
-import { drawBytes, drawConfiguration } from '../rpc/draw.ts';
+} from '../../src/node/wal/segment-header.ts';
+import { drawBytes, drawConfiguration } from '../rpc/generate.ts';
 import { readOrRefuse, type Target } from './target.ts';
 
 const OWNER = { clusterId: 7n, nodeId: 1 };

@@ -1,7 +1,7 @@
 /** Fuzz targets for DNS: untrusted queries, and the values of the keys that DNS serves. */
 
 import { DNS_TCP_BYTES_MAX, DNS_UDP_BYTES_MAX } from '../../include/dns.ts';
-import { AskedNames, queryOf } from '../gateway/dns/ask-names.ts';
+import { AskedNames, queryOf } from '../dns/ask-names.ts';
 import type { Target } from './target.ts';
 
 const NAMES = ['web.service.kvorum', 'www.example.com', 'x.*.example.com', '0.node.kvorum', '.'];

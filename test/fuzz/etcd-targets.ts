@@ -2,14 +2,14 @@
 
 import { StoreError } from '../../include/kvstore.ts';
 import { KvorumError } from '../../include/rpc.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import { alarmChangeOf, changeOf, principalOf } from '../../src/commands/etcd/raft-request.ts';
-import { BoltReader } from '../../src/etcd-files/bbolt/reader.ts';
-import { importEtcdDatabase } from '../../src/etcd-files/store/adopt.ts';
-import { createLog, readSegment } from '../../src/etcd-files/wal/read-log.ts';
+import { BoltReader } from '../../src/etcd/bbolt/reader.ts';
+import { importEtcdDatabase } from '../../src/etcd/store/import.ts';
+import { createLog, readSegment } from '../../src/etcd/wal/read-log.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createRandom, type Random } from '../../src/random.ts';
-import { type EntryText, segmentOf } from '../etcd-files/log-bytes.ts';
-import { savedFor, sourceOf } from '../etcd-files/memory-source.ts';
+import { type EntryText, segmentOf } from '../etcd/log-bytes.ts';
+import { savedFor, sourceOf } from '../etcd/memory-source.ts';
 import { createMemoryHome } from '../kvstore/memory-base.ts';
 import { applyRandomCommands } from './random-store.ts';
 import { readOrRefuse, type Target } from './target.ts';

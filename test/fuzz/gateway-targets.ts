@@ -2,7 +2,10 @@
 
 import { Duplex } from 'node:stream';
 import { LIMITS } from '../../include/limits.ts';
-import type { Clock } from '../../src/clock.ts';
+import type { Clock } from '../../src/base/clock.ts';
+import { decode, ProtobufError } from '../../src/etcd/protobuf/decode.ts';
+import { encode } from '../../src/etcd/protobuf/encode.ts';
+import { fromJson, JsonError, toJson } from '../../src/etcd/protobuf/json.ts';
 import { Outboxes } from '../../src/gateway/calls/outbox.ts';
 import { JsonSplitter } from '../../src/gateway/http/json-splitter.ts';
 import {
@@ -18,13 +21,10 @@ import {
   HpackReader,
   writeHeaderBlock,
 } from '../../src/gateway/http2/hpack.ts';
-import { decode, ProtobufError } from '../../src/gateway/protobuf/decode.ts';
-import { encode } from '../../src/gateway/protobuf/encode.ts';
-import { fromJson, JsonError, toJson } from '../../src/gateway/protobuf/json.ts';
 import { SegmentPool } from '../../src/rpc/frames/segment-pool.ts';
+import { drawMessage, MESSAGE_TYPES } from '../etcd/protobuf/draw-messages.ts';
 import { clientFrame } from '../gateway/http/web-socket-client.ts';
 import { frame, headersFrame, OPENING, REQUEST, u32 } from '../gateway/http2/raw-http2.ts';
-import { drawMessage, MESSAGE_TYPES } from '../gateway/protobuf/draw-messages.ts';
 import { readOrRefuse, type Target } from './target.ts';
 
 const protobuf: Target[] = MESSAGE_TYPES.flatMap((type) => [

@@ -3,8 +3,8 @@
 import { deepStrictEqual } from 'node:assert/strict';
 import { createServer, type IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
+import type { Random } from '../../src/base/random.ts';
 import { readHead } from '../../src/gateway/http/request-head.ts';
-import type { Random } from '../../src/random.ts';
 import type { Target } from './target.ts';
 
 const LINES = [

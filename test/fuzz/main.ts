@@ -12,7 +12,7 @@
 
 import { availableParallelism } from 'node:os';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { generateSeed } from '../../src/random.ts';
+import { generateSeed } from '../../src/base/random.ts';
 import { CANARIES, type Canary } from './canaries.ts';
 import { createTallies, type Finding, runCase, type Tally } from './cases.ts';
 import type { Target } from './target.ts';

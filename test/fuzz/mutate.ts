@@ -1,6 +1,6 @@
 /** Corrupts valid bytes as a hostile or faulty sender, network or disk might. */
 
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 
 /** Numbers at the limits of what decoders reckon with. */
 const NUMBERS: readonly Buffer[] = [

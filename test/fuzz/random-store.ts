@@ -1,7 +1,7 @@
 /** Fills a store with random data of every kind. */
 
 import { AuthAction, FROM_KEY, PermissionType, type Store } from '../../include/kvstore.ts';
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 import { deleteOf, putOf } from '../kvstore/store-requests.ts';
 import { treeDelete, treePut } from '../kvstore/v2/tree-requests.ts';
 

@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { StoreError } from '../../include/kvstore.ts';
 import { KvorumError } from '../../include/rpc.ts';
-import { AssertionError } from '../../src/assert.ts';
+import { AssertionError } from '../../src/base/assert.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import {
   SNAPSHOT_HASH_BYTES,
   SNAPSHOT_HEADER_BYTES,
@@ -18,7 +19,6 @@ import { openSnapshot } from '../../src/commands/snapshot/open-snapshot.ts';
 import { SnapshotImport } from '../../src/kvstore/snapshots/import.ts';
 import { END_BYTES, END_MARK, PAIR_HEADER_BYTES } from '../../src/kvstore/snapshots/stream.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createRandom, type Random } from '../../src/random.ts';
 import { createMemoryHome } from '../kvstore/memory-base.ts';
 import { applyRandomCommands } from './random-store.ts';
 import type { Target } from './target.ts';

@@ -1,6 +1,6 @@
 /** A fuzz target: a decoder, and valid input to mutate. */
 
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 
 /** A decoder. */
 export type Target = {

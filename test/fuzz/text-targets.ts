@@ -1,10 +1,10 @@
 /** Fuzz targets for text that users write: nodes.conf and transaction scripts. */
 
 import { NodeFault } from '../../include/node.ts';
+import type { Random } from '../../src/base/random.ts';
 import { CommandError } from '../../src/commands/line/errors.ts';
 import { readTransaction } from '../../src/commands/txn/script.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
-import type { Random } from '../../src/random.ts';
 import { readOrRefuse, type Target } from './target.ts';
 
 function drawLines(random: Random, lines: readonly string[], mostLines: number): string[] {

@@ -1,8 +1,8 @@
 /** Fuzz targets for the native protocol: every frame body, and the framing of a stream. */
 
 import { CLIENT_FRAME_LENGTH_MAX, KvorumError } from '../../include/rpc.ts';
-import { assert } from '../../src/assert.ts';
-import type { Random } from '../../src/random.ts';
+import { assert } from '../../src/base/assert.ts';
+import type { Random } from '../../src/base/random.ts';
 import { FrameReader } from '../../src/rpc/frames/reader.ts';
 import { bytesOf, frameOf } from '../rpc/frames.ts';
 import { SAMPLES } from '../rpc/samples.ts';

@@ -3,26 +3,26 @@
  */
 
 import t from 'tap';
-import { encode } from '../../src/gateway/protobuf/encode.ts';
-import { toJson } from '../../src/gateway/protobuf/json.ts';
+import { createRandom, generateSeed, type Random } from '../../src/base/random.ts';
+import { encode } from '../../src/etcd/protobuf/encode.ts';
+import { toJson } from '../../src/etcd/protobuf/json.ts';
 import {
   type Field,
   Kind,
   type Message,
   type MessageType,
   type Method,
-} from '../../src/gateway/protobuf/schema.ts';
-import { AuthService } from '../../src/gateway/schema/auth.ts';
-import { ClusterService } from '../../src/gateway/schema/cluster.ts';
-import { HealthService } from '../../src/gateway/schema/health.ts';
-import { KVService } from '../../src/gateway/schema/kv.ts';
-import { LeaseService } from '../../src/gateway/schema/lease.ts';
-import { MaintenanceService } from '../../src/gateway/schema/maintenance.ts';
-import { ServerReflectionService } from '../../src/gateway/schema/reflection-v1.ts';
-import { ElectionService } from '../../src/gateway/schema/v3election.ts';
-import { LockService } from '../../src/gateway/schema/v3lock.ts';
-import { WatchService } from '../../src/gateway/schema/watch.ts';
-import { createRandom, generateSeed, type Random } from '../../src/random.ts';
+} from '../../src/etcd/protobuf/schema.ts';
+import { AuthService } from '../../src/etcd/schema/auth.ts';
+import { ClusterService } from '../../src/etcd/schema/cluster.ts';
+import { HealthService } from '../../src/etcd/schema/health.ts';
+import { KVService } from '../../src/etcd/schema/kv.ts';
+import { LeaseService } from '../../src/etcd/schema/lease.ts';
+import { MaintenanceService } from '../../src/etcd/schema/maintenance.ts';
+import { ServerReflectionService } from '../../src/etcd/schema/reflection-v1.ts';
+import { ElectionService } from '../../src/etcd/schema/v3election.ts';
+import { LockService } from '../../src/etcd/schema/v3lock.ts';
+import { WatchService } from '../../src/etcd/schema/watch.ts';
 import { envelope, GrpcClient } from '../conformance/grpc-client.ts';
 import { startInProcess } from './in-process.ts';
 

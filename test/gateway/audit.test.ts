@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { NO_LOG } from '../../include/log.ts';
-import { createSystemClock } from '../../src/clock.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
+import { createRandom } from '../../src/base/random.ts';
 import { startGateway } from '../../src/gateway/gateway.ts';
 import { openAuditFile } from '../../src/node/audit/audit-file.ts';
-import { createRandom } from '../../src/random.ts';
-import { addUser, clientOf, enableAuth, PASSWORD } from '../node/clients/guarded.ts';
+import { addUser, clientOf, enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
 import { LoneMember } from '../node/lone-member.ts';
 
 t.test('audit lines have the user and client address, for native and JSON clients', async (t) => {

@@ -4,14 +4,14 @@ import type { Duplex } from 'node:stream';
 import type { Test } from 'tap';
 import type { Client } from '../../include/client.ts';
 import type { Log } from '../../include/log.ts';
-import { createSystemClock } from '../../src/clock.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
+import { createRandom } from '../../src/base/random.ts';
 import { type GatewayOptions, startGateway } from '../../src/gateway/gateway.ts';
 import type { Member } from '../../src/node/member/member.ts';
 import type { NodeOptions } from '../../src/node/node.ts';
-import { createRandom } from '../../src/random.ts';
 import { openTcp } from '../../src/rpc/connections/dial.ts';
-import { createStateVersionMemory } from '../../src/rpc/connections/state-mark.ts';
-import { clientOf } from '../node/clients/guarded.ts';
+import { createStateVersionMemory } from '../../src/rpc/connections/state-version.ts';
+import { clientOf } from '../node/admit/auth-fixture.ts';
 import { LoneMember } from '../node/lone-member.ts';
 
 const QUIET: Log = { debug() {}, info() {}, warn() {}, error() {} };

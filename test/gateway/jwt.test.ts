@@ -9,7 +9,7 @@ import { ROOT } from '../../include/kvstore.ts';
 import { nextTick } from '../cluster/processes.ts';
 import { startGateways } from '../conformance/servers.ts';
 import { grpcCaller } from '../differential/auth/caller.ts';
-import { enableAuth, PASSWORD } from '../node/clients/guarded.ts';
+import { enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
 
 t.setTimeout(120_000);
 

@@ -17,20 +17,20 @@ import {
   WATCH_WAITING_BYTES_MAX,
 } from '../../include/gateway.ts';
 import { LIMITS } from '../../include/limits.ts';
-import { createSystemClock } from '../../src/clock.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
+import { KVService } from '../../src/etcd/schema/kv.ts';
+import { LeaseService } from '../../src/etcd/schema/lease.ts';
+import { WatchCreateRequest } from '../../src/etcd/schema/watch.ts';
+import { BacklogGuard } from '../../src/gateway/calls/backlog-guard.ts';
 import type { Budget } from '../../src/gateway/calls/budget.ts';
 import type { Call, Receiver } from '../../src/gateway/calls/call.ts';
 import { CallMeters } from '../../src/gateway/calls/call-meters.ts';
 import { Methods } from '../../src/gateway/calls/methods.ts';
 import type { NodeClient } from '../../src/gateway/calls/node-client.ts';
 import { Outbox, Outboxes } from '../../src/gateway/calls/outbox.ts';
-import { BacklogGuard } from '../../src/gateway/calls/pace.ts';
 import { MessageReader } from '../../src/gateway/grpc/message-reader.ts';
 import type { Exchange, ExchangeListener } from '../../src/gateway/http/exchange.ts';
 import { BODY_FACTOR_MAX, JsonCall } from '../../src/gateway/http/json-call.ts';
-import { KVService } from '../../src/gateway/schema/kv.ts';
-import { LeaseService } from '../../src/gateway/schema/lease.ts';
-import { WatchCreateRequest } from '../../src/gateway/schema/watch.ts';
 import { addLease } from '../../src/gateway/v3/lease.ts';
 import { addWatch } from '../../src/gateway/v3/watch.ts';
 

@@ -10,7 +10,7 @@ import type { ProcessCluster } from '../cluster/processes.ts';
 import { startGateways } from '../conformance/servers.ts';
 import { type Caller, grpcCaller, jsonCaller, METHODS } from '../differential/auth/caller.ts';
 import type { Json } from '../differential/etcd-json.ts';
-import { clientOf } from '../node/clients/guarded.ts';
+import { clientOf } from '../node/admit/auth-fixture.ts';
 import { clientFrame } from './http/web-socket-client.ts';
 import { create, WatchClient } from './watch-client.ts';
 

@@ -1,9 +1,9 @@
 /** A client of Watch, by HTTP/2: requests out, responses in, when it is asked for one. */
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
-import { decode } from '../../src/gateway/protobuf/decode.ts';
-import { encode } from '../../src/gateway/protobuf/encode.ts';
-import { WatchCreateRequest, WatchRequest, WatchResponse } from '../../src/gateway/schema/watch.ts';
+import { decode } from '../../src/etcd/protobuf/decode.ts';
+import { encode } from '../../src/etcd/protobuf/encode.ts';
+import { WatchCreateRequest, WatchRequest, WatchResponse } from '../../src/etcd/schema/watch.ts';
 import { envelope } from '../conformance/grpc-client.ts';
 
 const PATH = '/etcdserverpb.Watch/Watch';

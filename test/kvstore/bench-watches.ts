@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FLUSH_BYTES, type WatchSink, type WatchStream } from '../../include/kvstore.ts';
-import { createLmdbHome } from '../../src/kvstore/lmdb/home.ts';
+import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { putOf } from './store-requests.ts';
 import { watchOf } from './watch/watch-requests.ts';

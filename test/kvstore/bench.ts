@@ -14,9 +14,9 @@ import {
   type Store,
   Table,
 } from '../../include/kvstore.ts';
-import { createLmdbHome } from '../../src/kvstore/lmdb/home.ts';
+import { createRandom } from '../../src/base/random.ts';
+import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createRandom } from '../../src/random.ts';
 import { putOf, rangeOf } from './store-requests.ts';
 
 const KEYS = Number(process.argv[2] ?? 100_000);

@@ -5,7 +5,7 @@
  */
 
 import { writeSync } from 'node:fs';
-import { createLmdbHome } from '../../src/kvstore/lmdb/home.ts';
+import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { applyEntry, CRASH_LIMITS, FLUSH_ENTRIES } from './crash-entries.ts';
 

@@ -4,8 +4,8 @@
  */
 
 import type { PutRequest, Store } from '../../include/kvstore.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../src/kvstore/state/store-state.ts';
-import { createRandom, type Random } from '../../src/random.ts';
 import { PatientMachine } from './patient-machine.ts';
 import { deleteOf, delOp, putOf, putOp, txnOf } from './store-requests.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import { StoreError } from '../../include/kvstore.ts';
-import { createLmdbHome } from '../../src/kvstore/lmdb/home.ts';
+import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { applyEntry } from './crash-entries.ts';
 import { putOf } from './store-requests.ts';

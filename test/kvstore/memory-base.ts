@@ -1,6 +1,6 @@
 /**
- * An in-memory MapBase and StoreLocation: the disk of the simulator and of tests. Flushed data outlives
- * the maps on top of it. A crash loses everything else, including the flush in flight.
+ * An in-memory MapBase and StoreLocation: the disk of the simulator and of tests. Flushed data
+ * outlives the maps on top of it. A crash loses everything else, including the flush in flight.
  */
 
 import {
@@ -17,7 +17,7 @@ import {
   type Table,
   type TableSize,
 } from '../../include/kvstore.ts';
-import { CorruptionTracker, checksumOf } from '../../src/kvstore/lmdb/seal.ts';
+import { CorruptionTracker, checksumOf } from '../../src/kvstore/lmdb/checksum.ts';
 import type { MapBase } from '../../src/kvstore/map/base.ts';
 import { createLayeredMap } from '../../src/kvstore/map/layered-map.ts';
 import { isEmptyRange, mergePairs, type PairCursor } from '../../src/kvstore/map/pair-cursor.ts';

@@ -10,8 +10,8 @@ import {
   type WriteResult,
 } from '../../include/kvstore.ts';
 import { type ErrorCode, FrameType } from '../../include/rpc.ts';
+import type { Random } from '../../src/base/random.ts';
 import { checkRequest } from '../../src/kvstore/writes/check-request.ts';
-import type { Random } from '../../src/random.ts';
 import type { Machine, StoreModel } from './store-model.ts';
 import {
   compareOf,

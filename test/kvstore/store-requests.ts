@@ -18,7 +18,7 @@ import {
   type TxnResult,
 } from '../../include/kvstore.ts';
 import { ERRORS, type ErrorCode } from '../../include/rpc.ts';
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 
 /** A put of text. */
 export function putOf(key: string, value: string, more: Partial<PutRequest> = {}): PutRequest {

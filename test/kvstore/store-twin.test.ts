@@ -12,9 +12,9 @@ import {
   type Store,
 } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createRandom, type Random } from '../../src/random.ts';
 import { HOMES } from './map/map-homes.ts';
 import { createMemoryHome } from './memory-base.ts';
 import { PatientMachine } from './patient-machine.ts';

@@ -6,7 +6,7 @@ import t from 'tap';
 import type { Experiment, Intervention, LabSnapshot } from '../../include/laboratory.ts';
 import { runSeed } from '../sim/run.ts';
 import { Laboratory } from './laboratory.ts';
-import { runExperiment } from './moments-of.ts';
+import { runExperiment } from './run-experiment.ts';
 import { titlesOf } from './scene.ts';
 import { scripts } from './scripts.ts';
 

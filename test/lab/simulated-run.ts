@@ -7,12 +7,12 @@
 import type { Experiment, Intervention, LabSnapshot } from '../../include/laboratory.ts';
 import type { RaftMemberView } from '../../include/raft-view.ts';
 import { UNREACHABLE_VIEW } from '../../src/gateway/ui/raft-views.ts';
-import { summarizeEntry } from '../../src/node/applying/entry-text.ts';
+import { summarizeEntry } from '../../src/node/state-machine/entry-summary.ts';
 import { EventKind, type Host } from '../sim/host.ts';
 import type { Scenario } from '../sim/plan.ts';
 import { Run } from '../sim/run.ts';
 import type { SimNode } from '../sim/sim-node.ts';
-import { InFlightMessages } from './flights.ts';
+import { InFlightMessages } from './in-flight-messages.ts';
 import { viewMember } from './views.ts';
 
 /** Maximum trace lines kept between two moments. */

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { Table } from '../../include/kvstore.ts';
-import { CHECKSUM_BYTES, checksumOf } from '../../src/kvstore/lmdb/seal.ts';
+import { CHECKSUM_BYTES, checksumOf } from '../../src/kvstore/lmdb/checksum.ts';
 import { openLmdbTrees } from '../../src/kvstore/lmdb/trees.ts';
 
 /** A value that stands out in the file of a store. */

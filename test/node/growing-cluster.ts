@@ -8,8 +8,8 @@ import type { Client, ClientOptions, MembersReply } from '../../include/client.t
 import type { Alarm } from '../../include/kvstore.ts';
 import { NO_LOG } from '../../include/log.ts';
 import { type ClusterConfig, type NodeFault, Role } from '../../include/node.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
 import { connect } from '../../src/client/connect.ts';
-import { createSystemClock } from '../../src/clock.ts';
 import { type Node, type NodeOptions, startNode } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 import { nextTick } from '../cluster/processes.ts';

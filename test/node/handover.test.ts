@@ -3,7 +3,7 @@
 import t from 'tap';
 import { LEADER_TRANSFER_TIMEOUT_MS } from '../../include/node.ts';
 import { waitForTransfer } from '../../src/node/handover.ts';
-import type { Responder } from '../../src/node/requests/asker.ts';
+import type { Responder } from '../../src/node/respond/responder.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
 
 /** A transfer under way, and whether a stop still waits for it. */

@@ -17,15 +17,15 @@ import {
   type Redirect,
   type Reply,
 } from '../../include/rpc.ts';
-import { createSystemClock } from '../../src/clock.ts';
-import { handleLeaseList, handleRead, handleWrite } from '../../src/node/clients/requests.ts';
-import { ClientWatches, type WatchOperation } from '../../src/node/clients/watches.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
+import { handleLeaseList, handleRead, handleWrite } from '../../src/node/admit/handlers.ts';
+import { ClientWatches, type WatchOperation } from '../../src/node/admit/watches.ts';
 import type { Member } from '../../src/node/member/member.ts';
 import { type Node, type NodeOptions, startNode } from '../../src/node/node.ts';
 import type { NodeMachine } from '../../src/node/options.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
-import { NO_FLOW_CONTROL, type Responder } from '../../src/node/requests/asker.ts';
-import type { ReadRequest } from '../../src/node/requests/reads.ts';
+import type { ReadRequest } from '../../src/node/read/read-index-queue.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../src/node/respond/responder.ts';
 import { encodeCommand } from '../../src/rpc/codecs/command.ts';
 import { nextTick } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';

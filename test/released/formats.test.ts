@@ -6,7 +6,7 @@ import { AuthAction, Table } from '../../include/kvstore.ts';
 import { MINOR_RELEASES, RELEASE } from '../../include/release.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { SNAPSHOT_FILE_VERSION } from '../../src/client/operations/snapshot-file.ts';
-import { checksumOf } from '../../src/kvstore/lmdb/seal.ts';
+import { checksumOf } from '../../src/kvstore/lmdb/checksum.ts';
 import { TREE_NAMES } from '../../src/kvstore/lmdb/trees.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { createMemoryHome } from '../kvstore/memory-base.ts';

@@ -1,6 +1,6 @@
 /** A clock that only the test advances. Event-loop iterations are real. */
 
-import type { Clock, Timer } from '../../src/clock.ts';
+import type { Clock, Timer } from '../../src/base/clock.ts';
 
 type Alarm = { dueMs: number; readonly periodMs: number | undefined; readonly run: () => void };
 

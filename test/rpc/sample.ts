@@ -1,6 +1,6 @@
 /** The generator, encoder and decoder of one frame type. */
 
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 import type { FrameWriter } from '../../src/rpc/frames/writer.ts';
 
 /** One kind of frame. */

@@ -15,8 +15,8 @@ import {
   PROTOCOL_VERSION,
   type Request,
 } from '../../include/rpc.ts';
+import type { Random } from '../../src/base/random.ts';
 import { generateIncarnation } from '../../src/node/incarnation/own-incarnation.ts';
-import type { Random } from '../../src/random.ts';
 import { decodeCommand, encodeCommand } from '../../src/rpc/codecs/command.ts';
 import {
   decodeCancel,
@@ -51,8 +51,8 @@ import {
   drawAuthQuery,
   drawLogin,
   drawTokenUses,
-} from './codecs/draw-auth.ts';
-import { drawAlarm, drawHash, drawTotals } from './codecs/draw-replies.ts';
+} from './codecs/generate-auth.ts';
+import { drawAlarm, drawHash, drawTotals } from './codecs/generate-replies.ts';
 import {
   drawCheckpoint,
   drawCompact,
@@ -65,8 +65,8 @@ import {
   drawStep,
   drawTxn,
   drawWatchCreate,
-} from './codecs/draw-requests.ts';
-import { drawV2Read, drawV2Time, drawV2Wait, drawV2Write } from './codecs/draw-v2.ts';
+} from './codecs/generate-requests.ts';
+import { drawV2Read, drawV2Time, drawV2Wait, drawV2Write } from './codecs/generate-v2.ts';
 import { REPLY_SAMPLES } from './codecs/reply-samples.ts';
 import { WATCH_SAMPLES } from './codecs/watch-samples.ts';
 import {
@@ -81,7 +81,7 @@ import {
   drawNode,
   drawNodeOrNone,
   drawSigned,
-} from './draw.ts';
+} from './generate.ts';
 import { type Sample, sample } from './sample.ts';
 
 const connectionFrames: Sample<unknown>[] = [

@@ -12,7 +12,7 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
-/** Replaces src/thread.ts: in the bundle, all thread bodies are in one directory. */
+/** Replaces src/base/thread.ts: in the bundle, all thread bodies are in one directory. */
 const THREAD_STARTER = `
   import { basename } from 'node:path';
   import { Worker } from 'node:worker_threads';
@@ -51,7 +51,8 @@ const LAZY_REACT = `
  *
  * @param directory must be inside `root`, where the web UI resolves
  * @param root the project, or an unpacked earlier release
- * @returns the path of the main file. `start-thread.js` beside it can stand in for src/thread.ts.
+ * @returns the path of the main file. `start-thread.js` beside it can stand in for
+ *   src/base/thread.ts.
  */
 export async function bundleProgram(directory: string, root = ROOT): Promise<string> {
   const entries = globSync(['src/main.ts', 'src/**/*-thread.ts'], { cwd: root });

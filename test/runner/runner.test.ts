@@ -68,7 +68,7 @@ t.test('no test of the quick suite depends on an external tool', async (t) => {
       if (targets.some(({ target }) => target === path)) dependent.add(importer);
     }
   }
-  t.ok(dependent.has('test/tls/door.test.ts'), 'indirect imports are followed');
+  t.ok(dependent.has('test/tls/acceptor.test.ts'), 'indirect imports are followed');
   t.strictSame(
     selectFiles([QUICK]).filter((path) => dependent.has(path)),
     [],

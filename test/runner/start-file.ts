@@ -12,7 +12,7 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 const TAP = pathToFileURL(process.env.TEST_TAP!).href;
-const THREAD_SOURCE = new URL('../../src/thread.ts', import.meta.url).href;
+const THREAD_SOURCE = new URL('../../src/base/thread.ts', import.meta.url).href;
 const THREAD_BUNDLE = new URL('start-thread.js', pathToFileURL(process.env.TEST_PROGRAM!)).href;
 
 registerHooks({

@@ -3,11 +3,11 @@
  * is lost, each write took effect at most once, and every read saw a consistent state.
  */
 
+import { type GroundTruth, isSamePair } from './ground-truth.ts';
 import type { Action, ActionResponse, History, Operation } from './history.ts';
 import { formatAction, formatValue } from './history.ts';
 import { checkLinearizability, Verdict } from './linearizability.ts';
 import { historiesOf, REGISTER } from './register.ts';
-import { type GroundTruth, isSamePair } from './truth.ts';
 import { must } from './violation.ts';
 
 /**

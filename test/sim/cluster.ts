@@ -4,12 +4,12 @@
  */
 
 import { MemberGoal, type MemberRecord, type NodeId, Role } from '../../include/node.ts';
+import type { Random } from '../../src/base/random.ts';
 import type { MemberAddress } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../src/node/peers/roster.ts';
 import { incarnationRecord, type Raft } from '../../src/node/raft/raft.ts';
 import { hasReadLease } from '../../src/node/raft/read-lease.ts';
-import type { Random } from '../../src/random.ts';
 import type { Host } from './host.ts';
 import type { HostClock } from './host-clock.ts';
 import type { SimNetwork } from './network.ts';

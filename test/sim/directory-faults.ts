@@ -8,19 +8,19 @@
 
 import { type Message, MessageType, Role } from '../../include/node.ts';
 import { ConnectionRole, PROTOCOL_VERSION } from '../../include/rpc.ts';
+import type { Random } from '../../src/base/random.ts';
 import { committedConfiguration } from '../../src/node/incarnation/introductions.ts';
 import { lastIndex } from '../../src/node/raft/raft.ts';
-import type { Random } from '../../src/random.ts';
 import { writeHello } from '../../src/rpc/codecs/connection.ts';
 import { writeIntroduction } from '../../src/rpc/codecs/introduction.ts';
 import { writeMessage } from '../../src/rpc/codecs/raft.ts';
 import { bytesOf } from '../rpc/frames.ts';
 import type { SimCluster } from './cluster.ts';
 import { type Fault, isolate, later, leaderOf } from './fault-kinds.ts';
+import type { FaultTargets } from './fault-targets.ts';
+import { forgeMessages } from './non-member.ts';
 import { type DirectoryImage, EMPTY_IMAGE } from './sim-directory.ts';
 import type { SimNode } from './sim-node.ts';
-import { forgeMessages } from './stranger.ts';
-import type { FaultTargets } from './victims.ts';
 
 /** Longest step of an accident, in milliseconds. Three steps fit before the recovery checks. */
 const STEP_MS_MAX = 900;

@@ -1,9 +1,9 @@
 /** Faults of one member's disk that can last long enough for the progress check to apply. */
 
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
+import type { FaultTargets } from './fault-targets.ts';
 import { EventKind } from './host.ts';
 import type { SimNode } from './sim-node.ts';
-import type { FaultTargets } from './victims.ts';
 
 /** The disk condition flags that these faults set. */
 export type DiskFaultFlag = 'isHung' | 'isFull' | 'isLow';

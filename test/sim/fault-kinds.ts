@@ -1,12 +1,12 @@
 /** The kinds of fault that the simulator injects, and how each picks its target. */
 
 import { Role } from '../../include/node.ts';
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 import { DISK_FAULTS } from './disk-faults.ts';
+import type { FaultTargets } from './fault-targets.ts';
 import { EventKind, type Host, type Process } from './host.ts';
+import { injectNonMember } from './non-member.ts';
 import type { CrashKind, SimNode } from './sim-node.ts';
-import { injectNonMember } from './stranger.ts';
-import type { FaultTargets } from './victims.ts';
 
 /** A kind of fault. */
 export type Fault = {

@@ -3,13 +3,13 @@
  * ends. Each seed enables its own subset of the kinds, so that particular combinations occur often.
  */
 
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 import { DIRECTORY_FAULTS } from './directory-faults.ts';
 import { clearDiskFaults, FAULTS, type Fault } from './fault-kinds.ts';
+import type { FaultTargets } from './fault-targets.ts';
 import { TRIAL_FAULTS } from './fitness-trials.ts';
 import { EventKind } from './host.ts';
 import { LEADER_PARTITIONED } from './read-leases.ts';
-import type { FaultTargets } from './victims.ts';
 
 /** The faults from which a run selects its subset. */
 export const ALL_FAULTS: readonly Fault[] = [...FAULTS, ...DIRECTORY_FAULTS];

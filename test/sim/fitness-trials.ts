@@ -1,6 +1,6 @@
 /**
- * One trial per rule of src/node/upkeep/fitness.ts. Each injects one fault into a healthy cluster,
- * so its time limits are exact, and each comes with a mutation that breaks the rule.
+ * One trial per rule of src/node/maintenance/fitness.ts. Each injects one fault into a healthy
+ * cluster, so its time limits are exact, and each comes with a mutation that breaks the rule.
  */
 
 import { AlarmAction, AlarmKind, type ReportedAlarm, STALLED } from '../../include/kvstore.ts';
@@ -10,10 +10,10 @@ import type { Member } from '../../src/node/member/member.ts';
 import { abstain, transferLeader } from '../../src/node/raft/raft.ts';
 import { type DiskFaultFlag, injectDiskFault } from './disk-faults.ts';
 import { type Fault, later, leaderOf } from './fault-kinds.ts';
+import type { FaultTargets } from './fault-targets.ts';
 import { EventKind } from './host.ts';
 import type { Scenario } from './plan.ts';
 import type { MutationHooks, SimNode } from './sim-node.ts';
-import type { FaultTargets } from './victims.ts';
 import { must } from './violation.ts';
 
 /** A rule, the fault that tests it, and a mutation that breaks it. */

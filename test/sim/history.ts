@@ -5,7 +5,7 @@
  */
 
 import { ERRORS, ErrorCode, KvorumError, Retry } from '../../include/rpc.ts';
-import type { Pair } from './truth.ts';
+import type { Pair } from './ground-truth.ts';
 import { must } from './violation.ts';
 
 /** A client request. */

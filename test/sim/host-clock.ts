@@ -3,7 +3,7 @@
  * through its own Clock, whose timers die with the process.
  */
 
-import type { Clock, Timer } from '../../src/clock.ts';
+import type { Clock, Timer } from '../../src/base/clock.ts';
 import { EventKind, type Process } from './host.ts';
 import type { World } from './world.ts';
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { createRandom } from '../../src/random.ts';
+import { createRandom } from '../../src/base/random.ts';
 import { checkLinearizability, type Interval, Verdict } from './linearizability.ts';
 import { REGISTER, type RegisterOperation } from './register.ts';
 

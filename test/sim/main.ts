@@ -10,13 +10,13 @@
  */
 
 import { isMainThread, parentPort } from 'node:worker_threads';
-import { createSystemClock } from '../../src/clock.ts';
-import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './find-catch.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
+import { sumOf } from './counters.ts';
+import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './mutation-search.ts';
 import { READS_BY_LEASE } from './plan.ts';
 import { type Outcome, runSeed, SimFailure } from './run.ts';
-import { sumOf } from './tally.ts';
 import { LINES_MAX } from './trace.ts';
-import { runJobs } from './workers.ts';
+import { runJobs } from './worker-pool.ts';
 
 /** A worker thread's result for a seed. */
 type Report = {

@@ -8,13 +8,13 @@
 import { CLUSTER, OpKind } from '../../include/kvstore.ts';
 import { type Configuration, Role } from '../../include/node.ts';
 import { type Command, FrameType } from '../../include/rpc.ts';
-import { handleWrite } from '../../src/node/clients/requests.ts';
+import { handleWrite } from '../../src/node/admit/handlers.ts';
 import { incarnationRecord } from '../../src/node/raft/raft.ts';
-import { NO_FLOW_CONTROL } from '../../src/node/requests/asker.ts';
+import { NO_FLOW_CONTROL } from '../../src/node/respond/responder.ts';
 import { encodeCommand } from '../../src/rpc/codecs/command.ts';
+import type { FaultTargets } from './fault-targets.ts';
 import { EventKind, type Process } from './host.ts';
 import type { SimNode } from './sim-node.ts';
-import type { FaultTargets } from './victims.ts';
 import { must } from './violation.ts';
 
 const CHECK_EVERY_MS = 100;

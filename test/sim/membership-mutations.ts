@@ -2,8 +2,8 @@
 
 import { Role } from '../../include/node.ts';
 import type { Scenario } from './plan.ts';
-import { treatCorruptionAsTorn } from './rotten-log.ts';
 import type { MutationHooks } from './sim-node.ts';
+import { treatCorruptionAsTorn } from './wal-corruption.ts';
 
 /** Constant, slow membership changes, interrupted by partitions that often last a whole term. */
 export const MEMBERSHIP_SCENARIO: Scenario = {

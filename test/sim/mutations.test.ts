@@ -4,7 +4,7 @@
  */
 
 import t from 'tap';
-import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './find-catch.ts';
+import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './mutation-search.ts';
 
 /** Seeds to try first, for mutations that seed 1 does not catch. A stale entry only costs time. */
 const CAUGHT_BY: Readonly<Record<string, number>> = {

@@ -1,10 +1,10 @@
 /** The simulated network: reachability and latency between hosts, and all open connections. */
 
 import type { Duplex } from 'node:stream';
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 import type { OpenStream } from '../../src/rpc/connections/dial.ts';
+import { Channel, type NetworkEnvironment, type Packet, SimSocket } from './connection.ts';
 import { EventKind, type Host, type Process } from './host.ts';
-import { Channel, type NetworkEnvironment, type Packet, SimSocket } from './wire.ts';
 import type { World } from './world.ts';
 
 /** The network's behaviour in the absence of injected faults. */
@@ -145,7 +145,7 @@ export class SimNetwork {
   /**
    * Handles the death of a process.
    *
-   * @param isTold true if its kernel survives and resets its connections
+   * @param sendsReset true if its kernel survives and resets its connections
    */
   onProcessDeath(process: Process, sendsReset: boolean): void {
     const kept: Connection[] = [];

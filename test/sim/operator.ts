@@ -10,14 +10,14 @@
 import type { Client, Member, MemberChange } from '../../include/client.ts';
 import { MemberGoal, type NodeId, Role } from '../../include/node.ts';
 import { KvorumError } from '../../include/rpc.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import { connect } from '../../src/client/connect.ts';
 import type { MemberAddress } from '../../src/node/node.ts';
-import { createRandom, type Random } from '../../src/random.ts';
+import { ROOT_CREDENTIALS } from './auth-workload.ts';
 import type { SimCluster } from './cluster.ts';
 import { EventKind, type Host, type Process } from './host.ts';
 import type { HostClock } from './host-clock.ts';
 import type { SimNetwork } from './network.ts';
-import { ROOT_CREDENTIALS } from './warden.ts';
 import type { World } from './world.ts';
 
 /** Options of an operator. */

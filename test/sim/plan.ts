@@ -1,7 +1,7 @@
 /** The parameters of a run: generated from its seed, and optionally overridden by a scenario. */
 
 import type { ReadMode } from '../../include/node.ts';
-import type { Random } from '../../src/random.ts';
+import type { Random } from '../../src/base/random.ts';
 import type { NetworkProfile } from './network.ts';
 import type { Load } from './sim-client.ts';
 

@@ -2,8 +2,8 @@
 
 import type { Client, Condition } from '../../include/client.ts';
 import { type KeyValue, OpKind } from '../../include/kvstore.ts';
+import type { Pair } from './ground-truth.ts';
 import type { Action, ActionResponse } from './history.ts';
-import type { Pair } from './truth.ts';
 import { must } from './violation.ts';
 
 /** Executes an action and returns its response. */

@@ -4,28 +4,28 @@
  * byte.
  */
 
-import { createRandom, type Random } from '../../src/random.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
+import { AuthWorkload } from './auth-workload.ts';
 import { checkHistory } from './check-history.ts';
 import { SimCluster } from './cluster.ts';
+import type { Counts } from './counters.ts';
+import type { FaultTargets } from './fault-targets.ts';
 import { FaultInjector } from './faults.ts';
+import { GroundTruth } from './ground-truth.ts';
 import { History } from './history.ts';
 import { EventKind } from './host.ts';
 import { HostClock } from './host-clock.ts';
-import { LeaseWorkload } from './leases.ts';
+import { LeaseWorkload } from './lease-workload.ts';
 import { checkMajorityProgress } from './majority-progress.ts';
 import { SimNetwork } from './network.ts';
 import { Operator } from './operator.ts';
 import { generatePlan, type Plan, READS_BY_LEASE, type Scenario } from './plan.ts';
 import { SimClient } from './sim-client.ts';
 import type { MutationHooks } from './sim-node.ts';
-import type { Counts } from './tally.ts';
 import { LINES_MAX } from './trace.ts';
-import { V2Workload } from './tree-users.ts';
-import { GroundTruth } from './truth.ts';
-import type { FaultTargets } from './victims.ts';
+import { V2Workload } from './v2-workload.ts';
 import { must, Violation } from './violation.ts';
-import { AuthWorkload } from './warden.ts';
-import { WatchWorkload } from './watches.ts';
+import { WatchWorkload } from './watch-workload.ts';
 import { World } from './world.ts';
 
 /** The statistics of a successful run. */

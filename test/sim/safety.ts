@@ -7,13 +7,13 @@
 import { crc32 } from 'node:zlib';
 import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../include/node.ts';
 import { EntryType, Role } from '../../include/node.ts';
-import { decodeConfiguration } from '../../src/configuration.ts';
+import { decodeConfiguration } from '../../src/base/configuration.ts';
 import type { Store } from '../../src/kvstore/store.ts';
 import { wasRemoved } from '../../src/node/peers/roster.ts';
-import { checkRaft } from '../../src/node/raft/check.ts';
+import { checkRaft } from '../../src/node/raft/invariants.ts';
 import { entryAt, lastIndexOf } from '../../src/node/raft/log.ts';
 import type { Raft } from '../../src/node/raft/raft.ts';
-import type { Counters } from './tally.ts';
+import type { Counters } from './counters.ts';
 import { must } from './violation.ts';
 
 /** The fingerprint of a log entry. */
@@ -69,7 +69,7 @@ export class SafetyChecker {
 
   /**
    * @param configuration the initial configuration
-   * @param looksInside also assert the internal invariants of each Raft core
+   * @param checksInternals also assert the internal invariants of each Raft core
    */
   constructor(configuration: Configuration, counters: Counters, checksInternals: boolean) {
     this.#configuration = configuration;

@@ -1,9 +1,9 @@
 /** Runs the scenarios that provoke past etcd bugs, and checks that kvorum does not have them. */
 
 import t from 'tap';
+import { sumOf } from './counters.ts';
 import { type Outcome, runSeed } from './run.ts';
 import { SCENARIOS } from './scenarios.ts';
-import { sumOf } from './tally.ts';
 
 const SEEDS = [1, 2, 3];
 

@@ -5,18 +5,18 @@
 
 import type { Client } from '../../include/client.ts';
 import { KvorumError } from '../../include/rpc.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import { connect } from '../../src/client/connect.ts';
-import { createRandom, type Random } from '../../src/random.ts';
+import { ROOT_CREDENTIALS } from './auth-workload.ts';
 import type { Action, History, Operation } from './history.ts';
 import { formatAction } from './history.ts';
 import { EventKind, type Host, type Process } from './host.ts';
 import type { HostClock } from './host-clock.ts';
-import type { LeaseOwner, LeaseWorkload } from './leases.ts';
+import type { LeaseOwner, LeaseWorkload } from './lease-workload.ts';
 import type { SimNetwork } from './network.ts';
+import { pickRecentRevision, RequestGenerator } from './request-generator.ts';
 import { executeAction } from './requests.ts';
-import { ROOT_CREDENTIALS } from './warden.ts';
-import type { WatchWorkload } from './watches.ts';
-import { pickRecentRevision, RequestGenerator } from './worker.ts';
+import type { WatchWorkload } from './watch-workload.ts';
 import type { World } from './world.ts';
 
 /** Options of a simulated client. */

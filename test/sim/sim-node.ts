@@ -13,29 +13,29 @@ import {
   type NodeId,
   type ReadMode,
 } from '../../include/node.ts';
+import { createRandom, type Random } from '../../src/base/random.ts';
 import { openStore, type Store } from '../../src/kvstore/store.ts';
 import type { Disk } from '../../src/node/disk/disk.ts';
-import type { DiskFullRetry } from '../../src/node/disk/room.ts';
+import type { DiskFullRetry } from '../../src/node/disk/disk-full-retry.ts';
 import type { LogRetention } from '../../src/node/member/log-trim.ts';
 import { type Node, type NodeMachine, startNode } from '../../src/node/node.ts';
-import { createRandom, type Random } from '../../src/random.ts';
 import { createFaultDisk, type FaultDisk } from '../fault-disk.ts';
 import { createMemoryHome, type MemoryHome } from '../kvstore/memory-base.ts';
 import { formatMessage } from '../node/raft/format.ts';
+import { PLAIN_PASSWORDS } from './auth-workload.ts';
+import { falsifyHash } from './diverged-store.ts';
+import type { GroundTruth } from './ground-truth.ts';
+import { recordRevisions } from './ground-truth-watch.ts';
 import { EventKind, type Host, type Process } from './host.ts';
 import type { HostClock } from './host-clock.ts';
-import { isInjected } from './injected.ts';
+import { isInjected } from './injected-errors.ts';
 import type { SimNetwork } from './network.ts';
-import { falsifyHash } from './odd-store.ts';
-import { flipLastGroup } from './rotten-log.ts';
 import type { SafetyChecker, TrackedProcess } from './safety.ts';
 import { SimDirectory } from './sim-directory.ts';
 import { LIMITS } from './store-limits.ts';
 import { createTimedDisk, type DiskCondition, HUNG_POLL_MS, noSpace } from './timed-disk.ts';
-import type { GroundTruth } from './truth.ts';
-import { recordRevisions } from './truth-watch.ts';
 import { must } from './violation.ts';
-import { PLAIN_PASSWORDS } from './warden.ts';
+import { flipLastGroup } from './wal-corruption.ts';
 import type { World } from './world.ts';
 
 /** The hooks through which a mutation replaces or modifies parts of a node. */

@@ -8,10 +8,10 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { sumOf } from './counters.ts';
 import { ALL_FAULTS } from './faults.ts';
 import { type Outcome, runSeed, SimFailure } from './run.ts';
-import { sumOf } from './tally.ts';
-import { runJobs } from './workers.ts';
+import { runJobs } from './worker-pool.ts';
 
 const execFile = promisify(execFileWithCallback);
 

@@ -10,10 +10,10 @@
  * in which they were scheduled, so a run is exactly repeatable. The trace hash verifies this.
  */
 
-import type { Timer } from '../../src/clock.ts';
+import type { Timer } from '../../src/base/clock.ts';
+import { Counters } from './counters.ts';
 import { EventQueue } from './event-queue.ts';
 import type { EventKind, Host, HostEvent, Process } from './host.ts';
-import { Counters } from './tally.ts';
 import { Trace } from './trace.ts';
 import { Violation } from './violation.ts';
 

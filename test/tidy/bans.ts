@@ -22,7 +22,7 @@ const isOurs = (path: string): boolean => /^(src|include)\//.test(path);
 
 /** Only these make a real clock or real chance; the rest gets them as arguments. */
 const makesReal = (path: string): boolean =>
-  ['src/clock.ts', 'src/random.ts', 'src/ui/main.tsx'].includes(path) ||
+  ['src/base/clock.ts', 'src/base/random.ts', 'src/ui/main.tsx'].includes(path) ||
   path.startsWith('src/commands/');
 
 /** A name of the global scope: not a property, a key, or part of a longer name. */
@@ -79,7 +79,7 @@ export const BANS: readonly Ban[] = [
     // Newer ones are found by tsconfig.oldest.json, whose types are those of 20.19.
     pattern: /\bgetBuiltinModule\b/g,
     instead: 'an import, or createRequire',
-    example: ['src/tls/door.ts', "const tls = process.getBuiltinModule('node:tls');"],
+    example: ['src/tls/acceptor.ts', "const tls = process.getBuiltinModule('node:tls');"],
   },
   {
     name: 'a real clock',

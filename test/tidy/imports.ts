@@ -10,47 +10,39 @@ export interface Import {
   readonly line: number;
 }
 
-/**
- * The shared leaves: files in src/ itself that everyone may import and that import only headers
- * and BELOW_LEAVES.
- */
-const LEAVES = [
-  ...['alarms', 'assert', 'bag', 'clock', 'configuration', 'memory', 'metrics', 'number-table'],
-  ...['random', 'ring'],
-  ...['text', 'thread', 'v2-events'],
-];
-
-/** The modules, and which of them each may import besides itself. */
+/** The modules, and which of them each may import besides itself and include/. */
 const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   include: [],
-  leaf: ['include'],
-  tls: ['include', 'leaf'],
-  passwords: ['include', 'leaf'],
-  rpc: ['include', 'leaf', 'tls'],
-  kvstore: ['include', 'leaf'],
-  'etcd-files': ['include', 'leaf', 'kvstore'],
-  'node/raft': ['include', 'leaf'],
-  node: ['include', 'leaf', 'tls', 'passwords', 'rpc', 'kvstore', 'node/raft'],
-  client: ['include', 'leaf', 'tls', 'passwords', 'rpc'],
-  gateway: ['include', 'leaf', 'tls', 'passwords', 'rpc', 'client', 'etcd-files'],
+  base: [],
+  tls: ['base'],
+  rpc: ['base', 'tls'],
+  kvstore: ['base'],
+  etcd: ['base', 'kvstore'],
+  'node/raft': ['base'],
+  node: ['base', 'tls', 'rpc', 'kvstore', 'node/raft'],
+  client: ['base', 'tls', 'rpc'],
+  gateway: ['base', 'tls', 'rpc', 'client', 'etcd'],
+  dns: ['base', 'rpc', 'client', 'gateway'],
   commands: [
-    ...['include', 'leaf', 'tls', 'passwords', 'rpc', 'kvstore', 'etcd-files', 'node'],
-    ...['node/raft', 'client', 'gateway'],
+    'base',
+    'tls',
+    'rpc',
+    'kvstore',
+    'etcd',
+    'node',
+    'node/raft',
+    'client',
+    'gateway',
+    'dns',
   ],
-  ui: ['include'],
+  ui: [],
   main: ['commands'],
-  kvorum: ['include', 'leaf', 'rpc', 'node', 'client'],
-  raft: ['include', 'node/raft'],
+  kvorum: ['base', 'rpc', 'node', 'client'],
+  raft: ['node/raft'],
 };
-
-/** Even a leaf asserts, and writes texts. */
-const BELOW_LEAVES = ['src/assert.ts', 'src/text.ts'];
 
 /** The modules that are a file in src/ itself: what starts there is said at ENTRIES. */
 const ENTRY_MODULES = ['main', 'kvorum', 'raft'];
-
-/** Modules that are one file each, or stand alone: they do not import their own kind. */
-const SINGLE = ['leaf', ...ENTRY_MODULES];
 
 /** Modules that import nothing from outside either: no package, not even Node's own. */
 const PURE = ['include', 'node/raft'];
@@ -87,10 +79,7 @@ export function moduleOf(path: string): string | undefined {
   const [top, second, third, fourth] = path.replace(/\.tsx?$/, '').split('/');
   if (top === 'include' && third === undefined) return 'include';
   if (top !== 'src' || second === undefined) return undefined;
-  if (third === undefined) {
-    if (ENTRY_MODULES.includes(second)) return second;
-    return LEAVES.includes(second) ? 'leaf' : undefined;
-  }
+  if (third === undefined) return ENTRY_MODULES.includes(second) ? second : undefined;
   if (second === 'node' && third === 'raft' && fourth !== undefined) return 'node/raft';
   return !ENTRY_MODULES.includes(second) && second in ALLOWED ? second : undefined;
 }
@@ -110,9 +99,7 @@ export function findDirections(sources: readonly Source[]): string[] {
         continue;
       }
       const to = moduleOf(target);
-      if (from === 'leaf' && BELOW_LEAVES.includes(target)) continue;
-      const isAllowed =
-        to !== undefined && (to === from ? !SINGLE.includes(from) : ALLOWED[from]!.includes(to));
+      const isAllowed = to !== undefined && [from, 'include', ...ALLOWED[from]!].includes(to);
       if (!isAllowed) findings.push(`${where}: ${from} imports ${target}`);
     }
   }

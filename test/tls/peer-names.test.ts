@@ -7,7 +7,7 @@ import { createServer } from 'node:tls';
 import t from 'tap';
 import { NO_LOG } from '../../include/log.ts';
 import type { TlsPeerSettings } from '../../include/tls.ts';
-import { createSystemClock } from '../../src/clock.ts';
+import { createSystemClock } from '../../src/base/clock.ts';
 import { openTcp } from '../../src/rpc/connections/dial.ts';
 import { openPeerDialer } from '../../src/tls/member-tls.ts';
 import { createPeerAuthority } from './issued-peers.ts';

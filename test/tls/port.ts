@@ -5,11 +5,11 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import type { Duplex } from 'node:stream';
 import type { Log, LogFields } from '../../include/log.ts';
 import type { TlsClientSettings, TlsPeerSettings, TlsServerSettings } from '../../include/tls.ts';
-import { type Clock, createSystemClock } from '../../src/clock.ts';
-import { type AcceptedConnection, TlsAcceptor } from '../../src/tls/door.ts';
-import { tlsCode } from '../../src/tls/fault-words.ts';
+import { type Clock, createSystemClock } from '../../src/base/clock.ts';
+import { type AcceptedConnection, TlsAcceptor } from '../../src/tls/acceptor.ts';
+import { LIBRARY_SETTINGS, TlsDialer, type TlsDialerOptions } from '../../src/tls/dialer.ts';
+import { tlsCode } from '../../src/tls/error-messages.ts';
 import { CLIENT_FLAGS, openServerSide, PEER_FLAGS } from '../../src/tls/server-side.ts';
-import { LIBRARY_SETTINGS, TlsDialer, type TlsDialerOptions } from '../../src/tls/way-out.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
 
 /** Keeps what is logged. */

@@ -23,11 +23,11 @@ import {
   type LoginReply,
   type Reply,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import { checkPassword } from '../../passwords/check-password.ts';
-import type { Passwords } from '../../passwords/passwords.ts';
+import { assert } from '../../base/assert.ts';
+import { checkPassword } from '../../base/passwords/check-password.ts';
+import type { Passwords } from '../../base/passwords/passwords.ts';
 import { spanOf } from '../requests/key-requests.ts';
-import type { SendRequest } from '../routing/ask.ts';
+import type { SendRequest } from '../routing/send-request.ts';
 
 /** Creates the client's user and role methods. */
 export function authRequests(send: SendRequest): AuthRequests {
@@ -137,7 +137,7 @@ function keysOf(key: Bytes, span: KeySpan): { key: Buffer; rangeEnd: Buffer } {
 function hasher(): AuthRequests['hashPassword'] {
   let loading: Promise<Passwords> | undefined;
   const load = async (): Promise<Passwords> => {
-    const { Passwords } = await import('../../passwords/passwords.ts');
+    const { Passwords } = await import('../../base/passwords/passwords.ts');
     return new Passwords();
   };
   return async (password, cost) => {

@@ -17,9 +17,9 @@ import {
 } from '../../../include/client.ts';
 import { EventKind, type KeyValue } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
-import { pickRange, type SendRequest } from '../routing/ask.ts';
+import { pickRange, type SendRequest } from '../routing/send-request.ts';
 
 /** The client components needed to read a history. */
 export type HistorySource = {

@@ -15,11 +15,11 @@ import {
   type LeaseKeepAliveReply,
   type Reply,
 } from '../../../include/rpc.ts';
-import type { Clock } from '../../clock.ts';
-import { pickKeepAlive } from '../routing/ask.ts';
+import type { Clock } from '../../base/clock.ts';
 import { DeadlineTimer } from '../routing/deadline-timer.ts';
 import type { LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
+import { pickKeepAlive } from '../routing/send-request.ts';
 
 /** Granularity of renewal times. */
 const RENEW_GRAIN_MS = 100;

@@ -19,8 +19,8 @@ import {
   MemberStepKind,
   type Reply,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import type { SendRequest } from '../routing/ask.ts';
+import { assert } from '../../base/assert.ts';
+import type { SendRequest } from '../routing/send-request.ts';
 
 const PORT_MAX = 0xffff;
 

@@ -63,7 +63,7 @@ export function rateOf(before: NodeSample, now: NodeSample, name: string): numbe
  * Returns a quantile of a histogram's observations between two samples, or undefined if there were
  * none. Interpolates linearly within a bucket.
  *
- * @param part the quantile, 0 to 1
+ * @param quantile the quantile, 0 to 1
  */
 export function quantileOf(
   before: NodeSample,

@@ -7,7 +7,7 @@ import { type Bytes, PAGE_BYTES, type Page, type PageOptions } from '../../../in
 import type { RangeRequest } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
-import { pickRange, type SendRequest } from '../routing/ask.ts';
+import { pickRange, type SendRequest } from '../routing/send-request.ts';
 
 const ONE_ZERO: Buffer = Buffer.from([0]);
 

@@ -21,7 +21,7 @@ import {
   type SnapshotSaveReply,
   type StatusReply,
 } from '../../../include/rpc.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { decodeError, writePing } from '../../rpc/codecs/connection.ts';
 import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
@@ -32,7 +32,7 @@ import { CONNECTION_TICK_MS, clientSideLimits } from '../../rpc/connections/limi
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
-import { supportsFrame } from '../routing/older-nodes.ts';
+import { supportsFrame } from '../routing/protocol-compatibility.ts';
 import { SnapshotFileWriter } from './snapshot-file.ts';
 
 const LIMITS = clientSideLimits();

@@ -14,11 +14,11 @@ import {
   type Reply,
   type V2Reply,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { integer } from '../requests/key-requests.ts';
 import { cleanPath, v2DeleteRequest, v2PutRequest } from '../requests/v2-requests.ts';
-import type { SendRequest } from '../routing/ask.ts';
 import type { Router } from '../routing/router.ts';
+import type { SendRequest } from '../routing/send-request.ts';
 import { waitForV2 } from './v2-wait.ts';
 
 /** Creates the client's v2 methods. */

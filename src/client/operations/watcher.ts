@@ -5,8 +5,8 @@
 
 import { WATCH_BUFFER_BYTES, type WatchEvents, type Watcher } from '../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { Ring } from '../../ring.ts';
-import { ResumableWatch, type ResumableWatchOptions, type WatchSink } from './watch-flow.ts';
+import { Ring } from '../../base/ring.ts';
+import { ResumableWatch, type ResumableWatchOptions, type WatchSink } from './resumable-watch.ts';
 
 /** Memory overhead of an event, in addition to its keys and values. */
 const EVENT_BYTES = 256;

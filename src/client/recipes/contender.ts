@@ -12,9 +12,15 @@
 import type { Bytes, Client, Operation } from '../../../include/client.ts';
 import { type KeyValue, SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import type { HoldOptions } from '../../../include/recipes.ts';
-import { rangeResultAt } from './answers.ts';
 import { childKey, copyBytes } from './recipe-key.ts';
-import { acquireLease, explainLoss, notHeld, type RecipeLease, waitingSignal } from './tenure.ts';
+import {
+  acquireLease,
+  explainLoss,
+  notHeld,
+  type RecipeLease,
+  waitingSignal,
+} from './recipe-lease.ts';
+import { rangeResultAt } from './txn-results.ts';
 import { awaitDeletion } from './watch-events.ts';
 
 /** A contender that has reached the front of the queue. */

@@ -20,9 +20,15 @@ import type {
   WaitOptions,
 } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { rangeResultAt } from './answers.ts';
 import { childKey } from './recipe-key.ts';
-import { acquireLease, explainLoss, notHeld, type RecipeLease, waitingSignal } from './tenure.ts';
+import {
+  acquireLease,
+  explainLoss,
+  notHeld,
+  type RecipeLease,
+  waitingSignal,
+} from './recipe-lease.ts';
+import { rangeResultAt } from './txn-results.ts';
 import { awaitEvent, watchEvents } from './watch-events.ts';
 
 type Barrier = {

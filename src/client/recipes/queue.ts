@@ -12,8 +12,8 @@ import type { Bytes, Client, Transaction } from '../../../include/client.ts';
 import { type KeyValue, OpKind } from '../../../include/kvstore.ts';
 import { PRIORITY_MAX, type Queue, type QueueItem } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError, type TxnReply } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import { createRandom, generateSeed, type Random } from '../../random.ts';
+import { assert } from '../../base/assert.ts';
+import { createRandom, generateSeed, type Random } from '../../base/random.ts';
 import { childKey, copyBytes } from './recipe-key.ts';
 import { awaitEvent } from './watch-events.ts';
 

@@ -13,7 +13,7 @@ import type {
   WaitOptions,
 } from '../../../include/recipes.ts';
 import { childKey } from './recipe-key.ts';
-import { acquireLease, explainLoss, notHeld } from './tenure.ts';
+import { acquireLease, explainLoss, notHeld } from './recipe-lease.ts';
 import { watchEvents } from './watch-events.ts';
 
 /** The `Op` value that adds an endpoint in etcd's gRPC naming. */

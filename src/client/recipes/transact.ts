@@ -17,8 +17,8 @@ import {
   type TransactResult,
 } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError, type RangeReply, type TxnReply } from '../../../include/rpc.ts';
-import { rangeResultAt } from './answers.ts';
 import { copyBytes } from './recipe-key.ts';
+import { rangeResultAt } from './txn-results.ts';
 
 /** The key-value pair that a read found; undefined if the key is absent. */
 type Found = KeyValue | undefined;

@@ -2,7 +2,7 @@
 
 import { BACKOFF_MAX_MS, BACKOFF_MIN_MS } from '../../../include/client.ts';
 import { RECONNECT_MAX_MS, RECONNECT_MIN_MS } from '../../../include/rpc.ts';
-import type { Random } from '../../random.ts';
+import type { Random } from '../../base/random.ts';
 
 /** The minimum and maximum of a backoff delay, before jitter. */
 export type Backoff = { readonly minMs: number; readonly maxMs: number };

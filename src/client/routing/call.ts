@@ -22,7 +22,7 @@ import {
   type Request,
   Retry,
 } from '../../../include/rpc.ts';
-import { type BagItem, NOT_IN_BAG } from '../../bag.ts';
+import { type BagItem, NOT_IN_BAG } from '../../base/bag.ts';
 import { isReadTxn } from '../requests/transactions.ts';
 import type { Session } from './session.ts';
 

@@ -22,7 +22,7 @@ import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { Endpoint } from './endpoint.ts';
-import { supportsFrame } from './older-nodes.ts';
+import { supportsFrame } from './protocol-compatibility.ts';
 
 /** The request ID reserved for the login on each connection. */
 export const LOGIN_ID = 0xffff_ffff;

@@ -4,7 +4,7 @@
  * waiting for a response.
  */
 
-import type { Clock, Timer } from '../../clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 
 /** Minimum timer delay, so that calls due close together are handled together. */
 const GRAIN_MS = 2;
@@ -21,7 +21,7 @@ export class DeadlineTimer {
   #keepAlive: NodeJS.Timeout | undefined = undefined;
   #atMs = Number.POSITIVE_INFINITY;
 
-  /** @param ring called when the timer fires; it must schedule the next time */
+  /** @param onDue called when the timer fires; it must schedule the next time */
   constructor(clock: Clock, onDue: (nowMs: number) => void) {
     this.#clock = clock;
     this.#onDue = onDue;

@@ -1,6 +1,6 @@
 /**
  * Parses endpoints: `host:port`, `[::1]:7001`, `http://host:port` and `unix://PATH`, or `https://`
- * and `unixs://` for TLS. An Endpoint does not keep the scheme; way.ts interprets it.
+ * and `unixs://` for TLS. An Endpoint does not keep the scheme; transport.ts interprets it.
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';

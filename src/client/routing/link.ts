@@ -30,9 +30,9 @@ import {
   type Reply,
   Retry,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import type { Clock } from '../../clock.ts';
-import { Ring } from '../../ring.ts';
+import { assert } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
+import { Ring } from '../../base/ring.ts';
 import {
   decodeError,
   decodeRedirect,
@@ -48,8 +48,8 @@ import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { type Call, CallState, replyTypeOf } from './call.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from './credentials.ts';
 import type { Endpoint } from './endpoint.ts';
-import { adaptRequest, supportsFrame } from './older-nodes.ts';
-import { describeUnreachablePeers } from './unreached-peers.ts';
+import { adaptRequest, supportsFrame } from './protocol-compatibility.ts';
+import { describeUnreachablePeers } from './unreachable-peers.ts';
 import { type WatchListener, WatchListeners } from './watch-listeners.ts';
 
 /** Maximum requests in flight per connection. A node stops reading at CLIENT_INFLIGHT_MAX. */

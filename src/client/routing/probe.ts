@@ -4,7 +4,7 @@
  */
 
 import { type AsRequest, FrameType, type KvorumError, type Reply } from '../../../include/rpc.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { PROBE_MS_MAX } from './call.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { KnownNodes } from './known-nodes.ts';

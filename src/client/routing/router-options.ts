@@ -1,7 +1,7 @@
 /** The router's options. */
 
 import type { ClientEvent } from '../../../include/client.ts';
-import type { Random } from '../../random.ts';
+import type { Random } from '../../base/random.ts';
 import type { Credentials } from './credentials.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { LinkOwner } from './link.ts';

@@ -21,9 +21,9 @@ import {
   type Request,
   Retry,
 } from '../../../include/rpc.ts';
-import { Bag } from '../../bag.ts';
-import type { Clock, Timer } from '../../clock.ts';
-import type { Random } from '../../random.ts';
+import { Bag } from '../../base/bag.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Random } from '../../base/random.ts';
 import type { OpenStream } from '../../rpc/connections/dial.ts';
 import { CONNECTION_TICK_MS } from '../../rpc/connections/limits.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';

@@ -11,7 +11,7 @@
  */
 
 import { SESSION_RESPONSES_MAX, type SessionMark } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 
 /** The client's state for one session. */
 export class Session {

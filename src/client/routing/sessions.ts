@@ -14,7 +14,7 @@ import {
   type KvorumError,
   type Reply,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { CallState, markOf, withSequenceNumber } from './call.ts';
 import type { LinkCall } from './link.ts';
 import { Session } from './session.ts';

@@ -1,9 +1,9 @@
 /** `kvorum cert show`: prints the details of certificates from any issuer. */
 
-import { type CertificateRow, printCertificates } from '../../client/terminal/certificate-table.ts';
 import { daysLeft } from '../../tls/certificates/describe.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { type Format, textFormat } from '../line/settings.ts';
+import { type CertificateRow, printCertificates } from '../printers/certificate-table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { certificatePath, describeFile, listNames, readText } from './files.ts';
 

@@ -13,7 +13,7 @@ import {
   sendHttpRequest,
   type TlsFiles,
   unavailableError,
-} from './ask-registry.ts';
+} from './http-client.ts';
 import { UnavailableError } from './registry.ts';
 
 /** Idle time before TCP keepalive probes, which tell a dead host from a quiet one. */

@@ -1,7 +1,7 @@
 /** Selects the discovery registry implementation for a URL. */
 
 import { CommandError, ExitCode } from '../line/errors.ts';
-import type { TlsFiles } from './ask-registry.ts';
+import type { TlsFiles } from './http-client.ts';
 import { openJsonRegistry } from './json-registry.ts';
 import { openNativeRegistry } from './native-registry.ts';
 import type { Registry } from './registry.ts';

@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { type HttpResponse, sendHttpRequest, type TlsFiles } from './ask-registry.ts';
+import { type HttpResponse, sendHttpRequest, type TlsFiles } from './http-client.ts';
 import { POLL_MS, type Registry } from './registry.ts';
 
 /** Long-poll timeout, after which the member list is read again, in milliseconds. */

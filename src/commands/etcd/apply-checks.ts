@@ -12,7 +12,7 @@ import { AlarmKind } from '../../../include/kvstore.ts';
 import { type Command, FrameType } from '../../../include/rpc.ts';
 import { authorize } from '../../kvstore/auth/check-access.ts';
 import type { Store } from '../../kvstore/store.ts';
-import { growsStore } from '../../node/applying/full-store.ts';
+import { growsStore } from '../../node/state-machine/no-space.ts';
 import type { EtcdPrincipal } from './raft-request.ts';
 
 /** CORRUPT blocks every change to keys and leases; NOSPACE blocks those that add data. */

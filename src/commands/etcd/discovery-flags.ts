@@ -3,8 +3,8 @@
  * `--discovery-endpoints` (v3 keys, since 3.6), and `--discovery-srv` (DNS).
  */
 
-import { parseGoDuration } from '../../client/terminal/go-duration.ts';
-import type { TlsFiles } from '../discovery/ask-registry.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
+import type { TlsFiles } from '../discovery/http-client.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { invalidFlagsError } from './urls.ts';
 

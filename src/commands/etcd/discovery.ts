@@ -1,7 +1,7 @@
 /** Runs cluster discovery for a new member that was started with etcd's flags. */
 
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
-import { registerAndWait } from '../discovery/gather.ts';
+import { registerAndWait } from '../discovery/bootstrap.ts';
 import { newClusterOf } from '../discovery/new-cluster.ts';
 import { registryRoot } from '../discovery/open-registry.ts';
 import type { Registry } from '../discovery/registry.ts';

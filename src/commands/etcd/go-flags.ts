@@ -3,10 +3,10 @@
  * without a value is true. Error messages and the exit code also match Go's.
  */
 
-import { parseGoDuration } from '../../client/terminal/go-duration.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
 import { CommandError } from '../line/errors.ts';
 import { parseBoolean, parseInteger } from '../line/flag-values.ts';
-import { closestMatch } from '../line/near-word.ts';
+import { closestMatch } from '../line/suggestions.ts';
 import type { EtcdFlag, FlagKind } from './flags.ts';
 
 /** Exit code for an invalid command line. */

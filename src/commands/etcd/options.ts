@@ -3,7 +3,7 @@
  * ETCD_DATA_DIR), or from a YAML config file, which replaces both.
  */
 
-import { parseGoDuration } from '../../client/terminal/go-duration.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { readConfigFile } from './config-file.ts';

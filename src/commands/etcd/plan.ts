@@ -18,8 +18,8 @@ import {
   SCRUB_MS,
 } from '../../../include/node.ts';
 import type { Tracing } from '../../../include/tracing.ts';
-import { parseGoDuration } from '../../client/terminal/go-duration.ts';
-import type { AuthenticatorOptions } from '../../node/clients/gate.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
+import type { AuthenticatorOptions } from '../../node/admit/authenticator.ts';
 import type { MemberAddress } from '../../node/node.ts';
 import { newClusterOf } from '../discovery/new-cluster.ts';
 import { parseBoolean } from '../line/flag-values.ts';
@@ -29,10 +29,10 @@ import { readAuthOptions, readBcryptCost } from '../server/auth-flags.ts';
 import { type DnsSettings, readDns } from '../server/dns-flags.ts';
 import { checkTimes, readReadMode, readUiAddress } from '../server/flags.ts';
 import { readLimits } from '../server/limit-flags.ts';
+import { readAutoCompaction, readQuota } from '../server/maintenance-flags.ts';
 import { readRelease } from '../server/report-version.ts';
 import { readGatewayThreads } from '../server/thread-flags.ts';
 import { readTracing } from '../server/tracing-flags.ts';
-import { readAutoCompaction, readQuota } from '../server/upkeep-flags.ts';
 import { type EtcdDiscovery, readDiscovery } from './discovery-flags.ts';
 import { readFeatureGates } from './feature-gates.ts';
 import type { GivenFlags } from './go-flags.ts';

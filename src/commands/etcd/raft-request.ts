@@ -12,15 +12,15 @@ import {
 } from '../../../include/kvstore.ts';
 import { TXN_OPS_CEILING } from '../../../include/limits.ts';
 import { type Command, FrameType, type InternalCommand } from '../../../include/rpc.ts';
-import { corruptFileError } from '../../etcd-files/damaged.ts';
-import { FieldReader, Wire } from '../../etcd-files/schema/fields.ts';
+import { corruptFileError } from '../../etcd/corruption.ts';
+import { FieldReader, Wire } from '../../etcd/database/fields.ts';
+import { decode, ProtobufError } from '../../etcd/protobuf/decode.ts';
+import type { MessageType } from '../../etcd/protobuf/schema.ts';
+import * as roles from '../../etcd/schema/auth-roles.ts';
+import * as users from '../../etcd/schema/auth-users.ts';
+import * as kv from '../../etcd/schema/kv.ts';
+import { LeaseGrantRequest, LeaseRevokeRequest } from '../../etcd/schema/lease.ts';
 import { RpcError } from '../../gateway/calls/call.ts';
-import { decode, ProtobufError } from '../../gateway/protobuf/decode.ts';
-import type { MessageType } from '../../gateway/protobuf/schema.ts';
-import * as roles from '../../gateway/schema/auth-roles.ts';
-import * as users from '../../gateway/schema/auth-users.ts';
-import * as kv from '../../gateway/schema/kv.ts';
-import { LeaseGrantRequest, LeaseRevokeRequest } from '../../gateway/schema/lease.ts';
 import { deleteRequest, putRequest, txnRequest } from '../../gateway/v3/kv-requests.ts';
 
 /** Fields of InternalRaftRequest. */

@@ -14,12 +14,12 @@ import {
 } from '../../../include/kvstore.ts';
 import { REQUEST_BYTES_CEILING, TXN_OPS_CEILING } from '../../../include/limits.ts';
 import { ERRORS, ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { corruptFileError } from '../../etcd-files/damaged.ts';
-import type { EtcdLog, LoggedEntry } from '../../etcd-files/wal/read-log.ts';
+import { Passwords } from '../../base/passwords/passwords.ts';
+import { corruptFileError } from '../../etcd/corruption.ts';
+import type { EtcdLog, LoggedEntry } from '../../etcd/wal/read-log.ts';
 import { openStore, type Store } from '../../kvstore/store.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
-import { applyCommand } from '../../node/applying/apply-command.ts';
-import { Passwords } from '../../passwords/passwords.ts';
+import { applyCommand } from '../../node/state-machine/apply-command.ts';
 import { isAuthorized, isBlockedByAlarm } from './apply-checks.ts';
 import { alarmChangeOf, type Change, changeOf, principalOf } from './raft-request.ts';
 
@@ -124,7 +124,7 @@ function apply(
   if (invalid === ErrorCode.LeaseTtlTooLarge) return;
   if (invalid !== 0) throw unusable(index, invalid);
   // The request has passed etcd's checks, so kvorum's own permission rules must not run again.
-  const result = applyCommand(store, { type: FrameType.As, responder: CLUSTER, command });
+  const result = applyCommand(store, { type: FrameType.As, principal: CLUSTER, command });
   if (typeof result === 'number' && OWN_LIMIT_ERRORS.includes(result)) {
     throw unusable(index, result);
   }

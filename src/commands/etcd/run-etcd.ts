@@ -137,7 +137,7 @@ async function importEtcdDataIfPresent(plan: EtcdPlan, terminal: Terminal): Prom
   const hasEtcd = existsSync(join(dataDir, ETCD_MEMBER_DIRECTORY));
   if (!isImported && !hasEtcd) return plan;
   if (hasEtcd) {
-    const { checkOrigin, importDataDir } = await import('./take-over.ts');
+    const { checkOrigin, importDataDir } = await import('./import-data-dir.ts');
     if (isImported) await checkOrigin(dataDir, own);
     else await importDataDir(plan, own, terminal);
   }

@@ -3,7 +3,7 @@
  * that it does not know. kvorum refuses to start if the setting may be meant to protect the server.
  */
 
-import { closestMatch } from '../line/near-word.ts';
+import { closestMatch } from '../line/suggestions.ts';
 import { ETCD_FLAGS } from './flags.ts';
 
 const SECURITY_TERMS =

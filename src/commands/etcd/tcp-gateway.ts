@@ -8,9 +8,9 @@
 
 import { createServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
 import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
-import { parseGoDuration } from '../../client/terminal/go-duration.ts';
-import { type Clock, createSystemClock } from '../../clock.ts';
 import { listen as openPort } from '../../gateway/connections/listen.ts';
 import { openTcp } from '../../rpc/connections/dial.ts';
 import type { CommandContext } from '../line/context.ts';

@@ -12,25 +12,25 @@ import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { Tracing } from '../../../include/tracing.ts';
 import { connect } from '../../client/connect.ts';
-import { usesTls } from '../../client/routing/way.ts';
-import { createFieldsPrinter } from '../../client/terminal/fields-printer.ts';
-import { createJsonPrinter } from '../../client/terminal/json-printer.ts';
+import { usesTls } from '../../client/routing/transport.ts';
+import type { DnsAddress } from '../../dns/listener.ts';
+import type { ListenAddress } from '../../gateway/connections/listen.ts';
+import type { ThreadSlot } from '../../gateway/threads/shared-counters.ts';
+import type { PairMemory } from '../../rpc/connections/memory-pair.ts';
+import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
+import type { StateVersionMemory } from '../../rpc/connections/state-version.ts';
+import type { FileSettings } from '../../tls/server-side.ts';
+import { createFieldsPrinter } from '../printers/fields-printer.ts';
+import { createJsonPrinter } from '../printers/json-printer.ts';
 import {
   hexId,
   type MemberScheme,
   type PairStyle,
   type Printer,
   type ResponseKind,
-} from '../../client/terminal/printer.ts';
-import { createSimplePrinter } from '../../client/terminal/simple-printer.ts';
-import { createTablePrinter } from '../../client/terminal/table-printer.ts';
-import type { ListenAddress } from '../../gateway/connections/listen.ts';
-import type { DnsAddress } from '../../gateway/dns/ports.ts';
-import type { ThreadSlot } from '../../gateway/threads/common-counts.ts';
-import type { PairMemory } from '../../rpc/connections/memory-pair.ts';
-import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
-import type { StateVersionMemory } from '../../rpc/connections/state-mark.ts';
-import type { FileSettings } from '../../tls/server-side.ts';
+} from '../printers/printer.ts';
+import { createSimplePrinter } from '../printers/simple-printer.ts';
+import { createTablePrinter } from '../printers/table-printer.ts';
 import type { LogStyle, Terminal } from '../terminal/terminal.ts';
 import { chooseDefaultEndpoints } from './default-endpoints.ts';
 import { CommandError, ExitCode } from './errors.ts';
@@ -166,7 +166,8 @@ export type Invocation = {
  * Reads a command's global flags and creates its client and printer. Prompts for the user's
  * password if it was not given.
  *
- * @param answer the response type that the command gives the printer; undefined if it prints itself
+ * @param responseKind the response type that the command gives the printer; undefined if it prints
+ *   itself
  * @param target `node` for a command about one particular node, or about none: it never falls back
  *   to other members when the default endpoint is down
  * @throws CommandError, KvorumError for invalid flags, before any request is sent
@@ -203,7 +204,7 @@ export async function completeLogin(
   const { login } = settings;
   const isGiven = login === undefined || login.password !== undefined;
   if (isGiven || settings.token !== undefined) return settings;
-  const { promptPassword } = await import('./secrets.ts');
+  const { promptPassword } = await import('./password-prompt.ts');
   return { ...settings, login: { ...login, password: await promptPassword(terminal) } };
 }
 
@@ -264,7 +265,7 @@ async function createPrinter(terminal: Terminal, settings: Settings): Promise<Pr
     case 'table':
       return createTablePrinter(terminal.write);
     case 'protobuf': {
-      const { createProtobufPrinter } = await import('./protobuf-printer.ts');
+      const { createProtobufPrinter } = await import('../printers/protobuf-printer.ts');
       return createProtobufPrinter(terminal.write);
     }
   }

@@ -5,7 +5,7 @@
  */
 
 import { NODE_ID_MAX } from '../../../include/node.ts';
-import { parseGoDuration } from '../../client/terminal/go-duration.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
 import { rejectArguments, UsageError } from './errors.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;

@@ -7,7 +7,7 @@ import { CommandError, ExitCode, UsageError } from './errors.ts';
  * Throws the error for a missing or unknown subcommand.
  *
  * @param command the parent command's name
- * @param own its subcommands, in the order of the help text
+ * @param subcommands its subcommands, in the order of the help text
  */
 export function rejectSubcommand(
   argv: ParsedArguments,

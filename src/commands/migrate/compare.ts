@@ -4,7 +4,7 @@
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
-import { goQuote } from '../../client/terminal/go-quote.ts';
+import { goQuote } from '../printers/go-quote.ts';
 import { FIRST_KEY, keyAfter, type Side } from './side.ts';
 
 /** The comparison stops after this many differences. */

@@ -2,7 +2,7 @@
 
 import { WatchError } from '../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
-import { ResponseTooLongError, unavailableError } from '../discovery/ask-registry.ts';
+import { ResponseTooLongError, unavailableError } from '../discovery/http-client.ts';
 import { JsonGateway, type JsonGatewayOptions } from '../discovery/json-gateway.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { readFileLines } from '../transfer/file-lines.ts';

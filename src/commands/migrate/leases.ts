@@ -7,7 +7,7 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { isTransient } from '../transfer/persist.ts';
+import { isTransient } from '../transfer/retry.ts';
 import type { Side } from './side.ts';
 
 /** Interval between checks for leases that are due for renewal, in milliseconds. */

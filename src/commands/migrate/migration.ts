@@ -8,8 +8,8 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { WatchError } from '../../../include/client.ts';
 import { groupByRevision } from '../transfer/mirror.ts';
-import { isTransient, retryTransient } from '../transfer/persist.ts';
-import { withBackgroundTask } from './beside.ts';
+import { isTransient, retryTransient } from '../transfer/retry.ts';
+import { withBackgroundTask } from './background-task.ts';
 import { Lag } from './lag.ts';
 import type { LeaseMirror } from './leases.ts';
 import {

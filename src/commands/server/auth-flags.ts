@@ -1,8 +1,8 @@
 /** Authentication flags: password hashing and tokens. */
 
-import type { AuthenticatorOptions } from '../../node/clients/gate.ts';
-import { TOKEN_TTL_MS } from '../../node/identity/token-clock.ts';
-import { BCRYPT_COST, BCRYPT_COST_MAX, BCRYPT_COST_MIN } from '../../passwords/passwords.ts';
+import { BCRYPT_COST, BCRYPT_COST_MAX, BCRYPT_COST_MIN } from '../../base/passwords/passwords.ts';
+import type { AuthenticatorOptions } from '../../node/admit/authenticator.ts';
+import { TOKEN_TTL_MS } from '../../node/identity/token-expiry.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 import { readAuthToken } from './auth-token.ts';

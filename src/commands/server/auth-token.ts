@@ -3,7 +3,7 @@
  * `jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=10m`.
  */
 
-import { parseGoDuration } from '../../client/terminal/go-duration.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
 import { Jwt, readKeyFile } from '../../node/identity/jwt.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 

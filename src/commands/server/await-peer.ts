@@ -16,9 +16,9 @@ import {
   RECONNECT_MAX_MS,
 } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
-import { createSystemClock } from '../../clock.ts';
+import { createSystemClock } from '../../base/clock.ts';
 import type { MemberAddress } from '../../node/node.ts';
-import { checkTlsRole } from '../../rpc/connections/check-guest.ts';
+import { checkTlsRole } from '../../rpc/connections/check-tls-role.ts';
 import { Connection } from '../../rpc/connections/connection.ts';
 import { readHello } from '../../rpc/connections/handshake.ts';
 import { HANDSHAKE_LIMITS } from '../../rpc/connections/limits.ts';

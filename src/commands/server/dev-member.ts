@@ -20,8 +20,8 @@ import { ExitCode } from '../line/errors.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { FaultTarget } from './dev-faults.ts';
 import type { ServerSettings } from './flags.ts';
+import type { ConnectToNode, FrontendThread } from './frontend-supervisor.ts';
 import { createServerLog } from './log.ts';
-import type { ConnectToNode, FrontendThread } from './run-gateway.ts';
 import { createFrontend, dnsOf, gatewayOf } from './run-server.ts';
 
 /** A node and its front-end threads. */

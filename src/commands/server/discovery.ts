@@ -5,7 +5,7 @@
  */
 
 import type { ClusterConfig } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { readIdentity } from '../../node/start/data-directory.ts';
 import { type NewMember, newClusterOf } from '../discovery/new-cluster.ts';
@@ -69,7 +69,7 @@ export async function discoverCluster(
     return joinedAs(newClusterOf(members, source, source), { ...self, name: named.name });
   }
   const { openRegistry } = await import('../discovery/open-registry.ts');
-  const { registerAndWait } = await import('../discovery/gather.ts');
+  const { registerAndWait } = await import('../discovery/bootstrap.ts');
   const registry = openRegistry(url, {
     caFile: flag('trusted-ca-file'),
     certFile: flag('cert-file'),

@@ -2,9 +2,9 @@
 
 import type { Options } from 'yargs';
 import { DNS_DEV_PORT, DNS_STALE_MS } from '../../../include/dns.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
-import { parseGoDuration } from '../../client/terminal/go-duration.ts';
-import type { DnsAddress } from '../../gateway/dns/ports.ts';
+import type { DnsAddress } from '../../dns/listener.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 

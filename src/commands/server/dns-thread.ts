@@ -1,11 +1,11 @@
 /** Entry point of the DNS thread. */
 
 import { workerData } from 'node:worker_threads';
-import { createSystemClock } from '../../clock.ts';
-import { startDns } from '../../gateway/dns/dns.ts';
-import { createRandom, generateSeed } from '../../random.ts';
+import { createSystemClock } from '../../base/clock.ts';
+import { createRandom, generateSeed } from '../../base/random.ts';
+import { startDns } from '../../dns/dns.ts';
 import type { DnsWorkerData } from '../line/context.ts';
-import { runFrontendThread } from './beside-node.ts';
+import { runFrontendThread } from './frontend-thread.ts';
 
 const { kind: _, id: nodeId, ...settings } = workerData as DnsWorkerData;
 void runFrontendThread((services) => {

@@ -26,10 +26,10 @@ import {
 } from '../../../include/node.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { Tracing } from '../../../include/tracing.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
-import { parseGoDuration } from '../../client/terminal/go-duration.ts';
 import type { ListenAddress } from '../../gateway/connections/listen.ts';
-import type { AuthenticatorOptions } from '../../node/clients/gate.ts';
+import type { AuthenticatorOptions } from '../../node/admit/authenticator.ts';
 import type { LogRetention } from '../../node/member/log-trim.ts';
 import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
@@ -46,11 +46,16 @@ import {
 } from './connection-flags.ts';
 import { DNS_FLAGS, type DnsSettings, readDns } from './dns-flags.ts';
 import { LIMIT_SERVER_FLAGS, readLimits } from './limit-flags.ts';
+import {
+  MAINTENANCE_FLAGS,
+  readAutoCompaction,
+  readCheckTime,
+  readQuota,
+} from './maintenance-flags.ts';
 import { REPORT_FLAGS, readRelease } from './report-version.ts';
 import { readGatewayThreads, THREAD_FLAGS } from './thread-flags.ts';
 import { readServerTls, TLS_SERVER_FLAGS } from './tls-flags.ts';
 import { readTracing, TRACING_FLAGS } from './tracing-flags.ts';
-import { MAINTENANCE_FLAGS, readAutoCompaction, readCheckTime, readQuota } from './upkeep-flags.ts';
 
 /** Longest election timeout, in milliseconds (etcd's). */
 const ELECTION_MS_MAX = 50_000;

@@ -1,17 +1,17 @@
 /** Entry point of a gateway thread. */
 
 import { workerData } from 'node:worker_threads';
-import { createSystemClock } from '../../clock.ts';
+import { createSystemClock } from '../../base/clock.ts';
+import { createRandom, generateSeed } from '../../base/random.ts';
 import { startGateway } from '../../gateway/gateway.ts';
-import { createRandom, generateSeed } from '../../random.ts';
 import type { GatewayWorkerData } from '../line/context.ts';
-import { runFrontendThread } from './beside-node.ts';
+import { runFrontendThread } from './frontend-thread.ts';
 
 const { kind: _, id: nodeId, canBreak, tracing, ...settings } = workerData as GatewayWorkerData;
 void runFrontendThread(async (services) => {
   const random = createRandom(generateSeed());
   const faults =
-    canBreak === true ? (await import('./dev-switch.ts')).openFaultChannel() : undefined;
+    canBreak === true ? (await import('./dev-fault-channel.ts')).openFaultChannel() : undefined;
   const clock = createSystemClock();
   const { log } = services;
   const tracer =

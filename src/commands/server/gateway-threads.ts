@@ -13,11 +13,15 @@ import { createServer } from 'node:net';
 import { availableParallelism } from 'node:os';
 import type { Log } from '../../../include/log.ts';
 import { type ListenAddress, listen } from '../../gateway/connections/listen.ts';
-import { createThreadSlots } from '../../gateway/threads/common-counts.ts';
+import { createThreadSlots } from '../../gateway/threads/shared-counters.ts';
 import { unixPath } from '../../rpc/connections/unix-path.ts';
 import type { GatewayWorkerData, StartWorker } from '../line/context.ts';
 import { checkPortsFree } from './busy-ports.ts';
-import { type ConnectToNode, type FrontendThread, startFrontendThread } from './run-gateway.ts';
+import {
+  type ConnectToNode,
+  type FrontendThread,
+  startFrontendThread,
+} from './frontend-supervisor.ts';
 
 /** Starts a gateway's threads: `data.threadCount`, or a number based on the core count. */
 export async function startGatewayThreads(

@@ -21,7 +21,7 @@
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { memoryBudget } from '../../memory.ts';
+import { memoryBudget } from '../../base/memory.ts';
 
 const MIB = 1024 * 1024;
 

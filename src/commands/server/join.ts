@@ -7,7 +7,7 @@
  * publishes its name, as etcd's members do: a member without a name has never started.
  *
  * With authentication enabled, only root adds members. A joining server can then look up its own
- * member and nothing else (src/node/clients/joiner.ts).
+ * member and nothing else (src/node/admit/joiner.ts).
  */
 
 import type { Member, MembersReply, MemberUpdate } from '../../../include/client.ts';

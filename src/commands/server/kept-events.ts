@@ -14,7 +14,7 @@ import { writeFileSync } from 'node:fs';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LOG_LEVELS, type LoggedEvent, type LogLevel } from '../../../include/log.ts';
-import type { Clock, Timer } from '../../clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import type { LogTail } from '../../node/member/log-tail.ts';
 
 /** How long events are batched before a write, in milliseconds. */

@@ -10,7 +10,7 @@ import {
   TXN_OPS_CEILING,
 } from '../../../include/limits.ts';
 import { PING_INTERVAL_MS } from '../../../include/rpc.ts';
-import { parseGoDuration } from '../../client/terminal/go-duration.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 

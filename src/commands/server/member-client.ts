@@ -8,9 +8,10 @@ import { type Client, type ClientOptions, DIAL_TIMEOUT_MS } from '../../../inclu
 import { NO_LOG } from '../../../include/log.ts';
 import { type AsRequest, LoginMethod } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
+import { createSystemClock } from '../../base/clock.ts';
+import { createRandom, generateSeed } from '../../base/random.ts';
 import { connect } from '../../client/connect.ts';
 import { memberRequests } from '../../client/operations/members.ts';
-import { createSendRequest, type SendRequest } from '../../client/routing/ask.ts';
 import {
   type Credentials,
   credentialsOf,
@@ -18,11 +19,10 @@ import {
   internalRequest,
 } from '../../client/routing/credentials.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
-import { openMemberTransport } from '../../client/routing/member-way.ts';
+import { openMemberTransport } from '../../client/routing/member-transport.ts';
 import { Router } from '../../client/routing/router.ts';
-import { createSystemClock } from '../../clock.ts';
+import { createSendRequest, type SendRequest } from '../../client/routing/send-request.ts';
 import type { MemberAddress } from '../../node/node.ts';
-import { createRandom, generateSeed } from '../../random.ts';
 
 /** Milliseconds that the cluster has to respond: a change may wait for another to end. */
 export const MEMBER_REQUEST_TIMEOUT_MS = 15_000;

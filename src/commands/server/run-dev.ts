@@ -10,9 +10,9 @@ import type { CommandContext } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { isTtyStream, logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import { readDevCluster } from './conf-file.ts';
+import { serveFaultChannel } from './dev-fault-channel.ts';
 import { FaultInjector } from './dev-faults.ts';
 import { startMember } from './dev-member.ts';
-import { serveFaultChannel } from './dev-switch.ts';
 import { readDns } from './dns-flags.ts';
 import { flagReader, readServerSettings, type ServerSettings } from './flags.ts';
 import { connectAsMember } from './member-client.ts';
@@ -21,7 +21,7 @@ import { generateSecret } from './run-server.ts';
 /**
  * Runs all nodes until a signal stops them or all have exited.
  *
- * @param proof the TLS flags that a client needs, each preceded by a space
+ * @param clientFlags the TLS flags that a client needs, each preceded by a space
  */
 export async function runDev(
   argv: Readonly<Record<string, unknown>>,

@@ -17,14 +17,14 @@ import {
   type NodeId,
 } from '../../../include/node.ts';
 import { RELEASE } from '../../../include/release.ts';
+import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
-import { type Clock, createSystemClock } from '../../clock.ts';
-import type { AuditTrail } from '../../node/audit/audit-notes.ts';
+import type { AuditTrail } from '../../node/audit/connection-audit.ts';
 import type { LevelledLog } from '../../node/member/levelled-log.ts';
 import type { MemberAddress, Node, NodeMachine, NodeOptions } from '../../node/node.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { End, openEnd } from '../../rpc/connections/memory-pair.ts';
-import { createStateVersionMemory } from '../../rpc/connections/state-mark.ts';
+import { createStateVersionMemory } from '../../rpc/connections/state-version.ts';
 import { unixAddress } from '../../rpc/connections/unix-path.ts';
 import type {
   CommandContext,
@@ -49,12 +49,12 @@ import {
   type ServerSettings,
 } from './flags.ts';
 import { readForceFlags } from './force-flags.ts';
+import type { ConnectToNode, FrontendThread, GatewaySettings } from './frontend-supervisor.ts';
 import { Ballast, tuneHeap } from './heap.ts';
 import { joinCluster, publishMemberName, readJoinSettings, showProgress } from './join.ts';
 import { KeptEvents } from './kept-events.ts';
 import { createServerLog } from './log.ts';
 import { LogFile } from './log-file.ts';
-import type { ConnectToNode, FrontendThread, GatewaySettings } from './run-gateway.ts';
 import { findServiceManager } from './service-manager.ts';
 
 /** A node's settings, apart from its id. */
@@ -335,7 +335,7 @@ export async function createFrontend(
     const { startGatewayThreads } = await import('./gateway-threads.ts');
     return startGatewayThreads(startWorker, data, log, connect);
   }
-  const { startFrontendThread } = await import('./run-gateway.ts');
+  const { startFrontendThread } = await import('./frontend-supervisor.ts');
   return startFrontendThread(startWorker, data, log, connect);
 }
 

@@ -13,7 +13,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Log } from '../../../include/log.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 
 /** The shell ignores signals, so that it survives to report that the node is stopping. */
 const NOTIFY_SCRIPT = `

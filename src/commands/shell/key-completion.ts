@@ -4,13 +4,13 @@ import { isUtf8 } from 'node:buffer';
 import type { Client } from '../../../include/client.ts';
 import { textToBytes } from '../line/byte-text.ts';
 import { CommandError } from '../line/errors.ts';
+import { tokenizeShellLine } from '../line/shell-tokenizer.ts';
 import {
   type CommandTable,
   completeWords,
   positionalWords,
   takesValue,
-} from '../line/next-words.ts';
-import { tokenizeShellLine } from '../line/shell-words.ts';
+} from '../line/tab-completion.ts';
 
 /** Maximum number of keys offered per Tab: about one screenful. */
 export const COMPLETED_KEYS_MAX = 100;

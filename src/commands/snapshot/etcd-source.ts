@@ -3,13 +3,13 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { ByteSource, EtcdHash } from '../../../include/etcd-files.ts';
-import type { SnapshotStatus } from '../../client/terminal/printer.ts';
-import { BoltReader } from '../../etcd-files/bbolt/reader.ts';
-import { corruptFileError } from '../../etcd-files/damaged.ts';
-import { withFile } from '../../etcd-files/file-source.ts';
-import { hashKv } from '../../etcd-files/schema/hash-kv.ts';
-import { computeSnapshotStatus } from '../../etcd-files/schema/survey.ts';
-import { importEtcdFile } from '../../etcd-files/store/adopt.ts';
+import { BoltReader } from '../../etcd/bbolt/reader.ts';
+import { corruptFileError } from '../../etcd/corruption.ts';
+import { hashKv } from '../../etcd/database/hash-kv.ts';
+import { computeSnapshotStatus } from '../../etcd/database/snapshot-status.ts';
+import { withFile } from '../../etcd/file-source.ts';
+import { importEtcdFile } from '../../etcd/store/import.ts';
+import type { SnapshotStatus } from '../printers/printer.ts';
 import type { OnRead, SnapshotSource } from './snapshot-source.ts';
 
 /** Bytes read at once. */

@@ -13,10 +13,10 @@ import {
   SNAPSHOT_HEADER_BYTES,
   SNAPSHOT_TRAILER_BYTES,
 } from '../../client/operations/snapshot-file.ts';
-import type { SnapshotStatus } from '../../client/terminal/printer.ts';
 import { type FillStore, fillFromSnapshot } from '../../kvstore/snapshots/restore.ts';
 import { SnapshotSummary } from '../../kvstore/snapshots/summary.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
+import type { SnapshotStatus } from '../printers/printer.ts';
 import type { OnRead, SnapshotSource } from './snapshot-source.ts';
 
 /** Bytes read at once. */

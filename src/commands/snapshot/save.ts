@@ -8,8 +8,8 @@ import { constants, type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Client, SnapshotOptions } from '../../../include/client.ts';
 import { KvorumError } from '../../../include/rpc.ts';
-import { formatByteSize } from '../../client/terminal/byte-size.ts';
-import { createSystemClock } from '../../clock.ts';
+import { formatByteSize } from '../../base/byte-size.ts';
+import { createSystemClock } from '../../base/clock.ts';
 import type { CommandContext } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
@@ -32,7 +32,7 @@ export async function saveSnapshot(
   const draft = `${path}.part`;
   const save = async (signal: AbortSignal): Promise<void> => {
     if (format === 'kvorum') return download(context, client, draft, { signal });
-    const { saveDatabase } = await import('../../etcd-files/store/export.ts');
+    const { saveDatabase } = await import('../../etcd/store/export.ts');
     const { memberIdOf } = await import('../../gateway/calls/member-id.ts');
     await saveDatabase(createSystemClock(), memberIdOf, (format) =>
       download(context, client, draft, { signal, format }),

@@ -5,7 +5,7 @@
 
 import type { Argv } from 'yargs';
 import type { CommandContext } from '../line/context.ts';
-import { ETCD_COMMAND } from '../line/program-words.ts';
+import { ETCD_COMMAND } from '../line/special-commands.ts';
 
 /** Loads a command and adds it to a parser. */
 type AddCommand = (parser: Argv, context: CommandContext) => Promise<Argv>;
@@ -102,7 +102,7 @@ const COMMANDS: ReadonlyMap<string, AddCommand> = new Map([
   [
     'shell',
     async (to, context) => {
-      const { COMMAND_TABLES } = await import('./command-words.ts');
+      const { COMMAND_TABLES } = await import('./command-flags.ts');
       return to.command((await import('../shell.ts')).shellCommand(context, COMMAND_TABLES));
     },
   ],

@@ -1,10 +1,10 @@
 /** Explains an invalid command line with a "did you mean" suggestion and a pointer to the help. */
 
 import type { UsageError } from '../line/errors.ts';
-import { closestMatch } from '../line/near-word.ts';
-import { commandsAfter, flagsAfter, positionalWords } from '../line/next-words.ts';
 import { unknownCommand } from '../line/subcommands.ts';
-import { PROGRAM_COMMANDS } from './command-words.ts';
+import { closestMatch } from '../line/suggestions.ts';
+import { commandsAfter, flagsAfter, positionalWords } from '../line/tab-completion.ts';
+import { PROGRAM_COMMANDS } from './command-flags.ts';
 
 /** Returns the text for stderr, including the final line feed. */
 export function explainUsage(failure: UsageError, line: readonly string[]): string {

@@ -1,6 +1,6 @@
 /** A queue of input lines with asynchronous consumers. An aborted wait does not consume a line. */
 
-import { Ring } from '../../ring.ts';
+import { Ring } from '../../base/ring.ts';
 
 /** Flow control for the source of lines. A source that cannot pause passes no-ops. */
 export type LineFlow = { readonly pause: () => void; readonly resume: () => void };

@@ -5,7 +5,7 @@ import type { Client, Member } from '../../../include/client.ts';
 import { MemberGoal } from '../../../include/node.ts';
 import { KvorumError, type StatusReply } from '../../../include/rpc.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
-import { hexId } from '../../client/terminal/printer.ts';
+import { hexId } from '../printers/printer.ts';
 import { ProgressLine, progressBar } from './progress-line.ts';
 import type { Terminal } from './terminal.ts';
 

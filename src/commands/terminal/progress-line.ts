@@ -1,6 +1,6 @@
 /** Progress display for long operations: one line that is redrawn in place. */
 
-import { formatByteSize } from '../../client/terminal/byte-size.ts';
+import { formatByteSize } from '../../base/byte-size.ts';
 import { isTtyStream, type Terminal } from './terminal.ts';
 
 /** Width of the bar. With the rate and the time left, the line fits in 80 columns. */

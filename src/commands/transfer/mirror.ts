@@ -9,7 +9,7 @@
 import type { Client, Operation } from '../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
 import { whenAborted } from '../line/interrupts.ts';
-import { retryTransient } from './persist.ts';
+import { retryTransient } from './retry.ts';
 import { BATCH_BYTES, WriteBatch } from './write-batch.ts';
 
 /** The clusters and settings of a mirror. */

@@ -10,8 +10,8 @@
 
 import { isUtf8 } from 'node:buffer';
 import type { KeyValue } from '../../../include/kvstore.ts';
-import { printJson } from '../../client/terminal/json.ts';
-import { leaseName } from '../../client/terminal/printer.ts';
+import { printJson } from '../../base/go-json.ts';
+import { leaseName } from '../printers/printer.ts';
 
 /** The lease that a pair is attached to. */
 export type RecordLease = { readonly id: bigint; readonly ttlSeconds: number };

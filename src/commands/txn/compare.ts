@@ -5,8 +5,8 @@
  */
 
 import type { CompareOperator, Condition } from '../../../include/client.ts';
-import { goUnquote } from '../../client/terminal/go-unquote.ts';
 import { parseInteger, parseLeaseId } from '../line/flag-values.ts';
+import { goUnquote } from '../printers/go-unquote.ts';
 
 /** The attribute of a key that is compared. */
 type Target = 'modRevision' | 'createRevision' | 'version' | 'value' | 'lease';

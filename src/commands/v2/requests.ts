@@ -6,8 +6,8 @@ import { textToBytes } from '../line/byte-text.ts';
 import { ExitCode, ReportedFailure } from '../line/errors.ts';
 import { integerFlag } from '../line/flag-values.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { eventOf, printNames, printResult, type V2Format, v2Error } from './answers.ts';
-import type { V2Command } from './words.ts';
+import { eventOf, printNames, printResult, type V2Format, v2Error } from './responses.ts';
+import type { V2Command } from './subcommands.ts';
 
 /** A parsed v2 command line with its client and terminal. */
 export type V2Line = {

@@ -3,10 +3,10 @@
 import { WatchError, type Watcher } from '../../../include/client.ts';
 import { ERRORS, ErrorCode } from '../../../include/errors.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
-import { goQuote } from '../../client/terminal/go-quote.ts';
-import { eventName } from '../../client/terminal/watch-printer.ts';
 import type { CommandContext, Invocation } from '../line/context.ts';
 import { ExitCode, ReportedFailure } from '../line/errors.ts';
+import { goQuote } from '../printers/go-quote.ts';
+import { eventName } from '../printers/watch-printer.ts';
 import { runChild } from '../terminal/child-command.ts';
 
 /** How a watch ended: closed by the user, or cancelled by the server. */

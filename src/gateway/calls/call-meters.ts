@@ -5,11 +5,11 @@
 
 import { GrpcCode } from '../../../include/gateway.ts';
 import { type MetricFamily, REQUEST_SECONDS_BOUNDS } from '../../../include/metrics.ts';
-import type { Clock } from '../../clock.ts';
-import { counter, Histogram, histogram } from '../../metrics.ts';
-import type { Method } from '../protobuf/schema.ts';
-import { SharedCounters, singleThreadSlot } from '../threads/common-counts.ts';
-import { CallerSampler } from './callers.ts';
+import type { Clock } from '../../base/clock.ts';
+import { counter, Histogram, histogram } from '../../base/metrics.ts';
+import type { Method } from '../../etcd/protobuf/schema.ts';
+import { SharedCounters, singleThreadSlot } from '../threads/shared-counters.ts';
+import { CallerSampler } from './caller-sampler.ts';
 import { ClientVersions } from './client-versions.ts';
 
 /** Status code names by number, as grpc-go spells them. */

@@ -1,7 +1,7 @@
 /** The interface between calls and distributed tracing. */
 
 import type { RpcStatus } from '../../../include/gateway.ts';
-import type { Method } from '../protobuf/schema.ts';
+import type { Method } from '../../etcd/protobuf/schema.ts';
 import type { Call } from './call.ts';
 
 /** The trace span of one sampled call. */

@@ -5,8 +5,8 @@
 
 import { GrpcCode, type RpcStatus, statusOf } from '../../../include/gateway.ts';
 import { type ForwardedPrincipal, KvorumError } from '../../../include/rpc.ts';
-import type { PendingRequests } from './asks.ts';
 import type { Outbox } from './outbox.ts';
+import type { PendingRequests } from './pending-requests.ts';
 
 /** A call as its service sees it. */
 export type Call<Response = unknown> = {

@@ -4,7 +4,7 @@
  */
 
 import type { MetricFamily } from '../../../include/metrics.ts';
-import { counter } from '../../metrics.ts';
+import { counter } from '../../base/metrics.ts';
 
 /** The header in which an etcd client sends its version. */
 export const CLIENT_VERSION_HEADER = 'client-api-version';

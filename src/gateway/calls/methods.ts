@@ -2,11 +2,11 @@
 
 import { statusOf } from '../../../include/gateway.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import type { Method } from '../protobuf/schema.ts';
+import type { Method } from '../../etcd/protobuf/schema.ts';
 import { type Call, failCall, type Receiver } from './call.ts';
 import type { CallMeter, CallMeters } from './call-meters.ts';
 import type { CallSpan, TraceCall } from './call-span.ts';
-import type { LeaderMonitor } from './leader-sight.ts';
+import type { LeaderMonitor } from './leader-monitor.ts';
 
 /** A method and its handler. Types are erased here; `unary` and `stream` check them. */
 export type MethodEntry = {

@@ -25,22 +25,22 @@ import {
   type Request,
 } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
-import { assert } from '../../assert.ts';
-import { NOT_IN_BAG } from '../../bag.ts';
+import { assert } from '../../base/assert.ts';
+import { NOT_IN_BAG } from '../../base/bag.ts';
+import type { Clock } from '../../base/clock.ts';
+import { memoryBudget } from '../../base/memory.ts';
+import type { Random } from '../../base/random.ts';
 import { gatewayCredentials, withPrincipal } from '../../client/routing/credentials.ts';
 import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
-import { openMemberTransport } from '../../client/routing/member-way.ts';
+import { openMemberTransport } from '../../client/routing/member-transport.ts';
 import { Router } from '../../client/routing/router.ts';
-import type { ClientTransport } from '../../client/routing/way.ts';
-import type { Clock } from '../../clock.ts';
-import { memoryBudget } from '../../memory.ts';
-import type { Random } from '../../random.ts';
+import type { ClientTransport } from '../../client/routing/transport.ts';
+import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import type { OpenStream } from '../../rpc/connections/dial.ts';
-import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-mark.ts';
-import type { ResponseHeader } from '../schema/header.ts';
-import { type Caller, GATEWAY_CALLER } from './asker.ts';
+import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-version.ts';
 import type { Call } from './call.ts';
 import { memberIdOf } from './member-id.ts';
+import { type Caller, GATEWAY_CALLER } from './principal.ts';
 
 /** Watch IDs range from 1 to this value. */
 const WATCH_ID_MAX = 0xffff_ffff;
@@ -142,7 +142,7 @@ export class NodeClient {
   /**
    * Sends a request. The kind of request determines which node serves it.
    *
-   * @param by the caller; if its call ends, the request is cancelled and `reject` is called
+   * @param caller the caller; if its call ends, the request is cancelled and `reject` is called
    */
   send<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
@@ -239,7 +239,7 @@ export class NodeClient {
 
   /**
    * Sends a request to the local node without following redirects. Rejects on timeout.
-   * @param by defaults to the gateway's own identity
+   * @param caller defaults to the gateway's own identity
    */
   requestLocal<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
@@ -271,7 +271,7 @@ export class NodeClient {
     });
   }
 
-  /** Returns the local node's status. @param by defaults to the gateway's own identity */
+  /** Returns the local node's status. @param caller defaults to the gateway's own identity */
   status(caller: Caller = GATEWAY_CALLER): Promise<NodeStatus> {
     return this.request({ type: FrameType.Status }, caller);
   }

@@ -14,8 +14,8 @@
  */
 
 import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
-import { Bag, type BagItem } from '../../bag.ts';
-import type { Clock } from '../../clock.ts';
+import { Bag, type BagItem } from '../../base/bag.ts';
+import type { Clock } from '../../base/clock.ts';
 
 /** A read request that is subject to backpressure. */
 export type Read = BagItem & {
@@ -37,7 +37,7 @@ export class Outbox {
   /** When the client last consumed bytes or last had no backlog. */
   readMs = 0;
 
-  /** @param cut closes the connection */
+  /** @param disconnect closes the connection */
   constructor(all: Outboxes, disconnect: () => void) {
     this.#all = all;
     this.#disconnect = disconnect;
@@ -65,7 +65,7 @@ export class Outbox {
     this.#waiting.add(read);
   }
 
-  /** Completes a read. @param tell delivers its result to the client */
+  /** Completes a read. @param deliver delivers its result to the client */
   settled(read: Read, deliver: () => void): void {
     this.#inFlight.delete(read);
     this.#window += 1;

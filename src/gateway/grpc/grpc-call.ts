@@ -7,20 +7,20 @@
 
 import { GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
 import type { ForwardedPrincipal } from '../../../include/rpc.ts';
-import type { Clock, Timer } from '../../clock.ts';
-import type { ConnectionIdentity } from '../calls/asker.ts';
-import { PendingRequests } from '../calls/asks.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { decode, ProtobufError } from '../../etcd/protobuf/decode.ts';
+import { encode } from '../../etcd/protobuf/encode.ts';
+import { BacklogGuard, UNREAD } from '../calls/backlog-guard.ts';
 import type { Budget } from '../calls/budget.ts';
 import { type Call, OK, type Receiver, RpcError } from '../calls/call.ts';
 import type { CallSpan } from '../calls/call-span.ts';
 import { CLIENT_VERSION_HEADER } from '../calls/client-versions.ts';
 import type { MethodEntry } from '../calls/methods.ts';
 import type { Outbox } from '../calls/outbox.ts';
-import { BacklogGuard, UNREAD } from '../calls/pace.ts';
+import { PendingRequests } from '../calls/pending-requests.ts';
+import type { ConnectionIdentity } from '../calls/principal.ts';
 import { type Header, writeHeaderBlock } from '../http2/hpack.ts';
 import type { Http2Stream, StreamListener } from '../http2/stream.ts';
-import { decode, ProtobufError } from '../protobuf/decode.ts';
-import { encode } from '../protobuf/encode.ts';
 import { MessageReader } from './message-reader.ts';
 import { deadlineMs } from './timeout.ts';
 

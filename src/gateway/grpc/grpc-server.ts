@@ -2,10 +2,10 @@
 
 import { GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
 import type { ForwardedPrincipal } from '../../../include/rpc.ts';
-import type { Clock } from '../../clock.ts';
-import { type ConnectionIdentity, principalFromToken } from '../calls/asker.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { Methods } from '../calls/methods.ts';
+import { type ConnectionIdentity, principalFromToken } from '../calls/principal.ts';
 import { H2Error } from '../http2/frames.ts';
 import { type Header, writeHeaderBlock } from '../http2/hpack.ts';
 import type { Http2Stream } from '../http2/stream.ts';

@@ -7,7 +7,7 @@
  */
 
 import { type ForwardedPrincipal, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
-import { principalFromToken } from '../calls/asker.ts';
+import { principalFromToken } from '../calls/principal.ts';
 import { type Exchange, respondText, respondWith } from './exchange.ts';
 
 const NAME = 'kvorum';

@@ -41,7 +41,7 @@ export type Exchange = {
    * Caches the coming response for identical requests, for as long as the node's StateMark is
    * unchanged. Absent if the transport has no cache.
    * @param asOf the mark's value before the request was sent to the node
-   * @param onAgain called on each cache hit
+   * @param onHit called on each cache hit
    */
   readonly cacheResponse?: (asOf: number, onHit: () => void) => void;
   /** Starts the response. */

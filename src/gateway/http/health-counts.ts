@@ -1,8 +1,8 @@
 /** Counts health check results since start-up, under etcd's metric names. */
 
 import type { MetricFamily } from '../../../include/metrics.ts';
-import type { Clock } from '../../clock.ts';
-import { counter, gauge } from '../../metrics.ts';
+import type { Clock } from '../../base/clock.ts';
+import { counter, gauge } from '../../base/metrics.ts';
 
 /** The results of one check of one endpoint. */
 type Check = {

@@ -15,7 +15,7 @@ import { LIVE_TIMEOUT_MS, READY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { listAlarms } from '../../alarms.ts';
+import { listAlarms } from '../../base/alarms.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { isStalled, probeRead } from '../v3/probe.ts';
 import { type Exchange, respondText, respondWith, TEXT_TYPE } from './exchange.ts';

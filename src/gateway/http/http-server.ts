@@ -1,7 +1,7 @@
 /** Routes an HTTP request to the JSON gateway, an operator endpoint or etcd's v2 API. */
 
 import type { EtcdRelease } from '../../../include/gateway.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { Methods } from '../calls/methods.ts';
 import { type Exchange, respondText, respondWith } from './exchange.ts';

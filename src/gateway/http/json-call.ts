@@ -6,19 +6,19 @@
 
 import { type EtcdRelease, GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
 import type { ForwardedPrincipal } from '../../../include/rpc.ts';
-import type { Clock, Timer } from '../../clock.ts';
-import { principalFromToken } from '../calls/asker.ts';
-import { PendingRequests } from '../calls/asks.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { encodeBorrowed } from '../../etcd/protobuf/encode.ts';
+import { fromJson, JsonError, toJson, toJsonPieces } from '../../etcd/protobuf/json.ts';
+import { BacklogGuard, UNREAD } from '../calls/backlog-guard.ts';
 import { type Budget, BudgetShare } from '../calls/budget.ts';
 import { type Call, type Receiver, RpcError } from '../calls/call.ts';
 import type { CallSpan } from '../calls/call-span.ts';
 import { CLIENT_VERSION_HEADER } from '../calls/client-versions.ts';
 import type { MethodEntry } from '../calls/methods.ts';
 import type { Outbox } from '../calls/outbox.ts';
-import { BacklogGuard, UNREAD } from '../calls/pace.ts';
+import { PendingRequests } from '../calls/pending-requests.ts';
+import { principalFromToken } from '../calls/principal.ts';
 import { deadlineMs } from '../grpc/timeout.ts';
-import { encodeBorrowed } from '../protobuf/encode.ts';
-import { fromJson, JsonError, toJson, toJsonPieces } from '../protobuf/json.ts';
 import { cookieToken } from './cookie.ts';
 import {
   CORS_HEADERS,

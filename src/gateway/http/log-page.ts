@@ -3,9 +3,9 @@
 import { GATEWAY_TIMEOUT_MS, HTTP_STATUS } from '../../../include/gateway.ts';
 import { LOG_LEVELS, type LogLevel } from '../../../include/log.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { principalFromToken } from '../calls/asker.ts';
 import { statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import { principalFromToken } from '../calls/principal.ts';
 import { type Exchange, respondText, respondWith } from './exchange.ts';
 
 /** Maximum size of the request body. */

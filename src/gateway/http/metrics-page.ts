@@ -8,17 +8,17 @@
 import { type EtcdRelease, METRICS_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { type MetricFamily, MetricKind, type MetricLabel } from '../../../include/metrics.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { counter, gauge } from '../../metrics.ts';
+import { counter, gauge } from '../../base/metrics.ts';
 import type { CallMeters } from '../calls/call-meters.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { ClientTraffic } from '../connections/client-traffic.ts';
 import type { Siblings } from '../threads/siblings.ts';
-import { sumFamilies } from './add-families.ts';
 import { type Exchange, respondText, respondWith } from './exchange.ts';
 import { HealthCounts } from './health-counts.ts';
 import { METRICS_TEXT_TYPE, metricsText } from './metrics-text.ts';
-import { processFamilies } from './process-families.ts';
+import { processFamilies } from './process-metrics.ts';
+import { sumFamilies } from './sum-metrics.ts';
 
 /** The sources of the metrics. */
 export type MetricsSources = {

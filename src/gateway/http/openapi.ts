@@ -5,8 +5,8 @@
  */
 
 import type { EtcdRelease } from '../../../include/gateway.ts';
+import { type Field, Kind, type MessageType, type Method } from '../../etcd/protobuf/schema.ts';
 import type { Methods } from '../calls/methods.ts';
-import { type Field, Kind, type MessageType, type Method } from '../protobuf/schema.ts';
 
 /** A part of the document. */
 type Part = { readonly [name: string]: unknown };

@@ -8,7 +8,7 @@
  */
 
 import type { Socket } from 'node:net';
-import type { Clock, Timer } from '../../clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 
 /** How long an idle connection stays open. */
 export const IDLE_MS = 180_000;

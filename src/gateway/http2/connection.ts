@@ -11,8 +11,8 @@
 
 import type { Duplex } from 'node:stream';
 import type { Limits } from '../../../include/limits.ts';
-import type { Clock } from '../../clock.ts';
-import { NumberTable } from '../../number-table.ts';
+import type { Clock } from '../../base/clock.ts';
+import { NumberTable } from '../../base/number-table.ts';
 import { readSocket } from '../../rpc/connections/read-socket.ts';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';

@@ -10,7 +10,7 @@
  * response sent in between, closes the connection.
  */
 
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import {
   CONTROL_FRAMES_MAX,
   ConnectionError,

@@ -1,6 +1,6 @@
 /** Assembles a header block from a HEADERS frame and its CONTINUATION frames. */
 
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import {
   ConnectionError,
   H2Error,

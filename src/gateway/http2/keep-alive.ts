@@ -7,7 +7,7 @@
  */
 
 import type { Limits } from '../../../include/limits.ts';
-import type { Clock, Timer } from '../../clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 
 /** The operations that keepalive needs from a connection. */
 export type KeepAliveTarget = {

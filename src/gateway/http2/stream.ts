@@ -8,7 +8,7 @@
  * are queued here in order. Invariant: the end of the stream is sent after all queued bytes.
  */
 
-import { Ring } from '../../ring.ts';
+import { Ring } from '../../base/ring.ts';
 import type { Outbox } from '../calls/outbox.ts';
 import { ConnectionError, H2Error, WINDOW_BYTES_MAX } from './frames.ts';
 import type { Header } from './hpack.ts';

@@ -6,8 +6,8 @@
  */
 
 import { BroadcastChannel } from 'node:worker_threads';
-import type { Clock, Timer } from '../../clock.ts';
-import type { ThreadSlot } from './common-counts.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { ThreadSlot } from './shared-counters.ts';
 
 /** Timeout for a thread's reply: 100 times its longest event-loop iteration. */
 const REPLY_TIMEOUT_MS = 1_000;
@@ -50,7 +50,7 @@ export class Siblings {
    * Registers a value that every thread can collect from all threads.
    *
    * @param what a unique name for the value, the same in all threads
-   * @param tell computes this thread's value, which is sent as a structured clone
+   * @param provide computes this thread's value, which is sent as a structured clone
    * @returns a function that collects all threads' values, this thread's first
    */
   share<Value>(what: string, provide: () => Value): () => Promise<readonly Value[]> {

@@ -26,11 +26,11 @@ import {
 import { GrpcCode } from '../../../include/gateway.ts';
 import type { Log } from '../../../include/log.ts';
 import { SAMPLES_MAX, type Tracing } from '../../../include/tracing.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Call } from '../calls/call.ts';
 import type { CallSpan, TraceCall } from '../calls/call-span.ts';
 import { OtlpExporter } from './otlp-exporter.ts';
-import { requestSpanOf } from './request-facts.ts';
+import { requestSpanOf } from './request-span.ts';
 
 /** Status codes that indicate a server error. */
 const FAULTS: readonly GrpcCode[] = [

@@ -8,14 +8,14 @@ import type { ClusterView, MemberLog, MemberView } from '../../../include/dashbo
 import { LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { listAlarms } from '../../alarms.ts';
-import { ClusterMonitor, type MonitoredNode } from '../../client/operations/lookout.ts';
+import { listAlarms } from '../../base/alarms.ts';
+import { ClusterMonitor, type MonitoredNode } from '../../client/operations/cluster-monitor.ts';
+import { statusRows } from '../../client/operations/status-rows.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
-import { statusRows } from '../../client/terminal/cluster-status.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
-import { respondJson } from './answer-json.ts';
 import { LastHour } from './last-hour.ts';
+import { respondJson } from './respond-json.ts';
 
 /** How long a poll's result is reused for other requests. */
 const FRESH_MS = 500;

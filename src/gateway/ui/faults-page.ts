@@ -9,8 +9,8 @@ import { FAULTS_MAX, type Fault, type FaultsView } from '../../../include/raft-v
 import { RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
-import { respondJson } from './answer-json.ts';
-import { checkObservePermission, isDenial } from './may-look.ts';
+import { checkObservePermission, isDenial } from './observe-permission.ts';
+import { respondJson } from './respond-json.ts';
 
 /** Injects faults into a development cluster. */
 export type FaultSwitch = {

@@ -3,9 +3,9 @@
 import type { ActivitySample } from '../../../include/dashboard.ts';
 import { METRICS_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { activityOf } from '../../client/operations/lookout.ts';
+import type { Timer } from '../../base/clock.ts';
+import { activityOf } from '../../client/operations/cluster-monitor.ts';
 import type { NodeSample } from '../../client/operations/node-rates.ts';
-import type { Timer } from '../../clock.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
 /** The sampling interval and the number of samples kept. */

@@ -2,23 +2,23 @@
  * `GET /ui/live` streams the members' Raft activity, one RaftView per line, until the client
  * disconnects. Members are polled only while there are viewers, who share each poll.
  *
- * Each viewer's permission is rechecked periodically (may-look.ts). Until a member has confirmed
- * it, the viewer receives only views in which every member is unreachable.
+ * Each viewer's permission is rechecked periodically (observe-permission.ts). Until a member has
+ * confirmed it, the viewer receives only views in which every member is unreachable.
  */
 
 import type { NodeId } from '../../../include/node.ts';
 import type { FaultsView } from '../../../include/raft-view.ts';
 import { FrameType, type ObserveReply, type StatusReply } from '../../../include/rpc.ts';
-import { discoverNodes } from '../../client/operations/survey.ts';
+import type { Timer } from '../../base/clock.ts';
+import { discoverNodes } from '../../client/operations/discovery.ts';
 import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
-import type { Timer } from '../../clock.ts';
-import type { Caller } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import type { Caller } from '../calls/principal.ts';
 import { cookiePrincipal } from '../http/cookie.ts';
 import { CORS_HEADERS, type Exchange } from '../http/exchange.ts';
-import { respondJsonError } from './answer-json.ts';
-import { checkObservePermission, isDenial } from './may-look.ts';
+import { checkObservePermission, isDenial } from './observe-permission.ts';
 import { type MemberObservation, RaftViews } from './raft-views.ts';
+import { respondJsonError } from './respond-json.ts';
 
 /** Interval between views. */
 const STEP_MS = 200;

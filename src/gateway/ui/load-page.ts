@@ -2,12 +2,12 @@
 
 import type { LoadView, NamedCount } from '../../../include/dashboard.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import type { CallerSampler } from '../calls/callers.ts';
+import type { CallerSampler } from '../calls/caller-sampler.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
 import type { Siblings } from '../threads/siblings.ts';
 import type { WatchStreams } from '../v3/watch.ts';
-import { respondJson } from './answer-json.ts';
+import { respondJson } from './respond-json.ts';
 
 /** Number of top callers and top keys in the response. */
 const TOP_MAX = 10;

@@ -10,13 +10,13 @@ import { GATEWAY_TIMEOUT_MS, GrpcCode } from '../../../include/gateway.ts';
 import { LOG_LEVELS } from '../../../include/log.ts';
 import { FrameType, type MemberStep, MemberStepKind } from '../../../include/rpc.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
-import type { Caller } from '../calls/asker.ts';
 import { RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import type { Caller } from '../calls/principal.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { checkRoot } from '../v3/check-root.ts';
 import { NO_STEP, nodeIdOf } from '../v3/cluster.ts';
-import { respondJson } from './answer-json.ts';
+import { respondJson } from './respond-json.ts';
 
 /** Transfers leadership, and responds once the target is the leader. */
 export function moveLeader(node: NodeClient, exchange: Exchange): Promise<void> {

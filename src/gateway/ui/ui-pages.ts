@@ -3,7 +3,7 @@
  * everything else, it calls the JSON gateway at `/ui/v3/…`, where its cookie is accepted.
  */
 
-import type { CallerSampler } from '../calls/callers.ts';
+import type { CallerSampler } from '../calls/caller-sampler.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { handleSession } from '../http/cookie.ts';
 import { type Exchange, respondText, respondWith } from '../http/exchange.ts';

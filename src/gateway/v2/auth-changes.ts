@@ -1,7 +1,7 @@
 /** Parses the JSON body of a v2 user or role request. Fields of the wrong type are ignored. */
 
 import type { RoleChange, UserChange } from './auth.ts';
-import type { V2Permissions } from './auth-rights.ts';
+import type { V2Permissions } from './auth-permissions.ts';
 import { MessageError } from './messages.ts';
 
 type Fields = Readonly<Record<string, unknown>>;

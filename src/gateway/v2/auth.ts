@@ -13,12 +13,12 @@ import {
   ROOT,
 } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
-import { quote } from '../../client/terminal/json.ts';
-import { type Caller, GATEWAY_CALLER } from '../calls/asker.ts';
+import { quote } from '../../base/go-json.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import { type Caller, GATEWAY_CALLER } from '../calls/principal.ts';
 import { type HashPassword, queryAuth } from '../v3/auth.ts';
 import { checkRoot } from '../v3/check-root.ts';
-import { changePermissions, showRole, type V2Permissions } from './auth-rights.ts';
+import { changePermissions, showRole, type V2Permissions } from './auth-permissions.ts';
 import { MessageError, missing } from './messages.ts';
 
 /** The context of an auth request: the node, the caller and the password hasher. */

@@ -7,7 +7,7 @@ import { type Exchange, respondText } from '../http/exchange.ts';
 /**
  * Reads a complete request body.
  *
- * @param onWhole called with the body as Latin-1
+ * @param onComplete called with the body as Latin-1
  * @param onTooLong called instead, once, if the body exceeds `bytesMax`; it must respond
  */
 export function readBody(

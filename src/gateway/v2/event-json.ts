@@ -1,7 +1,7 @@
 /** Formats v2 events as etcd does: one line of JSON, with the fields in etcd's order. */
 
 import type { V2Event, V2Node } from '../../../include/kvstore.ts';
-import { quote, showTime } from '../../client/terminal/json.ts';
+import { quote, showTime } from '../../base/go-json.ts';
 
 /** Formats an event or a read result. */
 export function showEvent({ action, timeMs, node, prevNode }: V2Event): string {

@@ -10,8 +10,8 @@ import {
   type V2WaitRequest,
   type V2WriteRequest,
 } from '../../../include/kvstore.ts';
+import { KeysErrorCode, RequestError } from './errors.ts';
 import { type Form, FormError, readForm } from './form.ts';
-import { KeysErrorCode, RequestError } from './refusals.ts';
 
 /** The HTTP methods that `/v2/keys` supports. */
 export const KEYS_METHODS = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE'] as const;

@@ -10,12 +10,20 @@ import {
   type KvorumError,
   type V2Reply,
 } from '../../../include/rpc.ts';
-import { PendingRequests } from '../calls/asks.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import { PendingRequests } from '../calls/pending-requests.ts';
 import { type Exchange, type HttpHeaders, respondText, respondWith } from '../http/exchange.ts';
-import { authenticate } from './basic-logins.ts';
+import { authenticate } from './basic-auth.ts';
 import { readBody } from './body.ts';
+import {
+  type KeysError,
+  KeysErrorCode,
+  keysErrorOf,
+  keysHeaders,
+  RequestError,
+  respondKeysError,
+} from './errors.ts';
 import { isCreation, showAction, showEvent } from './event-json.ts';
 import { FORM_BYTES_MAX, FORM_TOO_LARGE, FormError, isForm } from './form.ts';
 import {
@@ -24,14 +32,6 @@ import {
   type KeysRequest,
   readKeysRequest,
 } from './keys-request.ts';
-import {
-  type KeysError,
-  KeysErrorCode,
-  keysErrorOf,
-  keysHeaders,
-  RequestError,
-  respondKeysError,
-} from './refusals.ts';
 import { countedAs, intentOf, type StoreCounts } from './stats.ts';
 import { startWait } from './waits.ts';
 

@@ -10,12 +10,12 @@ import {
   MemberStepKind,
   type MembersReport,
 } from '../../../include/rpc.ts';
-import { quote } from '../../client/terminal/json.ts';
-import { GATEWAY_CALLER } from '../calls/asker.ts';
+import { quote } from '../../base/go-json.ts';
+import type { Member } from '../../etcd/schema/cluster.ts';
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import type { Member } from '../schema/cluster.ts';
+import { GATEWAY_CALLER } from '../calls/principal.ts';
 import { checkRoot } from '../v3/check-root.ts';
 import { changeMembers, membersOf, NO_STEP, peerAddressOf, rosterOf } from '../v3/cluster.ts';
 import { MessageError } from './messages.ts';

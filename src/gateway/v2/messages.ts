@@ -5,7 +5,7 @@
 
 import { HTTP_STATUS } from '../../../include/gateway.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { quote } from '../../client/terminal/json.ts';
+import { quote } from '../../base/go-json.ts';
 import { statusOfError } from '../calls/call.ts';
 import { type Exchange, type HttpHeaders, respondText, respondWith } from '../http/exchange.ts';
 

@@ -8,11 +8,11 @@ import { type V2Action, V2Method, type V2WriteRequest } from '../../../include/k
 import { MetricKind } from '../../../include/metrics.ts';
 import { NO_NODE, type NodeId, Role } from '../../../include/node.ts';
 import { FrameType, type MetricsReply } from '../../../include/rpc.ts';
-import { formatGoDuration } from '../../client/terminal/go-duration.ts';
-import { showTime } from '../../client/terminal/json.ts';
-import { GATEWAY_CALLER } from '../calls/asker.ts';
+import { formatGoDuration } from '../../base/go-duration.ts';
+import { showTime } from '../../base/go-json.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import { GATEWAY_CALLER } from '../calls/principal.ts';
 import { rosterOf } from '../v3/cluster.ts';
 import { MessageError } from './messages.ts';
 

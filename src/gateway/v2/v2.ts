@@ -3,22 +3,22 @@
  * rarely called, so they use promises.
  */
 
-import type { Caller } from '../calls/asker.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import type { Caller } from '../calls/principal.ts';
 import { type Exchange, respondText, respondWith, TEXT_TYPE } from '../http/exchange.ts';
 import type { Siblings } from '../threads/siblings.ts';
 import type { HashPassword } from '../v3/auth.ts';
 import { checkRoot } from '../v3/check-root.ts';
 import * as auth from './auth.ts';
 import { roleChangeIn, userChangeIn } from './auth-changes.ts';
-import { authenticate } from './basic-logins.ts';
+import { authenticate } from './basic-auth.ts';
 import { readBody } from './body.ts';
+import { createDiscoveryToken, keyOfToken } from './discovery.ts';
 import { FORM_BYTES_MAX } from './form.ts';
 import { Keys } from './keys.ts';
 import * as members from './members.ts';
 import { allowsMethod, MessageError, respondError, respondJson } from './messages.ts';
-import { createDiscoveryToken, keyOfToken } from './registry.ts';
 import {
   getLeaderStats,
   getSelfStats,

@@ -11,11 +11,11 @@ import { STREAM_QUEUED_BYTES_MAX } from '../../../include/gateway.ts';
 import { V2_WAIT_EVENTS_MAX, type V2Event, type V2WaitRequest } from '../../../include/kvstore.ts';
 import type { ForwardedPrincipal, V2Reply } from '../../../include/rpc.ts';
 import { V2Wait, type V2WaitSink } from '../../client/operations/v2-wait.ts';
-import type { PendingRequests } from '../calls/asks.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import type { PendingRequests } from '../calls/pending-requests.ts';
 import { CORS_HEADERS, type Exchange } from '../http/exchange.ts';
+import { keysErrorOf, keysHeaders, respondKeysError } from './errors.ts';
 import { showEvent } from './event-json.ts';
-import { keysErrorOf, keysHeaders, respondKeysError } from './refusals.ts';
 import type { StoreCounts } from './stats.ts';
 
 /** The context of a v2 watch request. */

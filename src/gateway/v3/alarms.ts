@@ -4,12 +4,12 @@ import { GrpcCode } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES, type Alarm, AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE, type NodeStatus } from '../../../include/node.ts';
 import { type AlarmsReply, ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
-import { listAlarms } from '../../alarms.ts';
-import type { Caller } from '../calls/asker.ts';
+import { listAlarms } from '../../base/alarms.ts';
+import type { AlarmRequest, AlarmResponse } from '../../etcd/schema/maintenance.ts';
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import type { AlarmRequest, AlarmResponse } from '../schema/maintenance.ts';
+import type { Caller } from '../calls/principal.ts';
 import { checkRoot } from './check-root.ts';
 import { nodeIdOf } from './cluster.ts';
 

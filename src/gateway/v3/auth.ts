@@ -21,19 +21,19 @@ import {
   KvorumError,
   LoginMethod,
 } from '../../../include/rpc.ts';
-import { type Caller, GATEWAY_CALLER } from '../calls/asker.ts';
-import type { Call } from '../calls/call.ts';
-import type { Methods } from '../calls/methods.ts';
-import type { NodeClient } from '../calls/node-client.ts';
-import type { Method } from '../protobuf/schema.ts';
+import type { Method } from '../../etcd/protobuf/schema.ts';
 import {
   type AuthenticateRequest,
   type AuthenticateResponse,
   AuthService,
-} from '../schema/auth.ts';
-import type { AuthUserChangePasswordRequest } from '../schema/auth-users.ts';
-import type { Permission as PermissionMessage } from '../schema/authpb.ts';
-import type { ResponseHeader } from '../schema/header.ts';
+} from '../../etcd/schema/auth.ts';
+import type { AuthUserChangePasswordRequest } from '../../etcd/schema/auth-users.ts';
+import type { Permission as PermissionMessage } from '../../etcd/schema/authpb.ts';
+import type { ResponseHeader } from '../../etcd/schema/header.ts';
+import type { Call } from '../calls/call.ts';
+import type { Methods } from '../calls/methods.ts';
+import type { NodeClient } from '../calls/node-client.ts';
+import { type Caller, GATEWAY_CALLER } from '../calls/principal.ts';
 import { checkRoot } from './check-root.ts';
 import { decodeHashedPassword, UNUSABLE_HASH } from './password-fields.ts';
 

@@ -3,8 +3,8 @@
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { AuthQueryKind, ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type KvorumError } from '../../../include/rpc.ts';
-import type { Caller } from '../calls/asker.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import type { Caller } from '../calls/principal.ts';
 
 /**
  * Rejects unless the caller has root permission or authentication is disabled. It looks up the user

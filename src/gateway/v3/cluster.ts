@@ -19,13 +19,13 @@ import {
   type ReplyHeader,
 } from '../../../include/rpc.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
-import { GATEWAY_CALLER } from '../calls/asker.ts';
+import { ClusterService, type Member } from '../../etcd/schema/cluster.ts';
+import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { ClusterService, type Member } from '../schema/cluster.ts';
-import type { ResponseHeader } from '../schema/header.ts';
+import { GATEWAY_CALLER } from '../calls/principal.ts';
 import { checkRoot } from './check-root.ts';
 
 /** Default values for the fields of a membership change step. */

@@ -8,9 +8,13 @@ import { DowngradeAction } from '../../../include/kvstore.ts';
 import type { NodeStatus } from '../../../include/node.ts';
 import { previousRelease } from '../../../include/release.ts';
 import { ErrorCode, FrameType, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import type {
+  DowngradeInfo,
+  DowngradeRequest,
+  DowngradeResponse,
+} from '../../etcd/schema/maintenance.ts';
 import { type Call, RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import type { DowngradeInfo, DowngradeRequest, DowngradeResponse } from '../schema/maintenance.ts';
 
 /** Handles a Downgrade request. The response has the cluster version from before the request. */
 export async function handleDowngrade(

@@ -4,17 +4,18 @@ import { GrpcCode } from '../../../include/gateway.ts';
 import { EventKind, NO_RANGE_END } from '../../../include/kvstore.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
-import { type Call, RpcError } from '../calls/call.ts';
-import type { Methods } from '../calls/methods.ts';
-import type { NodeClient } from '../calls/node-client.ts';
-import type { KeyValue } from '../schema/mvccpb.ts';
+import type { KeyValue } from '../../etcd/schema/mvccpb.ts';
 import {
   type CampaignRequest,
   type CampaignResponse,
   ElectionService,
   type LeaderKey,
   type LeaderResponse,
-} from '../schema/v3election.ts';
+} from '../../etcd/schema/v3election.ts';
+import { type Call, RpcError } from '../calls/call.ts';
+import type { Methods } from '../calls/methods.ts';
+import type { NodeClient } from '../calls/node-client.ts';
+import { pairOf } from './kv-responses.ts';
 import {
   type Contender,
   claim,
@@ -27,8 +28,7 @@ import {
   runAsContender,
   waitUntilOldest,
   watchFrom,
-} from './contest.ts';
-import { pairOf } from './kv-responses.ts';
+} from './wait-queue.ts';
 
 const NOT_LEADER = 'election: not leader';
 

@@ -4,9 +4,9 @@
  */
 
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
-import { encodeField } from '../protobuf/encode.ts';
-import type { Event } from '../schema/mvccpb.ts';
-import { WatchResponse } from '../schema/watch.ts';
+import { encodeField } from '../../etcd/protobuf/encode.ts';
+import type { Event } from '../../etcd/schema/mvccpb.ts';
+import { WatchResponse } from '../../etcd/schema/watch.ts';
 import { pairOf } from './kv-responses.ts';
 
 /** Cache of the last list and its encoding. It keeps that one list in memory. */

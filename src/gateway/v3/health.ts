@@ -6,11 +6,11 @@
 
 import { GrpcCode, LIVE_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
+import { type HealthCheckResponse, HealthService } from '../../etcd/schema/health.ts';
 import { type Call, RpcError } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { type HealthCheckResponse, HealthService } from '../schema/health.ts';
 import { isStalled } from './probe.ts';
 
 const SERVING = 1;

@@ -15,10 +15,10 @@ import {
   statusOf,
 } from '../../../include/gateway.ts';
 import { ErrorCode, FrameType, type LeaseKeepAliveReply } from '../../../include/rpc.ts';
-import { Ring } from '../../ring.ts';
+import { Ring } from '../../base/ring.ts';
+import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../etcd/schema/lease.ts';
 import { type Call, failCall, OK, type Receiver } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../schema/lease.ts';
 
 const TOO_MANY = statusOf(ErrorCode.TooManyRequests, '');
 

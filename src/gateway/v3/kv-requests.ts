@@ -14,7 +14,6 @@ import {
   type TxnOp,
 } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { RpcError } from '../calls/call.ts';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -22,7 +21,8 @@ import type {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from '../schema/kv.ts';
+} from '../../etcd/schema/kv.ts';
+import { RpcError } from '../calls/call.ts';
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 

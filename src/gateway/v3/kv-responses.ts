@@ -9,15 +9,15 @@ import {
   type TxnOpResult,
   type TxnResult,
 } from '../../../include/kvstore.ts';
-import type { ResponseHeader } from '../schema/header.ts';
+import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import type {
   DeleteRangeResponse,
   PutResponse,
   RangeResponse,
   ResponseOp,
   TxnResponse,
-} from '../schema/kv.ts';
-import type { KeyValue } from '../schema/mvccpb.ts';
+} from '../../etcd/schema/kv.ts';
+import type { KeyValue } from '../../etcd/schema/mvccpb.ts';
 
 /** Converts a key-value pair. */
 export function pairOf(kv: NodeKeyValue): KeyValue {

@@ -15,15 +15,15 @@ import {
   type TxnReply,
 } from '../../../include/rpc.ts';
 import { isReadTxn } from '../../client/requests/transactions.ts';
-import { type Call, failCall, OK, RpcError } from '../calls/call.ts';
-import type { Methods } from '../calls/methods.ts';
-import type { NodeClient } from '../calls/node-client.ts';
 import {
   KVService,
   type RangeRequest,
   type RangeResponse,
   type RangeStreamResponse,
-} from '../schema/kv.ts';
+} from '../../etcd/schema/kv.ts';
+import { type Call, failCall, OK, RpcError } from '../calls/call.ts';
+import type { Methods } from '../calls/methods.ts';
+import type { NodeClient } from '../calls/node-client.ts';
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from './kv-requests.ts';
 import { deleteResponse, pairOf, putResponse, rangeResponse, txnResponse } from './kv-responses.ts';
 

@@ -1,9 +1,9 @@
 /** etcd's Lease service. */
 
 import { FrameType } from '../../../include/rpc.ts';
+import { LeaseService } from '../../etcd/schema/lease.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { LeaseService } from '../schema/lease.ts';
 import { KeepAlives } from './keep-alives.ts';
 
 /** Registers the Lease service. */

@@ -2,11 +2,11 @@
 
 import { NO_RANGE_END } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { type LockRequest, type LockResponse, LockService } from '../../etcd/schema/v3lock.ts';
 import type { Call } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { type LockRequest, type LockResponse, LockService } from '../schema/v3lock.ts';
-import { type Contender, claim, runAsContender, waitUntilOldest } from './contest.ts';
+import { type Contender, claim, runAsContender, waitUntilOldest } from './wait-queue.ts';
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 

@@ -3,12 +3,12 @@
 import type { EtcdRelease } from '../../../include/gateway.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import { ErrorCode, FrameType, type HashKvReply, KvorumError } from '../../../include/rpc.ts';
-import type { Caller } from '../calls/asker.ts';
+import { MaintenanceService, type StatusResponse } from '../../etcd/schema/maintenance.ts';
 import type { Call } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { MaintenanceService, type StatusResponse } from '../schema/maintenance.ts';
+import type { Caller } from '../calls/principal.ts';
 import { errorsOf, handleAlarm } from './alarms.ts';
 import { checkRoot } from './check-root.ts';
 import { nodeIdOf } from './cluster.ts';

@@ -1,17 +1,17 @@
 /** gRPC server reflection: describes services and messages to tools that lack .proto files. */
 
 import { GrpcCode } from '../../../include/gateway.ts';
-import { type Call, OK, type Receiver } from '../calls/call.ts';
-import type { Methods } from '../calls/methods.ts';
-import { decode } from '../protobuf/decode.ts';
-import { field, Kind, MessageType, type Method } from '../protobuf/schema.ts';
-import { FILE_DESCRIPTORS } from '../schema/descriptors.ts';
+import { decode } from '../../etcd/protobuf/decode.ts';
+import { field, Kind, MessageType, type Method } from '../../etcd/protobuf/schema.ts';
+import { FILE_DESCRIPTORS } from '../../etcd/schema/descriptors.ts';
 import {
   type ServerReflectionRequest,
   ServerReflectionResponse,
   ServerReflectionService as ServiceV1,
-} from '../schema/reflection-v1.ts';
-import { ServerReflectionService as ServiceV1Alpha } from '../schema/reflection-v1alpha.ts';
+} from '../../etcd/schema/reflection-v1.ts';
+import { ServerReflectionService as ServiceV1Alpha } from '../../etcd/schema/reflection-v1alpha.ts';
+import { type Call, OK, type Receiver } from '../calls/call.ts';
+import type { Methods } from '../calls/methods.ts';
 
 /** The fields of google.protobuf.FileDescriptorProto that list a file's contents. */
 type File = {

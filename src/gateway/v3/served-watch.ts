@@ -19,9 +19,9 @@ import {
   KvorumError,
   type ReplyHeader,
 } from '../../../include/rpc.ts';
-import { ResumableWatch, type WatchSink } from '../../client/operations/watch-flow.ts';
+import { ResumableWatch, type WatchSink } from '../../client/operations/resumable-watch.ts';
+import type { WatchCreateRequest } from '../../etcd/schema/watch.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import type { WatchCreateRequest } from '../schema/watch.ts';
 
 /** Filter values of WatchCreateRequest. */
 const NO_PUT = 0;

@@ -10,10 +10,10 @@ import { DIAL_TIMEOUT_MS } from '../../../include/client.ts';
 import { type EtcdRelease, STREAM_QUEUED_BYTES_MAX } from '../../../include/gateway.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { downloadSnapshot } from '../../client/operations/snapshot-download.ts';
+import type { SnapshotResponse } from '../../etcd/schema/maintenance.ts';
 import { type Call, failCall, OK } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import type { SnapshotResponse } from '../schema/maintenance.ts';
 
 /** Maximum chunk size per message, as in etcd. */
 const BLOB_BYTES_MAX = 32 * 1024;
@@ -52,7 +52,7 @@ class SnapshotCall {
 
   async run(): Promise<void> {
     // Imported lazily, since most gateways never send a snapshot.
-    const { saveDatabase } = await import('../../etcd-files/store/export.ts');
+    const { saveDatabase } = await import('../../etcd/store/export.ts');
     const { endpoint, clock, openStream, router } = this.#node;
     const { principal } = this.#call;
     const dialOptions = { endpoint, clock, openStream, dialTimeoutMs: DIAL_TIMEOUT_MS };

@@ -8,16 +8,16 @@ import {
 } from '../../../include/gateway.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { Ring } from '../../ring.ts';
-import { type Call, failCall, type Receiver } from '../calls/call.ts';
-import type { Methods } from '../calls/methods.ts';
-import type { NodeClient } from '../calls/node-client.ts';
+import { Ring } from '../../base/ring.ts';
 import {
   type WatchCreateRequest,
   type WatchRequest,
   WatchResponse,
   WatchService,
-} from '../schema/watch.ts';
+} from '../../etcd/schema/watch.ts';
+import { type Call, failCall, type Receiver } from '../calls/call.ts';
+import type { Methods } from '../calls/methods.ts';
+import type { NodeClient } from '../calls/node-client.ts';
 import { encodeEvents, eventsOf } from './events.ts';
 import { Backlog, ServedWatch, type WatchOwner } from './served-watch.ts';
 

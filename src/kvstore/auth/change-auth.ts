@@ -23,7 +23,7 @@ import {
   USERS_MAX,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import {
   type AuthTable,
   deleteToken,

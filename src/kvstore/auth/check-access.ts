@@ -114,7 +114,7 @@ export function checkWatch(
 
 /**
  * Checks that a principal has a permission for a v2 path. Returns the error code, or 0.
- * @param isWhole whether the permission must also cover everything below the path
+ * @param includesDescendants whether the permission must also cover everything below the path
  */
 export function checkV2Path(
   auth: Auth,

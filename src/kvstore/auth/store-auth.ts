@@ -32,7 +32,7 @@ import {
   type KeyPermissions,
   mergePermissions,
   partsWithin,
-} from './key-rights.ts';
+} from './key-permissions.ts';
 
 /** Unrestricted access: the cluster, a user with the root role, or anyone while auth is off. */
 const ALL = 'all';

@@ -9,7 +9,7 @@
  * Reads use one read transaction, which only `refresh` renews, so the visible data never changes
  * during a count or a scan. Values are copied out of LMDB's shared buffer.
  *
- * Every record has a checksum (seal.ts). A checksum mismatch or an LMDB read error is thrown as
+ * Every record has a checksum (checksum.ts). A checksum mismatch or an LMDB read error is thrown as
  * StoreCorruption.
  *
  * Limits: keys of 1 to WHOLE_KEY_BYTES_MAX bytes.
@@ -26,14 +26,14 @@ import {
   type Table,
   type TableSize,
 } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { MapBase } from '../map/base.ts';
 import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import { checkMapGrowth } from './address-space.ts';
-import { type FullDiskRetry, reserve, transactionBytesMax } from './file-room.ts';
+import { CHECKSUM_BYTES, CorruptionTracker } from './checksum.ts';
+import { type FullDiskRetry, reserve, transactionBytesMax } from './preallocate.ts';
 import { scrubLeaf } from './scrub.ts';
-import { CHECKSUM_BYTES, CorruptionTracker } from './seal.ts';
 import { type LmdbTrees, storedChecksum, type Tree } from './trees.ts';
 import { LmdbWriter } from './writer.ts';
 
@@ -55,7 +55,7 @@ const META_PAGES = 2;
  * Creates a base on an open file, and takes ownership of the file.
  *
  * @param path the file's path; LMDB keeps its lock file next to it
- * @param untilRoom the retry policy for a full disk
+ * @param retryOnFullDisk the retry policy for a full disk
  */
 export function createLmdbBase(
   path: string,

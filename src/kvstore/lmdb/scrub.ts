@@ -10,8 +10,8 @@ import {
   type ScrubStep,
   type Table,
 } from '../../../include/kvstore.ts';
+import { CHECKSUM_BYTES, type CorruptionTracker } from './checksum.ts';
 import { CorruptPageError, type LeafRecord, Pages, readTree, type TreeRecord } from './pages.ts';
-import { CHECKSUM_BYTES, type CorruptionTracker } from './seal.ts';
 import { storedChecksum, TREE_NAMES } from './trees.ts';
 
 /** The tables, in scrub order. */

@@ -12,6 +12,7 @@
  */
 
 import { compareBytes, copyInto } from '../map/slabs.ts';
+import { CHECKSUM_BYTES } from './checksum.ts';
 import type { PageFile } from './page-file.ts';
 import {
   BRANCH,
@@ -27,7 +28,6 @@ import {
   TREE_BYTES,
   UPPER_OFFSET,
 } from './pages.ts';
-import { CHECKSUM_BYTES } from './seal.ts';
 
 /** Size of one entry in the offset array at the start of a page. */
 const SLOT_BYTES = 2;

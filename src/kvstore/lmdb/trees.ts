@@ -1,16 +1,16 @@
 /**
  * Opens a store file with LMDB: one environment, one tree per table, and a format tree. The format
- * tree marks files whose records have checksums (seal.ts). Files of older releases have none.
+ * tree marks files whose records have checksums (checksum.ts). Files of older releases have none.
  */
 
 import { type Database, open, type RootDatabase, type Transaction } from 'lmdb';
 import { BORROW_BUFFER_BYTES, StoreError, Table } from '../../../include/kvstore.ts';
 import { Arena } from '../map/arena.ts';
 import { chooseMapBytes, mappableBytes } from './address-space.ts';
-import { checkLmdbFile } from './file.ts';
+import { checkLmdbFile } from './check-file.ts';
+import { CHECKSUM_BYTES } from './checksum.ts';
 import { prepareLockFile } from './lock-file.ts';
 import { NEW_PAGE_BYTES } from './pages.ts';
-import { CHECKSUM_BYTES } from './seal.ts';
 
 /** Owner only, because the store holds every value. */
 const FILE_MODE = 0o600;

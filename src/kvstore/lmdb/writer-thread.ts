@@ -7,7 +7,7 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { copyInto, type SharedRecords, visitRecords } from '../map/slabs.ts';
-import { CHECKSUM_BYTES, checksumOf } from './seal.ts';
+import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
 import { joinLmdbTrees, type LmdbTrees, type Tree } from './trees.ts';
 
 /** The thread's start data: the path of a file that the parent thread has open. */

@@ -6,8 +6,8 @@
  */
 
 import type { Worker } from 'node:worker_threads';
-import { assert } from '../../assert.ts';
-import { startThread } from '../../thread.ts';
+import { assert } from '../../base/assert.ts';
+import { startThread } from '../../base/thread.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import type { LmdbWriteReply, LmdbWriteRequest, LmdbWriterData } from './writer-thread.ts';
 

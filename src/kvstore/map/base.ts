@@ -17,7 +17,9 @@ import type { SharedRecords } from './slabs.ts';
 
 /** A durable ordered map that commits the records of one overlay at a time. */
 export type MapBase = {
-  /** Returns a key's value in a buffer that the caller may keep. Any read may throw StoreCorruption. */
+  /**
+   * Returns a key's value in a buffer that the caller may keep. Any read may throw StoreCorruption.
+   */
   readonly get: (table: Table, key: Buffer) => Buffer | undefined;
   readonly has: (table: Table, key: Buffer) => boolean;
   /** Opens a cursor over non-empty bounds. It is valid during this event-loop iteration only. */

@@ -23,7 +23,7 @@ import {
   Table,
   type VisitPair,
 } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { MapBase } from './base.ts';
 import { withLongKeys } from './long-key-view.ts';
 import { boundsOfWhole, getLong, isLong, writeLong } from './long-keys.ts';

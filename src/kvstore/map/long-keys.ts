@@ -108,7 +108,7 @@ export function writeLong(
 
 /**
  * Returns the marks on the path from the root to a key.
- * @param makes whether to allocate missing groups; if false, a missing mark yields undefined
+ * @param shouldCreate whether to allocate missing groups; if false, a missing mark yields undefined
  */
 function findSteps(
   target: PieceTarget,

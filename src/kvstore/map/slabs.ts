@@ -16,7 +16,7 @@
  */
 
 import type { Table } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { SLAB_BYTES, type Slab, SlabPool } from './slab-pool.ts';
 import { readWord } from './sort-entries.ts';
 

@@ -7,7 +7,7 @@
  *             17             09             12         sorted as numbers
  */
 
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 
 /** How entries are ordered: by their keys, bytewise. */
 export type EntryOrder = {

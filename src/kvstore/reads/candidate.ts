@@ -4,7 +4,7 @@
  */
 
 import { type KeyValue, type StoreCorruption, Table } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import {
   createRevisionOf,
   headKey,

@@ -1,7 +1,7 @@
 /** Evaluates transaction compares (Compare in include/kvstore.ts) against the current state. */
 
 import { type Compare, CompareResult, CompareTarget } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { createRevisionOf, headMain, leaseOf, versionOf } from '../records/key.ts';
 import { storedValue } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';

@@ -10,7 +10,7 @@
  *   changes    revisions 5 to 9 for a count as of 4: each key once, against its own part
  *
  * If too much has changed, or a deletion in progress is newer than the revision, every key is
- * visited. A later page counts only the keys since the previous page (recent-counts.ts).
+ * visited. A later page counts only the keys since the previous page (count-cache.ts).
  */
 
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';

@@ -30,7 +30,8 @@ import { walkKeys } from './visit-keys.ts';
 
 /**
  * A sort with a limit up to this keeps only its best candidates. A response with more pairs always
- * exceeds SESSION_RESPONSE_BYTES_MAX, so no session remembers it (see StoreLimits.responseBytesMax).
+ * exceeds SESSION_RESPONSE_BYTES_MAX, so no session remembers it (see
+ * StoreLimits.responseBytesMax).
  */
 const SELECT_PAIRS_MAX = 2_000;
 

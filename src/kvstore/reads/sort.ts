@@ -1,7 +1,7 @@
 /** Sorts the results of a range. Ties stay in key order, so all members return the same. */
 
 import { SortOrder, SortTarget } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { Candidate } from './candidate.ts';
 import { type StepBudget, type Steps, yieldIfSpent } from './steps.ts';
 

@@ -23,7 +23,7 @@
  * Invariant: a record has as many landmarks as its index has bits set, each newer than the last.
  */
 
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { Arena } from '../map/arena.ts';
 
 /** Bytes of a revision key. */
@@ -167,7 +167,8 @@ export type KeyChange = {
 /**
  * Finds the jump target for the next revision of a chain.
  * @param chain the key's record; undefined if this is the key's first revision
- * @param startsAnew whether the chain restarts, because all but its newest revision are compacted
+ * @param restartsChain whether the chain restarts, because all but its newest revision are
+ *   compacted
  * @returns the offset of a revision key within `chain`; -1 for none
  */
 export function jumpOffset(chain: Buffer | undefined, restartsChain: boolean): number {

@@ -16,7 +16,7 @@
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { Arena } from '../map/arena.ts';
 import {
   areCounters,
@@ -55,7 +55,8 @@ export const NO_VALUE: Buffer = Buffer.alloc(0);
 /**
  * Encodes a revision.
  * @param chain the key's record before this revision; undefined if this is the key's first
- * @param startsAnew whether the chain restarts, because all but its newest revision are compacted
+ * @param restartsChain whether the chain restarts, because all but its newest revision are
+ *   compacted
  */
 export function encodeRevision(
   arena: Arena,

@@ -4,9 +4,9 @@
  *   Sessions     session u64          -> seconds u64 | last index u64 | acknowledged u64
  *                                        | OWNED u8 and the owner, once there is one
  *                session u64, n u64   -> the responses to writes 256 n to 256 n + 255, each
- *                                        sequence u64 | length u32 | response (records/answer.ts)
+ *                                        sequence u64 | length u32 | response (records/response.ts)
  *
- * A response that has a log index (answer-order.ts) has INDEXED set in its length, and index u64
+ * A response that has a log index (response-order.ts) has INDEXED set in its length, and index u64
  * before the response.
  *
  * A session write therefore needs no extra map write. If very many sessions change, those that
@@ -18,8 +18,8 @@
 
 import { crc32 } from 'node:zlib';
 import { type ByteMap, Table } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
-import { NumberTable } from '../../number-table.ts';
+import { assert } from '../../base/assert.ts';
+import { NumberTable } from '../../base/number-table.ts';
 import type { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { areCounters, isCounter, readCounter, writeCounter } from '../records/key.ts';
@@ -31,7 +31,7 @@ import {
   type ResponseOrder,
   removeResponse,
   sortResponses,
-} from './answer-order.ts';
+} from './response-order.ts';
 
 /** Number of writes whose responses share one block, which is one pair of the table. */
 const BLOCK_WRITES = 256;

@@ -20,12 +20,12 @@ import {
   WATCHES_BYTES_MAX,
 } from '../../../include/kvstore.ts';
 import { RANGE_BYTES_MAX } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import {
   decodeConfiguration,
   encodeConfiguration,
   withoutIncarnations,
-} from '../../configuration.ts';
+} from '../../base/configuration.ts';
 import { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { loadAlarms } from '../records/alarms.ts';
@@ -33,12 +33,12 @@ import { loadClusterVersion } from '../records/cluster-version.ts';
 import { type Deletion, decodeDeletions, encodeDeletions } from '../records/deletion.ts';
 import { loadDowngrade } from '../records/downgrade.ts';
 import { areCounters, readCounter, writeCounter } from '../records/key.ts';
-import { loadOversized, type OversizedCounts, saveOversized } from '../records/outsized.ts';
+import { loadOversized, type OversizedCounts, saveOversized } from '../records/oversized.ts';
 import { type AuthTable, loadAuth } from './auth-table.ts';
-import { CountCache } from './recent-counts.ts';
-import { ValueCache } from './recent-values.ts';
+import { CountCache } from './count-cache.ts';
 import { loadSessions, type Sessions, saveSessions } from './session-table.ts';
 import { loadV2, saveV2, type V2Table } from './v2-table.ts';
+import { ValueCache } from './value-cache.ts';
 
 /** The state of a store, apart from its tables. */
 export type StoreState = {

@@ -23,7 +23,7 @@ import {
   Table,
   type V2Time,
 } from '../../../include/kvstore.ts';
-import { utf8Length, writeText } from '../../text.ts';
+import { utf8Length, writeText } from '../../base/text.ts';
 import type { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { areCounters, isCounter, readCounter, writeCounter } from '../records/key.ts';
@@ -193,7 +193,7 @@ export function replaceNode(
 /**
  * Visits the nodes exactly `levels` below a directory, in path order, until `visit` returns false.
  * @param levels 1 for the directory's children
- * @param behind the path to resume after; empty to start at the first
+ * @param afterPath the path to resume after; empty to start at the first
  */
 export function scanLevel(
   { map }: V2State,

@@ -212,7 +212,9 @@ function isEmpty(state: StoreState, directory: string): boolean {
   return !isAny;
 }
 
-/** Records and delivers the event of a write. @param told the new node, as the event reports it */
+/**
+ * Records and delivers the event of a write. @param reported the new node, as the event reports it
+ */
 function emitEvent(
   { state, notifyChange }: TreeContext,
   request: V2WriteRequest,

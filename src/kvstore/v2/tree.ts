@@ -11,7 +11,7 @@ import {
   type V2Time,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { bytesOfV2Node } from '../../v2-events.ts';
+import { bytesOfV2Node } from '../../base/v2-events.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { findNode, scanLevel, type V2Record } from '../state/v2-table.ts';
 

@@ -1,6 +1,6 @@
 /** Indexes a cohort's watches by key: single keys in a map, ranges in an interval tree. */
 
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { type Cohort, type Group, SINGLE_KEY, type Watch } from './watch-state.ts';
 
 /** Adds a watch that has no group. */

@@ -34,17 +34,17 @@ import {
   type WatchStream,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import { Ring } from '../../ring.ts';
+import { assert } from '../../base/assert.ts';
+import { Ring } from '../../base/ring.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { addToCohort, removeFromCohort, takeWatches } from './cohort-groups.ts';
 import { advance } from './cohort-step.ts';
 import { createWatch, WatchMemory } from './create-watch.ts';
+import { canDeliver } from './deliver.ts';
 import { HeldCohorts } from './held-cohorts.ts';
 import { deletionAhead, deliverKeyHistory } from './key-history.ts';
 import { isCompacted, LaggingCohorts } from './lagging-cohorts.ts';
-import { ProgressNotifier } from './progress-notes.ts';
-import { canDeliver } from './tell.ts';
+import { ProgressNotifier } from './progress-notifier.ts';
 import {
   type Cohort,
   countWatches,

@@ -8,7 +8,7 @@
  * trees", 1996).
  */
 
-import { createRandom } from '../../random.ts';
+import { createRandom } from '../../base/random.ts';
 
 type Node<T> = {
   readonly start: string;

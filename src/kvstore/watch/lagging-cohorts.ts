@@ -8,7 +8,7 @@ import {
   CATCH_UP_STEP_REVISIONS_MAX,
   NEVER_COMPACTED,
 } from '../../../include/kvstore.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { addToCohort } from './cohort-groups.ts';
 import { type Cohort, createCohort, type Watch } from './watch-state.ts';

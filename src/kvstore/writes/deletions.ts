@@ -21,7 +21,7 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { boundsOf, isSingleKey, type KeyRange, overlaps } from '../reads/key-range.ts';
 import { isWithin, removes } from '../reads/live-keys.ts';

@@ -13,16 +13,16 @@ import {
 } from '../../../include/kvstore.ts';
 import { isDowngradeTarget } from '../../../include/release.ts';
 import { ErrorCode, FrameType, sinceVersion } from '../../../include/rpc.ts';
-import { isFirstReleaseResponse } from '../records/answer.ts';
 import { saveClusterVersion } from '../records/cluster-version.ts';
 import { saveDowngrade } from '../records/downgrade.ts';
-import { dropOversized, noOversized } from '../records/outsized.ts';
-import { evictResponse, PLACEHOLDER, sortResponses } from '../state/answer-order.ts';
+import { dropOversized, noOversized } from '../records/oversized.ts';
+import { isFirstReleaseResponse } from '../records/response.ts';
 import { dropAuth } from '../state/auth-table.ts';
+import { evictResponse, PLACEHOLDER, sortResponses } from '../state/response-order.ts';
 import { blockOf, markChanged } from '../state/session-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { dropV2, hasNodes } from '../state/v2-table.ts';
-import { hasOversized } from './outsized.ts';
+import { hasOversized } from './oversized.ts';
 
 /** Applies a downgrade request. */
 export function downgrade(

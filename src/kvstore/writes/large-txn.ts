@@ -34,7 +34,7 @@ import {
   type TxnResult,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { isEmptyRange } from '../map/pair-cursor.ts';
 import { createScratchMap } from '../map/scratch-map.ts';
 import { countKeys } from '../reads/count.ts';
@@ -42,9 +42,9 @@ import { boundsOf, isSingleKey, type KeyRange } from '../reads/key-range.ts';
 import { isWithin, liveRecord, visibleParts } from '../reads/live-keys.ts';
 import { readRange } from '../reads/range.ts';
 import { type StepBudget, type Steps, visitsOf, yieldIfSpent } from '../reads/steps.ts';
-import { CountCache } from '../state/recent-counts.ts';
-import { ValueCache } from '../state/recent-values.ts';
+import { CountCache } from '../state/count-cache.ts';
 import type { StoreState } from '../state/store-state.ts';
+import { ValueCache } from '../state/value-cache.ts';
 import { deferDeletion } from './deletions.ts';
 import {
   beginRun,

@@ -15,7 +15,7 @@ import type {
   LeaseRevokeResult,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { deleteLease, findLease, hasLease, putLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { deleteLeaseKeys } from './deletions.ts';

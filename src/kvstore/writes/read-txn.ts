@@ -11,7 +11,7 @@ import {
   type TxnResult,
 } from '../../../include/kvstore.ts';
 import type { ErrorCode } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
 import { readRange } from '../reads/range.ts';
 import type { StepBudget, Steps } from '../reads/steps.ts';

@@ -4,8 +4,8 @@
  * Invariant: for each applied write above `acknowledged`, a session caches the response or a
  * placeholder, so no write of an open session is applied twice.
  *
- * From RESPONSE_LIMITS_VERSION on, the total size of all caches is limited. Eviction depends only on
- * log order.
+ * From RESPONSE_LIMITS_VERSION on, the total size of all caches is limited. Eviction depends only
+ * on log order.
  */
 
 import {
@@ -25,16 +25,16 @@ import {
   type SessionOpenResult,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import { decodeResponse, encodeResponse, type WriteResponse } from '../records/answer.ts';
+import { assert } from '../../base/assert.ts';
 import type { Deletion } from '../records/deletion.ts';
+import { decodeResponse, encodeResponse, type WriteResponse } from '../records/response.ts';
 import {
   evictResponse,
   oldestLarge,
   PLACEHOLDER,
   removeResponse,
   sortResponses,
-} from '../state/answer-order.ts';
+} from '../state/response-order.ts';
 import {
   addResponse,
   blockOf,

@@ -28,7 +28,7 @@ import {
   type TxnResult,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { holds, holdsInSteps } from '../reads/compare.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
 import { range } from '../reads/range.ts';

@@ -17,7 +17,7 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { newestRevision } from '../reads/candidate.ts';
 import { boundsOf, isSingleKey } from '../reads/key-range.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
@@ -40,7 +40,7 @@ import {
 } from '../records/revision.ts';
 import { attachKey, detachKey, hasLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { countOversized } from './outsized.ts';
+import { countOversized } from './oversized.ts';
 
 /** Writes of one main revision. */
 export type WriteTransaction = {

@@ -19,9 +19,9 @@ import {
   FaultKind,
   NodeFault,
 } from '../../../include/node.ts';
-import type { Clock, Timer } from '../../clock.ts';
-import type { AuditTrail } from './audit-notes.ts';
-import { AuditBuffer } from './audit-text.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { AuditBuffer } from './audit-buffer.ts';
+import type { AuditTrail } from './connection-audit.ts';
 
 /** Only the file's owner may read the keys that it names. */
 const FILE_MODE = 0o600;

@@ -13,7 +13,7 @@ import {
   V2Method,
 } from '../../../include/kvstore.ts';
 import { type Command, FrameType, type OwnRequest, type Reply } from '../../../include/rpc.ts';
-import type { AuditBuffer } from './audit-text.ts';
+import type { AuditBuffer } from './audit-buffer.ts';
 
 /** Appends the fields of a request. @param reply shows which branch a transaction took */
 export function describeRequest(

@@ -7,7 +7,7 @@
  * not flushed, and for deleting and compacting everything that it holds.
  *
  *   spare < 4 margins   the WAL is kept short
- *   spare < 1 margin    the disk is low; upkeep/fitness.ts decides what follows
+ *   spare < 1 margin    the disk is low; maintenance/fitness.ts decides what follows
  *
  * The store's file never shrinks, so a cleanup returns nothing to the file system. The threshold
  * therefore falls with the share of the file that can be reused, down to a quarter of the margin.
@@ -16,7 +16,7 @@
 import { FLUSH_MS, type Store, UNFLUSHED_BYTES_MAX } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import { DEADLINE_CHECK_MS, type LogIndex } from '../../../include/node.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { entryAt, lastIndexOf, sizeOf } from '../raft/log.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { SpaceSample } from './disk.ts';
@@ -32,7 +32,7 @@ const CLEANUP_BYTES_MAX = 1024 * MIB;
 /** Removing one record copies at most a leaf page and three branch pages. */
 const CLEANUP_BYTES_PER_RECORD = 16 * 1024;
 
-/** A flush allocates three times its size in advance (lmdb/file-room.ts), then keeps it once. */
+/** A flush allocates three times its size in advance (lmdb/preallocate.ts), then keeps it once. */
 const FLUSH_FACTOR = 4;
 
 /** With this much free space, unflushed entries cannot matter and are not counted. */

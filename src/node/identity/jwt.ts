@@ -15,8 +15,8 @@ import type { Identity } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
 import { TLS_RELOAD_MS } from '../../../include/tls.ts';
-import type { Clock, Timer } from '../../clock.ts';
-import { FilePoller } from '../../tls/followed-files.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { FilePoller } from '../../tls/file-poller.ts';
 
 /** Maximum number of cached tokens, about 300 bytes each. */
 const VERIFIED_MAX = 10_000;

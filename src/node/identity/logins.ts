@@ -13,8 +13,8 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type Auth, USERS_MAX } from '../../../include/kvstore.ts';
 import { ErrorCode, PASSWORD_BYTES_MAX } from '../../../include/rpc.ts';
-import type { Clock } from '../../clock.ts';
-import { LoginQueue, laneOf } from './login-lanes.ts';
+import type { Clock } from '../../base/clock.ts';
+import { LoginQueue, laneOf } from './login-queue.ts';
 
 /** The dependencies of Logins. */
 export type LoginsOptions = {

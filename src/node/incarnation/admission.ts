@@ -16,13 +16,13 @@ import {
   type Roster,
 } from '../../../include/node.ts';
 import { LEARNER_LAG_ENTRIES_MAX } from '../../../include/rpc.ts';
+import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
-import type { Random } from '../../random.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Versions } from '../peers/versions.ts';
 import * as core from '../raft/raft.ts';
+import type { IncarnationGuard } from './incarnation-guard.ts';
 import { generateIncarnation } from './own-incarnation.ts';
-import type { IncarnationGuard } from './standing.ts';
 
 /** What an Admission needs from its member. */
 export type AdmissionOptions = {

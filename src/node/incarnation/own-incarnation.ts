@@ -1,7 +1,7 @@
 /** What a data directory stores about its own incarnation (include/incarnation.ts). */
 
 import type { DirectoryClaim, Incarnation } from '../../../include/node.ts';
-import type { Random } from '../../random.ts';
+import type { Random } from '../../base/random.ts';
 
 /** The content of a directory's `incarnation` file. */
 export type OwnIncarnation = DirectoryClaim & {

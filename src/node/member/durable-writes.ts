@@ -6,7 +6,7 @@
  */
 
 import type { Message, Ready } from '../../../include/node.ts';
-import { Ring } from '../../ring.ts';
+import { Ring } from '../../base/ring.ts';
 
 type Waiting = {
   readonly ticket: number;

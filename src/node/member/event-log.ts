@@ -42,7 +42,7 @@ export function logRaftEvent(log: Log, event: RaftEvent): void {
       return log.info('configuration', { index: event.index, ...lists });
     }
     case 'rolled-back':
-      return; // incarnation/standing.ts logs it, once per incarnation.
+      return; // incarnation/incarnation-guard.ts logs it, once per incarnation.
     case 'committed-conflict': {
       return log.error('committed entries contradicted', {
         from: event.from,

@@ -14,9 +14,9 @@ import {
   type LogIndex,
   TRIM_INTERVAL_MS,
 } from '../../../include/node.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
+import { memoryBudget } from '../../base/memory.ts';
 import type { Store } from '../../kvstore/store.ts';
-import { memoryBudget } from '../../memory.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import * as core from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';

@@ -22,31 +22,31 @@ import {
   WRITE_WAIT_MAX_MS,
 } from '../../../include/node.ts';
 import { ErrorCode, type MemberReport, type ReplyHeader } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import type { Timer } from '../../clock.ts';
+import { assert } from '../../base/assert.ts';
+import type { Timer } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { Admission } from '../incarnation/admission.ts';
-import { IncarnationGuard } from '../incarnation/standing.ts';
+import { IncarnationGuard } from '../incarnation/incarnation-guard.ts';
+import { LeaderTransfers } from '../membership/leader-transfers.ts';
 import { Membership } from '../membership/membership.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { FirstElection } from '../peers/first-election.ts';
+import { Proposals } from '../propose/proposals.ts';
+import { Proposer } from '../propose/proposer.ts';
 import * as core from '../raft/raft.ts';
-import type { Responder } from '../requests/asker.ts';
-import { Proposals } from '../requests/proposals.ts';
-import { Proposer } from '../requests/proposer.ts';
-import { type Read, ReadIndexQueue } from '../requests/reads.ts';
-import { describeWithUnreachable, redirect } from '../requests/redirect.ts';
-import { RequestLatency } from '../requests/request-times.ts';
-import { LeaderTransfers } from '../requests/transfers.ts';
-import { Serving } from '../serving/serving.ts';
+import { type Read, ReadIndexQueue } from '../read/read-index-queue.ts';
+import { describeWithUnreachable, redirect } from '../respond/redirect.ts';
+import type { Responder } from '../respond/responder.ts';
 import { DurableWrites } from './durable-writes.ts';
 import { logRaftEvent } from './event-log.ts';
 import { LogTrim } from './log-trim.ts';
 import type { MemberOptions } from './options.ts';
-import { SnapshotInstaller } from './store-swap.ts';
+import { RequestLatency } from './request-latency.ts';
+import { Serving } from './serving.ts';
+import { SnapshotInstaller } from './snapshot-installer.ts';
 import { Ticker } from './ticker.ts';
 
-/** A running member. Client requests reach it through clients/requests.ts. */
+/** A running member. Client requests reach it through admit/handlers.ts. */
 export class Member {
   readonly options: MemberOptions;
   readonly raft: core.Raft;

@@ -3,12 +3,12 @@
 import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
 import type { MaintenanceSettings, Roster } from '../../../include/node.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
-import type { Random } from '../../random.ts';
-import type { StateVersion } from '../../rpc/connections/state-mark.ts';
+import type { StateVersion } from '../../rpc/connections/state-version.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
-import type { IncarnationGuardOptions } from '../incarnation/standing.ts';
+import type { IncarnationGuardOptions } from '../incarnation/incarnation-guard.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';

@@ -11,7 +11,7 @@
  */
 
 import { DEADLINE_CHECK_MS, TICK_MS, TICKS_SLEPT_MAX } from '../../../include/node.ts';
-import type { Clock, Timer } from '../../clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import * as core from '../raft/raft.ts';
 
 /** The dependencies and callbacks of a Ticker. */

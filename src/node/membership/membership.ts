@@ -31,14 +31,14 @@ import {
   MemberStepKind,
   type ReplyHeader,
 } from '../../../include/rpc.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { recordOf, wasRemoved } from '../peers/roster.ts';
 import { chooseSuccessor } from '../peers/successor.ts';
 import type { Transport } from '../peers/transport.ts';
 import * as core from '../raft/raft.ts';
-import { NO_FLOW_CONTROL, type Responder } from '../requests/asker.ts';
-import type { LeaderTransfers } from '../requests/transfers.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../respond/responder.ts';
+import type { LeaderTransfers } from './leader-transfers.ts';
 import { type Health, nextStep, type Plan, planChange } from './plan-change.ts';
 
 /** What a Membership needs from its member. */

@@ -8,8 +8,8 @@ import {
 } from '../../../include/kvstore.ts';
 import { LEASE_SECONDS_BOUNDS } from '../../../include/metrics.ts';
 import { type Command, FrameType, type InternalCommand } from '../../../include/rpc.ts';
-import { Histogram } from '../../metrics.ts';
-import type { ApplyResult } from '../applying/apply-command.ts';
+import { Histogram } from '../../base/metrics.ts';
+import type { ApplyResult } from '../state-machine/apply-command.ts';
 
 /** The counters of one member, since it started. */
 export class AppliedWrites {

@@ -1,7 +1,7 @@
 /** Measures the physical removal of compacted revisions, per step and per compaction. */
 
 import { COMPACTION_MS_BOUNDS } from '../../../include/metrics.ts';
-import { Histogram } from '../../metrics.ts';
+import { Histogram } from '../../base/metrics.ts';
 
 /** The compaction timings of one member since it started. */
 export class CompactionTimes {

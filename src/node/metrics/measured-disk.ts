@@ -1,6 +1,6 @@
 /** Measures WAL writes. The time includes the sync, because a write calls back once durable. */
 
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Disk } from '../disk/disk.ts';
 import type { NodeMetrics } from './node-metrics.ts';
 

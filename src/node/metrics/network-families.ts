@@ -2,7 +2,7 @@
 
 import { type MetricFamily, ROUND_TRIP_SECONDS_BOUNDS } from '../../../include/metrics.ts';
 import { NO_NODE, type NodeId } from '../../../include/node.ts';
-import { counter, gauge, histogram } from '../../metrics.ts';
+import { counter, gauge, histogram } from '../../base/metrics.ts';
 import type { PeerLink } from '../../rpc/connections/peer-link.ts';
 import type { Server } from '../../rpc/connections/server.ts';
 import { addTraffic } from '../../rpc/connections/traffic.ts';

@@ -1,7 +1,7 @@
 /**
  * A member's counters and histograms. Everything is preallocated: a count costs an addition, and a
  * timing a few more comparisons. Names and labels are added only on request, by
- * clients/metric-families.ts.
+ * metrics-export/member-families.ts.
  */
 
 import {
@@ -12,12 +12,12 @@ import {
 } from '../../../include/metrics.ts';
 import { Role, TICK_MS } from '../../../include/node.ts';
 import { type ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { Histogram } from '../../metrics.ts';
+import { Histogram } from '../../base/metrics.ts';
 import type { Raft } from '../raft/raft.ts';
 import { AppliedWrites } from './applied-writes.ts';
 import { CompactionTimes } from './compaction-times.ts';
+import { LatencyByType } from './latency-by-type.ts';
 import { PeerSnapshots } from './peer-snapshots.ts';
-import { LatencyByType } from './typed-times.ts';
 
 /** The request types whose latency is measured, with their label values. */
 export const REQUEST_NAMES: readonly (readonly [type: FrameType, name: string])[] = [

@@ -2,8 +2,8 @@
 
 import { LONG_SECONDS_BOUNDS, type MetricFamily } from '../../../include/metrics.ts';
 import type { NodeId } from '../../../include/node.ts';
-import type { Clock } from '../../clock.ts';
-import { counter, gauge, Histogram, histogram } from '../../metrics.ts';
+import type { Clock } from '../../base/clock.ts';
+import { counter, gauge, Histogram, histogram } from '../../base/metrics.ts';
 
 /** The snapshot counters for one peer. */
 type Snapshots = { delivered: number; failed: number; inFlight: number; readonly times: Histogram };

@@ -2,7 +2,7 @@
 
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { LOOP_SECONDS_BOUNDS, type MetricFamily } from '../../../include/metrics.ts';
-import { gauge, Histogram, histogram } from '../../metrics.ts';
+import { gauge, Histogram, histogram } from '../../base/metrics.ts';
 
 /** The kinds of garbage collection, with their label values. */
 const KINDS: readonly (readonly [kind: number, name: string])[] = [

@@ -5,7 +5,7 @@
 
 import { type Message, MessageType, type NodeId } from '../../../include/node.ts';
 import { OBSERVED_MS, type ObservedTraffic } from '../../../include/rpc.ts';
-import type { Clock, Timer } from '../../clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 
 /** Four counters per message type: sent and received, for non-rejections and for rejections. */
 const SLOTS_PER_TYPE = 4;

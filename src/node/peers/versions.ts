@@ -22,10 +22,10 @@ import {
 } from '../../../include/node.ts';
 import { MINOR_RELEASES } from '../../../include/release.ts';
 import { ErrorCode, FrameType, type LoggedCommand, sinceVersion } from '../../../include/rpc.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
-import { unwrapCommand } from '../applying/write-of.ts';
 import * as core from '../raft/raft.ts';
+import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 import { hasLongKey } from './long-keys.ts';
 import type { Transport } from './transport.ts';
 

@@ -7,7 +7,7 @@
 
 import type { LogIndex } from '../../../include/node.ts';
 import { Role } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { commitTo, entryAt, sizeOf, termAt } from './log.ts';
 import type { Progress } from './progress.ts';
 import { advanceMatch } from './progress.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { LogIndex } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { compactConfigurations } from './configurations.ts';
 import { dropUpTo, entryAt, sizeOf } from './log.ts';
 import { NOT_RETAINED } from './progress.ts';

@@ -13,8 +13,8 @@
 
 import type { Configuration, Entry, LogIndex } from '../../../include/node.ts';
 import { EntryType } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
-import { decodeConfiguration } from '../../configuration.ts';
+import { assert } from '../../base/assert.ts';
+import { decodeConfiguration } from '../../base/configuration.ts';
 
 /** A configuration and the log index that it came from. */
 export type IndexedConfiguration = {

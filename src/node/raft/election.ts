@@ -8,7 +8,7 @@
 
 import type { Message, NodeId } from '../../../include/node.ts';
 import { MessageType, NO_INCARNATION, NO_NODE, Role } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { lastIndexOf, lastTermOf } from './log.ts';
 import { createMessage, send } from './message.ts';
 import { tallyVotes, VoteResult } from './quorum.ts';

@@ -11,7 +11,7 @@
  */
 
 import type { LogIndex } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 
 /** The in-flight Appends to one follower. */
 export type Inflights = {

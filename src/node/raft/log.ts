@@ -14,12 +14,12 @@
  * takes amortized constant time per entry.
  *
  * Each index has a running sum of the entry hashes up to it. Only the difference between two sums
- * is meaningful (agreement.ts).
+ * is meaningful (log-comparison.ts).
  */
 
 import type { Entry, LogIndex, RaftOptions, SnapshotMeta, Term } from '../../../include/node.ts';
 import { ENTRY_OVERHEAD_BYTES, EntryType } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 
 /** The term of an index before the start or after the end of the in-memory log. */
 export const TERM_UNKNOWN = -1;

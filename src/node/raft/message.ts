@@ -11,7 +11,7 @@
 
 import type { Message, MessageType, NodeId } from '../../../include/node.ts';
 import { NO_ENTRIES, MessageType as Type } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { Raft } from './state.ts';
 
 /** A mutable message under construction. */

@@ -21,7 +21,7 @@
 
 import type { DirectoryClaim, LogIndex, NodeId } from '../../../include/node.ts';
 import { ProgressState } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { Inflights } from './inflights.ts';
 import { checkInflights, clearInflights, createInflights } from './inflights.ts';
 
@@ -53,7 +53,7 @@ export type Progress = {
   promisedUntilMs: number;
   /** Entries after this index are retained while it catches up from a snapshot; or NOT_RETAINED. */
   keptFrom: LogIndex;
-  /** The start index of the member's in-memory log, as it last reported (agreement.ts). */
+  /** The start index of the member's in-memory log, as it last reported (log-comparison.ts). */
   heldFrom: LogIndex;
   /** The member reported that its entries differ in content from the leader's. */
   differs: boolean;

@@ -14,7 +14,7 @@ import {
   ProposeResult,
   Role,
 } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { trackConfiguration } from './configurations.ts';
 import { appendEntry, entryAt, lastIndexOf, sizeOf } from './log.ts';
 import type { Raft } from './state.ts';

@@ -25,7 +25,7 @@
  * iteration are sent in as few messages as possible.
  *
  * Further reading: step.ts (incoming messages), role.ts (role transitions), election.ts,
- * step-leader.ts and step-follower.ts with replicate.ts and commit.ts (replication), members.ts
+ * step-leader.ts and step-follower.ts with replicate.ts and commit.ts (replication), membership.ts
  * (membership changes), read-index.ts, read-lease.ts, transfer.ts, hints.ts, ready.ts. The state is
  * in state.ts, log.ts, configurations.ts, progress.ts and writes.ts.
  *
@@ -34,12 +34,17 @@
  */
 
 export { abstain, awaitPeers, stepDown } from './abstain.ts';
-export { checkRaft } from './check.ts';
 export { type CompactionLimits, compact, compactTo } from './compact.ts';
+export { meet } from './directory-claim.ts';
 export { electSoon, peerLost, peerUnreachable, snapshotSent } from './hints.ts';
 export { incarnationRecord, isAdmitted } from './incarnations.ts';
-export { meet } from './meet.ts';
-export { changeConfiguration, changeIncarnations, configurationAt, mayChange } from './members.ts';
+export { checkRaft } from './invariants.ts';
+export {
+  changeConfiguration,
+  changeIncarnations,
+  configurationAt,
+  mayChange,
+} from './membership.ts';
 export { propose } from './propose.ts';
 export { readIndex } from './read-index.ts';
 export { tellTime } from './read-lease.ts';

@@ -25,7 +25,7 @@
 
 import type { LogIndex, Message } from '../../../include/node.ts';
 import { MessageType, NO_NODE, READS_WAITING_MAX, Role } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import { quorumValue } from './quorum.ts';

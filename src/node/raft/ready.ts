@@ -12,7 +12,7 @@ import { COMMITTED_BYTES_MAX, NO_ENTRIES, Role } from '../../../include/node.ts'
 import { advanceOwnMatch } from './commit.ts';
 import { countOwnVote } from './election.ts';
 import { boundSlice, lastIndexOf, sliceLog, termAt } from './log.ts';
-import { continueChange, isChangeDue } from './members.ts';
+import { continueChange, isChangeDue } from './membership.ts';
 import { isReadRoundDue, startReadRound } from './read-index.ts';
 import { flushAppends } from './replicate.ts';
 import type { Outbox, Raft } from './state.ts';

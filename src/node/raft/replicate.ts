@@ -10,10 +10,10 @@
 
 import type { Entry, LogIndex } from '../../../include/node.ts';
 import { MessageType, NO_ENTRIES, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
-import { hashRangeFor } from './agreement.ts';
+import { assert } from '../../base/assert.ts';
 import { addInflight, isFull } from './inflights.ts';
 import { boundSlice, lastIndexOf, sizeOf, sliceLog, termAt } from './log.ts';
+import { hashRangeFor } from './log-comparison.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import { becomeSnapshot } from './progress.ts';

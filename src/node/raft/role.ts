@@ -12,7 +12,7 @@
 
 import type { NodeId, Term } from '../../../include/node.ts';
 import { NO_NODE, Role } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { advanceOwnMatch } from './commit.ts';
 import { lastIndexOf } from './log.ts';
 import { resetProgress } from './progress.ts';

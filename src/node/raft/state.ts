@@ -21,7 +21,7 @@ import type {
   Term,
 } from '../../../include/node.ts';
 import { NO_NODE, Role, TERM_MAX } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { Configurations } from './configurations.ts';
 import { configurationAsOf, createConfigurations, latestConfiguration } from './configurations.ts';
 import { isAdmitted } from './incarnations.ts';
@@ -108,7 +108,9 @@ export type Raft = {
   configuration: Configuration;
   /** All members by id, this one included. */
   readonly progress: Map<NodeId, Progress>;
-  /** The peers in ascending id order, then the progress that counts per voter (rebuildVoterSets). */
+  /**
+   * The peers in ascending id order, then the progress that counts per voter (rebuildVoterSets).
+   */
   others: Progress[];
   voters: Progress[];
   outgoing: Progress[];
@@ -125,7 +127,9 @@ export type Raft = {
   heartbeatElapsedTicks: number;
   /** Ticks since this member last heard from a leader. */
   silentTicks: number;
-  /** The term at the start of the window in which it may grow by TERM_JUMP_MAX (admission.ts). */
+  /**
+   * The term at the start of the window in which it may grow by TERM_JUMP_MAX (message-filter.ts).
+   */
   windowTerm: Term;
   windowTicks: number;
   /** Whether a rejected term has already been reported in that window. */
@@ -135,13 +139,15 @@ export type Raft = {
   /** Members whose connection broke and that have neither reconnected nor sent a message since. */
   readonly lostPeers: Set<NodeId>;
 
-  /** Its entries differ from its leader's or, on a leader, from most voters' (agreement.ts). */
+  /**
+   * Its entries differ from its leader's or, on a leader, from most voters' (log-comparison.ts).
+   */
   isContradicted: boolean;
   /** This member does not campaign; see abstain.ts. */
   isAbstaining: boolean;
   /** It does not campaign yet, because a peer may know that its directory is a replacement. */
   isAwaitingPeers: boolean;
-  /** A leader has contradicted entries committed here (memory-loss.ts). Never reset. */
+  /** A leader has contradicted entries committed here (data-loss.ts). Never reset. */
   isDiverged: boolean;
 
   /** On a leader: the index of its first entry; reads wait until that is committed (thesis 6.4). */

@@ -2,19 +2,19 @@
  * Handles the leader's messages on a follower: the receiver side of AppendEntries (thesis figure
  * 3.1, 3.5), heartbeats, snapshots (5.1) and TimeoutNow (3.10).
  *
- * A message that contradicts committed entries changes no entry: see memory-loss.ts.
+ * A message that contradicts committed entries changes no entry: see data-loss.ts.
  */
 
 import type { Entry, LogIndex, Message, SnapshotMeta } from '../../../include/node.ts';
 import { EntryType, MessageType, Role, TERM_MAX } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
-import { decodeConfiguration } from '../../configuration.ts';
-import { hasDifferentContent, verifyLogHashes } from './agreement.ts';
+import { assert } from '../../base/assert.ts';
+import { decodeConfiguration } from '../../base/configuration.ts';
 import {
   restoreConfigurations,
   trackConfiguration,
   truncateConfigurations,
 } from './configurations.ts';
+import { checkAcknowledged, checkCommitted, markDiverged } from './data-loss.ts';
 import { CONTEXT_TRANSFER, startElection } from './election.ts';
 import {
   appendEntry,
@@ -25,7 +25,7 @@ import {
   termAt,
   truncateLog,
 } from './log.ts';
-import { checkAcknowledged, checkCommitted, markDiverged } from './memory-loss.ts';
+import { hasDifferentContent, verifyLogHashes } from './log-comparison.ts';
 import { createMessage, send } from './message.ts';
 import { handleReadIndexReply } from './read-index.ts';
 import { givePromise } from './read-lease.ts';

@@ -6,11 +6,11 @@
 
 import type { Message } from '../../../include/node.ts';
 import { MessageType, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
-import { CONTEXT_LOG_MISMATCH } from './agreement.ts';
+import { assert } from '../../base/assert.ts';
 import { advanceCommit } from './commit.ts';
 import { freeInflights } from './inflights.ts';
 import { lastIndexOf, lastIndexWithin } from './log.ts';
+import { CONTEXT_LOG_MISMATCH } from './log-comparison.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import {

@@ -4,14 +4,14 @@
  * current one. Only messages of the current term reach the role handlers.
  *
  * Stale, duplicated, reordered or nonsensical messages are ignored, as are messages from
- * non-members (admission.ts).
+ * non-members (message-filter.ts).
  */
 
 import type { Message, NodeId, SnapshotMeta, Term } from '../../../include/node.ts';
 import { MessageType, NO_NODE, Role } from '../../../include/node.ts';
-import { acceptsSender, isTermPlausible, mayCarryHigherTerm } from './admission.ts';
 import { CONTEXT_TRANSFER, handleVoteReply, handleVoteRequest } from './election.ts';
 import { createMessage, send } from './message.ts';
+import { acceptsSender, isTermPlausible, mayCarryHigherTerm } from './message-filter.ts';
 import { rejectRemoteRead } from './read-index.ts';
 import { isBoundByPromise } from './read-lease.ts';
 import { becomeFollower, followLeader } from './role.ts';

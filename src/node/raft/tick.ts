@@ -7,9 +7,9 @@
  */
 
 import { NO_NODE, ProgressState, Role } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
-import { tickTermWindow } from './admission.ts';
+import { assert } from '../../base/assert.ts';
 import { startPreVote } from './election.ts';
+import { tickTermWindow } from './message-filter.ts';
 import { NOT_RETAINED, type Progress } from './progress.ts';
 import { quorumValue } from './quorum.ts';
 import { tickReads } from './read-index.ts';

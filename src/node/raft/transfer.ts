@@ -9,7 +9,7 @@
 
 import type { NodeId } from '../../../include/node.ts';
 import { MessageType, NO_NODE, Role, TransferResult } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { lastIndexOf } from './log.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';

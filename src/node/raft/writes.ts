@@ -13,8 +13,8 @@
  */
 
 import type { HardState, LogIndex, NodeId, Term } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
-import { Ring } from '../../ring.ts';
+import { assert } from '../../base/assert.ts';
+import { Ring } from '../../base/ring.ts';
 
 /** One write in flight. */
 type Write = {

@@ -12,12 +12,12 @@
 
 import { FLUSH_BYTES } from '../../../include/kvstore.ts';
 import { type Configuration, EntryType, type NodeId } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
-import { applyCommand } from '../applying/apply-command.ts';
-import { isBlockedByDeletion } from '../applying/held-by-deletion.ts';
 import { configurationAsOf, createConfigurations } from '../raft/configurations.ts';
+import { applyCommand } from '../state-machine/apply-command.ts';
+import { isBlockedByDeletion } from '../state-machine/blocked-by-deletion.ts';
 import type { Recovered } from '../wal/recover.ts';
 
 /**

@@ -21,7 +21,7 @@ import {
   type Roster,
   TERM_USABLE_MAX,
 } from '../../../include/node.ts';
-import { encodeConfiguration, withoutIncarnations } from '../../configuration.ts';
+import { encodeConfiguration, withoutIncarnations } from '../../base/configuration.ts';
 import { recordOf } from '../peers/roster.ts';
 import { createConfigurations, latestConfiguration } from '../raft/configurations.ts';
 import type { Recovered } from '../wal/recover.ts';

@@ -8,7 +8,7 @@ import type { Recovered } from '../wal/recover.ts';
 import type { Wal } from '../wal/wal.ts';
 import { bumpRevision, isBumped } from './bump-revision.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
-import { checkClusterVersion, checkNotRemoved, type StartingNode } from './refused-starts.ts';
+import { checkClusterVersion, checkNotRemoved, type StartingNode } from './start-checks.ts';
 
 /** The options of the node that a forced start uses. */
 export type ForcedStartOptions = StartingNode & {

@@ -7,8 +7,8 @@ import {
   NodeFault,
   type NodeId,
 } from '../../../include/node.ts';
+import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
-import type { Random } from '../../random.ts';
 import { generateIncarnation } from '../incarnation/own-incarnation.ts';
 import { firstConfiguration } from '../peers/roster.ts';
 import type { Raft } from '../raft/raft.ts';

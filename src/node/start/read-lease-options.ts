@@ -11,7 +11,7 @@ import {
   type ReadLeaseOptions,
   type ReadMode,
 } from '../../../include/node.ts';
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { DataDirectory } from './data-directory.ts';
 
 /** The node options that affect read leases. */

@@ -19,14 +19,14 @@ import {
   NodeFault,
   type NodeId,
 } from '../../../include/node.ts';
-import { createSystemClock } from '../../clock.ts';
-import { createLmdbHome } from '../../kvstore/lmdb/home.ts';
+import { createSystemClock } from '../../base/clock.ts';
+import { createRandom, generateSeed } from '../../base/random.ts';
+import { createLmdbHome } from '../../kvstore/lmdb/store-directory.ts';
 import {
   type FillStore,
   type RestoredStore,
   restoreStore,
 } from '../../kvstore/snapshots/restore.ts';
-import { createRandom, generateSeed } from '../../random.ts';
 import { createSystemDisk } from '../disk/disk.ts';
 import { generateIncarnation, generateReplacement } from '../incarnation/own-incarnation.ts';
 import { openWal } from '../wal/wal.ts';

@@ -2,8 +2,8 @@
  * Builds a group (one batch of WAL records) in memory. Records are encoded into chunks that are
  * passed to a single write without further copying.
  *
- * Invariants: after finalizeGroup, the disk owns the group until the write completes, and only then is
- * it reset. Data is copied once, into a chunk. Large data is passed to the write by reference
+ * Invariants: after finalizeGroup, the disk owns the group until the write completes, and only then
+ * is it reset. Data is copied once, into a chunk. Large data is passed to the write by reference
  * instead, which is safe because entry data is immutable.
  */
 
@@ -18,7 +18,7 @@ import {
   WAL_BLOCK_BYTES,
   WAL_EXTEND_BYTES,
 } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { writeCounter } from './counter.ts';
 import { encodeGroupHeader, GROUP_HEADER_BYTES, GroupFlag, groupBytes } from './group-header.ts';
 import { encodeMarker, MarkerKind } from './records.ts';

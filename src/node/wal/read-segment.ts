@@ -26,7 +26,7 @@ import {
   groupBytes,
 } from './group-header.ts';
 import { countBlankSectors, endOfNonZero, isZeros } from './sectors.ts';
-import { logCorruptFault, type SegmentHeader } from './segment-head.ts';
+import { logCorruptFault, type SegmentHeader } from './segment-header.ts';
 
 /** Receives one group and takes ownership of `payload`. `offset` is where the group starts. */
 export type GroupVisitor = (header: GroupHeader, payload: Buffer, offset: number) => void;

@@ -2,8 +2,9 @@
  * The records in a group's payload: a sequence of entries and markers.
  *
  * Entry, big-endian: kind u8 (its EntryType) | data bytes u32 | term u64 | index u64 | data.
- * Marker: kind u8 | body bytes u32 | index u64 | term u64 | configuration (src/configuration.ts).
- * An entry whose index is not above the last index replaces all entries from that index on.
+ * Marker: kind u8 | body bytes u32 | index u64 | term u64 | configuration
+ * (src/base/configuration.ts). An entry whose index is not above the last index replaces all
+ * entries from that index on.
  */
 
 import {
@@ -15,12 +16,12 @@ import {
   type SnapshotMeta,
   WAL_CONFIGURATION_MEMBERS_MAX,
 } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import {
   decodeConfiguration,
   encodeConfiguration,
   withoutIncarnations,
-} from '../../configuration.ts';
+} from '../../base/configuration.ts';
 import { readCounter, writeCounter } from './counter.ts';
 
 /** The kinds of marker. Entries use lower numbers. */

@@ -25,12 +25,12 @@ import {
   WAL_BLOCK_BYTES,
   WAL_EXTEND_BYTES,
 } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { Disk, FileId } from '../disk/disk.ts';
-import { createSegmentSync } from './begin-segment.ts';
+import { createSegmentSync } from './create-segment.ts';
 import { zeroPieces } from './group.ts';
 import { GROUP_HEADER_BYTES } from './group-header.ts';
-import { type LogSuffix, type SuffixOptions, suffixesToTry, WHOLE_LOG } from './part-to-read.ts';
+import { type LogSuffix, type SuffixOptions, suffixesToTry, WHOLE_LOG } from './log-suffix.ts';
 import {
   checkTail,
   findGroup,
@@ -49,7 +49,7 @@ import {
   type SegmentHeader,
   segmentFirstIndex,
   segmentSequence,
-} from './segment-head.ts';
+} from './segment-header.ts';
 import { type Segment, updateLastIndexes } from './segments.ts';
 
 /** The options of recoverLog. */

@@ -22,9 +22,9 @@ import {
   WAL_GROUP_BYTES_MAX,
   WAL_SEGMENT_BYTES,
 } from '../../../include/node.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import type { Disk, FileId } from '../disk/disk.ts';
-import { type CreatedSegment, createSegment } from './begin-segment.ts';
+import { type CreatedSegment, createSegment } from './create-segment.ts';
 import {
   addEntry,
   addMarker,
@@ -43,7 +43,7 @@ import {
   recoverLog,
   SALT_BOUND,
 } from './recover.ts';
-import type { SegmentHeader } from './segment-head.ts';
+import type { SegmentHeader } from './segment-header.ts';
 import { removableSegment, type Segment, updateLastIndexes } from './segments.ts';
 
 /** The options of openWal. */

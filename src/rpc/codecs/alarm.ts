@@ -9,7 +9,7 @@ import {
   STALLED,
 } from '../../../include/kvstore.ts';
 import type { AlarmsReply, ReplyHeader } from '../../../include/rpc.ts';
-import { listAlarms, reportAlarms } from '../../alarms.ts';
+import { listAlarms, reportAlarms } from '../../base/alarms.ts';
 import { type BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 

@@ -163,7 +163,7 @@ export function putCommand(writer: FrameWriter, command: LoggedCommand): void {
       writer.u8(command.command.type);
       return putCommand(writer, command.command);
     case FrameType.As:
-      putPrincipal(writer, command.responder);
+      putPrincipal(writer, command.principal);
       writer.u8(command.command.type);
       return putCommand(writer, command.command);
     case FrameType.Expire:
@@ -219,8 +219,8 @@ function readLoggedCommand(type: number): LoggedCommand {
     case FrameType.HashCheck:
       return { type };
     case FrameType.As: {
-      const asker = readLoggedPrincipal(body);
-      return { type, responder: asker, command: readWrite(body, body.u8('type of write')) };
+      const principal = readLoggedPrincipal(body);
+      return { type, principal, command: readWrite(body, body.u8('type of write')) };
     }
     default:
       return readWrite(body, type);

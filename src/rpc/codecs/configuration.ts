@@ -1,7 +1,7 @@
 /** Codec for a configuration, as the last field of a body. Byte table: docs/PROTOCOL.md 11. */
 
 import type { Configuration } from '../../../include/node.ts';
-import { decodeConfiguration, encodeConfiguration } from '../../configuration.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../base/configuration.ts';
 import { type BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 

@@ -16,7 +16,7 @@ import {
   PROTOCOL_VERSION_MIN,
   type Redirect,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putIntroduction, readIntroduction } from './introduction.ts';
@@ -54,8 +54,9 @@ export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
   }
   const version = body.u16('version');
   if (version < PROTOCOL_VERSION_MIN) {
-    const reason = `protocol version ${version} is below ${PROTOCOL_VERSION_MIN}: use a newer release`;
-    throw new KvorumError(ErrorCode.VersionMismatch, reason);
+    const remedy = 'use a newer release';
+    const text = `protocol version ${version} is below ${PROTOCOL_VERSION_MIN}: ${remedy}`;
+    throw new KvorumError(ErrorCode.VersionMismatch, text);
   }
   const role = body.choice('role', ROLE_MAX) as ConnectionRole;
   const clusterId = body.id64('cluster id');

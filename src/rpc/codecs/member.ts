@@ -10,7 +10,7 @@ import {
   MemberStepKind,
   type ReplyHeader,
 } from '../../../include/rpc.ts';
-import { withoutIncarnations } from '../../configuration.ts';
+import { withoutIncarnations } from '../../base/configuration.ts';
 import { type BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putConfiguration, readConfiguration } from './configuration.ts';

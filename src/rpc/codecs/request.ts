@@ -14,7 +14,7 @@ import {
   type OwnRequest,
   type Request,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putAuthQuery, readAuthQuery } from './auth.ts';

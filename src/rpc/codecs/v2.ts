@@ -28,7 +28,7 @@ import {
   type V2Reply,
   type V2WatchRequest,
 } from '../../../include/rpc.ts';
-import { decodeV2Event, encodeV2Event } from '../../v2-events.ts';
+import { decodeV2Event, encodeV2Event } from '../../base/v2-events.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 

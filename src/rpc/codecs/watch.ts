@@ -14,7 +14,7 @@ import {
   type WatchCancelRequest,
   type WatchCreateRequest,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import { encodeBody } from '../frames/encode-body.ts';
 import type { FrameWriter } from '../frames/writer.ts';

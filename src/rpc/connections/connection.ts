@@ -25,8 +25,8 @@ import {
   KvorumError,
   WRITE_BATCH_BYTES,
 } from '../../../include/rpc.ts';
-import type { Clock, Timer } from '../../clock.ts';
-import type { AcceptedConnection } from '../../tls/door.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { AcceptedConnection } from '../../tls/acceptor.ts';
 import { decodeError, decodeStamp, writeError, writePong } from '../codecs/connection.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import { FrameReader } from '../frames/reader.ts';

@@ -12,14 +12,14 @@ import {
   KvorumError,
   type Redirect,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import type { Clock, Timer } from '../../clock.ts';
+import { assert } from '../../base/assert.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import { decodeHello, decodeRedirect, writeHello } from '../codecs/connection.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import { Connection } from './connection.ts';
 import { checkHelloResponse } from './handshake.ts';
 import type { ConnectionLimits } from './limits.ts';
-import { describeNetworkError } from './network-fault.ts';
+import { describeNetworkError } from './network-error.ts';
 import { remoteName } from './remote-name.ts';
 import { unixPath } from './unix-path.ts';
 
@@ -142,7 +142,8 @@ function reportFailure(
   callbacks: DialCallbacks,
 ): void {
   if (reason === CloseReason.Lost || reason === CloseReason.Remote) {
-    const detail = `${remote}: ${describeNetworkError(error?.cause, 'closed before it said HELLO')}`;
+    const cause = describeNetworkError(error?.cause, 'closed before it said HELLO');
+    const detail = `${remote}: ${cause}`;
     const unreachable = new KvorumError(ErrorCode.Unreachable, detail, { cause: error?.cause });
     callbacks.onFailed(CloseReason.Unreachable, unreachable);
     return;

@@ -63,7 +63,7 @@ export function checkIncomingHello(
 /**
  * Validates the HELLO of the node that was dialled.
  *
- * @param said this side's HELLO; a cluster id of 0n or a target of NO_NODE accepts any
+ * @param sent this side's HELLO; a cluster id of 0n or a target of NO_NODE accepts any
  * @param remote `address:port` of the node
  * @param versionMin the lowest protocol version that the node must support
  * @throws KvorumError ClusterMismatch, NodeMismatch, RoleRefused, VersionMismatch

@@ -35,7 +35,7 @@ export class LargeReply {
   readonly #isCancelled: () => boolean;
   #slot = 0;
 
-  /** @param isGone returns true once the client no longer waits for the reply */
+  /** @param isCancelled returns true once the client no longer waits for the reply */
   constructor(connection: Connection, id: number, body: RangeReply, isCancelled: () => boolean) {
     this.#connection = connection;
     this.#isCancelled = isCancelled;

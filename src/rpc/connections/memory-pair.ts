@@ -176,7 +176,8 @@ class MemoryEnd extends Duplex {
 
   /** Pushes the bytes that have arrived to the stream's consumer. */
   #readRing(): void {
-    const hasEnded = this.#otherHasFlag(HAS_ENDED) || this.#otherHasFlag(IS_DESTROYED); // Read before WRITTEN.
+    // Read before WRITTEN.
+    const hasEnded = this.#otherHasFlag(HAS_ENDED) || this.#otherHasFlag(IS_DESTROYED);
     const count = (Atomics.load(this.#words, this.#other + WRITTEN) - this.#readBytes) | 0;
     if (count === 0 && !hasEnded) return;
     this.#isWanted = false;

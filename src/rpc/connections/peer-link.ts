@@ -32,10 +32,10 @@ import {
   RECONNECT_MIN_MS,
   sinceVersion,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import type { Clock, Timer } from '../../clock.ts';
-import { Histogram } from '../../metrics.ts';
-import type { Random } from '../../random.ts';
+import { assert } from '../../base/assert.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { Histogram } from '../../base/metrics.ts';
+import type { Random } from '../../base/random.ts';
 import { decodeStamp, writePing } from '../codecs/connection.ts';
 import { writeIntroduction } from '../codecs/introduction.ts';
 import { decodeMessageBetween, isMessageType, writeMessage } from '../codecs/raft.ts';

@@ -1,6 +1,6 @@
 /**
  * The listening socket of a node. With TLS, connections go through the TLS acceptor
- * (src/tls/door.ts), which authenticates them. Without TLS, they are passed on directly.
+ * (src/tls/acceptor.ts), which authenticates them. Without TLS, they are passed on directly.
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
@@ -8,11 +8,11 @@ import type { Duplex } from 'node:stream';
 import type { Log } from '../../../include/log.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { TLS_HANDSHAKES_MAX } from '../../../include/tls.ts';
-import type { Clock } from '../../clock.ts';
-import { type AcceptedConnection, TlsAcceptor } from '../../tls/door.ts';
+import type { Clock } from '../../base/clock.ts';
+import { type AcceptedConnection, TlsAcceptor } from '../../tls/acceptor.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { KEEP_ALIVE_MS } from './dial.ts';
-import { describeNetworkError } from './network-fault.ts';
+import { describeNetworkError } from './network-error.ts';
 import { remoteName } from './remote-name.ts';
 import { listenOptions } from './unix-path.ts';
 

@@ -3,7 +3,7 @@
  *
  * A connection that fails the handshake (wrong magic, version, cluster, node or role, or no HELLO
  * in time) is sent the reason and closed, without affecting other connections. One link is kept per
- * peer, for as long as it responds (peer-places.ts).
+ * peer, for as long as it responds (peer-slots.ts).
  *
  * A program that embeds its node connects without a port (`adopt`), under the same rules.
  *
@@ -38,15 +38,15 @@ import {
   PROTOCOL_VERSION,
   type Redirect,
 } from '../../../include/rpc.ts';
-import type { Clock, Timer } from '../../clock.ts';
-import type { AcceptedConnection } from '../../tls/door.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { AcceptedConnection } from '../../tls/acceptor.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { writeHello, writeRedirect } from '../codecs/connection.ts';
 import { decodeIntroduction } from '../codecs/introduction.ts';
 import { decodeMessageBetween, writeMessage } from '../codecs/raft.ts';
 import { decodeReport, isReportType } from '../codecs/report.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
-import { checkTlsRole } from './check-guest.ts';
+import { checkTlsRole } from './check-tls-role.ts';
 import { Connection, type OnClose, type OnFrame } from './connection.ts';
 import { checkIncomingHello, type Introducer, readHello } from './handshake.ts';
 import {
@@ -58,10 +58,10 @@ import {
   SNAPSHOT_RECEIVER_LIMITS,
   withRequestLimit,
 } from './limits.ts';
-import { PeerSlots } from './peer-places.ts';
+import { PeerSlots } from './peer-slots.ts';
 import { Port } from './port.ts';
 import { ConnectionQuota, type ConnectionsMax } from './quota.ts';
-import { RejectionLog } from './refusals.ts';
+import { RejectionLog } from './rejection-log.ts';
 import { addTraffic, createTraffic, type Traffic } from './traffic.ts';
 import { findSlowest } from './unread-replies.ts';
 
@@ -204,7 +204,8 @@ export class Server {
    *
    * @param stream an accepted socket, or one end of an in-process pair
    * @param remote names the other end in logs and error messages
-   * @param guest the TLS acceptor's result; undefined for an in-process stream or a plaintext port
+   * @param accepted the TLS acceptor's result; undefined for an in-process stream or a plaintext
+   *   port
    */
   adopt(stream: Duplex, remote: string, accepted?: AcceptedConnection): void {
     const { clock, flushQueue } = this.#options;

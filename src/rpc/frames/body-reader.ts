@@ -5,7 +5,7 @@
 
 import { NO_NODE, type NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { readText } from '../../text.ts';
+import { readText } from '../../base/text.ts';
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 

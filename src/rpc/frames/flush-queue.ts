@@ -3,7 +3,7 @@
  * the end of the event-loop iteration or earlier if the owner calls flush.
  */
 
-import type { Clock, Timer } from '../../clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import { SegmentPool } from './segment-pool.ts';
 
 /** An object with frames to send. */

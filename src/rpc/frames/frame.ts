@@ -12,7 +12,7 @@ import {
   FRAME_LENGTH_MIN,
   KvorumError,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 
 /** "HTTP", the start of an HTTP/1.1 response, read as a length. It exceeds every lengthMax. */
 const HTTP_LENGTH = 0x48545450;
@@ -41,8 +41,9 @@ export function frameEnd(bytes: Buffer, start: number, lengthMax: number): numbe
 
   const length = bytes.readUInt32BE(start);
   if (length < FRAME_LENGTH_MIN) {
-    const reason = `frame length ${length} is below ${FRAME_LENGTH_MIN}: is this a kvorum connection?`;
-    throw new KvorumError(ErrorCode.FrameTooShort, reason);
+    const hint = 'is this a kvorum connection?';
+    const text = `frame length ${length} is below ${FRAME_LENGTH_MIN}: ${hint}`;
+    throw new KvorumError(ErrorCode.FrameTooShort, text);
   }
   if (length === HTTP_LENGTH) throw new KvorumError(ErrorCode.HelloExpected, UNEXPECTED_HTTP);
   if (length > lengthMax) {

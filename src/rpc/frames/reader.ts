@@ -12,7 +12,7 @@
  */
 
 import { FRAME_HEADER_BYTES, FRAME_LENGTH_BYTES } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { frameEnd } from './frame.ts';
 
 /** Handles one frame, whose body is buffer[bodyStart, bodyEnd). */

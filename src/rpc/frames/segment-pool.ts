@@ -7,7 +7,7 @@
  * Invariant: a segment is in the pool, or owned by exactly one writer or socket.
  */
 
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 
 /** A buffer being filled; `view` covers the same memory. */
 export type Segment = {

@@ -19,8 +19,8 @@ import {
   FrameType,
   KvorumError,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import { Ring } from '../../ring.ts';
+import { assert } from '../../base/assert.ts';
+import { Ring } from '../../base/ring.ts';
 import type { Segment, SegmentPool } from './segment-pool.ts';
 
 /** Below this many bytes a loop copies faster than a call into the engine. */

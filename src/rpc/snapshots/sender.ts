@@ -23,8 +23,8 @@ import {
   SNAPSHOT_SILENCE_MAX_MS,
   type SnapshotTotals,
 } from '../../../include/rpc.ts';
-import { assert } from '../../assert.ts';
-import type { Clock } from '../../clock.ts';
+import { assert } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
 import { decodeError, writePing } from '../codecs/connection.ts';
 import { writeSnapshotBegin, writeSnapshotChunk, writeSnapshotEnd } from '../codecs/snapshot.ts';
 import type { Connection } from '../connections/connection.ts';
@@ -172,8 +172,8 @@ class OutgoingStream {
   async #awaitReply(): Promise<void> {
     const { clock } = this.#options;
     const timer = clock.after(SNAPSHOT_SILENCE_MAX_MS, () => {
-      const reason = `${this.connection.remote} did not answer within ${SNAPSHOT_SILENCE_MAX_MS} ms`;
-      this.connection.close(CloseReason.Silence, new KvorumError(ErrorCode.SnapshotFailed, reason));
+      const text = `${this.connection.remote} did not answer within ${SNAPSHOT_SILENCE_MAX_MS} ms`;
+      this.connection.close(CloseReason.Silence, new KvorumError(ErrorCode.SnapshotFailed, text));
     });
     const pinger = clock.every(CONNECTION_TICK_MS, () => writePing(this.connection.writer, 0));
     try {

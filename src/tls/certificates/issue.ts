@@ -14,7 +14,7 @@ import type {
   CertificateRequest,
   Validity,
 } from '../../../include/certificates.ts';
-import { assert } from '../../assert.ts';
+import { assert } from '../../base/assert.ts';
 import { signingAlgorithm } from './signing-algorithm.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;

@@ -2,11 +2,11 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { fromBase64, type Pair } from '../ask.ts';
+import { fromBase64, type Pair } from '../api-client.ts';
+import { ErrorAlert } from '../error-alert.tsx';
+import { showBytes, showNumber } from '../format.ts';
 import { showKey, textOf } from '../key-text.ts';
-import { ErrorAlert } from '../trouble.tsx';
 import { keepWatching, type WatchEvent } from '../watch.ts';
-import { showBytes, showNumber } from '../words.ts';
 
 /** Number of recent changes shown. */
 const SHOWN_MAX = 100;

@@ -2,15 +2,15 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { callGateway, fromBase64, type Pair, type RangeResponse, toBase64 } from '../ask.ts';
-import { useAction } from '../attempts.ts';
-import { ConfirmButton } from '../considered.tsx';
+import { callGateway, fromBase64, type Pair, type RangeResponse, toBase64 } from '../api-client.ts';
+import { ConfirmButton } from '../confirm-button.tsx';
+import { ErrorAlert } from '../error-alert.tsx';
+import { showNumber } from '../format.ts';
 import { prefixEnd, showKey } from '../key-text.ts';
-import { ErrorAlert } from '../trouble.tsx';
-import { showNumber } from '../words.ts';
+import { useAction } from '../use-action.ts';
 import { Changes } from './changes.tsx';
+import { LockList } from './lock-list.tsx';
 import { leaseOf, type Recipe, recipeOf } from './recipes.ts';
-import { LockList } from './turns.tsx';
 
 /** Number of keys read to detect a recipe. */
 const KEYS_MAX = 200;

@@ -4,7 +4,7 @@
  * after it. So a million keys open as fast as ten.
  */
 
-import { callGateway, fromBase64, type RangeResponse, toBase64 } from '../ask.ts';
+import { callGateway, fromBase64, type RangeResponse, toBase64 } from '../api-client.ts';
 import { compare, prefixEnd } from '../key-text.ts';
 
 const SLASH = 0x2f;

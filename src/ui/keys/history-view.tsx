@@ -2,12 +2,12 @@
 
 import { useMemo } from 'preact/hooks';
 import type { ActivitySample } from '../../../include/dashboard.ts';
-import { getJson, type Pair } from '../ask.ts';
+import { getJson, type Pair } from '../api-client.ts';
 import { usePolled } from '../polled.ts';
-import { diffLines } from './difference.ts';
+import { diffLines } from './diff.ts';
 import { type Change, describeRevisionTime } from './history.ts';
-import { valueBytes } from './key-story.ts';
-import { linesOf } from './value-forms.ts';
+import { valueBytes } from './key-model.ts';
+import { linesOf } from './value-formats.ts';
 
 const PAST_POLL_MS = 10_000;
 

@@ -4,9 +4,9 @@
  */
 
 import type { ActivitySample } from '../../../include/dashboard.ts';
-import { callGateway, type Pair, type RangeResponse } from '../ask.ts';
+import { callGateway, type Pair, type RangeResponse } from '../api-client.ts';
+import { showTime } from '../format.ts';
 import { CompactedError, watch } from '../watch.ts';
-import { showTime } from '../words.ts';
 
 /** Maximum changes kept, and total characters of their values. */
 const CHANGES_MAX = 50;

@@ -2,12 +2,12 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import type { Pair } from '../ask.ts';
-import { ConfirmButton } from '../considered.tsx';
+import type { Pair } from '../api-client.ts';
+import { ConfirmButton } from '../confirm-button.tsx';
+import { ErrorAlert } from '../error-alert.tsx';
 import { readKey, showKey } from '../key-text.ts';
-import { ErrorAlert } from '../trouble.tsx';
 import { History } from './history-view.tsx';
-import { create, KeyModel, valueBytes } from './key-story.ts';
+import { create, KeyModel, valueBytes } from './key-model.ts';
 import { leaseOf } from './recipes.ts';
 import { Value } from './value.tsx';
 

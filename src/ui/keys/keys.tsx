@@ -4,13 +4,13 @@
  */
 
 import { signal, useSignal } from '@preact/signals';
-import { toBase64 } from '../ask.ts';
+import { toBase64 } from '../api-client.ts';
 import { readKey } from '../key-text.ts';
 import { parentOf } from './folder.ts';
 import { FolderView } from './folder-view.tsx';
 import { KeyView, NewKey } from './key-view.tsx';
+import { ParentLink } from './parent-link.tsx';
 import { Tree } from './tree.tsx';
-import { ParentLink } from './up.tsx';
 import { V2File, V2Tree } from './v2-tree.tsx';
 import './keys.css';
 

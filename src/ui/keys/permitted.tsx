@@ -2,7 +2,7 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { fromBase64, user } from '../ask.ts';
+import { fromBase64, user } from '../api-client.ts';
 import { compare, prefixEnd, showKey } from '../key-text.ts';
 import { readRole, readUser } from '../users.tsx';
 

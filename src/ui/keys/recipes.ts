@@ -3,7 +3,7 @@
  * lock or election, the parties in a barrier, or the items in a queue.
  */
 
-import { fromBase64, type Pair } from '../ask.ts';
+import { fromBase64, type Pair } from '../api-client.ts';
 import { textOf } from '../key-text.ts';
 
 /** The recipe that the keys under a prefix belong to. */

@@ -2,9 +2,9 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import { toBase64 } from '../ask.ts';
+import { toBase64 } from '../api-client.ts';
+import { ErrorAlert } from '../error-alert.tsx';
 import { compare, showKey } from '../key-text.ts';
-import { ErrorAlert } from '../trouble.tsx';
 import { type Entry, readFolder } from './folder.ts';
 import { Permitted } from './permitted.tsx';
 

@@ -2,10 +2,10 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { fromText, getJson, sendDelete, sendPut } from '../ask.ts';
-import { useAction } from '../attempts.ts';
-import { ConfirmButton } from '../considered.tsx';
-import { ErrorAlert } from '../trouble.tsx';
+import { fromText, getJson, sendDelete, sendPut } from '../api-client.ts';
+import { ConfirmButton } from '../confirm-button.tsx';
+import { ErrorAlert } from '../error-alert.tsx';
+import { useAction } from '../use-action.ts';
 import { Value } from './value.tsx';
 
 /** A v2 file or directory. */

@@ -2,9 +2,9 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
-import { fromText } from '../ask.ts';
-import { showBytes } from '../words.ts';
-import { formatsOf, type ValueFormat } from './value-forms.ts';
+import { fromText } from '../api-client.ts';
+import { showBytes } from '../format.ts';
+import { formatsOf, type ValueFormat } from './value-formats.ts';
 
 /** Characters shown initially. A browser takes seconds to render a million. */
 const SHOWN_MAX = 65_536;

@@ -3,13 +3,13 @@
 import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
+import { ErrorAlert } from '../error-alert.tsx';
 import { columnsOf, Logs } from '../log-drawing.tsx';
-import { ErrorAlert } from '../trouble.tsx';
-import { ExperimentForm } from './choice.tsx';
 import { Controls } from './controls.tsx';
-import { Headline, Notes } from './happenings.tsx';
+import { Headline, Notes } from './event-log.tsx';
+import { ExperimentForm } from './experiment-form.tsx';
+import { FaultControls, Messages } from './fault-controls.tsx';
 import { readLink, writeLink } from './link.ts';
-import { FaultControls, Messages } from './meddling.tsx';
 import { MovingRing, reducedMotion } from './moving-ring.tsx';
 import { Player } from './player.ts';
 import '../main.css';

@@ -12,8 +12,8 @@ import type {
   LabSnapshot,
   SceneTitle,
 } from '../../../include/laboratory.ts';
-import { Recording } from './film.ts';
 import type { RunPosition } from './link.ts';
+import { Recording } from './recording.ts';
 
 /** An Intervention at the displayed moment. */
 export type InjectedFault = Intervention extends infer Each
@@ -82,7 +82,7 @@ export class Player {
   /**
    * Advances playback by one frame.
    *
-   * @param goneMs real time since the previous call
+   * @param elapsedMs real time since the previous call
    */
   play(elapsedMs: number): void {
     const { last } = this.recording;

@@ -2,8 +2,8 @@
 
 import { type Signal, useSignal } from '@preact/signals';
 import type { RaftView } from '../../../include/raft-view.ts';
-import type { InjectFaults } from './break-it.ts';
 import { leaderOf } from './history.ts';
+import type { InjectFaults } from './inject-faults.ts';
 
 type FaultsProps = {
   readonly view: RaftView;

@@ -78,7 +78,8 @@ export class RaftHistory {
   /**
    * Returns the messages in flight at a time.
    *
-   * @param isStill true for reduced motion: the latest messages are drawn halfway and do not move
+   * @param isMotionReduced true for reduced motion: the latest messages are drawn halfway and do
+   *   not move
    */
   flightsAt(atMs: number, isMotionReduced: boolean): Flight[] {
     const newest = this.#slotAt(atMs);

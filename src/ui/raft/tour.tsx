@@ -3,8 +3,8 @@
 import { signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { RaftView } from '../../../include/raft-view.ts';
-import { ErrorAlert } from '../trouble.tsx';
-import { injectFaults } from './break-it.ts';
+import { ErrorAlert } from '../error-alert.tsx';
+import { injectFaults } from './inject-faults.ts';
 import { TOUR } from './tour-steps.ts';
 
 const END =

@@ -1,11 +1,11 @@
 import t from 'tap';
+import { counter, Histogram, histogram } from '../../../src/base/metrics.ts';
 import {
   type NodeSample,
   numberOf,
   quantileOf,
   rateOf,
 } from '../../../src/client/operations/node-rates.ts';
-import { counter, Histogram, histogram } from '../../../src/metrics.ts';
 
 const sample = (atMs: number, total: number, ...seconds: number[]): NodeSample => {
   const times = new Histogram([1, 2, 4]);

@@ -1,6 +1,6 @@
 import t from 'tap';
+import { createRandom } from '../../../src/base/random.ts';
 import { type Client, ErrorCode, Isolation, transact } from '../../../src/kvorum.ts';
-import { createRandom } from '../../../src/random.ts';
 import { startNode } from './embedded.ts';
 
 const makeClient = await startNode(t);

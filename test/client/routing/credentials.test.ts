@@ -11,12 +11,12 @@ import {
   type Reply,
   type Request,
 } from '../../../include/rpc.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { gatewayCredentials } from '../../../src/client/routing/credentials.ts';
 import { parseEndpoint } from '../../../src/client/routing/endpoint.ts';
 import { Router } from '../../../src/client/routing/router.ts';
-import { createSystemClock } from '../../../src/clock.ts';
-import { createRandom } from '../../../src/random.ts';
 import { openTcp } from '../../../src/rpc/connections/dial.ts';
 import {
   type FakeNode,

@@ -3,8 +3,8 @@
 import t from 'tap';
 import { CLIENT_CALLS_MAX } from '../../../include/client.ts';
 import { CLIENT_INFLIGHT_MAX, ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { connect } from '../../../src/client/connect.ts';
-import { createRandom } from '../../../src/random.ts';
 import { headerOf, type IncomingRequest, serve, startFakeNode } from '../fake-node.ts';
 import { FakeWatches } from '../fake-watches.ts';
 

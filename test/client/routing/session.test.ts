@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import { SESSION_RESPONSES_MAX } from '../../../include/kvstore.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { Session } from '../../../src/client/routing/session.ts';
-import { createRandom } from '../../../src/random.ts';
 
 t.test('sequence numbers start at 1 and are acknowledged only without gaps', async (t) => {
   const session = new Session(77);

@@ -4,12 +4,12 @@ import t from 'tap';
 import type { EtcdAlarm } from '../../../include/etcd-files.ts';
 import { AlarmKind, type Store, USER_ROLES_MAX } from '../../../include/kvstore.ts';
 import { alarmsAt, replay } from '../../../src/commands/etcd/replay.ts';
-import { BoltReader } from '../../../src/etcd-files/bbolt/reader.ts';
-import { Bucket, readAlarms } from '../../../src/etcd-files/schema/database.ts';
-import { encodeAlarm } from '../../../src/etcd-files/schema/encode.ts';
-import { createLog, type LoggedEntry } from '../../../src/etcd-files/wal/read-log.ts';
+import { BoltReader } from '../../../src/etcd/bbolt/reader.ts';
+import { Bucket, readAlarms } from '../../../src/etcd/database/database.ts';
+import { encodeAlarm } from '../../../src/etcd/database/encode.ts';
+import { createLog, type LoggedEntry } from '../../../src/etcd/wal/read-log.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { databaseOf, sourceOf } from '../../etcd-files/memory-source.ts';
+import { databaseOf, sourceOf } from '../../etcd/memory-source.ts';
 import { createMemoryHome } from '../../kvstore/memory-base.ts';
 import { rangeOf } from '../../kvstore/store-requests.ts';
 

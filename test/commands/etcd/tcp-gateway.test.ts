@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
 import t, { type Test } from 'tap';
-import { createSystemClock } from '../../../src/clock.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
 import { readTcpGateway, startTcpGateway } from '../../../src/commands/etcd/tcp-gateway.ts';
 import { freePorts } from '../../free-ports.ts';
 import { runCommand } from '../fake-terminal.ts';

@@ -2,11 +2,11 @@
 
 import t from 'tap';
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { UnavailableError } from '../../../src/commands/discovery/registry.ts';
 import { RevisionWriter } from '../../../src/commands/migrate/revision-writer.ts';
 import type { Guard, Side, TxnOutcome, Write } from '../../../src/commands/migrate/side.ts';
-import { isTransient } from '../../../src/commands/transfer/persist.ts';
-import { createRandom } from '../../../src/random.ts';
+import { isTransient } from '../../../src/commands/transfer/retry.ts';
 
 /** What happens to a write on its way. */
 const FATES = ['taken', 'taken', 'lost', 'answer lost', 'late'] as const;

@@ -3,10 +3,10 @@
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
 import type { Log, LogFields } from '../../../include/log.ts';
+import { startThread } from '../../../src/base/thread.ts';
 import type { GatewayWorkerData, StartWorker } from '../../../src/commands/line/context.ts';
 import { startGatewayThreads, threadsFor } from '../../../src/commands/server/gateway-threads.ts';
 import { readGatewayThreads } from '../../../src/commands/server/thread-flags.ts';
-import { startThread } from '../../../src/thread.ts';
 import { freePorts } from '../../free-ports.ts';
 
 const BODY = new URL('../../../src/commands/server/gateway-thread.ts', import.meta.url);

@@ -17,7 +17,7 @@ import { connectAsJoiner } from '../../../src/commands/server/member-client.ts';
 import { decodeError, writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { decodeReply } from '../../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../../src/rpc/codecs/request.ts';
-import { enableAuth } from '../../node/clients/guarded.ts';
+import { enableAuth } from '../../node/admit/auth-fixture.ts';
 import { GrowingCluster } from '../../node/growing-cluster.ts';
 import { CLIENT_HELLO, RawClient } from '../../rpc/raw-client.ts';
 import { createPeerAuthority } from '../../tls/issued-peers.ts';

@@ -1,9 +1,9 @@
 /** Keys that Tab completes in `kvorum shell`. */
 
 import t from 'tap';
-import { tokenizeShellLine } from '../../../src/commands/line/shell-words.ts';
+import { tokenizeShellLine } from '../../../src/commands/line/shell-tokenizer.ts';
 import { COMPLETED_KEYS_MAX, completeLine } from '../../../src/commands/shell/key-completion.ts';
-import { SHELL_COMMANDS } from '../../../src/commands/table/command-words.ts';
+import { SHELL_COMMANDS } from '../../../src/commands/table/command-flags.ts';
 import { startOneNode } from '../one-node.ts';
 
 t.test('Tab completes keys', async (t) => {

@@ -13,7 +13,7 @@
  * Where a write was not answered, the next one may find that it took effect.
  */
 
-import { Ring } from '../../../src/ring.ts';
+import { Ring } from '../../../src/base/ring.ts';
 import type { GrpcConnection } from './grpc-connection.ts';
 import { compact, get, grantLease, list, type Written, write } from './storage.ts';
 

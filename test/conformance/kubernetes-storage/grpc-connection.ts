@@ -7,10 +7,10 @@
  */
 
 import type { Socket } from 'node:net';
-import { decode } from '../../../src/gateway/protobuf/decode.ts';
-import { encode } from '../../../src/gateway/protobuf/encode.ts';
-import type { Method } from '../../../src/gateway/protobuf/schema.ts';
-import { Ring } from '../../../src/ring.ts';
+import { Ring } from '../../../src/base/ring.ts';
+import { decode } from '../../../src/etcd/protobuf/decode.ts';
+import { encode } from '../../../src/etcd/protobuf/encode.ts';
+import type { Method } from '../../../src/etcd/protobuf/schema.ts';
 import { H2Connection } from '../../bench/http2-connection.ts';
 import {
   grpcHeaderBlocks,

@@ -5,8 +5,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { decode } from '../../../src/gateway/protobuf/decode.ts';
-import { Event } from '../../../src/gateway/schema/mvccpb.ts';
+import { decode } from '../../../src/etcd/protobuf/decode.ts';
+import { Event } from '../../../src/etcd/schema/mvccpb.ts';
 import { startGateways } from '../servers.ts';
 import { ControlPlane } from './control-plane.ts';
 import { GrpcConnection } from './grpc-connection.ts';

@@ -11,9 +11,9 @@ import {
   RangeRequest,
   RequestOp,
   type TxnRequest,
-} from '../../../src/gateway/schema/kv.ts';
-import { LeaseService } from '../../../src/gateway/schema/lease.ts';
-import type { KeyValue } from '../../../src/gateway/schema/mvccpb.ts';
+} from '../../../src/etcd/schema/kv.ts';
+import { LeaseService } from '../../../src/etcd/schema/lease.ts';
+import type { KeyValue } from '../../../src/etcd/schema/mvccpb.ts';
 import type { GrpcConnection } from './grpc-connection.ts';
 
 /** Targets of a comparison. */

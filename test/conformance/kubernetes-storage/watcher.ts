@@ -7,8 +7,8 @@
  */
 
 import type { Socket } from 'node:net';
-import { encode } from '../../../src/gateway/protobuf/encode.ts';
-import { WatchCreateRequest, WatchRequest } from '../../../src/gateway/schema/watch.ts';
+import { encode } from '../../../src/etcd/protobuf/encode.ts';
+import { WatchCreateRequest, WatchRequest } from '../../../src/etcd/schema/watch.ts';
 import { ETCD_WATCH_METHOD } from '../../bench/etcd-messages.ts';
 import { EtcdStream, messageFrame } from '../../bench/etcd-stream.ts';
 import { eachField, findField, readVarint } from '../../bench/protobuf.ts';

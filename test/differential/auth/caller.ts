@@ -2,18 +2,18 @@
 
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { type ClientHttp2Session, connect, type SecureClientSessionOptions } from 'node:http2';
-import { decode } from '../../../src/gateway/protobuf/decode.ts';
-import { encode } from '../../../src/gateway/protobuf/encode.ts';
-import { fromJson, toJson } from '../../../src/gateway/protobuf/json.ts';
-import type { Method } from '../../../src/gateway/protobuf/schema.ts';
-import { AuthService } from '../../../src/gateway/schema/auth.ts';
-import { ClusterService } from '../../../src/gateway/schema/cluster.ts';
-import { KVService } from '../../../src/gateway/schema/kv.ts';
-import { LeaseService } from '../../../src/gateway/schema/lease.ts';
-import { MaintenanceService } from '../../../src/gateway/schema/maintenance.ts';
-import { ElectionService } from '../../../src/gateway/schema/v3election.ts';
-import { LockService } from '../../../src/gateway/schema/v3lock.ts';
-import { WatchService } from '../../../src/gateway/schema/watch.ts';
+import { decode } from '../../../src/etcd/protobuf/decode.ts';
+import { encode } from '../../../src/etcd/protobuf/encode.ts';
+import { fromJson, toJson } from '../../../src/etcd/protobuf/json.ts';
+import type { Method } from '../../../src/etcd/protobuf/schema.ts';
+import { AuthService } from '../../../src/etcd/schema/auth.ts';
+import { ClusterService } from '../../../src/etcd/schema/cluster.ts';
+import { KVService } from '../../../src/etcd/schema/kv.ts';
+import { LeaseService } from '../../../src/etcd/schema/lease.ts';
+import { MaintenanceService } from '../../../src/etcd/schema/maintenance.ts';
+import { ElectionService } from '../../../src/etcd/schema/v3election.ts';
+import { LockService } from '../../../src/etcd/schema/v3lock.ts';
+import { WatchService } from '../../../src/etcd/schema/watch.ts';
 import { envelope } from '../../conformance/grpc-client.ts';
 import { isJson, type Json } from '../etcd-json.ts';
 

@@ -1,6 +1,6 @@
 /** Random sequences of requests to a server with users: who may do what, and what they try. */
 
-import type { Random } from '../../../src/random.ts';
+import type { Random } from '../../../src/base/random.ts';
 import type { Json } from '../etcd-json.ts';
 import { type Asked, type AuthStep, FORGER, ROOT_PASSWORD } from './side.ts';
 

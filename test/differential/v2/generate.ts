@@ -8,7 +8,7 @@
  * - what runs out: time is not the same on both sides (fixed.ts has a case of it).
  */
 
-import type { Random } from '../../../src/random.ts';
+import type { Random } from '../../../src/base/random.ts';
 import type { AskStep, V2Sequence, V2Step, WatchStep } from './steps.ts';
 import { PATHS, TTLS, VALUES } from './words.ts';
 

@@ -7,7 +7,7 @@
 
 import { inspect } from 'node:util';
 import t, { type Test } from 'tap';
-import { createRandom, generateSeed } from '../../../src/random.ts';
+import { createRandom, generateSeed } from '../../../src/base/random.ts';
 import { startInProcess } from '../../gateway/in-process.ts';
 import { temporaryDirectory } from '../../kvstore/map/map-homes.ts';
 import { needs } from '../../requirements.ts';

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
-import { NOT_IN_BAG } from '../../../src/bag.ts';
+import { NOT_IN_BAG } from '../../../src/base/bag.ts';
 import { Outbox, Outboxes, type Read } from '../../../src/gateway/calls/outbox.ts';
 
 /** A connection, and the reads that were begun on it and not taken back. */

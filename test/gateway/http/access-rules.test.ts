@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import t from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
-import { createSystemClock } from '../../../src/clock.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { readAccess } from '../../../src/commands/server/access-flags.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
-import { createRandom } from '../../../src/random.ts';
 import { LoneMember } from '../../node/lone-member.ts';
 
 t.test('a gateway allows only the configured origins and host names', async (t) => {

@@ -4,11 +4,11 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { type Clock, createSystemClock } from '../../../src/clock.ts';
+import { type Clock, createSystemClock } from '../../../src/base/clock.ts';
 import { Outboxes } from '../../../src/gateway/calls/outbox.ts';
 import { type Exchange, respondWith } from '../../../src/gateway/http/exchange.ts';
+import { FastHttp1 } from '../../../src/gateway/http/fast-http1.ts';
 import { Http1Server } from '../../../src/gateway/http/http1.ts';
-import { FastHttp1 } from '../../../src/gateway/http/plain-http1.ts';
 import {
   BODY_MS,
   BODY_SILENCE_MS,

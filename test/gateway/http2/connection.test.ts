@@ -2,6 +2,7 @@
 
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   CONTROL_FRAMES_MAX,
   FRAME_BYTES_MAX,
@@ -14,7 +15,6 @@ import {
   STREAM_WINDOW_BYTES,
 } from '../../../src/gateway/http2/frames.ts';
 import { type Header, writeHeaderBlock } from '../../../src/gateway/http2/hpack.ts';
-import { createRandom } from '../../../src/random.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { echo, frame, headersFrame, OPENING, RawClient, REQUEST, serve, u32 } from './raw-http2.ts';
 

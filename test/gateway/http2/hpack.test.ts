@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { createServer } from 'node:net';
 import t from 'tap';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   HEADER_LIST_BYTES_MAX,
   type Header,
@@ -11,7 +12,6 @@ import {
   HpackReader,
   writeHeaderBlock,
 } from '../../../src/gateway/http2/hpack.ts';
-import { createRandom } from '../../../src/random.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 

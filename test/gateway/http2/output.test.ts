@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import t from 'tap';
+import { createRandom } from '../../../src/base/random.ts';
 import { Output } from '../../../src/gateway/http2/output.ts';
-import { createRandom } from '../../../src/random.ts';
 import { SegmentPool } from '../../../src/rpc/frames/segment-pool.ts';
 import { openPair } from '../../rpc/connections/socket-pair.ts';
 

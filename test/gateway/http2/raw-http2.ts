@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import type { Test } from 'tap';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
-import { type Clock, createSystemClock } from '../../../src/clock.ts';
+import { type Clock, createSystemClock } from '../../../src/base/clock.ts';
 import { Outboxes } from '../../../src/gateway/calls/outbox.ts';
 import { Http2Connection } from '../../../src/gateway/http2/connection.ts';
 import { H2Flag, H2Frame, PREFACE } from '../../../src/gateway/http2/frames.ts';

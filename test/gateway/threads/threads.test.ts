@@ -3,10 +3,10 @@
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
-import { createSystemClock } from '../../../src/clock.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { type GatewayOptions, startGateway } from '../../../src/gateway/gateway.ts';
-import { createThreadSlots } from '../../../src/gateway/threads/common-counts.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createThreadSlots } from '../../../src/gateway/threads/shared-counters.ts';
 import { startOneNode } from '../../commands/one-node.ts';
 import { create, WatchClient } from '../watch-client.ts';
 

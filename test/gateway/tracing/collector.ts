@@ -4,14 +4,14 @@ import { once } from 'node:events';
 import { createServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import type { Test } from 'tap';
-import { decode } from '../../../src/gateway/protobuf/decode.ts';
+import { decode } from '../../../src/etcd/protobuf/decode.ts';
 import {
   type Field,
   field,
   Kind,
   type Message,
   MessageType,
-} from '../../../src/gateway/protobuf/schema.ts';
+} from '../../../src/etcd/protobuf/schema.ts';
 
 /** A span, with attributes as text. */
 export type ToldSpan = {

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import type { V2Event, V2Node } from '../../../include/kvstore.ts';
-import { quote, showTime } from '../../../src/client/terminal/json.ts';
+import { quote, showTime } from '../../../src/base/go-json.ts';
 import { isCreation, showAction, showEvent } from '../../../src/gateway/v2/event-json.ts';
 
 const FILE: V2Node = {

@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import { NO_V2_TIME, V2Method } from '../../../include/kvstore.ts';
+import { type KeysErrorCode, RequestError } from '../../../src/gateway/v2/errors.ts';
 import { type KeysMethod, readKeysRequest } from '../../../src/gateway/v2/keys-request.ts';
-import { type KeysErrorCode, RequestError } from '../../../src/gateway/v2/refusals.ts';
 
 const PUT = {
   method: V2Method.Put,

@@ -6,9 +6,9 @@ import {
   RENEWALS_IN_FLIGHT_MAX,
   RENEWALS_WAITING_MAX,
 } from '../../../include/gateway.ts';
+import type { LeaseKeepAliveResponse } from '../../../src/etcd/schema/lease.ts';
 import type { Call } from '../../../src/gateway/calls/call.ts';
 import type { NodeClient } from '../../../src/gateway/calls/node-client.ts';
-import type { LeaseKeepAliveResponse } from '../../../src/gateway/schema/lease.ts';
 import { KeepAlives } from '../../../src/gateway/v3/keep-alives.ts';
 
 type Renew = { readonly body: { readonly id: bigint } };

@@ -3,12 +3,12 @@
 import { createHash } from 'node:crypto';
 import t from 'tap';
 import { ETCD_VERSION } from '../../../include/gateway.ts';
-import { BoltReader } from '../../../src/etcd-files/bbolt/reader.ts';
-import { computeSnapshotStatus } from '../../../src/etcd-files/schema/survey.ts';
-import { decode } from '../../../src/gateway/protobuf/decode.ts';
-import { SnapshotResponse } from '../../../src/gateway/schema/maintenance.ts';
+import { BoltReader } from '../../../src/etcd/bbolt/reader.ts';
+import { computeSnapshotStatus } from '../../../src/etcd/database/snapshot-status.ts';
+import { decode } from '../../../src/etcd/protobuf/decode.ts';
+import { SnapshotResponse } from '../../../src/etcd/schema/maintenance.ts';
 import { envelope, GrpcClient } from '../../conformance/grpc-client.ts';
-import { sourceOf } from '../../etcd-files/memory-source.ts';
+import { sourceOf } from '../../etcd/memory-source.ts';
 import { startInProcess } from '../in-process.ts';
 
 t.test('every snapshot message reports the remaining bytes', async (t) => {

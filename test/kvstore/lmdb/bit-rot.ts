@@ -2,7 +2,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'lmdb';
-import { CHECKSUM_BYTES } from '../../../src/kvstore/lmdb/seal.ts';
+import { CHECKSUM_BYTES } from '../../../src/kvstore/lmdb/checksum.ts';
 
 /**
  * Flips a bit wherever these bytes stand in a file.

@@ -6,8 +6,8 @@ import { closeSync, mkdirSync, openSync, readSync, statSync, writeSync } from 'n
 import { join } from 'node:path';
 import t from 'tap';
 import { type ByteMap, Table } from '../../../include/kvstore.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
 import { lockFileOf } from '../../../src/kvstore/lmdb/lock-file.ts';
+import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { open } from 'lmdb';
 import t from 'tap';
 import { SCRUB_BEGIN, type ScrubPosition, Table } from '../../../include/kvstore.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
 import { findCorruptPage } from '../../../src/kvstore/lmdb/scrub.ts';
+import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 
 const PAGE_BYTES_OFFSET = 48;

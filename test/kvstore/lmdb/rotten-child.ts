@@ -1,7 +1,7 @@
 /** A child process that opens the store in a directory and reads all of it. It may crash. */
 
 import { StoreCorruption, StoreError, TABLE_COUNT, type Table } from '../../../include/kvstore.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
+import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 
 const [directory] = process.argv.slice(2);

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
-import { CHECKSUM_BYTES } from '../../../src/kvstore/lmdb/seal.ts';
+import { CHECKSUM_BYTES } from '../../../src/kvstore/lmdb/checksum.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 

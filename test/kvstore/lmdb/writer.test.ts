@@ -4,14 +4,14 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { createLmdbBase } from '../../../src/kvstore/lmdb/base.ts';
-import { NO_RETRY } from '../../../src/kvstore/lmdb/file-room.ts';
+import { NO_RETRY } from '../../../src/kvstore/lmdb/preallocate.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { LmdbWriter } from '../../../src/kvstore/lmdb/writer.ts';
 import { WHOLE_KEY_BYTES_MAX } from '../../../src/kvstore/map/long-keys.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
-import { createRandom } from '../../../src/random.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 
 type Written = readonly (readonly [table: Table, key: Buffer, value: Buffer | undefined])[];

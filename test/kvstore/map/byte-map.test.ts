@@ -5,8 +5,8 @@
 
 import t from 'tap';
 import { BORROW_BUFFER_BYTES, Table } from '../../../include/kvstore.ts';
+import { createRandom, type Random } from '../../../src/base/random.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
-import { createRandom, type Random } from '../../../src/random.ts';
 import { HOMES } from './map-homes.ts';
 import { findDifference } from './map-twin.ts';
 

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { StoreLocation } from '../../../include/kvstore.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
+import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { createMemoryHome } from '../memory-base.ts';
 
 /** Something that can be asked to clean up after a test. */

@@ -7,7 +7,7 @@ import {
   type StoreLocation,
   Table,
 } from '../../../include/kvstore.ts';
-import type { Random } from '../../../src/random.ts';
+import type { Random } from '../../../src/base/random.ts';
 
 type Pair = { readonly key: Buffer; readonly value: Buffer };
 

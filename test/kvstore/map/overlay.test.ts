@@ -2,12 +2,12 @@
 
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
 import { SLAB_BYTES, SlabPool } from '../../../src/kvstore/map/slab-pool.ts';
 import { Records, visitRecords } from '../../../src/kvstore/map/slabs.ts';
 import { NO_ENTRY } from '../../../src/kvstore/map/sorted-entries.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
-import { createRandom } from '../../../src/random.ts';
 
 /** Counts how often keys of the overlay are compared. */
 function countLooks(test: { readonly teardown: (run: () => void) => void }): () => number {

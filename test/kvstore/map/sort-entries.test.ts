@@ -2,9 +2,9 @@
 
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
+import { createRandom, type Random } from '../../../src/base/random.ts';
 import { Records } from '../../../src/kvstore/map/slabs.ts';
 import { type EntryOrder, sortEntries } from '../../../src/kvstore/map/sort-entries.ts';
-import { createRandom, type Random } from '../../../src/random.ts';
 
 /** Kinds of keys that are hard to sort, each with what makes one from a number. */
 const KINDS: readonly (readonly [string, (random: Random) => Buffer])[] = [

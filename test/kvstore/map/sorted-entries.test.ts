@@ -2,12 +2,12 @@
 
 import t from 'tap';
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';
+import { createRandom, type Random } from '../../../src/base/random.ts';
 import { OverlayTable } from '../../../src/kvstore/map/overlay.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { Records } from '../../../src/kvstore/map/slabs.ts';
 import { SORTED_AT_ONCE_MAX } from '../../../src/kvstore/map/sorted-entries.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
-import { createRandom, type Random } from '../../../src/random.ts';
 
 const VALUE = Buffer.from('v');
 

@@ -2,10 +2,10 @@
 
 import t from 'tap';
 import type { Store } from '../../../include/kvstore.ts';
-import { CountCache } from '../../../src/kvstore/state/recent-counts.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import { CountCache } from '../../../src/kvstore/state/count-cache.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createRandom } from '../../../src/random.ts';
 import { createMemoryHome } from '../memory-base.ts';
 import { deleteOf, putOf, rangeOf } from '../store-requests.ts';
 

@@ -14,10 +14,10 @@ import {
   type Store,
 } from '../../../include/kvstore.ts';
 import type { ErrorCode } from '../../../include/rpc.ts';
+import { createRandom, type Random } from '../../../src/base/random.ts';
 import { filteredParts } from '../../../src/kvstore/auth/check-access.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createRandom, type Random } from '../../../src/random.ts';
 import { addUser, change, entry, SECRET, userNow } from '../auth/auth-requests.ts';
 import { createMemoryHome } from '../memory-base.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';

@@ -2,11 +2,11 @@
 
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
 import { isValidPair } from '../../../src/kvstore/snapshots/check-pair.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createRandom } from '../../../src/random.ts';
 import { applyRandomCommands } from '../../fuzz/random-store.ts';
 import { createMemoryHome } from '../memory-base.ts';
 

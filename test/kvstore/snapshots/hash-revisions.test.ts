@@ -3,9 +3,9 @@
 import t from 'tap';
 import type { HashResult, LongRead, Store } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createRandom } from '../../../src/random.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { createMemoryHome } from '../memory-base.ts';
 import { deleteOf, putOf } from '../store-requests.ts';

@@ -7,7 +7,7 @@ import {
   type V2Time,
   type V2WriteRequest,
 } from '../../../include/kvstore.ts';
-import type { Random } from '../../../src/random.ts';
+import type { Random } from '../../../src/base/random.ts';
 
 const WALL_MS = 1_800_000_000_000;
 

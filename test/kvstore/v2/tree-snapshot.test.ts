@@ -2,11 +2,11 @@
 
 import t from 'tap';
 import { type Store, V2ErrorCode } from '../../../include/kvstore.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { fillFromSnapshot, restoreStore } from '../../../src/kvstore/snapshots/restore.ts';
 import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createRandom } from '../../../src/random.ts';
 import { createMemoryHome } from '../memory-base.ts';
 import { putOf } from '../store-requests.ts';
 import { eventText, nodeText } from './tree-model.ts';

@@ -2,6 +2,7 @@
 
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   loadState,
   STORE_LIMITS,
@@ -11,7 +12,6 @@ import { eventAt } from '../../../src/kvstore/state/v2-history.ts';
 import { scanLevel } from '../../../src/kvstore/state/v2-table.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { toResponseNode } from '../../../src/kvstore/v2/tree.ts';
-import { createRandom } from '../../../src/random.ts';
 import { createMemoryHome } from '../memory-base.ts';
 import { eventText, nodeText, TreeModel } from './tree-model.ts';
 import { randomTreeWrite, timeAt } from './tree-requests.ts';

@@ -1,8 +1,8 @@
 /** Compares the interval tree with a linear search. */
 
 import t from 'tap';
+import { createRandom } from '../../../src/base/random.ts';
 import { IntervalTree } from '../../../src/kvstore/watch/interval-tree.ts';
-import { createRandom } from '../../../src/random.ts';
 
 type Range = { readonly start: string; readonly end: string | undefined; readonly value: number };
 

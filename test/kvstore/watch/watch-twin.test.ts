@@ -12,10 +12,10 @@ import {
   type WatchStream,
 } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { createRandom, type Random } from '../../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { isBlockedByDeletion } from '../../../src/node/applying/held-by-deletion.ts';
-import { createRandom, type Random } from '../../../src/random.ts';
+import { isBlockedByDeletion } from '../../../src/node/state-machine/blocked-by-deletion.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { createMemoryHome } from '../memory-base.ts';
 import { deleteOf, putOf } from '../store-requests.ts';

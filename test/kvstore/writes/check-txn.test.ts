@@ -16,9 +16,9 @@ import {
   type TxnRequest,
 } from '../../../include/kvstore.ts';
 import { FrameType, type Request } from '../../../include/rpc.ts';
+import { createRandom, type Random } from '../../../src/base/random.ts';
 import { checkRequest, isReadOnly } from '../../../src/kvstore/writes/check-request.ts';
 import { KeyIntervals } from '../../../src/kvstore/writes/key-intervals.ts';
-import { createRandom, type Random } from '../../../src/random.ts';
 import {
   compareOf,
   delOp,

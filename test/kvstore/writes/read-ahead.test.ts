@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import { COMPACT_STEP_REVISIONS_MAX, type Store } from '../../../include/kvstore.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createRandom } from '../../../src/random.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 

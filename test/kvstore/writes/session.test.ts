@@ -10,10 +10,10 @@ import {
   type Session,
   type Store,
 } from '../../../include/kvstore.ts';
-import { decodeResponse, encodeResponse } from '../../../src/kvstore/records/answer.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import { decodeResponse, encodeResponse } from '../../../src/kvstore/records/response.ts';
 import { CHANGED_SESSIONS_MAX } from '../../../src/kvstore/state/session-table.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createRandom } from '../../../src/random.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { createMemoryHome } from '../memory-base.ts';
 import { randomTxn } from '../random-commands.ts';

@@ -17,7 +17,7 @@ import t from 'tap';
 import type { Log, LogFields } from '../../../include/log.ts';
 import { NO_LOG } from '../../../include/log.ts';
 import { AUDIT_QUEUED_BYTES_MAX, type AuditSettings } from '../../../include/node.ts';
-import { createSystemClock } from '../../../src/clock.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
 import { type AuditFile, openAuditFile } from '../../../src/node/audit/audit-file.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'kvorum-audit-'));

@@ -7,11 +7,11 @@ import t from 'tap';
 import { AuthAction, ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { TLS_RELOAD_MS } from '../../../include/tls.ts';
-import { createSystemClock } from '../../../src/clock.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
 import { JWT_METHODS, Jwt, type KeyFile, readKeyFile } from '../../../src/node/identity/jwt.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { KeptLog } from '../../tls/port.ts';
-import { clientOf, enableAuth, PASSWORD } from '../clients/guarded.ts';
+import { clientOf, enableAuth, PASSWORD } from '../admit/auth-fixture.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 import { LoneMember } from '../lone-member.ts';
 

@@ -6,7 +6,7 @@ import {
   FAILURES_KEPT_MAX,
   LOGINS_PER_ORIGIN_MAX,
   LoginQueue,
-} from '../../../src/node/identity/login-lanes.ts';
+} from '../../../src/node/identity/login-queue.ts';
 import { Logins } from '../../../src/node/identity/logins.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 

@@ -3,7 +3,7 @@
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { DEADLINE_CHECK_MS, HEARTBEAT_MS, TICK_MS } from '../../../include/node.ts';
-import { createSystemClock } from '../../../src/clock.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
 import { createSystemDisk } from '../../../src/node/disk/disk.ts';
 import { LoneMember } from '../lone-member.ts';
 

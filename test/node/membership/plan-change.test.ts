@@ -9,13 +9,13 @@ import {
   type MemberStep,
   MemberStepKind,
 } from '../../../include/rpc.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   type Health,
   nextStep,
   type Plan,
   planChange,
 } from '../../../src/node/membership/plan-change.ts';
-import { createRandom } from '../../../src/random.ts';
 
 type Known = Configuration & { readonly roster: Roster };
 

@@ -3,8 +3,8 @@
 import t from 'tap';
 import { type Command, FrameType } from '../../../include/rpc.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { applyCommand } from '../../../src/node/applying/apply-command.ts';
 import { AppliedWrites } from '../../../src/node/metrics/applied-writes.ts';
+import { applyCommand } from '../../../src/node/state-machine/apply-command.ts';
 import { entry } from '../../kvstore/auth/auth-requests.ts';
 import { createMemoryHome } from '../../kvstore/memory-base.ts';
 import { delOp, putOf, putOp, rangeOp, txnOf, txnOp } from '../../kvstore/store-requests.ts';

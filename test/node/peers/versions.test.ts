@@ -187,7 +187,7 @@ t.test('a command needs the version of its type, also within a session', async (
   const mark = { session: 1, sequence: 1, acknowledged: 0 };
   const once = { type: FrameType.Once, mark, command } as const;
   t.equal(versionOfCommand(once), 1);
-  t.equal(versionOfCommand({ type: FrameType.As, responder: CLUSTER, command: once }), 4);
+  t.equal(versionOfCommand({ type: FrameType.As, principal: CLUSTER, command: once }), 4);
   for (const type of Object.values(FrameType)) {
     t.ok(sinceVersion(type) <= PROTOCOL_VERSION, `${type}`);
   }

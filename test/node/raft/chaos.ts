@@ -16,7 +16,8 @@ import {
   ProposeResult,
   Role,
 } from '../../../include/node.ts';
-import { assert } from '../../../src/assert.ts';
+import { assert } from '../../../src/base/assert.ts';
+import { createRandom, type Random } from '../../../src/base/random.ts';
 import type { Raft } from '../../../src/node/raft/raft.ts';
 import {
   changeConfiguration,
@@ -34,7 +35,6 @@ import {
   ticksToDue,
   transferLeader,
 } from '../../../src/node/raft/raft.ts';
-import { createRandom, type Random } from '../../../src/random.ts';
 import type { Cluster, Member, Parcel } from './cluster.ts';
 import {
   addMember,

@@ -18,7 +18,7 @@ import type {
   SnapshotMeta,
 } from '../../../include/node.ts';
 import { EntryType, MessageType, NO_ENTRIES, NO_NODE } from '../../../include/node.ts';
-import { decodeConfiguration } from '../../../src/configuration.ts';
+import { decodeConfiguration } from '../../../src/base/configuration.ts';
 import type { Raft } from '../../../src/node/raft/raft.ts';
 import {
   configurationAt,

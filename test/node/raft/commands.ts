@@ -52,6 +52,7 @@ import {
   tick,
   transferLeader,
 } from '../../../src/node/raft/raft.ts';
+import { configurationOf, entryFrom, entryOf, idsOf, nameOf, type Words } from './args.ts';
 import type { Cluster, Member, Parcel } from './cluster.ts';
 import {
   addMember,
@@ -76,7 +77,6 @@ import {
   formatStatus,
   typeName,
 } from './format.ts';
-import { configurationOf, entryFrom, entryOf, idsOf, nameOf, type Words } from './words.ts';
 
 /** A script under way. */
 export type Session = {

@@ -2,7 +2,8 @@
 
 import t from 'tap';
 import { type Configuration, type Entry, EntryType } from '../../../include/node.ts';
-import { encodeConfiguration } from '../../../src/configuration.ts';
+import { encodeConfiguration } from '../../../src/base/configuration.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   compactConfigurations,
   configurationAsOf,
@@ -12,7 +13,6 @@ import {
   trackConfiguration,
   truncateConfigurations,
 } from '../../../src/node/raft/configurations.ts';
-import { createRandom } from '../../../src/random.ts';
 
 const named = (id: number): Configuration => ({ voters: [id], outgoing: [], learners: [] });
 

@@ -1,6 +1,7 @@
 /** The window of in-flight Appends is bounded by count and bytes, and freed in order. */
 
 import t from 'tap';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   addInflight,
   checkInflights,
@@ -9,7 +10,6 @@ import {
   freeInflights,
   isFull,
 } from '../../../src/node/raft/inflights.ts';
-import { createRandom } from '../../../src/random.ts';
 
 t.test('a window is full at exactly its message limit', async (t) => {
   const inflights = createInflights(3, 1_000);

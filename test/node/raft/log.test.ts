@@ -3,6 +3,7 @@
 import t from 'tap';
 import type { Entry } from '../../../include/node.ts';
 import { ENTRY_OVERHEAD_BYTES, EntryType } from '../../../include/node.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import type { Log } from '../../../src/node/raft/log.ts';
 import {
   appendEntry,
@@ -21,7 +22,6 @@ import {
   termAt,
   truncateLog,
 } from '../../../src/node/raft/log.ts';
-import { createRandom } from '../../../src/random.ts';
 
 const configuration = { voters: [1], outgoing: [], learners: [] };
 

@@ -4,6 +4,7 @@
  */
 
 import t from 'tap';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   majorityOf,
   majorityValue,
@@ -11,7 +12,6 @@ import {
   tallyVotes,
   VoteResult,
 } from '../../../src/node/raft/quorum.ts';
-import { createRandom } from '../../../src/random.ts';
 
 const identity = (value: number): number => value;
 

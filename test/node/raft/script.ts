@@ -6,9 +6,9 @@
  */
 
 import { checkRaft } from '../../../src/node/raft/raft.ts';
+import type { Words } from './args.ts';
 import type { Session } from './commands.ts';
 import { COMMANDS, createSession } from './commands.ts';
-import type { Words } from './words.ts';
 
 /** A command that was run, or is under way. */
 export type Ran = {

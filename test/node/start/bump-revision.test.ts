@@ -7,7 +7,7 @@ import { DELETE_AT_ONCE_KEYS_MAX } from '../../../include/kvstore.ts';
 import { type Log, NO_LOG } from '../../../include/log.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { readForceFlags } from '../../../src/commands/server/force-flags.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/home.ts';
+import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore, type Store } from '../../../src/kvstore/store.ts';
 import { type NodeOptions, startNode } from '../../../src/node/node.ts';
 import { nextTick } from '../../cluster/processes.ts';

@@ -3,10 +3,10 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { createRandom } from '../../../src/base/random.ts';
 import { openDataDirectory } from '../../../src/node/start/data-directory.ts';
 import { ensureIncarnation } from '../../../src/node/start/incarnation.ts';
 import { writeIncarnationFile } from '../../../src/node/start/incarnation-file.ts';
-import { createRandom } from '../../../src/random.ts';
 
 const REPLACEMENT = { incarnation: 2 ** 48 - 1, isRejoining: true, isUpgraded: false };
 

@@ -9,8 +9,8 @@
 
 import t, { type Test } from 'tap';
 import { FaultKind, type HardState, WAL_EXTEND_BYTES } from '../../../include/node.ts';
+import { createRandom, type Random } from '../../../src/base/random.ts';
 import type { Recovered } from '../../../src/node/wal/recover.ts';
-import { createRandom, type Random } from '../../../src/random.ts';
 import type { FaultDisk } from '../../fault-disk.ts';
 import {
   createDisk,

@@ -8,9 +8,9 @@ import {
   NodeFault,
   type SnapshotMeta,
 } from '../../../include/node.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import type { Recovered } from '../../../src/node/wal/recover.ts';
 import { openWal, type Wal, type WalOptions } from '../../../src/node/wal/wal.ts';
-import { createRandom } from '../../../src/random.ts';
 import { createFaultDisk, type FaultDisk } from '../../fault-disk.ts';
 
 export const DIRECTORY = '/data/wal';

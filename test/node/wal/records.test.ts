@@ -6,10 +6,10 @@ import {
   type SnapshotMeta,
   WAL_CONFIGURATION_MEMBERS_MAX,
 } from '../../../include/node.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { addEntry, addMarker, createGroup, finalizeGroup } from '../../../src/node/wal/group.ts';
 import { GROUP_HEADER_BYTES } from '../../../src/node/wal/group-header.ts';
 import { decodeRecords, encodeMarker, MarkerKind } from '../../../src/node/wal/records.ts';
-import { createRandom } from '../../../src/random.ts';
 import { entries, hardState } from './log-fixture.ts';
 
 const META: SnapshotMeta = {

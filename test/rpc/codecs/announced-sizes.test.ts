@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { KvorumError } from '../../../include/rpc.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { frameOf } from '../frames.ts';
 import { SAMPLES } from '../samples.ts';
 

@@ -6,7 +6,7 @@ import {
   type InternalCommand,
   type OnceCommand,
 } from '../../../include/rpc.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   commandFromFrame,
   decodeCommand,
@@ -16,8 +16,8 @@ import {
 } from '../../../src/rpc/codecs/command.ts';
 import { decodeRequest, writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { frameOf } from '../frames.ts';
-import { drawAuth } from './draw-auth.ts';
-import { drawAlarm } from './draw-replies.ts';
+import { drawAuth } from './generate-auth.ts';
+import { drawAlarm } from './generate-replies.ts';
 import {
   drawCheckpoint,
   drawCommand,
@@ -25,7 +25,7 @@ import {
   drawMark,
   drawOnce,
   drawPut,
-} from './draw-requests.ts';
+} from './generate-requests.ts';
 
 const random = createRandom(5);
 

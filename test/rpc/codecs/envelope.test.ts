@@ -3,13 +3,13 @@
 import t from 'tap';
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, LoginMethod, type Request } from '../../../include/rpc.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { decodeCommand, decodeWrite, encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { openEnvelope, wrapInEnvelope } from '../../../src/rpc/codecs/login.ts';
 import { decodeRequest, writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { frameOf } from '../frames.ts';
-import { drawAsCommand, drawAsRequest } from './draw-auth.ts';
-import { drawPut } from './draw-requests.ts';
+import { drawAsCommand, drawAsRequest } from './generate-auth.ts';
+import { drawPut } from './generate-requests.ts';
 
 const random = createRandom(7);
 
@@ -28,7 +28,7 @@ t.test('an envelope can be decoded separately from its inner request', async (t)
 t.test('wrapping entry data in an envelope equals encoding the AS command', async (t) => {
   for (let round = 0; round < 100; round += 1) {
     const command = drawAsCommand(random);
-    const data = wrapInEnvelope(command.responder, encodeCommand(command.command));
+    const data = wrapInEnvelope(command.principal, encodeCommand(command.command));
     t.strictSame(data, encodeCommand(command));
     t.strictSame(decodeCommand(data), command);
   }
@@ -52,7 +52,7 @@ for (const [name, request] of refused) {
 }
 
 t.test('a log entry with a token or a wrapped internal command is rejected', async (t) => {
-  const data = encodeCommand({ type: FrameType.As, responder: CLUSTER, command: put });
+  const data = encodeCommand({ type: FrameType.As, principal: CLUSTER, command: put });
   const check = Buffer.concat([data.subarray(0, 2), Buffer.from([FrameType.HashCheck])]);
   t.throws(() => decodeCommand(check), { code: ErrorCode.FrameUnknown });
   const bearer = Buffer.concat([Buffer.from([FrameType.As, 3, 0, 0, 0, 0]), data.subarray(2)]);
@@ -60,6 +60,6 @@ t.test('a log entry with a token or a wrapped internal command is rejected', asy
 });
 
 t.test('an envelope is rejected where a client write is expected', async (t) => {
-  const data = encodeCommand({ type: FrameType.As, responder: CLUSTER, command: put });
+  const data = encodeCommand({ type: FrameType.As, principal: CLUSTER, command: put });
   t.throws(() => decodeWrite(data), { code: ErrorCode.FrameUnknown });
 });

@@ -1,9 +1,9 @@
 import t from 'tap';
 import type { KeyValue } from '../../../include/kvstore.ts';
-import { encode } from '../../../src/gateway/protobuf/encode.ts';
-import { RangeResponse } from '../../../src/gateway/schema/kv.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import { encode } from '../../../src/etcd/protobuf/encode.ts';
+import { RangeResponse } from '../../../src/etcd/schema/kv.ts';
 import { rangeResponse } from '../../../src/gateway/v3/kv-responses.ts';
-import { createRandom } from '../../../src/random.ts';
 import { putPairMessage } from '../../../src/rpc/codecs/pair-message.ts';
 import { frameOf } from '../frames.ts';
 

@@ -1,7 +1,7 @@
 /** The reply samples for the table of all frames (samples.ts). */
 
 import { FrameType, type Reply } from '../../../include/rpc.ts';
-import type { Random } from '../../../src/random.ts';
+import type { Random } from '../../../src/base/random.ts';
 import { decodeReply, writeReply } from '../../../src/rpc/codecs/reply.ts';
 import {
   drawConfiguration,
@@ -11,10 +11,10 @@ import {
   drawLease,
   drawMany,
   drawNode,
-} from '../draw.ts';
+} from '../generate.ts';
 import { type Sample, sample } from '../sample.ts';
-import { drawAuthAnswer, drawLoginResult } from './draw-auth.ts';
-import { drawObserveReply } from './draw-observation.ts';
+import { drawAuthAnswer, drawLoginResult } from './generate-auth.ts';
+import { drawObserveReply } from './generate-observation.ts';
 import {
   drawAlarmsReply,
   drawDeleteRangeReply,
@@ -29,8 +29,8 @@ import {
   drawStatusReply,
   drawTimeToLiveReply,
   drawTxnReply,
-} from './draw-replies.ts';
-import { drawV2Answer } from './draw-v2.ts';
+} from './generate-replies.ts';
+import { drawV2Answer } from './generate-v2.ts';
 
 function reply<T extends Reply['type']>(
   name: string,

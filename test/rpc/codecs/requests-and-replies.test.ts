@@ -9,7 +9,7 @@ import {
   PROTOCOL_VERSION,
   PROTOCOL_VERSION_MIN,
 } from '../../../include/rpc.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   decodeError,
   decodeHello,
@@ -18,8 +18,8 @@ import {
 } from '../../../src/rpc/codecs/connection.ts';
 import { decodeMessage, writeMessage } from '../../../src/rpc/codecs/raft.ts';
 import { decodeSnapshotBegin } from '../../../src/rpc/codecs/snapshot.ts';
-import { drawMessage } from '../draw.ts';
 import { frameOf } from '../frames.ts';
+import { drawMessage } from '../generate.ts';
 import { SAMPLES } from '../samples.ts';
 
 const ROUND_TRIPS = 200;

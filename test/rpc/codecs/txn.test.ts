@@ -12,13 +12,13 @@ import {
   type TxnResult,
 } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { decodeReply, writeReply } from '../../../src/rpc/codecs/reply.ts';
 import { decodeRequest, writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { SEGMENT_LARGE_BYTES } from '../../../src/rpc/frames/segment-pool.ts';
-import { drawHeader } from '../draw.ts';
 import { frameOf } from '../frames.ts';
-import { drawCompare, drawPut } from './draw-requests.ts';
+import { drawHeader } from '../generate.ts';
+import { drawCompare, drawPut } from './generate-requests.ts';
 
 const random = createRandom(1);
 const EMPTY: TxnRequest = { compares: [], success: [], failure: [] };

@@ -12,10 +12,10 @@ import {
   writeWatchEvents,
   writeWatchNote,
 } from '../../../src/rpc/codecs/watch.ts';
-import { drawCounter } from '../draw.ts';
+import { drawCounter } from '../generate.ts';
 import { type Sample, sample } from '../sample.ts';
-import { drawBatch, drawCancellation } from './draw-replies.ts';
-import { drawV2Answer } from './draw-v2.ts';
+import { drawBatch, drawCancellation } from './generate-replies.ts';
+import { drawV2Answer } from './generate-v2.ts';
 
 /** All of them. */
 export const WATCH_SAMPLES: readonly Sample<unknown>[] = [

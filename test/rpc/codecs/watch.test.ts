@@ -1,7 +1,7 @@
 import t from 'tap';
 import type { WatchBatch } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { decodeRequest, writeRequest } from '../../../src/rpc/codecs/request.ts';
 import {
   decodeWatchAgain,
@@ -13,8 +13,8 @@ import {
   writeWatchNote,
 } from '../../../src/rpc/codecs/watch.ts';
 import { createWriter, frameOf, framesOf, takeBytes } from '../frames.ts';
-import { drawBatch } from './draw-replies.ts';
-import { drawWatchCreate } from './draw-requests.ts';
+import { drawBatch } from './generate-replies.ts';
+import { drawWatchCreate } from './generate-requests.ts';
 
 const random = createRandom(3);
 

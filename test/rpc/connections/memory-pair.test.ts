@@ -4,7 +4,7 @@ import { finished } from 'node:stream/promises';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { CloseReason, FrameType } from '../../../include/rpc.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { dial } from '../../../src/rpc/connections/dial.ts';
 import { NODE_LIMITS } from '../../../src/rpc/connections/limits.ts';
 import {

@@ -12,14 +12,14 @@ import {
   RECONNECT_MAX_MS,
   RECONNECT_MIN_MS,
 } from '../../../include/rpc.ts';
-import { createSystemClock } from '../../../src/clock.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { CONNECTION_TICK_MS } from '../../../src/rpc/connections/limits.ts';
 import { PeerLink, type PeerLinkOptions } from '../../../src/rpc/connections/peer-link.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
 import { freePorts } from '../../free-ports.ts';
-import { drawMessage } from '../draw.ts';
+import { drawMessage } from '../generate.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { RawClient } from '../raw-client.ts';
 import {

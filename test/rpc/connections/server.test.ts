@@ -14,7 +14,7 @@ import {
   PEER_SILENCE_MAX_MS,
   UNKNOWN_PEER_CONNECTIONS_MAX,
 } from '../../../include/rpc.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   decodeHello,
   writeHello,
@@ -23,11 +23,11 @@ import {
 } from '../../../src/rpc/codecs/connection.ts';
 import { decodeMessage, writeMessage } from '../../../src/rpc/codecs/raft.ts';
 import { CONNECTION_TICK_MS } from '../../../src/rpc/connections/limits.ts';
-import { REJECTIONS_LOG_MS } from '../../../src/rpc/connections/refusals.ts';
+import { REJECTIONS_LOG_MS } from '../../../src/rpc/connections/rejection-log.ts';
 import { listen } from '../../../src/rpc/connections/server.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
-import { drawMessage } from '../draw.ts';
 import { bytesOf, writeStatus } from '../frames.ts';
+import { drawMessage } from '../generate.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { CLIENT_HELLO, RawClient } from '../raw-client.ts';
 import { CLUSTER_ID, startServer } from '../test-server.ts';

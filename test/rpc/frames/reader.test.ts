@@ -1,6 +1,6 @@
 import t from 'tap';
 import { ErrorCode, FRAME_LENGTH_MIN, FrameType } from '../../../include/rpc.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import { FrameReader } from '../../../src/rpc/frames/reader.ts';
 import { bytesOf, type Frame, framesOf } from '../frames.ts';
 import { SAMPLES } from '../samples.ts';

@@ -11,7 +11,7 @@ import {
   SNAPSHOT_SILENCE_MAX_MS,
   type SnapshotTotals,
 } from '../../../include/rpc.ts';
-import { createRandom } from '../../../src/random.ts';
+import { createRandom } from '../../../src/base/random.ts';
 import {
   writeSnapshotBegin,
   writeSnapshotChunk,

@@ -4,7 +4,7 @@ import t from 'tap';
 import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { needsBrowser, openBrowser, openPage } from '../../browser.ts';
 import { startGateways } from '../../conformance/servers.ts';
-import { addUser, enableAuth, PASSWORD, revoke } from '../../node/clients/guarded.ts';
+import { addUser, enableAuth, PASSWORD, revoke } from '../../node/admit/auth-fixture.ts';
 
 t.setTimeout(180_000);
 

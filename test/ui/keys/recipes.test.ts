@@ -1,7 +1,7 @@
 /** Recognizing recipes by their keys, and estimating when a revision was written. */
 
 import t from 'tap';
-import type { Pair } from '../../../src/ui/ask.ts';
+import type { Pair } from '../../../src/ui/api-client.ts';
 import { describeRevisionTime } from '../../../src/ui/keys/history.ts';
 import { findContended, recipeOf } from '../../../src/ui/keys/recipes.ts';
 

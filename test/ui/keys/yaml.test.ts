@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { parse } from 'yaml';
-import { createRandom, type Random } from '../../../src/random.ts';
+import { createRandom, type Random } from '../../../src/base/random.ts';
 import { toYaml } from '../../../src/ui/keys/yaml.ts';
 
 t.test('output uses block style and quotes only ambiguous strings', async (t) => {

@@ -1,7 +1,7 @@
 /** Field cases of the Auth service. */
 
 import { hashSync } from 'bcryptjs';
-import { AuthService as Auth } from '../../../../src/gateway/schema/auth.ts';
+import { AuthService as Auth } from '../../../../src/etcd/schema/auth.ts';
 import { type FieldCase, fieldCase, outcomeOf, type Scene } from './scene.ts';
 
 /** The cases expect a user root with this password and the role root. */

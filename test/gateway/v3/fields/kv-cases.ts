@@ -1,6 +1,6 @@
 /** Field cases of the KV service. Operations are checked alone and inside a transaction. */
 
-import type { Method } from '../../../../src/gateway/protobuf/schema.ts';
+import type { Method } from '../../../../src/etcd/protobuf/schema.ts';
 import {
   type Compare,
   type DeleteRangeRequest,
@@ -10,7 +10,7 @@ import {
   type PutResponse,
   type RangeRequest,
   type RangeResponse,
-} from '../../../../src/gateway/schema/kv.ts';
+} from '../../../../src/etcd/schema/kv.ts';
 import { type FieldCase, fieldCase, outcomeOf, type Scene, type Sparse } from './scene.ts';
 
 const { Range, RangeStream, Put, DeleteRange, Txn, Compact } = KVService;

@@ -2,11 +2,11 @@
 
 import { GrpcCode } from '../../../../include/gateway.ts';
 import { MemberGoal } from '../../../../include/node.ts';
-import { ClusterService as Cluster } from '../../../../src/gateway/schema/cluster.ts';
-import { HealthService as Health } from '../../../../src/gateway/schema/health.ts';
-import { MaintenanceService as Maintenance } from '../../../../src/gateway/schema/maintenance.ts';
-import * as v1 from '../../../../src/gateway/schema/reflection-v1.ts';
-import * as v1alpha from '../../../../src/gateway/schema/reflection-v1alpha.ts';
+import { ClusterService as Cluster } from '../../../../src/etcd/schema/cluster.ts';
+import { HealthService as Health } from '../../../../src/etcd/schema/health.ts';
+import { MaintenanceService as Maintenance } from '../../../../src/etcd/schema/maintenance.ts';
+import * as v1 from '../../../../src/etcd/schema/reflection-v1.ts';
+import * as v1alpha from '../../../../src/etcd/schema/reflection-v1alpha.ts';
 import { freePorts } from '../../../free-ports.ts';
 import { type FieldCase, fieldCase, outcomeOf, type Scene } from './scene.ts';
 

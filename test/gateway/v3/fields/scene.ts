@@ -2,12 +2,12 @@
 
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import type { Client } from '../../../../include/client.ts';
-import { decode } from '../../../../src/gateway/protobuf/decode.ts';
-import { encode } from '../../../../src/gateway/protobuf/encode.ts';
-import type { Message, MessageType, Method } from '../../../../src/gateway/protobuf/schema.ts';
-import { KVService } from '../../../../src/gateway/schema/kv.ts';
-import { LeaseService } from '../../../../src/gateway/schema/lease.ts';
-import type { KeyValue } from '../../../../src/gateway/schema/mvccpb.ts';
+import { decode } from '../../../../src/etcd/protobuf/decode.ts';
+import { encode } from '../../../../src/etcd/protobuf/encode.ts';
+import type { Message, MessageType, Method } from '../../../../src/etcd/protobuf/schema.ts';
+import { KVService } from '../../../../src/etcd/schema/kv.ts';
+import { LeaseService } from '../../../../src/etcd/schema/lease.ts';
+import type { KeyValue } from '../../../../src/etcd/schema/mvccpb.ts';
 import type { Member } from '../../../../src/node/member/member.ts';
 import { envelope } from '../../../conformance/grpc-client.ts';
 

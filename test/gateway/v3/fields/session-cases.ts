@@ -1,14 +1,14 @@
 /** Field cases of the Watch, Lease, Lock and Election services. */
 
-import { KVService } from '../../../../src/gateway/schema/kv.ts';
-import { LeaseService as Lease } from '../../../../src/gateway/schema/lease.ts';
-import { ElectionService as Election } from '../../../../src/gateway/schema/v3election.ts';
-import { LockService as Lock } from '../../../../src/gateway/schema/v3lock.ts';
+import { KVService } from '../../../../src/etcd/schema/kv.ts';
+import { LeaseService as Lease } from '../../../../src/etcd/schema/lease.ts';
+import { ElectionService as Election } from '../../../../src/etcd/schema/v3election.ts';
+import { LockService as Lock } from '../../../../src/etcd/schema/v3lock.ts';
 import {
   type WatchRequest,
   type WatchResponse,
   WatchService,
-} from '../../../../src/gateway/schema/watch.ts';
+} from '../../../../src/etcd/schema/watch.ts';
 import { type FieldCase, fieldCase, type Scene, type Stream } from './scene.ts';
 
 const { Watch } = WatchService;

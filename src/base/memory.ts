@@ -1,0 +1,43 @@
+/** Sizes response and buffer limits from the memory that is available (include/memory.ts). */
+
+import { totalmem } from 'node:os';
+import { UNFINISHED_BYTES_MAX, UNREAD_BYTES_MAX } from '../../include/gateway.ts';
+import { WATCHES_BYTES_MAX } from '../../include/kvstore.ts';
+import type { Limits } from '../../include/limits.ts';
+import {
+  MEMORY_BASE_BYTES,
+  MEMORY_PAIR_BYTES,
+  MEMORY_SHARE_BYTES_MIN,
+  MEMORY_SHARE_DIVISOR,
+  type MemoryBudget,
+  READS_GATHERED_BYTES_MAX,
+} from '../../include/memory.ts';
+import { LOG_CATCH_UP_BYTES_MAX, LOG_KEPT_BYTES_MAX, RANGE_BYTES_MAX } from '../../include/node.ts';
+import { CLIENTS_QUEUED_BYTES_MAX } from '../../include/rpc.ts';
+
+/** Returns the limits for `memoryBytes`, or for the detected memory if that is not set. */
+export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): MemoryBudget {
+  const memoryBytes = limits?.memoryBytes || detectMemoryBytes();
+  const share = Math.floor((memoryBytes - MEMORY_BASE_BYTES) / MEMORY_SHARE_DIVISOR);
+  const upTo = (bytesMax: number, shareCount: number = 1): number =>
+    Math.min(bytesMax, shareCount * Math.max(MEMORY_SHARE_BYTES_MIN, share));
+  return {
+    memoryBytes,
+    responseBytesMax: upTo(RANGE_BYTES_MAX),
+    responsePairsMax: Math.floor(upTo(Number.POSITIVE_INFINITY) / MEMORY_PAIR_BYTES),
+    gatheredBytesMax: upTo(READS_GATHERED_BYTES_MAX),
+    // Exceeding these two disconnects a client, so they allow for several large responses.
+    clientsQueuedBytesMax: upTo(CLIENTS_QUEUED_BYTES_MAX, 2),
+    unreadBytesMax: upTo(UNREAD_BYTES_MAX, 2),
+    unfinishedBytesMax: upTo(UNFINISHED_BYTES_MAX),
+    watchesBytesMax: upTo(WATCHES_BYTES_MAX),
+    logKeptBytesMax: upTo(LOG_KEPT_BYTES_MAX),
+    logCatchUpBytesMax: upTo(LOG_CATCH_UP_BYTES_MAX, 2),
+  };
+}
+
+/** Returns the cgroup's limit or the machine's memory, whichever is less. */
+function detectMemoryBytes(): number {
+  // Without a limit, Node.js returns 0, undefined or about 2^64, depending on its version.
+  return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
+}

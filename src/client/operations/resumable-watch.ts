@@ -1,0 +1,333 @@
+/**
+ * A watch that survives reconnects and node failover. It delivers every revision exactly once,
+ * atomically and in order.
+ *
+ *   creating --accepted--> live --connection lost, node unhealthy--> creating
+ *                           |--hold()--> held --resume()--> creating
+ *                           '--pause()--> pausing --node has stopped--> held
+ *
+ * Invariant: `#next` is the first revision that has not been received in full. The watch is always
+ * re-created from there, so nothing is missed. Fragments of an incomplete revision are dropped when
+ * the connection ends, so nothing is duplicated. Each create request uses a new watch ID, so late
+ * frames for an earlier one find no listener.
+ */
+
+import { WatchError, type WatchEvents } from '../../../include/client.ts';
+import type { WatchBatch, WatchEvent, WatchRequest } from '../../../include/kvstore.ts';
+import {
+  ErrorCode,
+  type ForwardedPrincipal,
+  FrameType,
+  KvorumError,
+  REQUEST_TIMEOUT_MS,
+  type ReplyHeader,
+  Retry,
+  type WatchCancellation,
+} from '../../../include/rpc.ts';
+import { CallState, requiresLogin } from '../routing/call.ts';
+import { internalRequest, withPrincipal } from '../routing/credentials.ts';
+import type { Endpoint } from '../routing/endpoint.ts';
+import type { Link, LinkCall } from '../routing/link.ts';
+import type { Router } from '../routing/router.ts';
+import type { WatchListener } from '../routing/watch-listeners.ts';
+
+/** No-op callback for a cancellation whose acknowledgement is not needed. */
+const NO_OP = (): void => {};
+
+/** Callbacks that receive a watch's events. They must not throw. */
+export type WatchSink = {
+  /**
+   * Called when a node accepts the watch, and again after each reconnect or resume.
+   *
+   * @param next the first revision that will be delivered
+   * @param header the node's response header, with its current revision and term
+   */
+  readonly onAccepted: (next: number, header: ReplyHeader) => void;
+  /** Returns true if the sink cannot take more events. The watch is then held (suspended). */
+  readonly isFull: () => boolean;
+  /**
+   * Receives the events of complete revisions, or no events for a progress notification.
+   *
+   * @param revision the node's revision when it sent them
+   */
+  readonly onBatch: (batch: WatchEvents, revision: number) => void;
+  /** Called when the watch ends with a WatchError or KvorumError, not when the user ends it. */
+  readonly onFailed: (error: KvorumError) => void;
+};
+
+/** A pending progress request. */
+type ProgressRequest = {
+  readonly resolve: (revision: number) => void;
+  readonly reject: (error: KvorumError) => void;
+  /** The request in flight to the node that serves the watch. */
+  call: LinkCall | undefined;
+};
+
+/** Options of a watch. */
+export type ResumableWatchOptions = {
+  readonly router: Router;
+  /** The watch request. Its start revision applies to the first create request. */
+  readonly request: WatchRequest;
+  /** The principal on whose behalf a gateway watches. Defaults to the client's own user, if any. */
+  readonly principal?: ForwardedPrincipal | undefined;
+  /** The only node to use; undefined for any node. */
+  readonly only: Endpoint | undefined;
+  /** Returns a watch ID that is unique within this client. */
+  readonly nextWatchId: () => number;
+  readonly sink: WatchSink;
+};
+
+/** A client's watch, which re-creates itself after a disconnect. */
+export class ResumableWatch implements WatchListener<Link> {
+  readonly #options: ResumableWatchOptions;
+
+  /** The first revision not received in full; 0 until a node reports its current revision. */
+  #next: number;
+  /** Events of an incomplete revision. */
+  #fragments: WatchEvent[] = [];
+
+  #watchId = 0;
+  /** The create request in flight. */
+  #call: LinkCall | undefined = undefined;
+  /** The link that serves the watch. */
+  #link: Link | undefined = undefined;
+  /** Number of consecutive cancellations by a node. */
+  #failedCount = 0;
+  /** A cancel request is in flight. Events that arrive before its response are still delivered. */
+  #isPausing = false;
+  /** The watch resumes as soon as the node acknowledges the pause. */
+  #isResumed = false;
+  /** An array because it is almost always empty, and an empty Set takes 120 bytes. */
+  #progressRequests: readonly ProgressRequest[] = [];
+  #hasEnded = false;
+
+  constructor(options: ResumableWatchOptions) {
+    this.#options = options;
+    this.#next = options.request.startRevision;
+  }
+
+  /** Starts the watch. Call it once; it may call the sink's `onFailed` synchronously. */
+  start(): void {
+    this.#create();
+  }
+
+  /** True while a node is streaming events to this watch. */
+  get isLive(): boolean {
+    return this.#link !== undefined && !this.#isPausing;
+  }
+
+  /** The first revision not fully delivered to the sink; 0 before a node accepts the watch. */
+  get next(): number {
+    return this.#next;
+  }
+
+  /** Suspends the watch for backpressure: cancels it at the node and drops events in flight. */
+  hold(): void {
+    if (this.#link !== undefined) this.#cancel();
+  }
+
+  /** Suspends the watch: cancels it at the node but still delivers events in flight. */
+  pause(): void {
+    const link = this.#link;
+    if (link === undefined || this.#isPausing) return;
+    this.#isPausing = true;
+    this.#sendCancel(link, this.#watchId, () => {
+      if (this.#link !== link || !this.#isPausing) return;
+      const isResumed = this.#isResumed;
+      this.#detach();
+      if (isResumed) this.resume();
+    });
+  }
+
+  /** Resumes after `hold` or `pause`. */
+  resume(): void {
+    this.#isResumed = this.#isPausing;
+    const isHeld = this.#link === undefined && this.#call === undefined && !this.#hasEnded;
+    if (isHeld) this.#create();
+  }
+
+  /**
+   * Calls `resolve` with a revision up to which the sink has received all events. While the watch
+   * is held, the request waits.
+   */
+  progress(resolve: (revision: number) => void, reject: (error: KvorumError) => void): void {
+    const pending: ProgressRequest = { resolve, reject, call: undefined };
+    this.#progressRequests = [...this.#progressRequests, pending];
+    this.#requestProgress(pending);
+  }
+
+  /**
+   * Ends the watch.
+   *
+   * @param error rejects pending progress requests
+   * @param told called with the node's revision once the node has cancelled the watch, or with 0 if
+   *   the node cannot be reached; may be called synchronously
+   */
+  end(error: KvorumError, onDone: (revision: number) => void = NO_OP): void {
+    if (this.#hasEnded) {
+      onDone(0);
+      return;
+    }
+    this.#hasEnded = true;
+    const progressRequests = this.#progressRequests;
+    // Keep a create request that was already sent: its response triggers the cancellation.
+    const call = this.#call;
+    if (call !== undefined && call.state !== CallState.Sent) this.#options.router.cancel(call);
+    this.#progressRequests = [];
+    for (const pending of progressRequests) pending.reject(error);
+    this.#cancel(onDone);
+  }
+
+  onEvents(batch: WatchBatch): void {
+    if (this.#options.sink.isFull()) {
+      this.hold();
+      return;
+    }
+    // Most batches are complete. Their event array is shared by watches with the same events.
+    const isWhole = this.#fragments.length === 0 && !batch.isFragment;
+    if (!isWhole) for (const event of batch.events) this.#fragments.push(event);
+    if (batch.isFragment) return;
+    const events = isWhole ? batch.events : this.#fragments;
+    if (!isWhole) this.#fragments = [];
+    this.#failedCount = 0;
+    const revision = events.at(-1)?.kv.modRevision ?? batch.revision;
+    this.#deliver({ revision, events }, batch.revision);
+  }
+
+  onProgressNotify(revision: number): void {
+    this.#failedCount = 0;
+    this.#deliver({ revision, events: [] }, revision);
+  }
+
+  onCancelled(link: Link, { code, compactRevision }: WatchCancellation): void {
+    const isHeld = this.#isPausing && !this.#isResumed;
+    this.#detach();
+    if (code === ErrorCode.Compacted) {
+      this.#fail(new WatchError(compactRevision));
+      return;
+    }
+    const error = new KvorumError(code);
+    const { router } = this.#options;
+    if (requiresLogin(code) && router.credentials?.isGateway === false) link.logIn();
+    else if (error.retry === Retry.Never) return this.#fail(error);
+    else router.failOverFrom(link, error.message);
+    this.#failedCount += 1;
+    if (!isHeld) this.#create();
+  }
+
+  onLost(): void {
+    const isHeld = this.#isPausing && !this.#isResumed;
+    this.#detach();
+    if (!isHeld) this.#create();
+  }
+
+  onStale(): void {
+    if (this.#options.only !== undefined) return;
+    this.#cancel();
+    this.#create();
+  }
+
+  /** Creates the watch at a node, starting at the first revision not yet received. */
+  #create(): void {
+    const { router, request, principal, only, nextWatchId } = this.#options;
+    this.#watchId = nextWatchId();
+    const body = { ...request, watchId: this.#watchId, startRevision: this.#next };
+    const create = { type: FrameType.WatchCreate, body } as const;
+    this.#call = router.start(
+      withPrincipal(principal, create),
+      only,
+      Number.POSITIVE_INFINITY,
+      (reply, link) => {
+        if (reply.type === FrameType.WatchCreate) this.#onAccepted(link, reply.body);
+      },
+      (error) => this.#fail(error),
+      this.#failedCount,
+    );
+  }
+
+  #onAccepted(link: Link, header: ReplyHeader): void {
+    this.#call = undefined;
+    this.#link = link;
+    if (this.#hasEnded) {
+      this.#cancel();
+      return;
+    }
+    if (this.#next === 0) this.#next = header.revision + 1;
+    link.listen(this.#watchId, this);
+    for (const pending of this.#progressRequests) this.#requestProgress(pending);
+    this.#options.sink.onAccepted(this.#next, header);
+  }
+
+  #requestProgress(pending: ProgressRequest): void {
+    if (this.#link === undefined || this.#hasEnded) return; // sent after the watch resumes
+    pending.call = this.#options.router.start(
+      internalRequest(this.#options.router.credentials, { type: FrameType.WatchProgress }),
+      this.#link.endpoint,
+      Number.POSITIVE_INFINITY,
+      (reply) => this.#onProgress(pending, reply.body.revision),
+      (error) => {
+        this.#forget(pending);
+        pending.reject(error);
+      },
+    );
+  }
+
+  #forget(pending: ProgressRequest): void {
+    this.#progressRequests = this.#progressRequests.filter((other) => other !== pending);
+  }
+
+  #onProgress(pending: ProgressRequest, revision: number): void {
+    this.#forget(pending);
+    this.#next = Math.max(this.#next, revision + 1);
+    pending.resolve(revision);
+  }
+
+  #deliver(batch: WatchEvents, revision: number): void {
+    this.#next = Math.max(this.#next, batch.revision + 1);
+    this.#options.sink.onBatch(batch, revision);
+  }
+
+  #fail(error: KvorumError): void {
+    if (this.#hasEnded) return;
+    this.end(error);
+    this.#options.sink.onFailed(error);
+  }
+
+  /** Stops listening and cancels the watch at the node. See `#sendCancel` for `told`. */
+  #cancel(onDone: (revision: number) => void = NO_OP): void {
+    const link = this.#link;
+    const watchId = this.#watchId;
+    this.#detach();
+    if (link === undefined) onDone(0);
+    else this.#sendCancel(link, watchId, onDone);
+  }
+
+  /** Cancels the watch at the node. `told` receives the node's revision, or 0 on failure. */
+  #sendCancel(link: Link, watchId: number, onDone: (revision: number) => void): void {
+    if (!link.isConnected) {
+      onDone(0);
+      return;
+    }
+    const cancel = { type: FrameType.WatchCancel, body: { watchId } } as const;
+    this.#options.router.start(
+      internalRequest(this.#options.router.credentials, cancel),
+      link.endpoint,
+      REQUEST_TIMEOUT_MS,
+      ({ body }) => onDone(body.revision),
+      () => onDone(0),
+    );
+  }
+
+  /** Detaches from the link. An incomplete revision is dropped and requested again later. */
+  #detach(): void {
+    this.#link?.unlisten(this.#watchId);
+    this.#link = undefined;
+    this.#isPausing = false;
+    this.#isResumed = false;
+    this.#fragments = [];
+    for (const pending of this.#progressRequests) {
+      if (pending.call !== undefined) this.#options.router.cancel(pending.call);
+      pending.call = undefined;
+    }
+  }
+}

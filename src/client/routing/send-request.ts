@@ -1,0 +1,170 @@
+/**
+ * Wraps a request in a promise. Each `pick` function extracts the body of one reply type. A link
+ * decodes a reply as the type of its request, so any other type is a bug.
+ */
+
+import type { CallOptions } from '../../../include/client.ts';
+import type { KeyValue } from '../../../include/kvstore.ts';
+import {
+  type AlarmsReply,
+  type CompactReply,
+  type DeleteRangeReply,
+  type DowngradeReply,
+  FrameType,
+  type HashKvReply,
+  type LeaseGrantReply,
+  type LeaseKeepAliveReply,
+  type LeaseListReply,
+  type LeaseRevokeReply,
+  type LeaseTimeToLiveReply,
+  type LogLevelReply,
+  type LogTailReply,
+  type MetricsReply,
+  type MoveLeaderReply,
+  type PutReply,
+  type RangeReply,
+  type Reply,
+  type Request,
+  type SessionEndReply,
+  type SessionListReply,
+  type StatusReply,
+  type TxnReply,
+} from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
+import { parseEndpoint } from './endpoint.ts';
+import type { Router } from './router.ts';
+
+/**
+ * Sends the request that `shape` builds. The promise rejects if `shape` throws.
+ *
+ * @param endpoint the only node to use; any node if omitted
+ */
+export type SendRequest = <T>(
+  options: CallOptions,
+  build: () => Request,
+  pick: (reply: Reply) => T,
+  endpoint?: string,
+) => Promise<T>;
+
+/** Creates the function that sends requests through a router. */
+export function createSendRequest(router: Router, requestTimeoutMs: number): SendRequest {
+  return (options, build, pick, endpoint) =>
+    new Promise((resolve, reject) => {
+      const only = endpoint === undefined ? undefined : parseEndpoint(endpoint);
+      const timeoutMs = options.timeoutMs ?? requestTimeoutMs;
+      router.start(build(), only, timeoutMs, (reply) => resolve(pick(reply)), reject);
+    });
+}
+
+export function pickPut(reply: Reply): PutReply {
+  assert(reply.type === FrameType.Put, 'a put is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickRange(reply: Reply): RangeReply {
+  assert(reply.type === FrameType.Range, 'a range is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickPair(reply: Reply): KeyValue | undefined {
+  return pickRange(reply).kvs[0];
+}
+
+export function pickDelete(reply: Reply): DeleteRangeReply {
+  const isOwn = reply.type === FrameType.DeleteRange;
+  assert(isOwn, 'a deletion is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickTxn(reply: Reply): TxnReply {
+  assert(reply.type === FrameType.Txn, 'a transaction is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickCompact(reply: Reply): CompactReply {
+  const isOwn = reply.type === FrameType.Compact;
+  assert(isOwn, 'a compaction is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickStatus(reply: Reply): StatusReply {
+  assert(reply.type === FrameType.Status, 'a status is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickMetrics(reply: Reply): MetricsReply {
+  assert(reply.type === FrameType.Metrics, 'metrics are answered by their own reply', reply.type);
+  return reply.body;
+}
+
+export function pickLogLevel(reply: Reply): LogLevelReply {
+  assert(reply.type === FrameType.LogLevel, 'a level is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickLogTail(reply: Reply): LogTailReply {
+  assert(reply.type === FrameType.LogTail, 'a log is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickMoveLeader(reply: Reply): MoveLeaderReply {
+  const isOwn = reply.type === FrameType.MoveLeader;
+  assert(isOwn, 'a transfer is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickAlarms(reply: Reply): AlarmsReply {
+  const isOwn = reply.type === FrameType.AlarmList || reply.type === FrameType.AlarmSet;
+  assert(isOwn, 'alarms are answered by their own reply', reply.type);
+  return reply.body;
+}
+
+export function pickDowngrade(reply: Reply): DowngradeReply {
+  const isOwn = reply.type === FrameType.Downgrade;
+  assert(isOwn, 'a downgrade is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickSessions(reply: Reply): SessionListReply {
+  assert(reply.type === FrameType.SessionList, 'a list is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickSessionEnd(reply: Reply): SessionEndReply {
+  assert(reply.type === FrameType.SessionEnd, 'an end is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickHash(reply: Reply): HashKvReply {
+  assert(reply.type === FrameType.HashKv, 'a hash is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickGrant(reply: Reply): LeaseGrantReply {
+  const isOwn = reply.type === FrameType.LeaseGrant;
+  assert(isOwn, 'a grant is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickRevoke(reply: Reply): LeaseRevokeReply {
+  const isOwn = reply.type === FrameType.LeaseRevoke;
+  assert(isOwn, 'a revocation is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickKeepAlive(reply: Reply): LeaseKeepAliveReply {
+  const isOwn = reply.type === FrameType.LeaseKeepAlive;
+  assert(isOwn, 'a renewal is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickTimeToLive(reply: Reply): LeaseTimeToLiveReply {
+  const isOwn = reply.type === FrameType.LeaseTimeToLive;
+  assert(isOwn, 'a time to live is answered by its own reply', reply.type);
+  return reply.body;
+}
+
+export function pickLeases(reply: Reply): LeaseListReply {
+  assert(reply.type === FrameType.LeaseList, 'a list is answered by its own reply', reply.type);
+  return reply.body;
+}

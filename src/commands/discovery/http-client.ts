@@ -1,0 +1,109 @@
+/** A minimal HTTP client for discovery registries and other HTTP servers. */
+
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import type { Agent, IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { assert } from '../../base/assert.ts';
+import { REGISTRY_TIMEOUT_MS, UnavailableError } from './registry.ts';
+
+/** Maximum response size, far above the member list of the largest cluster. */
+const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
+
+/** TLS files for a registry: the CA to trust and the client certificate. */
+export type TlsFiles = {
+  readonly caFile?: string | undefined;
+  readonly certFile?: string | undefined;
+  readonly keyFile?: string | undefined;
+  /** Skips verification of the registry's certificate. */
+  readonly skipVerify?: boolean;
+};
+
+/** An HTTP request. */
+export type HttpRequest = {
+  readonly method: 'GET' | 'PUT' | 'POST';
+  readonly url: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
+  readonly files?: TlsFiles;
+  readonly timeoutMs?: number;
+  /** Agent for connection reuse. Without one, each request opens its own connection. */
+  readonly agent?: Agent | undefined;
+  /** Name of the server in error messages. Defaults to `the registry`. */
+  readonly serverName?: string;
+};
+
+/** An HTTP response. `sendHttpRequest` returns only those with a status below 500. */
+export type HttpResponse = {
+  readonly status: number;
+  readonly headers: IncomingMessage['headers'];
+  readonly text: string;
+};
+
+/** A response exceeded RESPONSE_BYTES_MAX. A retry will not help, but a smaller request may. */
+export class ResponseTooLongError extends Error {
+  override readonly name = 'AnswerTooLong';
+}
+
+/**
+ * Sends a request and reads the response.
+ *
+ * @throws UnavailableError if the server is unreachable or returns a 5xx status
+ */
+export async function sendHttpRequest(request: HttpRequest): Promise<HttpResponse> {
+  try {
+    const signal = AbortSignal.timeout(request.timeoutMs ?? REGISTRY_TIMEOUT_MS);
+    const reply = await readResponse(await openResponse(request, signal));
+    if (reply.status < 500) return reply;
+    throw new Error(`${reply.status} ${reply.text.trim()}`);
+  } catch (cause) {
+    if (cause instanceof ResponseTooLongError) throw cause;
+    throw unavailableError(request, cause);
+  }
+}
+
+/** Builds the retryable error for a server that is unavailable. */
+export function unavailableError(
+  { url, serverName = 'the registry' }: Pick<HttpRequest, 'url' | 'serverName'>,
+  cause: unknown,
+): UnavailableError {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  return new UnavailableError(`${serverName} at ${new URL(url).origin}: ${reason}`, { cause });
+}
+
+/** Sends a request and returns the response with its body unread. */
+export async function openResponse(
+  request: HttpRequest,
+  signal: AbortSignal,
+): Promise<IncomingMessage> {
+  const { method, url, headers = {}, body, files = {}, agent = false } = request;
+  const read = (path: string | undefined) => (path ? readFileSync(path) : undefined);
+  const options = { method, headers, signal, agent };
+  const sent = url.startsWith('https:')
+    ? (await import('node:https')).request(url, {
+        ...options,
+        ca: read(files.caFile),
+        cert: read(files.certFile),
+        key: read(files.keyFile),
+        rejectUnauthorized: files.skipVerify !== true,
+      })
+    : (await import('node:http')).request(url, options);
+  sent.end(body);
+  const [response]: IncomingMessage[] = await once(sent, 'response');
+  assert(response !== undefined, 'a response comes with its event');
+  return response;
+}
+
+/** Reads a response body to its end. */
+export async function readResponse(response: IncomingMessage): Promise<HttpResponse> {
+  let bytes = 0;
+  response.on('data', (chunk: Buffer) => {
+    bytes += chunk.length;
+    if (bytes <= RESPONSE_BYTES_MAX) return;
+    response.destroy(
+      new ResponseTooLongError(`an answer of more than ${RESPONSE_BYTES_MAX} bytes`),
+    );
+  });
+  const { statusCode: status = 0, headers: responseHeaders } = response;
+  return { status, headers: responseHeaders, text: await text(response) };
+}

@@ -1,0 +1,72 @@
+/** Prints the cluster's status, one row per node, including nodes that did not respond. */
+
+import { printJson } from '../../base/go-json.ts';
+import type { DiscoveredNode } from '../../client/operations/discovery.ts';
+import { type StatusRow, statusRows } from '../../client/operations/status-rows.ts';
+import { goQuote } from './go-quote.ts';
+import { hexId, type Output } from './printer.ts';
+import { drawTable } from './table.ts';
+
+const HEADERS = ['id', 'address', 'role', 'term', 'applied', 'lag', 'peers', 'version'];
+
+/** Prints the status: a table for `simple` and `table`, otherwise one object or block per node. */
+export function printClusterStatus(
+  output: Output,
+  format: 'simple' | 'table' | 'json' | 'fields',
+  nodes: readonly DiscoveredNode[],
+): void {
+  const rows = statusRows(nodes);
+  if (format === 'json') {
+    output(`${printJson(rows.map((row) => ({ ...row, error: row.error || undefined })))}\n`);
+    return;
+  }
+  if (format === 'fields') {
+    for (const row of rows) printFields(output, row);
+    return;
+  }
+  output(drawTable(HEADERS, rows.map(cells)));
+}
+
+function cells(row: StatusRow): string[] {
+  return [
+    row.id === undefined ? '?' : hexId(row.id),
+    row.address,
+    row.role,
+    number(row.term),
+    number(row.applied),
+    number(row.lag),
+    row.peers === undefined ? '' : `${row.peersOnline}/${row.peers}`,
+    versionCell(row),
+  ];
+}
+
+/** Formats the node's version, adding the cluster's protocol version if that is older. */
+function versionCell({ version, protocolVersion = 0, clusterVersion = 0 }: StatusRow): string {
+  return clusterVersion < protocolVersion ? `${version} (protocol ${clusterVersion})` : version;
+}
+
+function number(value: number | undefined): string {
+  return value === undefined ? '' : String(value);
+}
+
+function printFields(output: Output, row: StatusRow): void {
+  const field = (name: string, value: string | number | undefined): void => {
+    if (value === undefined) return;
+    const text = typeof value === 'string' ? goQuote(Buffer.from(value)) : value;
+    output(`"${name}" : ${text}\n`);
+  };
+  field('ID', row.id);
+  field('Address', row.address);
+  field('Role', row.role);
+  field('Leader', row.leader);
+  field('RaftTerm', row.term);
+  field('RaftAppliedIndex', row.applied);
+  field('Lag', row.lag);
+  field('PeersOnline', row.peersOnline);
+  field('Peers', row.peers);
+  field('Version', row.version === '' ? undefined : row.version);
+  field('ProtocolVersion', row.protocolVersion);
+  field('ClusterVersion', row.clusterVersion);
+  field('Error', row.error === '' ? undefined : row.error);
+  output('\n');
+}

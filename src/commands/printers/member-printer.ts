@@ -1,0 +1,132 @@
+/**
+ * Prints member responses in every format that supports them.
+ *
+ * Source: etcdctl 3.4 member. The environment variables that `member add` prints for the new node
+ * are specific to kvorum.
+ */
+
+import type { ChangedMembersReply, Member, MembersReply } from '../../../include/client.ts';
+import { assert } from '../../base/assert.ts';
+import { type Json, omitEmpty } from '../../base/go-json.ts';
+import { formatEndpoint } from '../../client/routing/endpoint.ts';
+import { printField, printHeaderFields } from './field-lines.ts';
+import { goQuote } from './go-quote.ts';
+import { headerJson } from './json-parts.ts';
+import { hexId, type MemberPrinter, type MemberScheme, type Output } from './printer.ts';
+import { drawTable } from './table.ts';
+
+const HEADERS = ['ID', 'status', 'name', 'peer addrs', 'client addrs', 'is learner'];
+
+/** Width to which etcdctl pads a cluster ID. */
+const ID_COLUMNS = 16;
+
+/** Creates the member printer for the simple format. */
+export function createSimpleMemberPrinter(output: Output): MemberPrinter {
+  return {
+    memberList: ({ members }, scheme) => {
+      for (const member of members) output(`${memberCells(member, scheme).join(', ')}\n`);
+    },
+    memberChange: (reply, changes) => {
+      for (const { id, became } of changes) {
+        output(`Member ${hexId(id)} ${became} cluster ${clusterName(reply.clusterId)}\n`);
+      }
+      for (const member of addedOf(reply)) {
+        const name = changes.find(({ id }) => id === member.id)?.name ?? '';
+        output(`\n${startLines(member, name, reply.members).join('\n')}\n`);
+      }
+    },
+  };
+}
+
+/** Creates the member printer for the JSON format. */
+export function createJsonMemberPrinter(print: (value: Json) => void): MemberPrinter {
+  return {
+    memberList: (reply, scheme) => {
+      const members = reply.members.map((member) => memberJson(member, scheme));
+      print({ header: headerJson(reply), members });
+    },
+    memberChange: (reply, _changes, scheme) => {
+      const [added] = addedOf(reply);
+      print({
+        header: headerJson(reply),
+        member: added === undefined ? undefined : memberJson(added, scheme),
+        members: reply.members.map((member) => memberJson(member, scheme)),
+      });
+    },
+  };
+}
+
+/** Creates the member printer for the fields format. */
+export function createFieldsMemberPrinter(output: Output): MemberPrinter {
+  return {
+    memberList: (reply, scheme) => {
+      printHeaderFields(output, reply);
+      for (const member of reply.members) {
+        printField(output, 'ID', member.id);
+        printField(output, 'Name', goQuote(Buffer.from(member.name)));
+        printField(output, 'PeerURL', goQuote(Buffer.from(peerUrl(member, scheme))));
+        const client = clientUrl(member, scheme);
+        if (client !== '') printField(output, 'ClientURL', goQuote(Buffer.from(client)));
+        printField(output, 'IsLearner', member.isLearner);
+        output('\n');
+      }
+    },
+    memberChange: () => assert(false, 'a change of members has no form as fields'),
+  };
+}
+
+/** Draws the members as a table. */
+export function drawMembers({ members }: MembersReply, scheme: MemberScheme): string {
+  return drawTable(
+    HEADERS,
+    members.map((member) => memberCells(member, scheme)),
+  );
+}
+
+function memberCells(member: Member, scheme: MemberScheme): string[] {
+  return [
+    hexId(member.id),
+    member.name === '' ? 'unstarted' : 'started',
+    member.name,
+    peerUrl(member, scheme),
+    clientUrl(member, scheme),
+    String(member.isLearner),
+  ];
+}
+
+function memberJson(member: Member, scheme: MemberScheme): Json {
+  return {
+    ID: member.id,
+    name: omitEmpty(member.name),
+    peerURLs: [peerUrl(member, scheme)],
+    clientURLs: omitEmpty([clientUrl(member, scheme)].filter((url) => url !== '')),
+    isLearner: omitEmpty(member.isLearner),
+  };
+}
+
+function peerUrl({ address, port }: Member, scheme: MemberScheme): string {
+  return `${scheme}://${formatEndpoint(address, port)}`;
+}
+
+function clientUrl({ address, clientPort }: Member, scheme: MemberScheme): string {
+  return clientPort === undefined ? '' : `${scheme}://${formatEndpoint(address, clientPort)}`;
+}
+
+function addedOf({ added, members }: ChangedMembersReply): readonly Member[] {
+  return members.filter(({ id }) => added.includes(id));
+}
+
+/** Returns the environment variables for running `kvorum serve` as the new member. */
+function startLines(member: Member, name: string, members: readonly Member[]): string[] {
+  const started = members.filter((other) => other.name !== '');
+  const join = started.map(({ address, port }) => formatEndpoint(address, port)).join();
+  const lines = [
+    `KVORUM_JOIN="${join}"`,
+    `KVORUM_LISTEN="${formatEndpoint(member.address, member.port)}"`,
+  ];
+  return name === '' ? lines : [`KVORUM_NAME="${name}"`, ...lines];
+}
+
+function clusterName(id: bigint): string {
+  return id.toString(16).padStart(ID_COLUMNS);
+}

@@ -1,0 +1,107 @@
+/** `-w table`: endpoints, members, sessions and snapshots. Like etcdctl, it rejects the rest. */
+
+import { assert } from '../../base/assert.ts';
+import { formatByteSize } from '../../base/byte-size.ts';
+import { formatGoDuration } from '../../base/go-duration.ts';
+import { drawMembers } from './member-printer.ts';
+import type { EndpointStatus, Output, Printer, ResponseKind, ResponsePrinters } from './printer.ts';
+import { drawSessions } from './session-printer.ts';
+import { hashCells, statusCells } from './simple-printer.ts';
+import { createTableSnapshotPrinter } from './snapshot-printer.ts';
+import { drawTable } from './table.ts';
+
+const STATUS_HEADERS = [
+  'endpoint',
+  'ID',
+  'version',
+  'db size',
+  'in use',
+  'quota',
+  'is leader',
+  'is learner',
+  'raft term',
+  'raft index',
+  'raft applied index',
+  'errors',
+];
+
+const HASH_HEADERS = ['endpoint', 'hash'];
+
+const HEALTH_HEADERS = ['endpoint', 'health', 'took', 'error'];
+
+/** Placeholder for responses that have no table format. */
+const unsupportedResponse = (): void => assert(false, 'the answer has no form as a table');
+
+/** The responses that the table format does not support. */
+const UNSUPPORTED: Omit<
+  ResponsePrinters,
+  | 'endpointStatus'
+  | 'endpointHash'
+  | 'endpointHealth'
+  | 'memberList'
+  | 'sessionList'
+  | 'snapshotStatus'
+  | 'snapshotHash'
+> = {
+  put: unsupportedResponse,
+  range: unsupportedResponse,
+  delete: unsupportedResponse,
+  txn: unsupportedResponse,
+  watch: unsupportedResponse,
+  watchCancelled: unsupportedResponse,
+  observed: unsupportedResponse,
+  history: unsupportedResponse,
+  leaseGrant: unsupportedResponse,
+  leaseRevoke: unsupportedResponse,
+  leaseKeepAlive: unsupportedResponse,
+  leaseGone: unsupportedResponse,
+  leaseTimeToLive: unsupportedResponse,
+  leaseList: unsupportedResponse,
+  alarms: unsupportedResponse,
+  sessionEnd: unsupportedResponse,
+  moveLeader: unsupportedResponse,
+  memberChange: unsupportedResponse,
+  authChange: unsupportedResponse,
+  authStatus: unsupportedResponse,
+  userList: unsupportedResponse,
+  roleList: unsupportedResponse,
+  rolesOf: unsupportedResponse,
+  role: unsupportedResponse,
+};
+
+/** Creates the printer for the table format. */
+export function createTablePrinter(output: Output): Printer {
+  return {
+    ...UNSUPPORTED,
+    unsupported: responseKinds(UNSUPPORTED),
+    memberList: (reply, scheme) => output(drawMembers(reply, scheme)),
+    sessionList: (reply) => output(drawSessions(reply)),
+    ...createTableSnapshotPrinter(output),
+    endpointStatus: (statuses) => output(drawTable(STATUS_HEADERS, statuses.map(statusRow))),
+    endpointHash: (hashes) => output(drawTable(HASH_HEADERS, hashes.map(hashCells))),
+    endpointHealth: (healths) =>
+      output(
+        drawTable(
+          HEALTH_HEADERS,
+          healths.map(({ endpoint, isHealthy, tookMs, error }) => [
+            endpoint,
+            String(isHealthy),
+            formatGoDuration(tookMs),
+            error,
+          ]),
+        ),
+      ),
+  };
+}
+
+/** Returns the columns of etcdctl 3.4, plus the quota columns of 3.6. */
+function statusRow(each: EndpointStatus): string[] {
+  const [endpoint = '', id = '', version = '', dbSize = '', ...rest] = statusCells(each);
+  const { dbSizeInUseBytes, quotaBytes } = each.status;
+  const sizes = [dbSize, formatByteSize(dbSizeInUseBytes), formatByteSize(quotaBytes)];
+  return [endpoint, id, version, ...sizes, ...rest];
+}
+
+function responseKinds(printers: Partial<ResponsePrinters>): ResponseKind[] {
+  return Object.keys(printers).filter((name): name is ResponseKind => name in printers);
+}

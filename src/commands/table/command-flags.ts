@@ -1,0 +1,153 @@
+/** The names and flags of all commands, for Tab completion and "did you mean" suggestions. */
+
+import { CERT_INIT_FLAGS, CERT_ISSUE_FLAGS, CERT_RENEW_FLAGS, CERT_SHOW_FLAGS } from '../cert.ts';
+import { CHECK_FLAGS, CHECK_PERF_FLAGS } from '../check.ts';
+import { CLUSTER_HEALTH_FLAGS } from '../cluster-health.ts';
+import { COMPACTION_FLAGS } from '../compaction.ts';
+import { COMPLETION_SCRIPTS } from '../completion.ts';
+import { DEFRAG_FLAGS } from '../defrag.ts';
+import { DEV_FLAGS } from '../dev.ts';
+import { DOWNGRADE_FLAGS } from '../downgrade.ts';
+import { ELECT_FLAGS } from '../elect.ts';
+import { ENDPOINT_FLAGS, ENDPOINT_HASHKV_FLAGS } from '../endpoint.ts';
+import { ETCD_COMMAND_FLAGS } from '../etcd.ts';
+import { EXPORT_FLAGS } from '../export.ts';
+import { GET_COMMAND_FLAGS } from '../get.ts';
+import { INIT_FLAGS } from '../init.ts';
+import { LEASE_KEEP_ALIVE_FLAGS, LEASE_TIMETOLIVE_FLAGS } from '../lease.ts';
+import type { Flags } from '../line/settings.ts';
+import { ETCD_COMMAND } from '../line/special-commands.ts';
+import type { CommandTable, CommandTables } from '../line/tab-completion.ts';
+import { LOCK_FLAGS } from '../lock.ts';
+import { MAKE_MIRROR_FLAGS } from '../make-mirror.ts';
+import {
+  MEMBER_ADD_FLAGS,
+  MEMBER_CHANGE_FLAGS,
+  MEMBER_FORCE_FLAGS,
+  MEMBER_LIST_FLAGS,
+  MEMBER_UPDATE_FLAGS,
+} from '../member.ts';
+import { MIGRATE_FLAGS } from '../migrate.ts';
+import { DEL_FLAGS } from '../operations/deletion.ts';
+import { PUT_FLAGS } from '../operations/put.ts';
+import { ROLE_FILTER_FLAGS, ROLE_GRANT_FLAGS, ROLE_REVOKE_FLAGS } from '../role.ts';
+import { SERVE_FLAGS } from '../serve.ts';
+import { SERVICE_FIND_FLAGS, SERVICE_REGISTER_FLAGS } from '../service.ts';
+import { SNAPSHOT_HASHKV_FLAGS, SNAPSHOT_RESTORE_FLAGS, SNAPSHOT_SAVE_FLAGS } from '../snapshot.ts';
+import { TOP_FLAGS } from '../top.ts';
+import { TXN_FLAGS } from '../txn.ts';
+import { USER_ADD_FLAGS, USER_GET_FLAGS, USER_PASSWD_FLAGS } from '../user.ts';
+import { V2_FLAGS, V2_SUBCOMMANDS } from '../v2/subcommands.ts';
+import { WATCH_FLAGS } from '../watch.ts';
+
+const NO_FLAGS: Flags = {};
+
+/** The commands available in `kvorum shell`, including its built-ins. */
+export const SHELL_COMMANDS: CommandTable = new Map<string, Flags>([
+  ['help', NO_FLAGS],
+  ['exit', NO_FLAGS],
+  ['put', PUT_FLAGS],
+  ['get', GET_COMMAND_FLAGS],
+  ['del', DEL_FLAGS],
+  ['txn', TXN_FLAGS],
+  ['watch', WATCH_FLAGS],
+  ['lease', NO_FLAGS],
+  ['lease grant', NO_FLAGS],
+  ['lease revoke', NO_FLAGS],
+  ['lease timetolive', LEASE_TIMETOLIVE_FLAGS],
+  ['lease list', NO_FLAGS],
+  ['lease keep-alive', LEASE_KEEP_ALIVE_FLAGS],
+  ['elect', ELECT_FLAGS],
+  ['export', EXPORT_FLAGS],
+  ['history', NO_FLAGS],
+  ['import', NO_FLAGS],
+  ['lock', LOCK_FLAGS],
+  ['service', NO_FLAGS],
+  ['service register', SERVICE_REGISTER_FLAGS],
+  ['service list', NO_FLAGS],
+  ['service resolve', SERVICE_FIND_FLAGS],
+  ['service watch', SERVICE_FIND_FLAGS],
+  ['make-mirror', MAKE_MIRROR_FLAGS],
+  ['migrate', MIGRATE_FLAGS],
+  ['compaction', COMPACTION_FLAGS],
+  ['status', NO_FLAGS],
+  ['top', TOP_FLAGS],
+  ['log-level', ENDPOINT_FLAGS],
+  ['endpoint', NO_FLAGS],
+  ['endpoint status', ENDPOINT_FLAGS],
+  ['endpoint health', ENDPOINT_FLAGS],
+  ['endpoint hashkv', ENDPOINT_HASHKV_FLAGS],
+  ['cluster-health', CLUSTER_HEALTH_FLAGS],
+  ['check', NO_FLAGS],
+  ['check perf', CHECK_PERF_FLAGS],
+  ['check datascale', CHECK_FLAGS],
+  ['defrag', DEFRAG_FLAGS],
+  ['alarm', NO_FLAGS],
+  ['alarm list', NO_FLAGS],
+  ['alarm disarm', NO_FLAGS],
+  ['session', NO_FLAGS],
+  ['session list', NO_FLAGS],
+  ['session end', NO_FLAGS],
+  ['auth', NO_FLAGS],
+  ['auth enable', NO_FLAGS],
+  ['auth disable', NO_FLAGS],
+  ['auth status', NO_FLAGS],
+  ['user', NO_FLAGS],
+  ['user add', USER_ADD_FLAGS],
+  ['user delete', NO_FLAGS],
+  ['user get', USER_GET_FLAGS],
+  ['user list', NO_FLAGS],
+  ['user passwd', USER_PASSWD_FLAGS],
+  ['user grant-role', NO_FLAGS],
+  ['user revoke-role', NO_FLAGS],
+  ['role', NO_FLAGS],
+  ['role add', NO_FLAGS],
+  ['role delete', NO_FLAGS],
+  ['role get', NO_FLAGS],
+  ['role list', NO_FLAGS],
+  ['role grant-permission', ROLE_GRANT_FLAGS],
+  ['role revoke-permission', ROLE_REVOKE_FLAGS],
+  ['role filter-ranges', ROLE_FILTER_FLAGS],
+  ['member', NO_FLAGS],
+  ['member list', MEMBER_LIST_FLAGS],
+  ['member add', MEMBER_ADD_FLAGS],
+  ['member promote', MEMBER_FORCE_FLAGS],
+  ['member remove', MEMBER_FORCE_FLAGS],
+  ['member update', MEMBER_UPDATE_FLAGS],
+  ['member change', MEMBER_CHANGE_FLAGS],
+  ['snapshot', NO_FLAGS],
+  ['snapshot save', SNAPSHOT_SAVE_FLAGS],
+  ['snapshot status', NO_FLAGS],
+  ['snapshot restore', SNAPSHOT_RESTORE_FLAGS],
+  ['snapshot hashkv', SNAPSHOT_HASHKV_FLAGS],
+  ['downgrade', NO_FLAGS],
+  ['downgrade validate', DOWNGRADE_FLAGS],
+  ['downgrade enable', DOWNGRADE_FLAGS],
+  ['downgrade cancel', DOWNGRADE_FLAGS],
+  ['move-leader', NO_FLAGS],
+  ['cert', NO_FLAGS],
+  ['cert init', CERT_INIT_FLAGS],
+  ['cert issue', CERT_ISSUE_FLAGS],
+  ['cert renew', CERT_RENEW_FLAGS],
+  ['cert show', CERT_SHOW_FLAGS],
+  ['v2', V2_FLAGS],
+  ...Object.entries(V2_SUBCOMMANDS).map(([word, { flags }]) => {
+    return [`v2 ${word}`, { ...flags, ...V2_FLAGS }] as const;
+  }),
+  ['version', NO_FLAGS],
+]);
+
+/** The commands of the `kvorum` program. */
+export const PROGRAM_COMMANDS: CommandTable = new Map([
+  ...[...SHELL_COMMANDS].filter(([word]) => word !== 'exit'),
+  ['shell', NO_FLAGS],
+  ['init', INIT_FLAGS],
+  ['serve', SERVE_FLAGS],
+  ['dev', DEV_FLAGS],
+  [ETCD_COMMAND, ETCD_COMMAND_FLAGS],
+  ['completion', NO_FLAGS],
+  ...[...COMPLETION_SCRIPTS.keys()].map((shell) => [`completion ${shell}`, NO_FLAGS] as const),
+]);
+
+/** Both tables, for modules that this file imports and that therefore cannot import it. */
+export const COMMAND_TABLES: CommandTables = { shell: SHELL_COMMANDS, program: PROGRAM_COMMANDS };

@@ -1,0 +1,207 @@
+/**
+ * The DNS listener: UDP and TCP on one port number. A flood affects only this thread: datagrams
+ * that cannot be answered immediately are dropped, and TCP connections are limited in number and
+ * idle time.
+ */
+
+import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { createServer, isIPv6, type Server, type Socket } from 'node:net';
+import {
+  DNS_CONNECTIONS_MAX,
+  DNS_CONNECTIONS_PER_ADDRESS_MAX,
+  DNS_IDLE_MS,
+  DNS_UNREAD_BYTES_MAX,
+} from '../../include/dns.ts';
+import type { Log } from '../../include/log.ts';
+import { assert } from '../base/assert.ts';
+import type { Clock } from '../base/clock.ts';
+import { formatEndpoint } from '../client/routing/endpoint.ts';
+import { ConnectionQuota } from '../rpc/connections/quota.ts';
+import type { Responder } from './responder.ts';
+
+/** Size of the length prefix of a message over TCP. */
+const LENGTH_BYTES = 2;
+
+/** The kernel's UDP receive buffer, sized for a burst of a few thousand queries. */
+const RECEIVE_BUFFER_BYTES = 1024 * 1024;
+
+/** Maximum number of queued UDP responses. Further queries are dropped. */
+const UNSENT_MAX = 1_000;
+
+/** Attempts to find an ephemeral port that is free for both TCP and UDP. */
+const BIND_ATTEMPTS_MAX = 20;
+
+/** The address on which the DNS server listens. */
+export type DnsAddress = {
+  /** A host name or an IP address. */
+  readonly host: string;
+  /** 0 for any free port. */
+  readonly port: number;
+};
+
+/** An open port. */
+export type DnsPort = { readonly port: number; readonly close: () => Promise<void> };
+
+/** Dependencies of the DNS listener. */
+export type PortOptions = {
+  readonly responder: Pick<Responder, 'respondUdp' | 'respondTcp'>;
+  readonly clock: Clock;
+  readonly log: Log;
+};
+
+/** Opens the port for TCP and UDP. Rejects with the cause if it cannot be opened. */
+export async function openPort(place: DnsAddress, options: PortOptions): Promise<DnsPort> {
+  const connections = new Connections(options);
+  for (let tries = 1; ; tries += 1) {
+    const server = createServer({ noDelay: true }, (socket) => connections.add(socket));
+    try {
+      server.listen(place.port, place.host);
+      await once(server, 'listening');
+      const bound = boundTo(server);
+      const datagrams = await openDatagrams(bound, options);
+      const close = async (): Promise<void> => {
+        datagrams.close();
+        server.close();
+        connections.close();
+      };
+      return { port: bound.port, close };
+    } catch (cause) {
+      server.close();
+      if (place.port === 0 && tries < BIND_ATTEMPTS_MAX) continue;
+      connections.close();
+      const where = formatEndpoint(place.host, place.port);
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      throw new Error(`the DNS port ${where} cannot be opened: ${reason}`, { cause });
+    }
+  }
+}
+
+/**
+ * Opens the UDP socket. `host` must be an IP address, since a name could resolve differently for
+ * UDP and TCP.
+ */
+async function openDatagrams(
+  { host, port }: DnsAddress,
+  { responder, log }: PortOptions,
+): Promise<DatagramSocket> {
+  const family = isIPv6(host) ? 6 : 4;
+  const socket = createSocket({
+    type: `udp${family}`,
+    recvBufferSize: RECEIVE_BUFFER_BYTES,
+    // Destinations are always IP addresses. A lookup would take a sixth of a response's cost.
+    lookup: (address, _options, callback) => callback(null, address, family),
+  });
+  const listening = once(socket, 'listening');
+  socket.bind(port, host);
+  await listening.catch((error: unknown) => {
+    socket.close();
+    throw error;
+  });
+  socket.on('error', (error) => log.warn('DNS datagram failed', { reason: error.message }));
+  socket.on('message', (query, { address, port }) => {
+    // Source port 0 is spoofed, and nothing can be sent to it.
+    if (port === 0 || socket.getSendQueueCount() > UNSENT_MAX) return;
+    const response = responder.respondUdp(query, address);
+    if (response !== undefined) socket.send(response, port, address);
+  });
+  return socket;
+}
+
+function boundTo(server: Server): DnsAddress {
+  const bound = server.address();
+  assert(typeof bound === 'object', 'a TCP server has no path');
+  assert(bound !== null, 'a server that listens has an address');
+  return { host: bound.address, port: bound.port };
+}
+
+/** A TCP connection. */
+type Connection = {
+  readonly socket: Socket;
+  /** Received bytes that have not been processed yet. */
+  rest: Buffer;
+  /** When the last complete query arrived. */
+  lastQueryMs: number;
+};
+
+/** Manages the DNS server's TCP connections. */
+class Connections {
+  readonly #options: PortOptions;
+  readonly #open: Set<Connection> = new Set();
+  readonly #quota = new ConnectionQuota({
+    inAll: DNS_CONNECTIONS_MAX,
+    perAddress: DNS_CONNECTIONS_PER_ADDRESS_MAX,
+  });
+  readonly #sweep: { readonly cancel: () => void };
+
+  constructor(options: PortOptions) {
+    this.#options = options;
+    this.#sweep = options.clock.every(DNS_IDLE_MS / 10, () => this.#closeIdle());
+  }
+
+  add(socket: Socket): void {
+    const address = socket.remoteAddress ?? 'unknown';
+    socket.on('error', () => undefined); // 'close' follows
+    if (this.#quota.acquire(address) !== undefined) {
+      socket.destroy();
+      return;
+    }
+    const lastQueryMs = this.#options.clock.nowMs();
+    const connection: Connection = { socket, rest: Buffer.alloc(0), lastQueryMs };
+    this.#open.add(connection);
+    socket.once('close', () => {
+      this.#quota.release(address);
+      this.#open.delete(connection);
+    });
+    socket.on('data', (chunk: Buffer) => this.#read(connection, chunk));
+    socket.on('drain', () => {
+      socket.resume();
+      this.#read(connection, Buffer.alloc(0));
+    });
+  }
+
+  close(): void {
+    this.#sweep.cancel();
+    for (const { socket } of this.#open) socket.destroy();
+  }
+
+  /** Answers complete queries, and pauses if the client is not reading the responses. */
+  #read(connection: Connection, chunk: Buffer): void {
+    const { socket } = connection;
+    const { clock, responder } = this.#options;
+    const bytes = connection.rest.length === 0 ? chunk : Buffer.concat([connection.rest, chunk]);
+    let at = 0;
+    while (at + LENGTH_BYTES <= bytes.length) {
+      if (socket.writableLength > DNS_UNREAD_BYTES_MAX) {
+        socket.pause();
+        break;
+      }
+      const end = at + LENGTH_BYTES + bytes.readUInt16BE(at);
+      if (end > bytes.length) break;
+      connection.lastQueryMs = clock.nowMs();
+      const response = responder.respondTcp(bytes.subarray(at + LENGTH_BYTES, end));
+      if (response === undefined) {
+        socket.destroy();
+        return;
+      }
+      socket.write(withLength(response));
+      at = end;
+    }
+    // Copy the remainder, since a view would pin the whole chunk.
+    connection.rest = Buffer.from(bytes.subarray(at));
+  }
+
+  #closeIdle(): void {
+    const nowMs = this.#options.clock.nowMs();
+    for (const { socket, lastQueryMs } of this.#open) {
+      if (nowMs - lastQueryMs > DNS_IDLE_MS) socket.destroy();
+    }
+  }
+}
+
+function withLength(response: Buffer): Buffer {
+  const message = Buffer.allocUnsafe(LENGTH_BYTES + response.length);
+  message.writeUInt16BE(response.length, 0);
+  response.copy(message, LENGTH_BYTES);
+  return message;
+}

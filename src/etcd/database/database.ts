@@ -1,0 +1,183 @@
+/**
+ * Reads etcd's backend database. Its buckets in etcd 3.4 to 3.6 are:
+ *
+ *   key         revision -> mvccpb.KeyValue; a tombstone has only the key
+ *   lease       id u64 -> leasepb.Lease
+ *   auth        authEnabled -> u8, authRevision -> u64
+ *   authUsers   name -> authpb.User
+ *   authRoles   name -> authpb.Role
+ *   meta        consistent_index, term -> u64; scheduledCompactRev, finishedCompactRev -> revision;
+ *               confState -> JSON; storageVersion
+ *   cluster     clusterVersion, downgrade
+ *   members     id in hex -> JSON; members_removed
+ *   alarm       etcdserverpb.AlarmMember -> nothing
+ *
+ * A revision is main u64 | '_' | sub u64, followed by 't' for a tombstone. Big-endian.
+ */
+
+import type { EtcdAlarm, EtcdLease, EtcdMeta } from '../../../include/etcd-files.ts';
+import type { Permission, PermissionType } from '../../../include/kvstore.ts';
+import type { BoltReader } from '../bbolt/reader.ts';
+import { corruptFileError } from '../corruption.ts';
+import { FieldReader } from './fields.ts';
+
+/** Names of buckets. */
+export const Bucket = {
+  Alarm: 'alarm',
+  Auth: 'auth',
+  AuthRoles: 'authRoles',
+  AuthUsers: 'authUsers',
+  Cluster: 'cluster',
+  Key: 'key',
+  Lease: 'lease',
+  Members: 'members',
+  MembersRemoved: 'members_removed',
+  Meta: 'meta',
+} as const;
+
+/** Size of a revision key, and of a tombstone's revision key. */
+export const REVISION_BYTES = 17;
+export const TOMBSTONE_BYTES = 18;
+
+/** The separator in a revision key ('_'), and the suffix of a tombstone ('t'). */
+export const REVISION_MARK = 0x5f;
+export const TOMBSTONE_MARK = 0x74;
+
+const fields = new FieldReader();
+const inner = new FieldReader();
+
+/** Returns the main revision of a revision key. */
+export function mainOf(revision: Buffer): number {
+  checkRevisionKey(revision, 0, revision.length);
+  return readCounter(revision, 0, 'a revision');
+}
+
+/** Validates a revision key. @returns true if it is a tombstone */
+export function checkRevisionKey(bytes: Buffer, start: number, end: number): boolean {
+  const sizeBytes = end - start;
+  const isDeletion =
+    sizeBytes === TOMBSTONE_BYTES && bytes[start + REVISION_BYTES] === TOMBSTONE_MARK;
+  if (!isDeletion && sizeBytes !== REVISION_BYTES) {
+    throw corruptFileError(`a revision has ${sizeBytes} bytes`);
+  }
+  return isDeletion;
+}
+
+/** Reads the index, term, compaction and auth status from the meta and auth buckets. */
+export function readMeta(database: BoltReader): EtcdMeta {
+  const meta = readPairs(database, Bucket.Meta);
+  const auth = readPairs(database, Bucket.Auth);
+  return {
+    consistentIndex: counterOf(meta, 'consistent_index'),
+    term: counterOf(meta, 'term'),
+    scheduledCompaction: counterOf(meta, 'scheduledCompactRev'),
+    finishedCompaction: counterOf(meta, 'finishedCompactRev'),
+    isAuthEnabled: auth.get('authEnabled')?.[0] === 1,
+    authRevision: counterOf(auth, 'authRevision'),
+  };
+}
+
+/** Returns a u64 value or a revision key's main revision; 0 if it is absent. */
+function counterOf(pairs: ReadonlyMap<string, Buffer>, name: string): number {
+  const value = pairs.get(name);
+  return value === undefined || value.length < 8 ? 0 : readCounter(value, 0, name);
+}
+
+/** Returns the number of cluster members. */
+export function countMembers(database: BoltReader): number {
+  return readPairs(database, Bucket.Members).size;
+}
+
+/** Reads the active alarms. */
+export function readAlarms(database: BoltReader): EtcdAlarm[] {
+  return [...readPairs(database, Bucket.Alarm).keys()].map((key) => {
+    let memberId = 0n;
+    let kind = 0;
+    fields.open(Buffer.from(key, 'latin1'));
+    while (fields.next()) {
+      if (fields.field === 1) memberId = fields.int64;
+      else if (fields.field === 2) kind = fields.number;
+    }
+    return { memberId, kind };
+  });
+}
+
+/** Reads the leases. */
+export function* readLeases(database: BoltReader): Generator<EtcdLease, void> {
+  for (const leaf of database.leaves(Bucket.Lease)) {
+    for (let slot = 0; slot < leaf.count; slot += 1) {
+      let ttlSeconds = 0;
+      let remainingSeconds = 0;
+      let id = 0n;
+      fields.open(leaf.value(slot));
+      while (fields.next()) {
+        if (fields.field === 1) id = fields.int64;
+        else if (fields.field === 2) ttlSeconds = fields.number;
+        else if (fields.field === 3) remainingSeconds = fields.number;
+      }
+      yield { id, ttlSeconds, remainingSeconds };
+    }
+  }
+}
+
+/** Reads the users. */
+export function* readUsers(database: BoltReader) {
+  for (const leaf of database.leaves(Bucket.AuthUsers)) {
+    for (let slot = 0; slot < leaf.count; slot += 1) {
+      const roles: string[] = [];
+      let passwordHash = '';
+      fields.open(leaf.value(slot));
+      while (fields.next()) {
+        if (fields.field === 2) passwordHash = fields.bytes.toString();
+        else if (fields.field === 3) roles.push(fields.bytes.toString());
+      }
+      yield { name: leaf.key(slot).toString(), passwordHash, roles };
+    }
+  }
+}
+
+/** Reads the roles. */
+export function* readRoles(database: BoltReader) {
+  for (const leaf of database.leaves(Bucket.AuthRoles)) {
+    for (let slot = 0; slot < leaf.count; slot += 1) {
+      const permissions: Permission[] = [];
+      fields.open(leaf.value(slot));
+      while (fields.next()) {
+        if (fields.field === 2) permissions.push(decodePermission(fields.bytes));
+      }
+      yield { name: leaf.key(slot).toString(), permissions };
+    }
+  }
+}
+
+function decodePermission(bytes: Buffer): Permission {
+  let type = 0;
+  let key: Buffer = Buffer.alloc(0);
+  let rangeEnd: Buffer = Buffer.alloc(0);
+  inner.open(bytes);
+  while (inner.next()) {
+    if (inner.field === 1) type = inner.number;
+    else if (inner.field === 2) key = Buffer.from(inner.bytes);
+    else if (inner.field === 3) rangeEnd = Buffer.from(inner.bytes);
+  }
+  if (type > 2) throw corruptFileError(`a permission has type ${type}`);
+  return { type: type as PermissionType, key, rangeEnd, isDenial: false };
+}
+
+/** Reads all pairs of a small bucket. */
+function readPairs(database: BoltReader, name: string): ReadonlyMap<string, Buffer> {
+  const pairs = new Map<string, Buffer>();
+  for (const leaf of database.leaves(name)) {
+    for (let slot = 0; slot < leaf.count; slot += 1) {
+      pairs.set(leaf.key(slot).toString('latin1'), leaf.value(slot));
+    }
+  }
+  return pairs;
+}
+
+/** Reads a big-endian u64. @throws KvorumError FrameMalformed if it is not a safe integer */
+export function readCounter(bytes: Buffer, offset: number, what: string): number {
+  const value = bytes.readUInt32BE(offset) * 0x1_0000_0000 + bytes.readUInt32BE(offset + 4);
+  if (value > Number.MAX_SAFE_INTEGER) throw corruptFileError(`${what} is ${value}`);
+  return value;
+}

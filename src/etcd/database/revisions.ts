@@ -1,0 +1,100 @@
+/**
+ * Iterates over the revisions of a database. There may be hundreds of millions, so the reader
+ * allocates no object per revision and exposes the current one in its own fields.
+ */
+
+import type { BoltReader, Leaf } from '../bbolt/reader.ts';
+import { corruptFileError } from '../corruption.ts';
+import { Bucket, checkRevisionKey, readCounter } from './database.ts';
+import { FieldReader, Wire } from './fields.ts';
+
+/** A cursor over revisions. For a deletion, the pair's fields other than the key are 0. */
+export class RevisionReader {
+  main = 0;
+  sub = 0;
+  isDeletion = false;
+  createRevision = 0;
+  version = 0;
+  lease = 0n;
+  /** The buffer that holds the key and value, at the offsets below. */
+  bytes: Buffer = Buffer.alloc(0);
+  keyStart = 0;
+  keyEnd = 0;
+  valueStart = 0;
+  valueEnd = 0;
+  readonly #leaves: Iterator<Leaf, void>;
+  readonly #fields = new FieldReader();
+  #leaf: Leaf | undefined;
+  #slot = 0;
+
+  constructor(database: BoltReader) {
+    this.#leaves = database.leaves(Bucket.Key);
+  }
+
+  /** Advances to the next revision; returns false at the end. @throws KvorumError FrameMalformed */
+  next(): boolean {
+    this.#slot += 1;
+    if (this.#leaf === undefined || this.#slot >= this.#leaf.count) {
+      this.#leaf = this.#leaves.next().value ?? undefined;
+      this.#slot = 0;
+    }
+    if (this.#leaf === undefined) return false;
+    const { main, sub } = this;
+    this.#read(this.#leaf, this.#slot);
+    const isLater = this.main > main || (this.main === main && this.sub > sub);
+    if (!isLater || this.main === 0) throw corruptFileError(`revision ${this.main} is there twice`);
+    if (this.keyStart === this.keyEnd) throw corruptFileError(`revision ${this.main} names no key`);
+    return true;
+  }
+
+  /** The revision key as stored in the bucket, as a view. */
+  get revisionKey(): Buffer {
+    return this.#leaf?.key(this.#slot) ?? this.bytes;
+  }
+
+  /** The user's key, as a view. */
+  get key(): Buffer {
+    return this.bytes.subarray(this.keyStart, this.keyEnd);
+  }
+
+  /** The value, as a view. */
+  get value(): Buffer {
+    return this.bytes.subarray(this.valueStart, this.valueEnd);
+  }
+
+  #read(leaf: Leaf, slot: number): void {
+    const { bytes } = leaf;
+    const start = leaf.keyStart(slot);
+    const end = leaf.keyEnd(slot);
+    this.isDeletion = checkRevisionKey(bytes, start, end);
+    this.main = readCounter(bytes, start, 'a revision');
+    this.sub = readCounter(bytes, start + 9, 'a revision');
+    this.createRevision = 0;
+    this.version = 0;
+    this.lease = 0n;
+    this.bytes = bytes;
+    this.keyStart = 0;
+    this.keyEnd = 0;
+    this.valueStart = 0;
+    this.valueEnd = 0;
+    this.#readFields(bytes, end, leaf.valueEnd(slot));
+  }
+
+  #readFields(bytes: Buffer, start: number, end: number): void {
+    const fields = this.#fields.open(bytes, start, end);
+    while (fields.next()) {
+      const { field, wire } = fields;
+      if (field === 1 && wire === Wire.Bytes) {
+        this.keyStart = fields.start;
+        this.keyEnd = fields.end;
+      } else if (this.isDeletion) continue;
+      else if (field === 2) this.createRevision = fields.number;
+      else if (field === 4) this.version = fields.number;
+      else if (field === 6) this.lease = fields.int64;
+      else if (field === 5 && wire === Wire.Bytes) {
+        this.valueStart = fields.start;
+        this.valueEnd = fields.end;
+      }
+    }
+  }
+}

@@ -1,0 +1,309 @@
+/**
+ * Exports a store's snapshot as an etcd database followed by its SHA-256. etcdctl and etcdutl can
+ * restore it, and etcd then serves the same revisions, versions, leases and users.
+ *
+ * Data that etcd has no place for is omitted: sessions, tokens, the v2 tree and deny rules. Keys
+ * that any role denies are removed from the permissions of every exported role.
+ */
+
+import { createHash, type Hash } from 'node:crypto';
+import type { SnapshotFormat } from '../../../include/client.ts';
+import {
+  type Alarm,
+  type Permission,
+  PermissionType,
+  type Role,
+  Table,
+  type TableSize,
+} from '../../../include/kvstore.ts';
+import { MemberGoal, type MemberRecord, type NodeId } from '../../../include/node.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import {
+  type Intervals,
+  mergePermissions,
+  partsWithin,
+} from '../../kvstore/auth/key-permissions.ts';
+import { decodeAlarms, isAlarmsKey } from '../../kvstore/records/alarms.ts';
+import { readCounter, readLease } from '../../kvstore/records/key.ts';
+import { isDeletion, storedValue, toKeyValue } from '../../kvstore/records/revision.ts';
+import { SnapshotPairs } from '../../kvstore/snapshots/pairs.ts';
+import { addAuthPair, createAuthTable } from '../../kvstore/state/auth-table.ts';
+import { decodeLease } from '../../kvstore/state/lease-table.ts';
+import { decodeState, isStateKey } from '../../kvstore/state/store-state.ts';
+import { sweptRevision } from '../../kvstore/writes/compaction.ts';
+import { BoltWriter, pagesFor } from '../bbolt/writer.ts';
+import { Bucket } from '../database/database.ts';
+import {
+  encodeAlarm,
+  encodeLease,
+  encodeMember,
+  encodeRevisionKey,
+  encodeRole,
+  encodeUser,
+  putRevision,
+} from '../database/encode.ts';
+
+/** Maximum number of bytes by which a revision or lease grows in etcd's encoding. */
+const PAIR_GROWTH_BYTES = 18;
+
+/** Growth of users and roles: names are stored twice, and deny rules split ranges. */
+const AUTH_GROWTH = 3;
+const AUTH_PAIR_GROWTH_BYTES = 600;
+const DENIED_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Allowance for everything else: members, alarms and meta. */
+const REST = { pairCount: 500, dataBytes: 128 * 1024 };
+
+const EVERYTHING = { key: Buffer.alloc(1), rangeEnd: Buffer.alloc(1) };
+
+/** The exported cluster version. A newer etcd raises it. */
+const CLUSTER_VERSION = '3.5.0';
+
+/** Maximum attempts, and the pause between them, while a large range deletion is in progress. */
+const ATTEMPTS_MAX = 600;
+const PAUSE_MS = 100;
+
+/**
+ * Saves a snapshot as an etcd database. A large range deletion is a single revision that is written
+ * incrementally, so this retries until it has finished.
+ *
+ * @param save downloads a snapshot in the given format
+ */
+export async function saveDatabase<T>(
+  clock: Clock,
+  memberIdOf: MemberIdOf,
+  save: (format: DatabaseFormat) => Promise<T>,
+): Promise<T> {
+  for (let attempt = 1; ; attempt += 1) {
+    const format = new DatabaseFormat(memberIdOf);
+    try {
+      return await save(format);
+    } catch (cause) {
+      if (!format.isDeleting || attempt === ATTEMPTS_MAX) throw cause;
+      await new Promise<void>((resolve) => void clock.after(PAUSE_MS, resolve));
+    }
+  }
+}
+
+/** Returns the member ID by which etcd clients know a node. */
+export type MemberIdOf = (clusterId: bigint, nodeId: NodeId) => bigint;
+
+/** Produces the database file. Emits nothing until it is known that no deletion is in progress. */
+class DatabaseFormat implements SnapshotFormat {
+  sizeBytes = 0;
+  /** Size of the database without the trailing checksum. Set by `begin`. */
+  databaseBytes = 0;
+  /** True if the export failed because a large range deletion was in progress. */
+  isDeleting = false;
+  readonly #memberIdOf: MemberIdOf;
+  #clusterId = 0n;
+  readonly #hash: Hash = createHash('sha256');
+  readonly #pairs = new SnapshotPairs((table, key, value) => this.#handlePair(table, key, value));
+  #writer: BoltWriter | undefined;
+  #pieces: Buffer[] = [];
+  /** The bucket being written. */
+  #bucket: string | undefined;
+  readonly #written = new Set<string>();
+  #state: ReturnType<typeof decodeState> | undefined;
+  #alarms: readonly Alarm[] = [];
+  readonly #auth = createAuthTable();
+
+  constructor(memberIdOf: MemberIdOf) {
+    this.#memberIdOf = memberIdOf;
+  }
+
+  /** @throws KvorumError SnapshotFailed if the node's release is too old */
+  begin(clusterId: bigint, sizes: readonly TableSize[]): Buffer[] {
+    this.#clusterId = clusterId;
+    this.#writer = new BoltWriter(pagesFor(dataSizeOf(sizes)), (piece) => this.#pieces.push(piece));
+    this.databaseBytes = this.#writer.sizeBytes;
+    return [];
+  }
+
+  /** @throws KvorumError if the stream is corrupt; SnapshotFailed while keys are being deleted */
+  chunk(bytes: Buffer): Buffer[] {
+    this.#pairs.write(bytes);
+    return this.#drainPieces();
+  }
+
+  *end(): Generator<Buffer, void> {
+    this.#pairs.finish();
+    this.#putRest();
+    for (const piece of this.#drainPieces()) yield piece;
+    for (const piece of this.#writer!.end()) yield this.#add(piece);
+    this.sizeBytes += 32;
+    yield this.#hash.digest();
+  }
+
+  #drainPieces(): Buffer[] {
+    const pieces = this.#pieces.map((piece) => this.#add(piece));
+    this.#pieces = [];
+    return pieces;
+  }
+
+  #add(piece: Buffer): Buffer {
+    this.#hash.update(piece);
+    this.sizeBytes += piece.length;
+    return piece;
+  }
+
+  #handlePair(table: Table, key: Buffer, value: Buffer): void {
+    if (table === Table.Revisions) {
+      const main = readCounter(key, 0);
+      const kv = toKeyValue(value, main, storedValue(value));
+      putRevision(this.#writerFor(Bucket.Key), main, key.readUInt32BE(8), kv, isDeletion(value));
+    } else if (table === Table.Leases) {
+      const lease = decodeLease(readLease(key, 0), value);
+      this.#writerFor(Bucket.Lease).put(key, encodeLease(lease));
+    } else if (table === Table.Auth) addAuthPair(this.#auth, key, value);
+    else if (table === Table.Meta && isStateKey(key)) this.#handleState(value);
+    else if (table === Table.Meta && isAlarmsKey(key)) this.#alarms = decodeAlarms(value) ?? [];
+  }
+
+  #handleState(record: Buffer): void {
+    this.#state = decodeState(record, 'snapshot');
+    this.isDeleting = this.#state.deletions.length > 0;
+    if (!this.isDeleting) return;
+    const reason = 'kvorum: many keys are being deleted: ask again when that has ended';
+    throw new KvorumError(ErrorCode.SnapshotFailed, reason);
+  }
+
+  /** Returns the writer for a bucket, ending the previous bucket if it is a different one. */
+  #writerFor(name: string): BoltWriter {
+    const writer = this.#writer!;
+    if (this.#bucket === name) return writer;
+    if (this.#bucket !== undefined) writer.endBucket(this.#bucket);
+    this.#bucket = name;
+    this.#written.add(name);
+    return writer;
+  }
+
+  #putRest(): void {
+    this.#putUsers();
+    this.#putMembers();
+    this.#putMeta();
+    for (const name of Object.values(Bucket)) if (!this.#written.has(name)) this.#writerFor(name);
+    this.#writer!.endBucket(this.#bucket!);
+  }
+
+  #putUsers(): void {
+    const { status, roles, users } = this.#auth;
+    const auth = this.#writerFor(Bucket.Auth);
+    auth.put(Buffer.from('authEnabled'), Buffer.of(status.isEnabled ? 1 : 0));
+    auth.put(Buffer.from('authRevision'), counter(status.revision));
+    const denials = [...roles.values()].filter(({ permissions }) =>
+      permissions.some(({ isDenial }) => isDenial),
+    );
+    for (const [name, role] of sorted(roles)) {
+      const permissions = denials.length === 0 ? role.permissions : permittedBy(role, denials);
+      this.#writerFor(Bucket.AuthRoles).put(Buffer.from(name), encodeRole(name, permissions));
+    }
+    for (const [name, { passwordHash, roles: names }] of sorted(users)) {
+      this.#writerFor(Bucket.AuthUsers).put(
+        Buffer.from(name),
+        encodeUser(name, passwordHash, names),
+      );
+    }
+  }
+
+  #putMembers(): void {
+    const alarms = this.#alarms.map(({ nodeId, kind }) => encodeAlarm(this.#idOf(nodeId), kind));
+    for (const alarm of alarms.sort(Buffer.compare)) {
+      this.#writerFor(Bucket.Alarm).put(alarm, Buffer.alloc(0));
+    }
+    const members = this.#state?.applied.configuration.roster?.members ?? [];
+    const encoded = members.map((member): [string, Buffer] => {
+      const id = this.#idOf(member.id);
+      return [id.toString(16), encodeMember({ id, ...describe(member) })];
+    });
+    for (const [id, text] of encoded.sort())
+      this.#writerFor(Bucket.Members).put(Buffer.from(id), text);
+    this.#writerFor(Bucket.Cluster).put(
+      Buffer.from('clusterVersion'),
+      Buffer.from(CLUSTER_VERSION),
+    );
+  }
+
+  #putMeta(): void {
+    if (this.#state === undefined) throw new KvorumError(ErrorCode.FrameMalformed, NO_STATE);
+    const { applied, compactRevision } = this.#state;
+    const meta = this.#writerFor(Bucket.Meta);
+    const voters = applied.configuration.voters.map((id) => this.#idOf(id)).join();
+    meta.put(Buffer.from('confState'), Buffer.from(`{"voters":[${voters}],"auto_leave":false}`));
+    meta.put(Buffer.from('consistent_index'), counter(applied.index));
+    const finished = sweptRevision(this.#state);
+    if (finished > 0) meta.put(Buffer.from('finishedCompactRev'), encodeRevisionKey(finished));
+    if (compactRevision > 0) {
+      meta.put(Buffer.from('scheduledCompactRev'), encodeRevisionKey(compactRevision));
+    }
+    meta.put(Buffer.from('term'), counter(applied.term));
+  }
+
+  #idOf(nodeId: NodeId): bigint {
+    return this.#memberIdOf(this.#clusterId, nodeId);
+  }
+}
+
+const NO_STATE = 'kvorum: a snapshot is damaged: it says nothing of its state';
+
+/** Returns an upper bound on the amount of data to write. */
+function dataSizeOf(sizes: readonly TableSize[]) {
+  const [revisions, leases, auth] = [Table.Revisions, Table.Leases, Table.Auth].map(
+    (table) => sizes[table],
+  );
+  if (revisions === undefined || leases === undefined || auth === undefined) {
+    const reason =
+      'kvorum: the node is of an older release, which cannot be saved as etcd saves it';
+    throw new KvorumError(ErrorCode.SnapshotFailed, reason);
+  }
+  const pairCount = revisions.pairCount + leases.pairCount;
+  const authBytes = AUTH_GROWTH * auth.sizeBytes + AUTH_PAIR_GROWTH_BYTES * auth.pairCount;
+  const deniedBytes = Math.min(DENIED_BYTES_MAX, auth.pairCount * auth.sizeBytes);
+  return {
+    bucketCount: Object.keys(Bucket).length,
+    pairCount: REST.pairCount + pairCount + auth.pairCount,
+    dataBytes:
+      revisions.sizeBytes +
+      leases.sizeBytes +
+      PAIR_GROWTH_BYTES * pairCount +
+      (authBytes + deniedBytes + REST.dataBytes),
+  };
+}
+
+/** Returns a role's permissions without the keys that any role denies. */
+function permittedBy(role: Role, denials: readonly Role[]): Permission[] {
+  const denied = denials.map(({ name, permissions }) => ({
+    name,
+    permissions: permissions.filter(({ isDenial }) => isDenial),
+    filtersRanges: false,
+  }));
+  const { read, write } = mergePermissions([role, ...denied]);
+  const permissionsOf = (intervals: Intervals, type: PermissionType): Permission[] =>
+    partsWithin(intervals, EVERYTHING).map((keys) => ({ ...keys, type, isDenial: false }));
+  const permissions = [
+    ...permissionsOf(read, PermissionType.Read),
+    ...permissionsOf(write, PermissionType.Write),
+  ];
+  return permissions.sort((a, b) => a.key.compare(b.key));
+}
+
+function describe({ name, address, port, clientPort, goal }: MemberRecord) {
+  const host = address.includes(':') ? `[${address}]` : address;
+  return {
+    name,
+    peerUrls: [`http://${host}:${port}`],
+    clientUrls: clientPort === undefined ? [] : [`http://${host}:${clientPort}`],
+    isLearner: goal === MemberGoal.Learner,
+  };
+}
+
+function sorted<T>(named: ReadonlyMap<string, T>): [string, T][] {
+  return [...named].sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+}
+
+function counter(value: number): Buffer {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64BE(BigInt(value));
+  return bytes;
+}

@@ -1,0 +1,150 @@
+/**
+ * Reads an etcd member's WAL, starting at the segment that contains a given entry.
+ *
+ *   segment  frames, then preallocated zeros
+ *   frame    record size u56, little-endian | padding u8: 0x80 plus 0 to 7 | record | padding
+ *   record   walpb.Record: 1 type, 2 CRC-32C of the data of all records so far, 3 data
+ *
+ * A segment starts with a record that holds the previous segment's final checksum, so each segment
+ * can be read independently. No checksum covers a record's type.
+ */
+
+import { type ByteSource, WAL_RECORD_BYTES_MAX } from '../../../include/etcd-files.ts';
+import { corruptFileError } from '../corruption.ts';
+import { crc32c } from '../crc32c.ts';
+import { FieldReader } from '../database/fields.ts';
+
+/** The WAL record types. */
+const Kind = { Metadata: 1, Entry: 2, State: 3, Checksum: 4, Snapshot: 5 } as const;
+
+/** Bytes read at once. */
+const READ_BYTES = 1024 * 1024;
+
+const FRAME_BYTES = 8;
+
+/** An entry of the log. */
+export type LoggedEntry = {
+  readonly index: number;
+  readonly term: number;
+  /** 0 for a normal entry; otherwise a membership change. */
+  readonly type: number;
+  readonly data: Buffer;
+};
+
+/** The contents of a WAL. */
+export type EtcdLog = {
+  /** Entries by index. A later entry with the same index replaces the earlier one. */
+  readonly entries: Map<number, LoggedEntry>;
+  lastIndex: number;
+  /** The latest term and commit index. */
+  term: number;
+  commit: number;
+};
+
+const fields = new FieldReader();
+
+/** Creates an empty log. */
+export function createLog(): EtcdLog {
+  return { entries: new Map(), lastIndex: 0, term: 0, commit: 0 };
+}
+
+/**
+ * Reads a WAL segment into `log`.
+ *
+ * @param after entries up to and including this index are skipped
+ * @throws KvorumError FrameMalformed
+ */
+export function readSegment(log: EtcdLog, source: ByteSource, name: string, after: number): void {
+  const records = new Records(source, name);
+  const first = records.next();
+  if (first?.kind !== Kind.Checksum) throw corruptFileError(`${name} does not begin as a log does`);
+  let checksum = first.crc;
+  for (let record = records.next(); record !== undefined; record = records.next()) {
+    const { kind, crc, data } = record;
+    checksum = crc32c(data, checksum);
+    if (checksum !== crc)
+      throw corruptFileError(`${name} has a wrong checksum at ${records.offset}`);
+    if (kind === Kind.Entry) applyEntryRecord(log, data, after);
+    else if (kind === Kind.State) applyStateRecord(log, data);
+    else if (kind !== Kind.Metadata && kind !== Kind.Snapshot) {
+      throw corruptFileError(`${name} has a record of kind ${kind}`);
+    }
+  }
+}
+
+function applyEntryRecord(log: EtcdLog, bytes: Buffer, after: number): void {
+  let type = 0;
+  let term = 0;
+  let index = 0;
+  let data: Buffer = Buffer.alloc(0);
+  fields.open(bytes);
+  while (fields.next()) {
+    if (fields.field === 1) type = fields.number;
+    else if (fields.field === 2) term = fields.number;
+    else if (fields.field === 3) index = fields.number;
+    else if (fields.field === 4) data = Buffer.from(fields.bytes);
+  }
+  // An entry that a new leader overwrote is dropped, along with all entries after it.
+  for (let lost = log.lastIndex; lost > index; lost -= 1) log.entries.delete(lost);
+  log.lastIndex = index;
+  if (index > after) log.entries.set(index, { index, term, type, data });
+}
+
+function applyStateRecord(log: EtcdLog, bytes: Buffer): void {
+  fields.open(bytes);
+  while (fields.next()) {
+    if (fields.field === 1) log.term = fields.number;
+    else if (fields.field === 3) log.commit = fields.number;
+  }
+}
+
+/** Iterates over the records of a segment. */
+class Records {
+  offset = 0;
+  readonly #source: ByteSource;
+  readonly #name: string;
+  #bytes: Buffer = Buffer.alloc(0);
+  #start = 0;
+
+  constructor(source: ByteSource, name: string) {
+    this.#source = source;
+    this.#name = name;
+  }
+
+  /** Returns the next record, or undefined at the end of the file or of its written part. */
+  next(): { readonly kind: number; readonly crc: number; readonly data: Buffer } | undefined {
+    if (this.offset + FRAME_BYTES > this.#source.sizeBytes) return undefined;
+    const head = this.#at(this.offset, FRAME_BYTES);
+    const recordBytes = head.readUInt32LE(0) + (head.readUInt32LE(4) & 0xff_ffff) * 0x1_0000_0000;
+    const paddingBytes = (head[7]! & 0x80) === 0 ? 0 : head[7]! & 7;
+    if (recordBytes === 0) return undefined;
+    const end = this.offset + FRAME_BYTES + recordBytes + paddingBytes;
+    if (recordBytes > WAL_RECORD_BYTES_MAX || end > this.#source.sizeBytes) {
+      throw corruptFileError(`${this.#name} is torn at ${this.offset}`);
+    }
+    const record = this.#at(this.offset + FRAME_BYTES, recordBytes);
+    this.offset = end;
+    let kind = 0;
+    let crc = 0;
+    let data: Buffer = Buffer.alloc(0);
+    fields.open(record);
+    while (fields.next()) {
+      if (fields.field === 1) kind = fields.number;
+      else if (fields.field === 2) crc = fields.number;
+      else if (fields.field === 3) data = fields.bytes;
+    }
+    return { kind, crc, data };
+  }
+
+  /** Returns a view of a byte range, which must be within the file. */
+  #at(offset: number, sizeBytes: number): Buffer {
+    const start = offset - this.#start;
+    if (start < 0 || start + sizeBytes > this.#bytes.length) {
+      const wanted = Math.max(sizeBytes, READ_BYTES);
+      this.#bytes = this.#source.read(offset, Math.min(wanted, this.#source.sizeBytes - offset));
+      this.#start = offset;
+      return this.#bytes.subarray(0, sizeBytes);
+    }
+    return this.#bytes.subarray(start, start + sizeBytes);
+  }
+}

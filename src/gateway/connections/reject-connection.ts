@@ -1,0 +1,48 @@
+/** Reports to a rejected client, in its own protocol, why it was rejected. */
+
+import type { Socket } from 'node:net';
+import { ErrorCode, type KvorumError } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import { SegmentPool } from '../../rpc/frames/segment-pool.ts';
+import { H2Error, H2Frame } from '../http2/frames.ts';
+import { Output } from '../http2/output.ts';
+
+/** Time the client has to send its first bytes and read the response. */
+const LINGER_MS = 1_000;
+
+/** What Go's servers reply to a plaintext request on a TLS port. */
+const NO_TLS = 'Client sent an HTTP request to an HTTPS server.';
+
+/** Responds to the client's first bytes with the error, then closes the connection. */
+export function rejectConnection(socket: Socket, error: KvorumError, clock: Clock): void {
+  const timer = clock.after(LINGER_MS, () => socket.destroy());
+  socket.on('error', () => undefined); // 'close' follows
+  socket.once('close', () => timer.cancel());
+  socket.once('data', (head: Buffer) => {
+    socket.on('data', () => undefined);
+    if (head.toString('latin1', 0, 3) === 'PRI') sendGoAway(socket, error.message);
+    else socket.write(httpResponseOf(error));
+    socket.end();
+  });
+}
+
+function httpResponseOf({ code, message }: KvorumError): string {
+  const isPlain = code === ErrorCode.TlsExpected;
+  const text = `${isPlain ? NO_TLS : message}\n`;
+  const status = isPlain ? '400 Bad Request' : '403 Forbidden';
+  const length = Buffer.byteLength(text);
+  const headers = `content-type: text/plain\r\ncontent-length: ${length}\r\nconnection: close`;
+  return `HTTP/1.1 ${status}\r\n${headers}\r\n\r\n${text}`;
+}
+
+/** Sends the HTTP/2 server preface, then a GOAWAY whose text gRPC clients display. */
+function sendGoAway(socket: Socket, text: string): void {
+  const output = new Output(socket, new SegmentPool());
+  output.frame(H2Frame.Settings, 0, 0, 0);
+  const bytes = Buffer.from(text);
+  output.frame(H2Frame.GoAway, 0, 0, 8 + bytes.length);
+  output.u32(0);
+  output.u32(H2Error.InadequateSecurity);
+  output.bytes(bytes);
+  output.flush();
+}

@@ -1,0 +1,68 @@
+/**
+ * The standard Prometheus process metrics. The gateway's thread collects them instead of the
+ * node's, because counting ten thousand open files is slow.
+ */
+
+import { readdirSync, readFileSync } from 'node:fs';
+import type { MetricFamily } from '../../../include/metrics.ts';
+import type { Clock } from '../../base/clock.ts';
+import { counter, gauge } from '../../base/metrics.ts';
+
+/** Returns this process's metrics. Linux-only metrics are omitted on other systems. */
+export function processFamilies(clock: Pick<Clock, 'wallMs'>): MetricFamily[] {
+  const { user, system } = process.cpuUsage();
+  const families = [
+    counter(
+      'process_cpu_seconds_total',
+      'Processor time, user and system.',
+      (user + system) / 1_000_000,
+    ),
+    gauge('process_resident_memory_bytes', 'Memory resident.', process.memoryUsage.rss()),
+    gauge(
+      'process_start_time_seconds',
+      'When the process started, since 1970.',
+      clock.wallMs() / 1_000 - process.uptime(),
+    ),
+  ];
+  const virtualBytes = readVirtualBytes();
+  if (virtualBytes !== undefined) {
+    families.push(gauge('process_virtual_memory_bytes', 'Address space in use.', virtualBytes));
+  }
+  const openFiles = countOpenFiles();
+  const limit = readFileLimit();
+  if (openFiles !== undefined && limit !== undefined) {
+    families.push(
+      gauge('process_open_fds', 'Open files.', openFiles),
+      gauge('process_max_fds', 'Most open files.', limit),
+      gauge('os_fd_used', 'Open files.', openFiles),
+      gauge('os_fd_limit', 'Most open files.', limit),
+    );
+  }
+  return families;
+}
+
+function countOpenFiles(): number | undefined {
+  try {
+    return readdirSync('/proc/self/fd').length;
+  } catch {
+    return undefined;
+  }
+}
+
+function readVirtualBytes(): number | undefined {
+  try {
+    const size = /^VmSize:\s+(\d+) kB/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
+    return size === undefined ? undefined : Number(size) * 1_024;
+  } catch {
+    return undefined;
+  }
+}
+
+function readFileLimit(): number | undefined {
+  try {
+    const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
+    return limit === undefined ? undefined : Number(limit);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * Validates an LMDB file before LMDB opens it. lmdb-js 3.5.6 crashes when it opens a corrupt file,
+ * and the operator needs an error message instead. This detects files that are not stores, are
+ * truncated, or are not writable. crash-loop-marker.ts handles corruption inside the trees.
+ *
+ * The two meta pages at the file's start (liblmdb/mdb.c, MDB_meta), little-endian:
+ *
+ *   offset  bytes  field
+ *   18      2      kind of page
+ *   24      4      magic
+ *   28      4      version of the format
+ *   48      48     free list's tree: page size u32, the file's flags u16, ..., root page u64
+ *   96      48     main tree; its last 8 bytes are the root's page
+ *   144     8      last page in use
+ *   152     8      transaction ID: the meta page with the higher one is current
+ */
+
+import * as fs from 'node:fs';
+import { StoreError } from '../../../include/kvstore.ts';
+import { MAP_BYTES_MAX } from './address-space.ts';
+import { FLAGS_OFFSET, isPageSize, META_LAST_PAGE_OFFSET } from './pages.ts';
+
+const MAGIC = 0xbeef_c0de;
+const FORMAT_VERSION = 2;
+const META_PAGE = 0x08;
+const ENCRYPTED_FILE = 0x2000;
+
+const MAGIC_OFFSET = 24;
+const VERSION_OFFSET = 28;
+const PAGE_BYTES_OFFSET = 48;
+const FILE_FLAGS_OFFSET = 52;
+const FREE_ROOT_OFFSET = 88;
+const MAIN_ROOT_OFFSET = 136;
+const TRANSACTION_OFFSET = 152;
+const META_BYTES = 160;
+
+/** The root page number of an empty tree. */
+const NO_PAGE = 0xffff_ffff_ffff_ffffn;
+
+/**
+ * Validates a store file, which may be missing.
+ * @returns the bytes that LMDB must map to open it; 0 if it is missing or empty
+ * @throws StoreError
+ */
+export function checkLmdbFile(path: string): number {
+  let file: number;
+  try {
+    file = fs.openSync(path, fs.constants.O_RDWR);
+  } catch (cause) {
+    if (isMissing(cause)) return 0;
+    const text = cause instanceof Error ? cause.message : String(cause);
+    const remedy = 'give the user of this process a file to read and write';
+    const message = `cannot open the store ${path}: ${text}; ${remedy}`;
+    throw new StoreError(message, path, { cause });
+  }
+  try {
+    const sizeBytes = fs.fstatSync(file).size;
+    if (sizeBytes === 0) return 0;
+    const { fault, usedBytes } = inspect(file, sizeBytes);
+    if (fault === undefined) return Math.max(sizeBytes, usedBytes);
+    const remedy = 'put back a store that belongs to this data directory';
+    const message = `cannot open the store ${path}: ${fault}; ${remedy}`;
+    throw new StoreError(message, path);
+  } finally {
+    fs.closeSync(file);
+  }
+}
+
+function isMissing(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
+}
+
+/** What is wrong with a file, or else its size up to its last page in use. */
+type Inspection =
+  | { readonly fault: string; readonly usedBytes?: undefined }
+  | { readonly fault?: undefined; readonly usedBytes: number };
+
+/** Checks the meta pages of a file that is not empty. */
+function inspect(file: number, sizeBytes: number): Inspection {
+  const first = readMeta(file, 0);
+  if (first === undefined) return { fault: `${sizeBytes} bytes are too few for a store` };
+  if (first.readUInt32LE(MAGIC_OFFSET) !== MAGIC) return { fault: 'it is damaged or not a store' };
+  const version = first.readUInt32LE(VERSION_OFFSET);
+  if (version !== FORMAT_VERSION) return { fault: `LMDB format ${version} is unknown` };
+  const isPlainMeta =
+    (first.readUInt16LE(FLAGS_OFFSET) & META_PAGE) !== 0 &&
+    (first.readUInt16LE(FILE_FLAGS_OFFSET) & ENCRYPTED_FILE) === 0;
+  if (!isPlainMeta) return { fault: 'its first meta page is damaged' };
+  const pageBytes = first.readUInt32LE(PAGE_BYTES_OFFSET);
+  if (!isPageSize(pageBytes)) return { fault: `its page size, ${pageBytes}, is invalid` };
+  const second = readMeta(file, pageBytes);
+  if (second === undefined) return { fault: `it is cut short after ${sizeBytes} bytes` };
+  const isSecondValid =
+    second.readUInt32LE(MAGIC_OFFSET) === MAGIC &&
+    second.readUInt32LE(PAGE_BYTES_OFFSET) === pageBytes;
+  if (!isSecondValid) return { fault: 'its second meta page is damaged' };
+  const isFirstNewer =
+    first.readBigUInt64LE(TRANSACTION_OFFSET) >= second.readBigUInt64LE(TRANSACTION_OFFSET);
+  const meta = isFirstNewer ? first : second;
+  for (const offset of [FREE_ROOT_OFFSET, MAIN_ROOT_OFFSET]) {
+    const root = meta.readBigUInt64LE(offset);
+    if (root !== NO_PAGE && (Number(root) + 1) * pageBytes > sizeBytes) {
+      return { fault: `it is cut short after ${sizeBytes} bytes` };
+    }
+  }
+  // Free pages at the end may never have been written, so the file may be somewhat shorter.
+  const lastPage = meta.readBigUInt64LE(META_LAST_PAGE_OFFSET);
+  const usedBytes = (Number(lastPage) + 1) * pageBytes;
+  if (usedBytes > sizeBytes + MAP_BYTES_MAX)
+    return { fault: `its last page number, ${lastPage}, is invalid` };
+  return { usedBytes };
+}
+
+function readMeta(file: number, offset: number): Buffer | undefined {
+  const meta = Buffer.alloc(META_BYTES);
+  return fs.readSync(file, meta, 0, META_BYTES, offset) === META_BYTES ? meta : undefined;
+}

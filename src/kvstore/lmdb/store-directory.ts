@@ -1,0 +1,167 @@
+/**
+ * The store's directory layout:
+ *
+ *   <dataDir>/store/store.lmdb            the map
+ *   <dataDir>/store/store.lmdb-unproven   the crash-loop marker (crash-loop-marker.ts)
+ *   <dataDir>/store.incoming/store.lmdb   a snapshot being received
+ *
+ * A received snapshot replaces the map by a single rename, so a crash leaves either the old map or
+ * the new one. The next open removes anything left in store.incoming.
+ *
+ * A map without record checksums, written by an older kvorum, is rewritten in the same way when it
+ * is opened. This happens once, and delays that start by the time to read and write the whole map.
+ */
+
+import { constants } from 'node:fs';
+import { mkdir, open, rename, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import {
+  type BulkLoad,
+  type ByteMap,
+  StoreError,
+  type StoreLocation,
+} from '../../../include/kvstore.ts';
+import { createLayeredMap } from '../map/layered-map.ts';
+import { isLong } from '../map/long-keys.ts';
+import { copyWithChecksums } from './add-checksums.ts';
+import { createLmdbBase } from './base.ts';
+import { createBulkLoader } from './bulk-load.ts';
+import { beginOpening, confirmOpening } from './crash-loop-marker.ts';
+import { lockFileOf } from './lock-file.ts';
+import { LongKeySpool } from './long-key-spool.ts';
+import { type FullDiskRetry, NO_RETRY } from './preallocate.ts';
+import { type LmdbTrees, openLmdbTrees } from './trees.ts';
+
+/** Owner only, because the store holds every value. */
+const DIRECTORY_MODE = 0o700;
+
+/** Returns the path of the store's file in a data directory. */
+export function storeFileOf(dataDir: string): string {
+  return join(dataDir, 'store', 'store.lmdb');
+}
+
+/**
+ * Creates the StoreLocation for a data directory, which must exist and be used by this process
+ * only.
+ *
+ * @param retryOnFullDisk how flushes wait for disk space. An incoming snapshot fails instead of
+ *   waiting, because it may itself be what fills the disk
+ */
+export function createLmdbHome(
+  dataDir: string,
+  retryOnFullDisk: FullDiskRetry = NO_RETRY,
+): StoreLocation {
+  const directory = join(dataDir, 'store');
+  const incoming = join(dataDir, 'store.incoming');
+  const file = storeFileOf(dataDir);
+  const incomingFile = join(incoming, 'store.lmdb');
+
+  const createIncoming = async (): Promise<BulkLoad> => {
+    await rm(incoming, { recursive: true, force: true });
+    for (const path of [directory, incoming]) {
+      await mkdir(path, { recursive: true, mode: DIRECTORY_MODE });
+    }
+    return startBulkLoad(incoming, incomingFile, () =>
+      openMap(incomingFile, openLmdbTrees(incomingFile), NO_RETRY),
+    );
+  };
+
+  const install = async (): Promise<void> => {
+    await rename(incomingFile, file);
+    // Another process may still be reading the old file. It must not share the new one's readers.
+    await rm(lockFileOf(file), { force: true });
+    await syncDirectory(directory);
+    await rm(incoming, { recursive: true, force: true });
+    await syncDirectory(dataDir);
+  };
+
+  const migrateToChecksums = async (legacy: LmdbTrees): Promise<void> => {
+    const migrated = await createIncoming();
+    try {
+      await copyWithChecksums(legacy, migrated);
+    } finally {
+      await migrated.close();
+      await legacy.root.close();
+    }
+    await install();
+  };
+
+  const open = async (): Promise<ByteMap> => {
+    await rm(incoming, { recursive: true, force: true });
+    await mkdir(directory, { recursive: true, mode: DIRECTORY_MODE });
+    beginOpening(file);
+    let trees = openLmdbTrees(file);
+    if (!trees.hasChecksums) {
+      await migrateToChecksums(trees);
+      trees = openLmdbTrees(file);
+    }
+    return openMap(file, trees, retryOnFullDisk);
+  };
+
+  return {
+    path: directory,
+    open: () => withPath(directory, open),
+    createIncoming: () => withPath(incoming, createIncoming),
+    discardIncoming: () => withPath(incoming, () => rm(incoming, { recursive: true, force: true })),
+    installIncoming: () => withPath(directory, install),
+    confirm: () => confirmOpening(file),
+  };
+}
+
+/** Starts bulk-loading a file. @param openMap opens the file once it is complete */
+async function startBulkLoad(
+  directory: string,
+  filePath: string,
+  openMap: () => Promise<ByteMap>,
+): Promise<BulkLoad> {
+  const fill = await createBulkLoader(filePath);
+  let ending: Promise<ByteMap> | undefined;
+  const long = new LongKeySpool(`${filePath}-long`);
+  return {
+    put: (table, key, value) =>
+      isLong(key) ? long.add(table, key, value) : fill.put(table, key, value),
+    settle: () => withPath(directory, () => fill.settle()),
+    end: () => {
+      ending = withPath(directory, async () => long.write(await fill.end().then(openMap)));
+      return ending;
+    },
+    close: async () => {
+      // If `end` failed, it has already reported the error to its caller.
+      const map = await ending?.catch(() => undefined);
+      await map?.close();
+      long.close();
+      await fill.close();
+    },
+  };
+}
+
+async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, constants.O_RDONLY | constants.O_DIRECTORY);
+  try {
+    await directory.sync();
+  } finally {
+    await directory.close();
+  }
+}
+
+/** Runs an operation, and wraps its errors in a StoreError with the path and a remedy. */
+async function withPath<T>(path: string, run: () => Promise<T>): Promise<T> {
+  try {
+    return await run();
+  } catch (cause) {
+    if (cause instanceof StoreError) throw cause;
+    const text = cause instanceof Error ? cause.message : String(cause);
+    const remedy = 'check the directory, its permissions and the disk';
+    const message = `cannot use the store in ${path}: ${text}; ${remedy}`;
+    throw new StoreError(message, path, { cause });
+  }
+}
+
+/** Opens the map on a file that is in a subdirectory of the data directory. */
+async function openMap(file: string, trees: LmdbTrees, retry: FullDiskRetry): Promise<ByteMap> {
+  const map = createLayeredMap(createLmdbBase(file, trees, retry));
+  // LMDB syncs the file, but not the directory entries that lead to it.
+  await syncDirectory(dirname(file));
+  await syncDirectory(dirname(dirname(file)));
+  return map;
+}

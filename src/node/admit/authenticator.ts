@@ -1,0 +1,343 @@
+/**
+ * Authenticates clients: it handles logins and resolves the principal that a gateway acts for.
+ * Authorization happens later, where requests are served and applied.
+ *
+ * A lagging member may not know a user or a token yet. Before it rejects one, it catches up with a
+ * linearizable read.
+ */
+
+import { randomBytes, timingSafeEqual } from 'node:crypto';
+import { AuthAction, CLUSTER, type Identity, type Principal } from '../../../include/kvstore.ts';
+import { Role } from '../../../include/node.ts';
+import {
+  ErrorCode,
+  type ForwardedPrincipal,
+  FrameType,
+  LoginMethod,
+  type LoginRequest,
+  type LoginResult,
+  TOKEN_BYTES_MAX,
+} from '../../../include/rpc.ts';
+import type { Timer } from '../../base/clock.ts';
+import { BCRYPT_COST, Passwords } from '../../base/passwords/passwords.ts';
+import { encodeCommand } from '../../rpc/codecs/command.ts';
+import type { Connection } from '../../rpc/connections/connection.ts';
+import type { PortTls } from '../../tls/member-tls.ts';
+import type { AuditTrail } from '../audit/connection-audit.ts';
+import type { Jwt, VerifiedToken } from '../identity/jwt.ts';
+import { Logins } from '../identity/logins.ts';
+import { digestOf, TOKEN_TICKS, TOKEN_TTL_MS, TokenExpiry } from '../identity/token-expiry.ts';
+import type { Member } from '../member/member.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../respond/responder.ts';
+import type { ClientResponder } from './client-responder.ts';
+import { handleRead } from './handlers.ts';
+import { admitJoiner, configurationFor, type Joiner } from './joiner.ts';
+
+/** Random bytes in a token: 128 bits. */
+const TOKEN_RANDOM_BYTES = 16;
+
+const NO_SECRET = Buffer.alloc(0);
+
+/** A node's authentication and audit settings. */
+export type AuthenticatorOptions = {
+  /** The secret that the node's own gateways log in with. If omitted, they cannot. */
+  readonly gatewaySecret?: Buffer | undefined;
+  /** Default: TOKEN_TTL_MS. */
+  readonly tokenTtlMs?: number | undefined;
+  /** The audit log. The gate closes it. */
+  readonly audit?: AuditTrail | undefined;
+  /** Signs and verifies stateless JWTs. If omitted, tokens are kept in the store. */
+  readonly jwt?: Jwt | undefined;
+  /** The bcrypt cost of new password hashes. Default: BCRYPT_COST. */
+  readonly bcryptCost?: number | undefined;
+  /** The password verifier. A simulator replaces it. */
+  readonly passwords?: Pick<Passwords, 'verify' | 'close'>;
+};
+
+/** A login by name and password. */
+type PasswordLogin = Extract<LoginRequest, { readonly method: typeof LoginMethod.Password }>;
+
+/** Receives a token's user, and a function that returns whether the token is still valid. */
+type OnAuthenticated = (principal: Identity, isValid: () => boolean) => void;
+
+/** The authenticator of one member. */
+export class Authenticator {
+  readonly #member: Member;
+  readonly #options: AuthenticatorOptions;
+  readonly #tls: PortTls | undefined;
+  readonly #passwords: Pick<Passwords, 'verify' | 'close'>;
+  readonly #logins: Logins;
+  readonly #tokens: TokenExpiry;
+  /** Connections that have logged in. */
+  readonly #authenticated: WeakSet<Connection> = new WeakSet();
+  readonly #timers: readonly Timer[];
+
+  /** @param tls how the member's port verifies peers; undefined for plaintext */
+  constructor(member: Member, options: AuthenticatorOptions = {}, tls?: PortTls) {
+    const { store, raft } = member;
+    const { clock, log, transport } = member.options;
+    const ttlMs = options.tokenTtlMs ?? TOKEN_TTL_MS;
+    this.#member = member;
+    this.#options = options;
+    this.#tls = tls;
+    this.#passwords = options.passwords ?? new Passwords();
+    this.#logins = new Logins({
+      auth: store.auth,
+      clock,
+      isRight: (password, hash) => this.#passwords.verify(password, hash),
+      bcryptCost: options.bcryptCost ?? BCRYPT_COST,
+    });
+    this.#tokens = new TokenExpiry({
+      auth: store.auth,
+      raft,
+      nowMs: () => clock.nowMs(),
+      ttlMs,
+      propose: (command) => void member.proposer.propose(command),
+      report: (to, report) => transport.report(to, report),
+    });
+    const ticker = clock.every(Math.ceil(ttlMs / TOKEN_TICKS), () => {
+      if (!member.isStopped && !member.isInstalling) this.#tokens.tick();
+    });
+    this.#timers = [ticker, options.jwt?.watchKeyFiles(clock, log)].filter(
+      (timer) => timer !== undefined,
+    );
+  }
+
+  /** The audit log, if there is one. */
+  get audit(): AuditTrail | undefined {
+    return this.#options.audit;
+  }
+
+  /** Returns whether a connection may see cluster details: it has logged in, or auth is off. */
+  maySeeCluster(connection: Connection): boolean {
+    return !this.#member.store.auth.status().isEnabled || this.#authenticated.has(connection);
+  }
+
+  /** Returns whether a client's login is still valid. Always true if auth is disabled. */
+  isLoginValid(responder: ClientResponder): boolean {
+    return responder.isLoginValid() || !this.#member.store.auth.status().isEnabled;
+  }
+
+  /** Records the token uses that another member reports. */
+  recordTokenUses(digests: readonly Buffer[]): void {
+    this.#tokens.recordPeerUses(digests);
+  }
+
+  /** Stops the timers and pending password checks, and closes the audit log. */
+  async close(): Promise<void> {
+    for (const timer of this.#timers) timer.cancel();
+    await this.#passwords.close();
+    await this.#options.audit?.close();
+  }
+
+  /** Authenticates a connection and sends the response. */
+  logIn(responder: ClientResponder, id: number, login: LoginRequest): void {
+    const { store, isStopped } = this.#member;
+    if (isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+    if (login.method === LoginMethod.Gateway)
+      return this.#admitGateway(responder, id, login.secret);
+    const { isEnabled } = store.auth.status();
+    if (!isEnabled) return responder.reject(id, ErrorCode.AuthNotEnabled, undefined);
+    if (login.method === LoginMethod.Password) return this.#checkPassword(responder, id, login);
+    if (login.method === LoginMethod.Joiner) return this.#admitJoiner(responder, id, login);
+    this.resolveToken(
+      login.token,
+      (principal, isValid) => this.#completeLogin(responder, id, principal, isValid),
+      (rejection) => responder.reject(id, rejection, undefined),
+    );
+  }
+
+  /** Answers a joiner's MEMBER_LIST with its own member. */
+  listJoiner(responder: Responder, id: number, joiner: Joiner): void {
+    const { store } = this.#member;
+    const configuration = configurationFor(joiner, store.applied().configuration);
+    if (configuration === undefined)
+      return responder.reject(id, ErrorCode.MemberNotFound, undefined);
+    const body = { ...this.#member.header(store.revision()), configuration };
+    responder.respond(id, { type: FrameType.MemberList, body });
+  }
+
+  /** Resolves a token to its user, catching up first if necessary. Rejects an invalid token. */
+  resolveToken(token: string, then: OnAuthenticated, reject: (code: ErrorCode) => void): void {
+    if (token.length > TOKEN_BYTES_MAX) return reject(ErrorCode.InvalidAuthToken);
+    const { jwt } = this.#options;
+    if (jwt !== undefined) return this.#resolveJwt(jwt, token, then, reject);
+    const digest = digestOf(token);
+    const isValid = (): boolean => this.#ownerOf(digest) !== undefined;
+    const found = this.#ownerOf(digest);
+    if (found !== undefined) return then(found, isValid);
+    this.#catchUp((rejection) => {
+      const owner = rejection === 0 ? this.#ownerOf(digest) : undefined;
+      if (owner !== undefined) then(owner, isValid);
+      else reject(rejection || ErrorCode.InvalidAuthToken);
+    });
+  }
+
+  #resolveJwt(
+    jwt: Jwt,
+    token: string,
+    then: OnAuthenticated,
+    reject: (code: ErrorCode) => void,
+  ): void {
+    const { clock } = this.#member.options;
+    const settle = (proof: VerifiedToken | undefined): void => {
+      const { auth } = this.#member.store;
+      const rejection = proof && auth.checkUser(proof.identity);
+      if (proof !== undefined && rejection === 0) {
+        then(proof.identity, () => jwt.isValid(proof, clock.wallMs()));
+      } else reject(rejection || ErrorCode.InvalidAuthToken);
+      this.#member.schedulePump();
+    };
+    const known = jwt.cached(token, clock.wallMs());
+    if (known === undefined) void jwt.read(token, clock.wallMs()).then(settle);
+    else settle(known);
+  }
+
+  /** Returns the principal that a gateway names directly. `resolveToken` resolves tokens. */
+  resolvePrincipal(claimed: Exclude<ForwardedPrincipal, { readonly token: string }>): Principal {
+    if (claimed === CLUSTER) return CLUSTER;
+    if (claimed.user === '') return undefined;
+    const authRevision = claimed.authRevision || this.#member.store.auth.status().revision;
+    return { user: claimed.user, authRevision, isVouchedFor: true };
+  }
+
+  #ownerOf(digest: Buffer): Identity | undefined {
+    const { auth } = this.#member.store;
+    const user = auth.tokenUser(digest);
+    if (user === undefined) return undefined;
+    this.#tokens.recordUse(digest);
+    return { user, authRevision: auth.status().revision, isVouchedFor: false };
+  }
+
+  #checkPassword(responder: ClientResponder, id: number, login: PasswordLogin): void {
+    const { auth } = this.#member.store;
+    const { user, password, wantsToken } = login;
+    // Read the revision before the hash, so that a concurrent password change ends this login.
+    const authRevision = auth.status().revision;
+    const identity = { user, authRevision, isVouchedFor: false };
+    const end = (rejection: ErrorCode | 0): void => {
+      if (rejection !== 0) responder.reject(id, rejection, undefined);
+      else if (wantsToken) this.#grantToken(responder, id, identity);
+      else this.#completeLogin(responder, id, identity);
+    };
+    const origin = responder.isGateway ? login.origin : responder.origin;
+    this.#logins.check({ user, password, origin }, (then) => this.#catchUp(then), end);
+  }
+
+  /**
+   * Issues a token. A stored token is valid on every member once its entry is applied. A follower
+   * redirects the client only after it has verified the password.
+   */
+  #grantToken(responder: ClientResponder, id: number, identity: Identity): void {
+    const { jwt } = this.#options;
+    if (jwt !== undefined) {
+      void jwt.sign(identity, this.#member.options.clock.wallMs()).then((token = '') => {
+        const { user, authRevision } = identity;
+        if (token === '') responder.reject(id, ErrorCode.InvalidAuthManagement, undefined);
+        else this.#respond(responder, id, { user, authRevision, token, secret: NO_SECRET });
+      });
+      return;
+    }
+    const { raft, proposer } = this.#member;
+    if (raft.role !== Role.Leader) return this.#member.redirect(responder, id);
+    const token = randomBytes(TOKEN_RANDOM_BYTES).toString('base64url');
+    const { user, authRevision } = identity;
+    const digest = digestOf(token);
+    const body = { action: AuthAction.TokenGrant, user, authRevision, digest } as const;
+    const command = {
+      type: FrameType.As,
+      principal: CLUSTER,
+      command: { type: FrameType.Auth, body },
+    } as const;
+    const granted: Responder = {
+      isGone: (of) => responder.isGone(of),
+      isFull: () => responder.isFull(),
+      respond: () => this.#respond(responder, id, { user, authRevision, token, secret: NO_SECRET }),
+      reject: (of, code, detail) => responder.reject(of, code, detail),
+      redirect: (of, to) => responder.redirect(of, to),
+    };
+    proposer.proposeFor(granted, id, encodeCommand(command), command);
+  }
+
+  #admitGateway(responder: ClientResponder, id: number, secret: Buffer): void {
+    const { auth } = this.#member.store;
+    const isOwn = secretsMatch(secret, this.#options.gatewaySecret);
+    if (!isOwn && !secretsMatch(secret, auth.secret())) {
+      return responder.reject(id, ErrorCode.AuthFailed, undefined);
+    }
+    responder.isGateway = true;
+    this.#authenticated.add(responder.connection);
+    const known = isOwn ? auth.secret() : undefined;
+    this.#respond(responder, id, {
+      user: '',
+      authRevision: 0,
+      token: '',
+      secret: known ?? NO_SECRET,
+    });
+  }
+
+  /** The reply's header has the cluster id, so it is sent only if the joiner has a member. */
+  #admitJoiner(
+    responder: ClientResponder,
+    id: number,
+    place: Pick<Joiner, 'address' | 'port'>,
+  ): void {
+    const joiner = admitJoiner(place, responder.connection.accepted, this.#tls);
+    if (joiner === undefined) {
+      const reason = 'kvorum: joining needs a peer certificate that is valid for the peer address';
+      return responder.reject(id, ErrorCode.PermissionDenied, reason);
+    }
+    this.#catchUp((rejection) => {
+      if (rejection !== 0) return responder.reject(id, rejection, undefined);
+      if (configurationFor(joiner, this.#member.store.applied().configuration) === undefined) {
+        return responder.reject(id, ErrorCode.MemberNotFound, undefined);
+      }
+      responder.joiner = joiner;
+      this.#respond(responder, id, { user: '', authRevision: 0, token: '', secret: NO_SECRET });
+    });
+  }
+
+  /**
+   * Completes a login. A gateway only verifies credentials, so its connection keeps its identity.
+   * @param holds returns whether the credentials are still valid; always true if omitted
+   */
+  #completeLogin(
+    responder: ClientResponder,
+    id: number,
+    identity: Identity,
+    isValid = (): boolean => true,
+  ): void {
+    if (!responder.isGateway) {
+      responder.identity = identity;
+      responder.isLoginValid = isValid;
+    }
+    this.#authenticated.add(responder.connection);
+    const { user, authRevision } = identity;
+    this.#respond(responder, id, { user, authRevision, token: '', secret: NO_SECRET });
+  }
+
+  #respond(responder: Responder, id: number, result: LoginResult): void {
+    const header = this.#member.header(this.#member.store.revision());
+    responder.respond(id, { type: FrameType.Login, body: { ...header, ...result } });
+    this.#member.schedulePump();
+  }
+
+  /** Waits until this member has applied all acknowledged writes. Passes on the error, or 0. */
+  #catchUp(then: (rejection: ErrorCode | 0) => void): void {
+    const request = { type: FrameType.MemberList, body: { serializable: false } } as const;
+    const waiting: Responder = {
+      ...NO_FLOW_CONTROL,
+      principal: CLUSTER,
+      respond: () => then(0),
+      // Drop the detail, which names unreachable members: the client is not authenticated yet.
+      reject: (_id, code) => then(code),
+      redirect: () => then(ErrorCode.NoLeader),
+    };
+    handleRead(this.#member, waiting, 0, request);
+  }
+}
+
+function secretsMatch(secret: Buffer, expected: Buffer | undefined): boolean {
+  if (expected === undefined || expected.length === 0) return false;
+  return secret.length === expected.length && timingSafeEqual(secret, expected);
+}

@@ -1,0 +1,376 @@
+/**
+ * Serves native clients: decodes their frames into requests and encodes the member's responses.
+ *
+ * Bad input can at worst close the sender's own connection. The connection turns a KvorumError
+ * thrown here into an error response or a disconnect.
+ */
+
+import { CLUSTER, WATCH_QUEUED_BYTES_MAX, type WatchSink } from '../../../include/kvstore.ts';
+import {
+  ErrorCode,
+  FrameType,
+  KvorumError,
+  type OwnRequest,
+  type Request,
+  sinceVersion,
+} from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
+import { isReadOnly } from '../../kvstore/writes/check-request.ts';
+import { commandFromFrame, decodeWrite, isWriteType } from '../../rpc/codecs/command.ts';
+import { decodeCancel } from '../../rpc/codecs/connection.ts';
+import { openEnvelope } from '../../rpc/codecs/login.ts';
+import { decodeRequest } from '../../rpc/codecs/request.ts';
+import { writeSnapshotChunk, writeSnapshotSizes } from '../../rpc/codecs/snapshot.ts';
+import { writeV2WaitResult } from '../../rpc/codecs/v2.ts';
+import {
+  sendWatchBatch,
+  writeWatchCancelled,
+  writeWatchEvents,
+  writeWatchNote,
+} from '../../rpc/codecs/watch.ts';
+import type { Connection } from '../../rpc/connections/connection.ts';
+import { WATCHER_LIMITS, withRequestLimit } from '../../rpc/connections/limits.ts';
+import type { Member } from '../member/member.ts';
+import type { Responder } from '../respond/responder.ts';
+import type { SnapshotSink } from '../snapshots/snapshot-exports.ts';
+import { Authenticator } from './authenticator.ts';
+import { ClientResponder } from './client-responder.ts';
+import {
+  handleAuthQuery,
+  handleHashKv,
+  handleLeaseList,
+  handleLogLevel,
+  handleLogTail,
+  handleMemberChange,
+  handleMetrics,
+  handleMoveLeader,
+  handleRead,
+  handleSessionList,
+  handleStatus,
+  handleWrite,
+  isAnonymous,
+  rejectIfDenied,
+  rejectWhileInstalling,
+} from './handlers.ts';
+import { handleObserve } from './observe.ts';
+import { ClientV2Waits } from './v2-waits.ts';
+import { ClientWatches } from './watches.ts';
+
+/** The state needed to serve one client connection. */
+type Client = {
+  readonly member: Member;
+  readonly authenticator: Authenticator;
+  readonly connection: Connection;
+  readonly responder: ClientResponder;
+  readonly watches: ClientWatches;
+  readonly v2Waits: ClientV2Waits;
+};
+
+/** Starts serving a client connection. */
+export function serveClient(
+  member: Member,
+  connection: Connection,
+  authenticator = new Authenticator(member),
+): void {
+  const responder = new ClientResponder(member, connection, authenticator.audit);
+  const v2Waits = serveV2Waits(member, connection);
+  const watches = serveWatches(member, connection, v2Waits);
+  const client = { member, authenticator, connection, responder, watches, v2Waits };
+  connection.onFrame = (_connection, type, id, buffer, start, end) => {
+    if (type === FrameType.Cancel) {
+      decodeCancel(buffer, start, end);
+      return responder.cancel(id);
+    }
+    responder.begin(id);
+    if (type !== FrameType.Login && !authenticator.isLoginValid(responder)) {
+      const raw = { type, buffer, start, end };
+      return rejectUnauthenticated(responder, id, ErrorCode.InvalidAuthToken, raw, undefined);
+    }
+    if (type === FrameType.As) serveEnvelope(client, id, buffer, start, end);
+    else serveFrame(client, responder, type, id, buffer, start, end);
+  };
+}
+
+/** Serves an As envelope: a request that a gateway makes on behalf of a principal. */
+function serveEnvelope(
+  client: Client,
+  id: number,
+  buffer: Buffer,
+  start: number,
+  end: number,
+): void {
+  const { member, responder, authenticator } = client;
+  const { asker: claimed, origin, type, start: bodyStart } = openEnvelope(buffer, start, end);
+  const isAllowedType = type !== FrameType.As && type !== FrameType.Login;
+  if (!isAllowedType)
+    throw new KvorumError(ErrorCode.FrameUnknown, 'an envelope has a request in it');
+  if (!member.store.auth.status().isEnabled) {
+    const anonymous = origin === undefined ? responder : responder.onBehalfOf(undefined, origin);
+    return serveFrame(client, anonymous, type, id, buffer, bodyStart, end);
+  }
+  // The gateway must log in first, whatever principal and origin the envelope claims.
+  if (!responder.isGateway) {
+    const raw = { type, buffer, start: bodyStart, end };
+    return rejectUnauthenticated(responder, id, ErrorCode.UserEmpty, raw, undefined);
+  }
+  if (claimed === CLUSTER || !('token' in claimed)) {
+    return serveFrame(
+      client,
+      responder.onBehalfOf(authenticator.resolvePrincipal(claimed), origin),
+      type,
+      id,
+      buffer,
+      bodyStart,
+      end,
+    );
+  }
+  let body: Buffer | undefined;
+  let isKnown = false;
+  authenticator.resolveToken(
+    claimed.token,
+    (identity) => {
+      isKnown = true;
+      const as = responder.onBehalfOf({ ...identity, isVouchedFor: true }, origin);
+      if (body === undefined) serveFrame(client, as, type, id, buffer, bodyStart, end);
+      else serveFrame(client, as, type, id, body, 0, body.length);
+    },
+    (code) => {
+      const kept = body && { type, buffer: body, start: 0, end: body.length };
+      rejectUnauthenticated(
+        responder,
+        id,
+        code,
+        kept ?? { type, buffer, start: bodyStart, end },
+        origin,
+      );
+    },
+  );
+  // Copy the body, because the frame's buffer is invalid by the time this member has caught up.
+  if (!isKnown) body = Buffer.from(buffer.subarray(bodyStart, end));
+}
+
+/** A request that has not been decoded. */
+type RawRequest = {
+  readonly type: number;
+  readonly buffer: Buffer;
+  readonly start: number;
+  readonly end: number;
+};
+
+/** Rejects a request that failed authentication. Decodes it only for the audit log. */
+function rejectUnauthenticated(
+  responder: ClientResponder,
+  id: number,
+  code: ErrorCode,
+  { type, buffer, start, end }: RawRequest,
+  from: string | undefined,
+): void {
+  const request = responder.audit && decodeForAudit(type, buffer, start, end);
+  if (request !== undefined) responder.audit?.begin(id, request, responder.principal, from);
+  responder.reject(id, code, undefined);
+}
+
+/** Decodes a rejected request for the audit log. Returns undefined if it is malformed. */
+function decodeForAudit(
+  type: number,
+  buffer: Buffer,
+  start: number,
+  end: number,
+): OwnRequest | undefined {
+  try {
+    if (isWriteType(type)) return decodeWrite(commandFromFrame(type, buffer, start, end));
+    const request = decodeRequest(type, buffer, start, end);
+    return request.type === FrameType.As ? undefined : request;
+  } catch (error) {
+    if (error instanceof KvorumError) return undefined;
+    throw error;
+  }
+}
+
+/** Decodes and serves one request, authenticated or anonymous. */
+function serveFrame(
+  client: Client,
+  responder: Responder,
+  type: number,
+  id: number,
+  buffer: Buffer,
+  start: number,
+  end: number,
+): void {
+  const { member, connection } = client;
+  if (isWriteType(type)) {
+    const data = commandFromFrame(type, buffer, start, end);
+    const command = decodeWrite(data);
+    client.responder.audit?.begin(id, command, responder.principal, responder.from);
+    const isRead = command.type === FrameType.Txn && isReadOnly(command.body);
+    if (isRead) handleRead(member, responder, id, command);
+    else handleWrite(member, responder, id, data, command);
+  } else {
+    const isWatch = type === FrameType.WatchCreate || type === FrameType.V2Wait;
+    const { requestBytesMax } = member.options.limits;
+    if (isWatch) connection.setLimits(withRequestLimit(WATCHER_LIMITS, requestBytesMax));
+    // The request outlives the frame, so copy its bytes.
+    const body = Buffer.from(buffer.subarray(start, end));
+    const request = decodeRequest(type, body, 0, body.length);
+    if (request.type !== FrameType.As)
+      client.responder.audit?.begin(id, request, responder.principal, responder.from);
+    serveRequest(client, responder, id, request);
+  }
+}
+
+/** Serves a request that is not a write. */
+function serveRequest(client: Client, responder: Responder, id: number, request: Request): void {
+  const { member, watches, v2Waits } = client;
+  const { joiner } = client.responder;
+  if (
+    joiner !== undefined &&
+    request.type === FrameType.MemberList &&
+    isAnonymous(member, responder)
+  ) {
+    return client.authenticator.listJoiner(responder, id, joiner);
+  }
+  switch (request.type) {
+    case FrameType.Login:
+      return client.authenticator.logIn(client.responder, id, request.body);
+    case FrameType.Range:
+    case FrameType.LeaseKeepAlive:
+    case FrameType.LeaseTimeToLive:
+    case FrameType.AlarmList:
+    case FrameType.MemberList:
+    case FrameType.V2Read:
+      return handleRead(member, responder, id, request);
+    case FrameType.WatchCancel:
+      v2Waits.cancel(request.body.watchId);
+      if (client.responder.isGateway) return watches.request(responder, id, request);
+      break;
+    case FrameType.WatchProgress:
+      // A gateway requests progress for watches that it holds on behalf of users.
+      if (client.responder.isGateway) return watches.request(responder, id, request);
+  }
+  if (rejectIfDenied(member, responder, id, request)) return;
+  switch (request.type) {
+    case FrameType.AuthAsk:
+      return handleAuthQuery(member, responder, id, request.body);
+    case FrameType.WatchCreate:
+    case FrameType.WatchCancel:
+    case FrameType.WatchProgress:
+      return watches.request(responder, id, request);
+    case FrameType.V2Wait:
+      return v2Waits.request(responder, id, request.body);
+    case FrameType.LeaseList:
+      return handleLeaseList(member, responder, id);
+    case FrameType.SessionList:
+      return handleSessionList(member, responder, id, request.body.from);
+    case FrameType.HashKv:
+      return handleHashKv(member, responder, id, request.body.revision);
+    case FrameType.Status:
+      return handleStatus(member, responder, id);
+    case FrameType.SnapshotSave:
+      return serveSnapshot(member, client.connection, responder, id);
+    case FrameType.Metrics:
+      return handleMetrics(member, responder, id);
+    case FrameType.Observe:
+      return handleObserve(member, responder, id);
+    case FrameType.LogLevel:
+      return handleLogLevel(member, responder, id, request.body.level);
+    case FrameType.LogTail:
+      return handleLogTail(member, responder, id);
+    case FrameType.MoveLeader:
+      return handleMoveLeader(member, responder, id, request.body.target);
+    case FrameType.MemberChange:
+      return handleMemberChange(member, responder, id, request.body);
+    default:
+      assert(false, 'a write is not served here', request.type);
+  }
+}
+
+/** Streams a snapshot as frames with the request's id, followed by the reply. */
+function serveSnapshot(
+  member: Member,
+  connection: Connection,
+  responder: Responder,
+  id: number,
+): void {
+  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
+  const sink: SnapshotSink = {
+    isClosed: () => responder.isGone(id),
+    queuedBytes: () => connection.queuedBytes,
+    sizes: (sizes) => {
+      const version = connection.hello?.version ?? 0;
+      if (version < sinceVersion(FrameType.SnapshotSizes)) return;
+      writeSnapshotSizes(connection.writer, id, sizes);
+    },
+    chunk: (chunk) => writeSnapshotChunk(connection.writer, id, chunk),
+    end: (totals, revision) => {
+      const body = { ...member.header(revision), ...totals };
+      member.options.log.info('backup sent', { revision, bytes: totals.bytes });
+      responder.respond(id, { type: FrameType.SnapshotSave, body });
+    },
+  };
+  const rejectIfCancelled = (): void => {
+    if (responder.isGone(id)) responder.reject(id, ErrorCode.Cancelled, undefined);
+  };
+  member.serving.snapshots.stream(sink).then(rejectIfCancelled, (cause: unknown) => {
+    if (!(cause instanceof KvorumError)) return connection.close();
+    if (cause.code === ErrorCode.SnapshotFailed) {
+      member.options.log.warn('backup failed', { reason: cause.message });
+    }
+    responder.reject(id, cause.code, cause.message);
+  });
+}
+
+/** Creates the connection's v2 waits, which deliver events subject to backpressure. */
+function serveV2Waits(member: Member, connection: Connection): ClientV2Waits {
+  const { writer } = connection;
+  return new ClientV2Waits(member, {
+    isFull: () => connection.queuedBytes >= WATCH_QUEUED_BYTES_MAX,
+    deliver: (watchId, answer) => writeV2WaitResult(writer, watchId, answer),
+    cancelled: (watchId, code) =>
+      writeWatchCancelled(writer, watchId, { code, compactRevision: 0 }),
+  });
+}
+
+/** Creates the connection's watches, which deliver events subject to backpressure. */
+function serveWatches(
+  member: Member,
+  connection: Connection,
+  v2Waits: ClientV2Waits,
+): ClientWatches {
+  const { writer } = connection;
+  let isPaused = false;
+  let sentBatchNumber = 0;
+  const sink: WatchSink = {
+    isFull: () => {
+      if (connection.queuedBytes < WATCH_QUEUED_BYTES_MAX) return false;
+      isPaused = true;
+      return true;
+    },
+    events: (watchId, batch) => {
+      member.metrics.watchEvents += batch.events.length;
+      const version = connection.hello?.version ?? 0;
+      if (version < sinceVersion(FrameType.WatchAgain)) writeWatchEvents(writer, watchId, batch);
+      else sentBatchNumber = sendWatchBatch(writer, watchId, batch, sentBatchNumber);
+    },
+    progress: (watchId, revision) => writeWatchNote(writer, watchId, revision),
+    cancelled: (watchId, code, compactRevision) =>
+      writeWatchCancelled(writer, watchId, { code, compactRevision }),
+  };
+  const watches = new ClientWatches(member, sink);
+  // Long reads resume when the connection drains, and end when it closes.
+  const resumeReads = (): void => {
+    if (member.serving.longReadCount > 0) member.schedulePump();
+  };
+  connection.onDrain = () => {
+    if (isPaused) watches.drained();
+    isPaused = false;
+    v2Waits.drained();
+    resumeReads();
+  };
+  connection.onClose = () => {
+    watches.close();
+    v2Waits.close();
+    resumeReads();
+  };
+  return watches;
+}

@@ -1,0 +1,43 @@
+/** Reports a member's live Raft state to observers. The report is built only on request. */
+
+import { TICK_MS } from '../../../include/node.ts';
+import { FrameType, OBSERVED_ENTRIES_MAX, type Observation } from '../../../include/rpc.ts';
+import type { Member } from '../member/member.ts';
+import * as core from '../raft/raft.ts';
+import type { Responder } from '../respond/responder.ts';
+import { summarizeEntry } from '../state-machine/entry-summary.ts';
+import { rejectWhileInstalling } from './handlers.ts';
+
+/** Serves an Observe request. */
+export function handleObserve(member: Member, responder: Responder, id: number): void {
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
+  const body = { ...member.header(member.store.revision()), ...observe(member) };
+  responder.respond(id, { type: FrameType.Observe, body });
+}
+
+/** Returns the member's current Raft state and peer traffic. */
+export function observe({ raft, store, ticker, options }: Member): Observation {
+  const { transport, clock } = options;
+  const { role, leader, vote, commitIndex, configuration } = core.raftStatus(raft);
+  const { voters, outgoing, learners } = configuration;
+  const { leftTicks, ticks } = core.campaignTimer(raft);
+  const sleptMs = clock.nowMs() - ticker.countedMs;
+  const peers = transport.peers();
+  return {
+    ...{ role, leader, vote, commitIndex, voters, outgoing, learners },
+    electionLeftMs: Math.max(0, Math.round(leftTicks * TICK_MS - sleptMs)),
+    electionTimeoutMs: ticks * TICK_MS,
+    appliedIndex: store.applied().index,
+    readRounds: raft.reads.sequence,
+    entries: core
+      .newestEntries(raft, OBSERVED_ENTRIES_MAX)
+      .map((entry) => ({ index: entry.index, term: entry.term, text: summarizeEntry(entry) })),
+    unreached: peers.filter(({ isOnline }) => !isOnline).map(({ id }) => id),
+    snapshots: peers
+      .filter(({ snapshotSizeBytes }) => snapshotSizeBytes > 0)
+      .map(({ id: to, snapshotSentBytes: sentBytes, snapshotSizeBytes: sizeBytes }) => {
+        return { to, sentBytes, sizeBytes };
+      }),
+    traffic: transport.traffic.observe(),
+  };
+}

@@ -1,0 +1,126 @@
+/**
+ * One client's waits (long-poll watches) in etcd's v2 API. Each request gets an immediate response.
+ * If that has no event, the wait delivers the next matching event and then ends.
+ *
+ * Backpressure: a client with too much unread output receives nothing until it has read it. The
+ * events that it missed are then taken from the event history.
+ */
+
+import type { V2Response, V2Waiter } from '../../../include/kvstore.ts';
+import { ErrorCode, FrameType, type V2WatchRequest } from '../../../include/rpc.ts';
+import { authorize } from '../../kvstore/auth/check-access.ts';
+import type { Member } from '../member/member.ts';
+import type { Responder } from '../respond/responder.ts';
+import { rejectWhileInstalling } from './handlers.ts';
+
+/** The destination of wait results. */
+export type V2WaitSink = {
+  /** Returns whether the client has too much unread output to receive more. */
+  readonly isFull: () => boolean;
+  /** Delivers the result, which ends the wait. */
+  readonly deliver: (watchId: number, result: V2Response) => void;
+  /** Ends the wait with an error. */
+  readonly cancelled: (watchId: number, code: ErrorCode) => void;
+};
+
+/** A pending wait. */
+type Waiting = V2Waiter & { readonly responder: Responder; request: V2WatchRequest };
+
+/** The waits of one client. */
+export class ClientV2Waits {
+  readonly #member: Member;
+  readonly #sink: V2WaitSink;
+  readonly #waiting: Map<number, Waiting> = new Map();
+  /** Waits whose delivery was postponed by backpressure. */
+  readonly #postponed: Set<Waiting> = new Set();
+
+  constructor(member: Member, sink: V2WaitSink) {
+    this.#member = member;
+    this.#sink = sink;
+  }
+
+  /** Responds to a request, and registers a wait if it has a watch id and no result yet. */
+  request(responder: Responder, id: number, request: V2WatchRequest): void {
+    const { store, serving, isStopped, isInstalling } = this.#member;
+    const { watchId } = request;
+    if (isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+    if (isInstalling) return rejectWhileInstalling(responder, id);
+    if (serving.isCorrupt) return responder.reject(id, ErrorCode.CorruptCluster, undefined);
+    if (this.#waiting.has(watchId)) return responder.reject(id, ErrorCode.WatchExists, undefined);
+    const waiting: Waiting = {
+      responder,
+      request,
+      onResponse: (result) => this.#deliver(waiting, result),
+    };
+    const result = store.v2.wait(request, watchId === 0 ? undefined : waiting);
+    if (typeof result === 'number') return responder.reject(id, result, undefined);
+    const isWaiting = watchId !== 0 && !hasResult(result);
+    if (isWaiting) this.#register(waiting, result.index);
+    const body = { ...this.#member.header(store.revision()), ...result };
+    responder.respond(id, { type: FrameType.V2Wait, body });
+  }
+
+  /** Cancels the wait with this id, if there is one. */
+  cancel(watchId: number): void {
+    const waiting = this.#waiting.get(watchId);
+    if (waiting === undefined) return;
+    this.#forget(waiting);
+    this.#member.store.v2.endWait(waiting);
+  }
+
+  /** Resumes postponed waits after the client has read its output. */
+  drained(): void {
+    const { store, isInstalling } = this.#member;
+    if (this.#postponed.size === 0 || isInstalling) return;
+    for (const waiting of this.#postponed) {
+      if (this.#sink.isFull()) return;
+      this.#postponed.delete(waiting);
+      const result = store.v2.wait(waiting.request, waiting);
+      if (typeof result === 'number') this.#end(waiting, result);
+      else if (hasResult(result)) this.#deliver(waiting, result);
+    }
+  }
+
+  /** Cancels all waits after the client has disconnected. */
+  close(): void {
+    for (const watchId of this.#waiting.keys()) this.cancel(watchId);
+  }
+
+  #register(waiting: Waiting, index: number): void {
+    const { request } = waiting;
+    waiting.request = { ...request, fromIndex: request.fromIndex || index + 1 };
+    this.#waiting.set(request.watchId, waiting);
+  }
+
+  /** Delivers a result. Authorizes again, because the user may have lost permission meanwhile. */
+  #deliver(waiting: Waiting, result: V2Response): void {
+    const { store, serving } = this.#member;
+    const { responder, request } = waiting;
+    const type = FrameType.V2Wait;
+    const denial = store.auth.status().isEnabled
+      ? authorize(store.auth, responder.principal, { type, body: request })
+      : 0;
+    if (serving.isCorrupt) return this.#end(waiting, ErrorCode.CorruptCluster);
+    if (denial !== 0) return this.#end(waiting, denial);
+    if (this.#sink.isFull()) {
+      this.#postponed.add(waiting);
+      return;
+    }
+    this.#forget(waiting);
+    this.#sink.deliver(request.watchId, result);
+  }
+
+  #end(waiting: Waiting, code: ErrorCode): void {
+    this.#forget(waiting);
+    this.#sink.cancelled(waiting.request.watchId, code);
+  }
+
+  #forget(waiting: Waiting): void {
+    this.#waiting.delete(waiting.request.watchId);
+    this.#postponed.delete(waiting);
+  }
+}
+
+function hasResult({ refusal, events }: V2Response): boolean {
+  return refusal !== undefined || events.length > 0;
+}

@@ -1,0 +1,160 @@
+/**
+ * One client's watches. Requests create them, cancel them and query their progress; events go to
+ * the client's sink. Every member serves watches from its own store.
+ *
+ * Invariants:
+ * - The response to a create request precedes the watch's first event, because creating a watch
+ *   never delivers events synchronously.
+ * - A watch delivers nothing after the response to its cancel request.
+ * - A user never receives a key after losing permission to read it. When permissions change, all
+ *   watches are reauthorized, a batch per event-loop iteration, and the denied ones are cancelled.
+ *   A watch that has an event before then is reauthorized first.
+ */
+
+import type { AuthStatus, Principal, WatchSink, WatchStream } from '../../../include/kvstore.ts';
+import { ErrorCode, FrameType, type ReplyHeader, type Request } from '../../../include/rpc.ts';
+import { checkWatch } from '../../kvstore/auth/check-access.ts';
+import type { Member } from '../member/member.ts';
+import type { Responder } from '../respond/responder.ts';
+import { rejectWhileInstalling } from './handlers.ts';
+
+/** A request about watches. */
+export type WatchOperation = Extract<
+  Request,
+  {
+    readonly type:
+      | typeof FrameType.WatchCreate
+      | typeof FrameType.WatchCancel
+      | typeof FrameType.WatchProgress;
+  }
+>;
+
+/** The watches of one client. */
+export class ClientWatches {
+  readonly #member: Member;
+  readonly #sink: WatchSink;
+  #stream: WatchStream | undefined;
+  /** The principal of each watch. Watches created while auth was disabled have no entry. */
+  readonly #principals: Map<number, Principal> = new Map();
+  /** Watches that were denied a delivery. They are cancelled when reauthorization reaches them. */
+  readonly #denied: Map<number, ErrorCode> = new Map();
+  /** The auth state against which all watches were last authorized. */
+  #authStatus: AuthStatus | undefined;
+  readonly #reauthorize = (): Iterator<void> => this.#reauthorizeAll();
+
+  /** @param sink receives the watch events; not used before the first request */
+  constructor(member: Member, sink: WatchSink) {
+    this.#member = member;
+    this.#sink = sink;
+  }
+
+  /** Serves a watch request. Retains its key and range end. */
+  request(responder: Responder, id: number, operation: WatchOperation): void {
+    const member = this.#member;
+    if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+    if (member.isInstalling) return rejectWhileInstalling(responder, id);
+    if (operation.type === FrameType.WatchCreate && member.serving.isCorrupt) {
+      return responder.reject(id, ErrorCode.CorruptCluster, undefined);
+    }
+    this.#stream ??= this.#open();
+    const { type } = operation;
+    switch (type) {
+      case FrameType.WatchCreate: {
+        const rejection = this.#stream.create(operation.body.watchId, operation.body);
+        if (rejection !== 0) return responder.reject(id, rejection, undefined);
+        if (responder.principal !== undefined)
+          this.#principals.set(operation.body.watchId, responder.principal);
+        responder.respond(id, { type, body: this.#header() });
+        return member.schedulePump();
+      }
+      case FrameType.WatchCancel:
+        this.#end(this.#stream, operation.body.watchId);
+        return responder.respond(id, { type, body: this.#header() });
+      case FrameType.WatchProgress:
+        this.#stream.whenInSync((revision) =>
+          responder.respond(id, { type, body: member.header(revision) }),
+        );
+        return member.schedulePump();
+    }
+  }
+
+  /** Resumes delivery after the client has read its output. */
+  drained(): void {
+    if (this.#stream === undefined) return;
+    this.#stream.drained();
+    this.#member.schedulePump();
+  }
+
+  /** Closes all watches after the client has disconnected. */
+  close(): void {
+    if (this.#stream === undefined) return;
+    this.#stream.close();
+    this.#stream = undefined;
+    this.#member.serving.reauthorizers.delete(this.#reauthorize);
+    this.#member.schedulePump();
+  }
+
+  #open(): WatchStream {
+    const { serving, store } = this.#member;
+    serving.reauthorizers.add(this.#reauthorize);
+    this.#authStatus = store.auth.status();
+    const sink = this.#sink;
+    return store.watches.open({
+      isFull: () => sink.isFull(),
+      events: (watchId, batch) => {
+        if (this.#mayDeliver(watchId)) sink.events(watchId, batch);
+      },
+      progress: (watchId, revision) => {
+        if (this.#mayDeliver(watchId)) sink.progress(watchId, revision);
+      },
+      cancelled: (watchId, code, compactRevision) => {
+        this.#principals.delete(watchId);
+        this.#denied.delete(watchId);
+        sink.cancelled(watchId, code, compactRevision);
+      },
+    });
+  }
+
+  #end(stream: WatchStream, watchId: number): void {
+    stream.cancel(watchId);
+    this.#principals.delete(watchId);
+    this.#denied.delete(watchId);
+  }
+
+  /** Reauthorizes one watch per step after a permission change, and cancels the denied ones. */
+  *#reauthorizeAll(): Generator<void> {
+    const status = this.#member.store.auth.status();
+    for (const watchId of this.#stream?.ids() ?? []) {
+      const stream = this.#stream;
+      if (stream === undefined) return;
+      const rejection = this.#denialOf(watchId);
+      if (rejection !== 0) {
+        this.#end(stream, watchId);
+        this.#sink.cancelled(watchId, rejection, 0);
+      }
+      yield;
+    }
+    this.#authStatus = status;
+  }
+
+  /** Returns whether a watch may deliver. Runs per event, so unchanged auth state is fast. */
+  #mayDeliver(watchId: number): boolean {
+    if (this.#authStatus === this.#member.store.auth.status()) return true;
+    const rejection = this.#denialOf(watchId);
+    if (rejection !== 0) this.#denied.set(watchId, rejection);
+    return rejection === 0;
+  }
+
+  /** Returns why a watch is denied, or 0. Denial is final, because the watch missed an event. */
+  #denialOf(watchId: number): ErrorCode | 0 {
+    const { auth } = this.#member.store;
+    const rejection = this.#denied.get(watchId);
+    if (rejection !== undefined) return rejection;
+    const keys = auth.status().isEnabled ? this.#stream?.keysOf(watchId) : undefined;
+    return keys === undefined ? 0 : checkWatch(auth, this.#principals.get(watchId), keys);
+  }
+
+  #header(): ReplyHeader {
+    return this.#member.header(this.#member.store.revision());
+  }
+}

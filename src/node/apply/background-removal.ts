@@ -1,0 +1,107 @@
+/**
+ * Physically removes deleted and compacted data in the background. The work is throttled and runs
+ * in steps, each in its own event-loop iteration, until none is left.
+ *
+ *   step --> more to delete: pause, next step
+ *        --> more to compact: ahead of its pace? a later pump continues
+ *                             pages in memory? pause, next step
+ *                             else read ahead in another thread, then the next step
+ */
+
+import { FLUSH_BYTES } from '../../../include/kvstore.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { Throttle } from '../maintenance/throttle.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import { CompactionPacer } from './compaction-pacer.ts';
+
+/**
+ * Milliseconds of pause per millisecond of work while the member is busy. Writes may be waiting for
+ * a deletion. None waits for a compaction, and all members compact at the same time.
+ */
+const PAUSE_FACTORS = { deletion: 1, compaction: 3 } as const;
+
+/** What a Removal needs from its member. */
+export type BackgroundRemovalOptions = {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly throttle: Throttle;
+  readonly metrics: NodeMetrics;
+  /** Returns whether the store may be used now. */
+  readonly isOpen: () => boolean;
+  /** Does one deletion step and returns whether more remains. */
+  readonly deleteStep: () => boolean;
+  /** Does one compaction step and returns whether more remains. */
+  readonly compactStep: () => boolean;
+  /** Called after each step. */
+  readonly onStep: () => void;
+  readonly onFatal: (cause: unknown) => void;
+};
+
+/** Runs the background removal of one member. */
+export class BackgroundRemoval {
+  readonly #options: BackgroundRemovalOptions;
+  readonly #pacer: CompactionPacer;
+  #isStepDue = false;
+  #isReadingAhead = false;
+  /** The duration of the last step. */
+  #tookMs = 0;
+
+  constructor(options: BackgroundRemovalOptions) {
+    this.#options = options;
+    this.#pacer = new CompactionPacer(options.store);
+  }
+
+  /**
+   * Schedules a step if there is anything to remove. Call it in every pump: removal pauses so as
+   * not to outrun the flush that apply waits for, and resumes after that flush.
+   */
+  run(): void {
+    const { store, clock, throttle, isOpen, deleteStep, onStep } = this.#options;
+    if (this.#isStepDue || store.isHalted() || !isOpen() || !this.#hasWork()) return;
+    if (store.unflushedBytes() >= FLUSH_BYTES) return;
+    this.#isStepDue = true;
+    const factor = store.deletions.count() > 0 ? PAUSE_FACTORS.deletion : PAUSE_FACTORS.compaction;
+    throttle.after(factor * this.#tookMs, () => {
+      this.#isStepDue = false;
+      if (!isOpen()) return;
+      const startMs = clock.nowMs();
+      const hasMore = deleteStep() || this.#compact();
+      this.#tookMs = clock.nowMs() - startMs;
+      onStep();
+      if (hasMore) this.run();
+    });
+  }
+
+  #hasWork(): boolean {
+    const { store, clock } = this.#options;
+    if (store.deletions.count() > 0) return true;
+    if (this.#isReadingAhead || store.compactedPhysically() >= store.compactRevision())
+      return false;
+    return store.isCompactionAwaited() || this.#pacer.isDue(clock.nowMs());
+  }
+
+  #compact(): boolean {
+    const { store, onFatal } = this.#options;
+    if (this.#isReadingAhead) return false;
+    const reading = store.readAhead();
+    if (reading === undefined) return this.#compactStep();
+    this.#isReadingAhead = true;
+    reading.then(() => {
+      this.#isReadingAhead = false;
+      this.run();
+    }, onFatal);
+    return false;
+  }
+
+  #compactStep(): boolean {
+    const { store, clock, compactStep, metrics } = this.#options;
+    const beganMs = clock.nowMs();
+    const hasMore = compactStep();
+    const nowMs = clock.nowMs();
+    metrics.compactions.stepped(beganMs, nowMs);
+    const isDone = store.compactedPhysically() >= store.compactRevision();
+    if (isDone) metrics.compactions.ended(nowMs, clock.wallMs());
+    return hasMore;
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Retries operations that fail because the disk shared by the WAL and the store is full, until
+ * space is available. This is safe: such a write changed nothing that the node relies on, and the
+ * retry writes the same bytes at the same offset.
+ *
+ * A write that fails for any other reason is never retried, because the state of its pages in the
+ * kernel is unknown. A write that ran out of space is repeated in full, so all its pages become
+ * dirty again and are synced with it.
+ *
+ * While an operation waits for space, the node rejects client writes (ErrorCode.NoSpace), but still
+ * serves reads, replies to peers and ticks. After close, a full disk fails the operation.
+ */
+
+import type { Log } from '../../../include/log.ts';
+import { DISK_FULL_RETRY_MS } from '../../../include/node.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Disk, DiskDone } from './disk.ts';
+
+/** An operation that may fail on a full disk. It calls back once. */
+type Attempt = (settled: DiskDone) => void;
+
+const DISK_FULL_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT'];
+
+/** Returns whether an error means that the disk is full or the user's disk quota is exceeded. */
+export function isDiskFullError(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && DISK_FULL_CODES.includes(error.code);
+}
+
+/** Retries a node's disk operations while the disk is full. */
+export class DiskFullRetry {
+  readonly #clock: Clock;
+  readonly #log: Log;
+  /** The scheduled retries and their timers. close runs them immediately. */
+  readonly #waiting: Map<() => void, Timer> = new Map();
+  /** The number of operations that ran out of space and have not completed since. */
+  #blockedCount = 0;
+  #isClosed = false;
+
+  constructor(clock: Clock, log: Log) {
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  /** Whether an operation is waiting for free space. */
+  get isFull(): boolean {
+    return this.#blockedCount > 0;
+  }
+
+  /** Runs an operation, retrying for as long as it fails because the disk is full. */
+  run(attempt: Attempt, done: DiskDone): void {
+    let isBlocked = false;
+    const settled: DiskDone = (error) => {
+      if (isDiskFullError(error) && !this.#isClosed) {
+        if (!isBlocked) this.#recordBlocked(error);
+        isBlocked = true;
+        this.#scheduleRetry(() => attempt(settled));
+        return;
+      }
+      if (isBlocked) this.#recordUnblocked();
+      done(error);
+    };
+    attempt(settled);
+  }
+
+  /** Like run, for an operation that returns a promise. */
+  runAsync(attempt: () => Promise<void>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.run(
+        (settled) => attempt().then(() => settled(null), settled),
+        (error) => (error === null ? resolve() : reject(error)),
+      );
+    });
+  }
+
+  /** Stops waiting for space: each pending operation gets one immediate, final attempt. */
+  close(): void {
+    this.#isClosed = true;
+    for (const [retry, timer] of [...this.#waiting]) {
+      timer.cancel();
+      retry();
+    }
+  }
+
+  #scheduleRetry(attempt: () => void): void {
+    const retry = (): void => {
+      this.#waiting.delete(retry);
+      attempt();
+    };
+    this.#waiting.set(retry, this.#clock.after(DISK_FULL_RETRY_MS, retry));
+  }
+
+  #recordBlocked(error: Error | null): void {
+    this.#blockedCount += 1;
+    if (this.#blockedCount > 1) return;
+    this.#log.warn('disk full', { reason: error?.message, remedy: 'free some space' });
+  }
+
+  #recordUnblocked(): void {
+    this.#blockedCount -= 1;
+    if (this.#blockedCount === 0) this.#log.info('disk has room again', {});
+  }
+}
+
+/** Wraps a disk so that create, write and rename wait for space. The `Now` operations do not. */
+export function withDiskFullRetry(disk: Disk, diskRetry: DiskFullRetry): Disk {
+  return {
+    ...disk,
+    create: (path, done) => {
+      let made = -1;
+      diskRetry.run(
+        (settled) => {
+          disk.create(path, (error, file) => {
+            made = file;
+            settled(error);
+          });
+        },
+        (error) => done(error, made),
+      );
+    },
+    write: (file, chunks, offset, done) => {
+      diskRetry.run((settled) => disk.write(file, chunks, offset, settled), done);
+    },
+    rename: (from, to, done) => diskRetry.run((settled) => disk.rename(from, to, settled), done),
+  };
+}

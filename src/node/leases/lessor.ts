@@ -1,0 +1,373 @@
+/**
+ * Tracks the deadlines of leases and sessions, on the leader only (like etcd's lessor).
+ *
+ * The store holds the granted TTLs and the lessor holds the deadlines. The leader proposes expiries
+ * (Expire), so that a lease ends at the same log index on every member. It periodically proposes
+ * the remaining TTL of long leases (LeaseCheckpoint), so that the next leader need not restart
+ * them.
+ *
+ *   follow(term) --load--> counting --tick: expired--> expiring --applied: settle--> gone
+ *                             ^  '--renew--'              |
+ *                             '------- still there -------'
+ *
+ * A new leader loads one slice per tick, and loads a requested lease immediately. The TTL starts at
+ * loading, so a lease may live about a second longer.
+ *
+ * Invariants: only the leader of a term tracks deadlines, and it restarts them all when its term
+ * begins, so a lease may expire late but never early. A timer is never set later than its lease's
+ * deadline. A renewal only moves the deadline; the timer fires early and is reset, so a keep-alive
+ * costs one lookup. Session use is not tracked here at all: when the timer fires, the store shows
+ * whether the session was used, and if so its full TTL restarts.
+ *
+ * Limits: one Expire per tick, with at most DELETE_AT_ONCE_KEYS_MAX keys in total. At most
+ * EXPIRE_BATCH_MAX expiries are proposed and unapplied, because client writes queue behind them.
+ */
+
+import {
+  CHECKPOINT_BATCH_MAX,
+  DELETE_AT_ONCE_KEYS_MAX,
+  EXPIRE_BATCH_MAX,
+  type ExpireRequest,
+  type Lease,
+  type LeaseCheckpoint,
+  type Session,
+} from '../../../include/kvstore.ts';
+import { type Term, TICK_MS } from '../../../include/node.ts';
+import { FrameType, type InternalCommand } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Store } from '../../kvstore/store.ts';
+import {
+  checkpointAfter,
+  type ExpiryTimer,
+  type LeaseTimer,
+  nextFireMs,
+  type SessionTimer,
+  startLease,
+  startSession,
+} from './lease-timer.ts';
+import { TimerHeap } from './timer-heap.ts';
+
+/** The lessor's term while its member is not the leader. */
+export const NO_TERM: Term = 0;
+
+/** Leases and sessions that a new leader loads per tick, which takes a millisecond or two. */
+const LOAD_SLICE = 1_000;
+
+/** Milliseconds before a rejected proposal is retried. */
+const PROPOSE_RETRY_MS = 100;
+
+/** What a Lessor needs from its member. */
+export type LessorOptions = {
+  readonly store: Pick<
+    Store,
+    'lease' | 'session' | 'countLeaseKeys' | 'visitLeases' | 'visitSessions'
+  >;
+  /** Stands still while the leader is stalled (lease-clock.ts). */
+  readonly clock: Pick<Clock, 'nowMs'>;
+  /** Proposes a command and returns whether it was accepted. */
+  readonly propose: (command: InternalCommand) => boolean;
+};
+
+/** The leases and sessions that a new leader has not loaded yet. */
+type Unloaded = {
+  /** The id of the next lease, in store order. */
+  nextLease: bigint;
+  areLeasesLeft: boolean;
+  readonly sessions: number[];
+};
+
+/** The expiries and checkpoints that one tick must propose. */
+type Due = {
+  readonly expired: ExpiryTimer[];
+  readonly checkpointed: LeaseTimer[];
+};
+
+/** The leases and sessions of a member, with their deadlines. */
+export class Lessor {
+  readonly #options: LessorOptions;
+  readonly #leases: Map<bigint, LeaseTimer> = new Map();
+  readonly #sessions: Map<number, SessionTimer> = new Map();
+  readonly #timers: TimerHeap<ExpiryTimer> = new TimerHeap();
+  #unloaded: Unloaded | undefined;
+  #term: Term = NO_TERM;
+  #expiringCount = 0;
+
+  constructor(options: LessorOptions) {
+    this.#options = options;
+  }
+
+  /** The term in which this member is the leader and tracks deadlines, or NO_TERM. */
+  get term(): Term {
+    return this.#term;
+  }
+
+  /** The number of tracked leases and sessions. On a new leader it grows as they are loaded. */
+  get count(): number {
+    return this.#leases.size + this.#sessions.size;
+  }
+
+  /** Sets the term in which this member leads, or NO_TERM. A new term restarts all deadlines. */
+  setTerm(term: Term): void {
+    if (term === this.#term) return;
+    this.#term = term;
+    this.#leases.clear();
+    this.#sessions.clear();
+    this.#timers.clear();
+    this.#expiringCount = 0;
+    this.#unloaded = undefined;
+    if (term === NO_TERM) return;
+    const sessions: number[] = [];
+    this.#options.store.visitSessions(({ session }) => sessions.push(session));
+    this.#unloaded = { nextLease: 0n, areLeasesLeft: true, sessions };
+    this.#load(this.#unloaded);
+  }
+
+  /** Returns the ticks until a timer fires or more must be loaded. */
+  ticksToDue(): number {
+    if (this.#unloaded !== undefined) return 1;
+    const earliest = this.#timers.peek();
+    if (earliest === undefined) return Number.POSITIVE_INFINITY;
+    const leftMs = earliest.fireMs - this.#options.clock.nowMs();
+    return Math.max(1, Math.ceil(leftMs / TICK_MS));
+  }
+
+  /** Proposes the expiries and checkpoints that are due. */
+  tick(): void {
+    if (this.#unloaded !== undefined) this.#load(this.#unloaded);
+    const nowMs = this.#options.clock.nowMs();
+    const earliest = this.#timers.peek();
+    if (earliest === undefined || earliest.fireMs > nowMs) return;
+    const due = this.#takeDue(nowMs);
+    if (due.expired.length > 0) this.#proposeExpiry(due.expired, nowMs);
+    if (due.checkpointed.length > 0) this.#proposeCheckpoint(due.checkpointed, nowMs);
+  }
+
+  /** Handles an applied grant or revocation of a lease. Idempotent. */
+  leaseChanged(id: bigint): void {
+    if (this.#term === NO_TERM) return;
+    const lease = this.#options.store.lease(id);
+    const known = this.#leases.get(id);
+    if (known !== undefined) {
+      if (lease?.grantIndex === known.grantIndex) return;
+      this.#forget(known);
+    }
+    if (lease !== undefined) this.#trackLease(lease);
+  }
+
+  /** Handles an applied SessionOpen. Idempotent. */
+  sessionOpened(id: number): void {
+    if (this.#term === NO_TERM || this.#sessions.has(id)) return;
+    const session = this.#options.store.session(id);
+    if (session !== undefined) this.#trackSession(session);
+  }
+
+  /** Handles an applied Expire. The leases and sessions that survived it remain tracked. */
+  expiryApplied(request: ExpireRequest): void {
+    if (this.#term === NO_TERM) return;
+    const { store, clock } = this.#options;
+    for (const { id } of request.leases) this.leaseChanged(id);
+    for (const { session: id } of request.sessions) {
+      const known = this.#sessions.get(id);
+      if (known === undefined) continue;
+      const session = store.session(id);
+      if (session === undefined) this.#forget(known);
+      else if (known.isExpiring) this.#restart(known, session, clock.nowMs());
+    }
+  }
+
+  /**
+   * Restores a lease's full TTL. The caller must know that this member is still the leader and that
+   * no committed, unapplied entry changes the lease. It must clear any checkpoint first (see
+   * `isCheckpointed`).
+   *
+   * @returns the TTL in seconds, or 0 if the lease is gone or its expiry has been proposed
+   */
+  renew(id: bigint): number {
+    const lease = this.#find(id);
+    if (lease === undefined || lease.isExpiring) return 0;
+    const nowMs = this.#options.clock.nowMs();
+    lease.deadlineMs = nowMs + lease.ttlSeconds * 1_000;
+    lease.checkpointMs = checkpointAfter(nowMs, lease.ttlSeconds);
+    // The timer needs no reset: it fires at the old deadline or checkpoint, and neither is later.
+    return lease.ttlSeconds;
+  }
+
+  /**
+   * Returns whether a renewal must first clear a checkpoint through the log. Otherwise a new leader
+   * would give the lease less time than the client was promised.
+   */
+  isCheckpointed(id: bigint): boolean {
+    const lease = this.#find(id);
+    return lease?.isCheckpointed === true && !lease.isExpiring;
+  }
+
+  /** Returns whether `renew` would succeed without a log entry. */
+  isRenewable(id: bigint): boolean {
+    const lease = this.#find(id);
+    return lease !== undefined && !lease.isExpiring && !lease.isCheckpointed;
+  }
+
+  /** Postpones the next checkpoint, which must not follow a proposed but unapplied clearing. */
+  clearing(id: bigint): void {
+    const lease = this.#leases.get(id);
+    assert(lease !== undefined, 'a checkpoint that is cleared is known', id);
+    lease.checkpointMs = checkpointAfter(this.#options.clock.nowMs(), lease.ttlSeconds);
+  }
+
+  /** Records that the entry clearing a lease's checkpoint was applied. */
+  cleared(id: bigint): void {
+    const lease = this.#leases.get(id);
+    if (lease !== undefined) lease.isCheckpointed = false;
+  }
+
+  /** Returns a lease's remaining TTL in whole seconds, or -1 if it does not exist. */
+  secondsLeft(id: bigint): number {
+    const lease = this.#find(id);
+    if (lease === undefined) return -1;
+    return Math.max(0, Math.floor((lease.deadlineMs - this.#options.clock.nowMs()) / 1_000));
+  }
+
+  /** Returns a lease's timer state, loading the lease now if necessary. */
+  #find(id: bigint): LeaseTimer | undefined {
+    const known = this.#leases.get(id);
+    if (known !== undefined || this.#unloaded === undefined) return known;
+    const lease = this.#options.store.lease(id);
+    return lease === undefined ? undefined : this.#trackLease(lease);
+  }
+
+  /** Loads the next slice of sessions and leases on a new leader. */
+  #load(unloaded: Unloaded): void {
+    const { store } = this.#options;
+    let left = LOAD_SLICE;
+    while (left > 0) {
+      const id = unloaded.sessions.pop();
+      if (id === undefined) break;
+      this.sessionOpened(id);
+      left -= 1;
+    }
+    if (unloaded.areLeasesLeft && left > 0) {
+      unloaded.areLeasesLeft = false;
+      store.visitLeases((lease) => {
+        if (left === 0) {
+          unloaded.nextLease = lease.id;
+          unloaded.areLeasesLeft = true;
+          return false;
+        }
+        left -= 1;
+        if (!this.#leases.has(lease.id)) this.#trackLease(lease);
+        return true;
+      }, unloaded.nextLease);
+    }
+    if (left > 0) this.#unloaded = undefined;
+  }
+
+  #trackLease(lease: Lease): LeaseTimer {
+    const timer = startLease(lease, this.#options.clock.nowMs());
+    this.#leases.set(timer.id, timer);
+    this.#timers.add(timer);
+    return timer;
+  }
+
+  #trackSession(session: Session): void {
+    const timer = startSession(session, this.#options.clock.nowMs());
+    this.#sessions.set(timer.id, timer);
+    this.#timers.add(timer);
+  }
+
+  #forget(timer: ExpiryTimer): void {
+    if (timer.isExpiring) this.#expiringCount -= 1;
+    this.#timers.remove(timer);
+    if (timer.kind === 'lease') this.#leases.delete(timer.id);
+    else this.#sessions.delete(timer.id);
+  }
+
+  /** Restarts the TTL of a session that was used. */
+  #restart(timer: SessionTimer, session: Session, nowMs: number): void {
+    if (timer.isExpiring) this.#expiringCount -= 1;
+    timer.isExpiring = false;
+    timer.lastIndex = session.lastIndex;
+    timer.deadlineMs = nowMs + timer.ttlSeconds * 1_000;
+    this.#setTimer(timer, timer.deadlineMs);
+  }
+
+  #setTimer(timer: ExpiryTimer, fireMs: number): void {
+    this.#timers.remove(timer);
+    timer.fireMs = fireMs;
+    this.#timers.add(timer);
+  }
+
+  /** Removes the due timers from the heap, and resets those that fired early. */
+  #takeDue(nowMs: number): Due {
+    const due: Due = { expired: [], checkpointed: [] };
+    const capacity = EXPIRE_BATCH_MAX - this.#expiringCount;
+    let keysLeft = DELETE_AT_ONCE_KEYS_MAX;
+    for (let visited = 0; visited < CHECKPOINT_BATCH_MAX; visited += 1) {
+      const timer = this.#timers.peek();
+      if (timer === undefined || timer.fireMs > nowMs) break;
+      if (timer.kind === 'session' && this.#isSettled(timer, nowMs)) continue;
+      if (timer.deadlineMs <= nowMs) {
+        if (due.expired.length >= capacity) break;
+        if (timer.kind === 'lease')
+          keysLeft -= this.#options.store.countLeaseKeys(timer.id, keysLeft + 1);
+        // A lease with many keys expires in an entry of its own, and is deleted in steps.
+        if (keysLeft < 0 && due.expired.length > 0) break;
+        due.expired.push(timer);
+        this.#timers.remove(timer);
+      } else if (timer.kind === 'lease' && timer.checkpointMs <= nowMs) {
+        due.checkpointed.push(timer);
+        this.#timers.remove(timer);
+      } else {
+        this.#setTimer(timer, nextFireMs(timer));
+      }
+    }
+    return due;
+  }
+
+  /** Handles a session that was used or has ended. Returns true if it needs no expiry. */
+  #isSettled(timer: SessionTimer, nowMs: number): boolean {
+    const session = this.#options.store.session(timer.id);
+    if (session === undefined) {
+      this.#forget(timer);
+      return true;
+    }
+    if (session.lastIndex === timer.lastIndex) return false;
+    this.#restart(timer, session, nowMs);
+    return true;
+  }
+
+  #proposeExpiry(expired: readonly ExpiryTimer[], nowMs: number): void {
+    const leases = [];
+    const sessions = [];
+    for (const timer of expired) {
+      if (timer.kind === 'lease') leases.push({ id: timer.id, grantIndex: timer.grantIndex });
+      else sessions.push({ session: timer.id, lastIndex: timer.lastIndex });
+    }
+    if (this.#options.propose({ type: FrameType.Expire, body: { leases, sessions } })) {
+      for (const timer of expired) timer.isExpiring = true;
+      this.#expiringCount += expired.length;
+    } else {
+      for (const timer of expired) this.#setTimer(timer, nowMs + PROPOSE_RETRY_MS);
+    }
+  }
+
+  #proposeCheckpoint(due: readonly LeaseTimer[], nowMs: number): void {
+    const checkpoints: LeaseCheckpoint[] = due.map(({ id, deadlineMs }) => ({
+      id,
+      remainingSeconds: Math.ceil((deadlineMs - nowMs) / 1_000),
+    }));
+    const isAccepted = this.#options.propose({
+      type: FrameType.LeaseCheckpoint,
+      body: { checkpoints },
+    });
+    for (const timer of due) {
+      if (!isAccepted) {
+        this.#setTimer(timer, Math.min(timer.deadlineMs, nowMs + PROPOSE_RETRY_MS));
+        continue;
+      }
+      timer.isCheckpointed = true;
+      timer.checkpointMs = checkpointAfter(nowMs, (timer.deadlineMs - nowMs) / 1_000);
+      this.#setTimer(timer, nextFireMs(timer));
+    }
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * Raises a member's alarms: NOSPACE if its store exceeds the quota, and CORRUPT if it finds
+ * corruption, above all in its file. The leader proposes an alarm itself. Any other member reports
+ * it to the leader repeatedly until it is applied. A removed member's alarms are disarmed. Disk
+ * alarms, and how corruption affects leadership, are in fitness.ts.
+ */
+
+import {
+  ALARM_KIND_NAMES,
+  type Alarm,
+  AlarmAction,
+  AlarmKind,
+  type StoreCorruption,
+} from '../../../include/kvstore.ts';
+import type { Log, LogFields } from '../../../include/log.ts';
+import { DEADLINE_CHECK_MS, type LogIndex, NO_NODE, Role } from '../../../include/node.ts';
+import { FrameType } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import { isMember } from '../../base/configuration.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { Transport } from '../peers/transport.ts';
+import type { Proposer } from '../propose/proposer.ts';
+import type * as core from '../raft/raft.ts';
+
+/** Milliseconds before retrying an alarm that has not been applied yet. */
+const RAISE_RETRY_MS = 1_000;
+
+/** What Alarms needs from its member. */
+export type AlarmsOptions = {
+  readonly raft: core.Raft;
+  readonly store: Pick<
+    Store,
+    'alarms' | 'size' | 'corruption' | 'isHalted' | 'applied' | 'durableApplied' | 'unflushedBytes'
+  >;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: Log;
+  readonly proposer: Pick<Proposer, 'propose'>;
+  readonly transport: Pick<Transport, 'report'>;
+  /** Bytes in use above which the store is full. */
+  readonly quotaBytes: number;
+};
+
+/** Raises, logs and disarms alarms on one member. */
+export class Alarms {
+  readonly #options: AlarmsOptions;
+  #measuredMs = Number.NEGATIVE_INFINITY;
+  /** The applied index at which the store was last fully flushed and within its quota. */
+  #withinIndex: LogIndex = -1;
+  /** The applied index at which the store was first found over its quota, or -1. */
+  #overIndex: LogIndex = -1;
+  #raisedMs = Number.NEGATIVE_INFINITY;
+  #corruptionRaisedMs = Number.NEGATIVE_INFINITY;
+  /** The corruption that was last logged. */
+  #loggedCorruption: StoreCorruption | undefined;
+  /** The alarms that were last logged as raised. */
+  #logged: ReadonlyMap<string, Alarm> = new Map();
+
+  constructor(options: AlarmsOptions) {
+    this.#options = options;
+  }
+
+  /** Whether this member's data is known to be corrupt. */
+  get isCorrupt(): boolean {
+    const { raft } = this.#options;
+    return (
+      this.#hasDetectedCorruption() || this.#isRaised({ nodeId: raft.id, kind: AlarmKind.Corrupt })
+    );
+  }
+
+  /** The raised alarms, plus this member's own corruption even if that is not replicated yet. */
+  get known(): readonly Alarm[] {
+    const { raft, store } = this.#options;
+    const own = { nodeId: raft.id, kind: AlarmKind.Corrupt };
+    const raised = store.alarms();
+    return !this.#hasDetectedCorruption() || this.#isRaised(own) ? raised : [...raised, own];
+  }
+
+  /** Periodically checks the quota, and raises and logs alarms. */
+  tick(): void {
+    const nowMs = this.#options.clock.nowMs();
+    if (nowMs - this.#measuredMs < DEADLINE_CHECK_MS) return;
+    this.#measuredMs = nowMs;
+    this.#measure(nowMs);
+    this.#logChanges();
+    this.#reportCorruption(nowMs);
+    this.#disarmRemoved();
+  }
+
+  #measure(nowMs: number): void {
+    const { store, raft, quotaBytes } = this.#options;
+    const { index } = store.applied();
+    const isSettled = store.durableApplied() === index && store.unflushedBytes() === 0;
+    // An idle store does not grow, and LMDB's statistics cost more than all the other checks that
+    // run this often.
+    if (isSettled && index === this.#withinIndex) return;
+    if (store.size().dbSizeInUseBytes <= quotaBytes) {
+      this.#withinIndex = isSettled ? index : -1;
+      this.#overIndex = -1;
+      return;
+    }
+    const alarm = { nodeId: raft.id, kind: AlarmKind.NoSpace };
+    if (this.#isRaised(alarm)) {
+      this.#overIndex = -1;
+      return;
+    }
+    // Removed data counts until it is flushed, so wait for that before raising the alarm again.
+    if (this.#overIndex < 0) this.#overIndex = index;
+    if (store.durableApplied() < this.#overIndex) return;
+    if (nowMs - this.#raisedMs < RAISE_RETRY_MS) return;
+    this.#raisedMs = nowMs;
+    this.raise(alarm);
+  }
+
+  /** Logs the alarms that applied entries have raised or disarmed. */
+  #logChanges(): void {
+    const { store, log } = this.#options;
+    const raised = new Map(store.alarms().map((alarm) => [`${alarm.nodeId} ${alarm.kind}`, alarm]));
+    for (const [name, alarm] of raised) {
+      if (!this.#logged.has(name)) log.warn('alarm raised', fieldsOf(alarm));
+    }
+    for (const [name, alarm] of this.#logged) {
+      if (!raised.has(name)) log.info('alarm disarmed', fieldsOf(alarm));
+    }
+    this.#logged = raised;
+  }
+
+  /** On the leader, disarms the alarms of removed members, which nothing else would do. */
+  #disarmRemoved(): void {
+    const { store, raft, proposer } = this.#options;
+    if (raft.role !== Role.Leader) return;
+    for (const alarm of store.alarms()) {
+      if (isMember(raft.configuration, alarm.nodeId)) continue;
+      const body = { ...alarm, action: AlarmAction.Disarm };
+      proposer.propose({ type: FrameType.AlarmSet, body });
+    }
+  }
+
+  /** Reports corruption until the alarm is applied. A halted store never applies it. */
+  #reportCorruption(nowMs: number): void {
+    const { store, raft, log } = this.#options;
+    const damage = store.corruption();
+    if (damage !== undefined && damage !== this.#loggedCorruption) {
+      log.error('store damaged', { reason: damage.message, isHalted: store.isHalted() });
+    }
+    this.#loggedCorruption = damage;
+    const alarm = { nodeId: raft.id, kind: AlarmKind.Corrupt };
+    if (!this.#hasDetectedCorruption() || this.#isRaised(alarm)) return;
+    if (nowMs - this.#corruptionRaisedMs < RAISE_RETRY_MS) return;
+    this.#corruptionRaisedMs = nowMs;
+    this.raise(alarm);
+  }
+
+  /** Raises an alarm, unless it is already raised. */
+  raise(alarm: Alarm): void {
+    const { raft, proposer, transport } = this.#options;
+    if (this.#isRaised(alarm)) return;
+    const command = { type: FrameType.AlarmSet, body: { ...alarm, action: AlarmAction.Raise } };
+    if (raft.role === Role.Leader) proposer.propose(command);
+    else if (raft.leader !== NO_NODE) transport.report(raft.leader, command);
+  }
+
+  /** Returns whether this member has itself detected store corruption or a diverged log. */
+  #hasDetectedCorruption(): boolean {
+    const { store, raft } = this.#options;
+    return store.corruption() !== undefined || raft.isContradicted;
+  }
+
+  #isRaised({ nodeId, kind }: Alarm): boolean {
+    const { store } = this.#options;
+    return store.alarms().some((alarm) => alarm.nodeId === nodeId && alarm.kind === kind);
+  }
+}
+
+function fieldsOf({ nodeId, kind }: Alarm): LogFields {
+  return { member: nodeId, alarm: ALARM_KIND_NAMES[kind] };
+}

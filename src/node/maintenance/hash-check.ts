@@ -1,0 +1,151 @@
+/**
+ * Detects diverged stores. The leader proposes a HashCheck periodically, and after a member
+ * reconnects. Each member hashes its store as of that entry, in steps, and reports to the leader. A
+ * member whose hash differs (maintenance/diverged-members.ts) gets a Corrupt alarm.
+ *
+ *   due --propose--> entry applied: begin --steps--> hash --report--> leader: judge --> alarm
+ *
+ * If a report or the leader is lost, the next check makes up for it. A new check cancels the
+ * previous one.
+ */
+
+import { AlarmKind, type HashResult, type Store } from '../../../include/kvstore.ts';
+import type { Log } from '../../../include/log.ts';
+import { type LogIndex, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
+import { FrameType, type HashReport } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { Transport } from '../peers/transport.ts';
+import type { Proposer } from '../propose/proposer.ts';
+import type { Raft } from '../raft/raft.ts';
+import type { LongReads } from '../read/long-reads.ts';
+import { NO_FLOW_CONTROL } from '../respond/responder.ts';
+import type { Alarms } from './alarms.ts';
+import { divergedMembers } from './diverged-members.ts';
+
+/**
+ * The fraction of the check interval that applies after a member reconnects or a new leader is
+ * elected.
+ */
+const EARLY_FRACTION = 0.1;
+
+/**
+ * Requested checks are this many milliseconds apart, plus REQUESTED_GAP_FACTOR times the duration
+ * of the last local hash, because a new check cancels the hash of a slower member.
+ */
+const REQUESTED_GAP_MS = 1_000;
+const REQUESTED_GAP_FACTOR = 10;
+
+/** What a HashCheck needs from its member. */
+export type HashCheckOptions = {
+  readonly raft: Pick<Raft, 'id' | 'role' | 'leader'>;
+  readonly store: Pick<Store, 'beginHash' | 'applied'>;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: Log;
+  readonly proposer: Pick<Proposer, 'propose'>;
+  readonly transport: Pick<Transport, 'report'>;
+  readonly longReads: LongReads;
+  readonly alarms: Pick<Alarms, 'raise'>;
+  readonly metrics: Pick<NodeMetrics, 'hashes'>;
+  /** Called on the leader for each hash, with the reports so far and the diverged members. */
+  readonly onReport: (
+    index: LogIndex,
+    reports: ReadonlyMap<NodeId, HashResult>,
+    diverged: readonly NodeId[],
+  ) => void;
+  /** Milliseconds between checks; 0 for none. */
+  readonly corruptCheckMs: number;
+};
+
+/** The newest check and its reports. */
+type Round = { readonly index: LogIndex; readonly reports: Map<NodeId, HashResult> };
+
+/** Runs hash checks on one member. */
+export class HashCheck {
+  readonly #options: HashCheckOptions;
+  #round: Round | undefined;
+  #isHashing = false;
+  /** When this member last proposed a check, or last was not the leader. */
+  #proposedMs = Number.NEGATIVE_INFINITY;
+  #isEarly = true;
+  #isRequested = false;
+  /** Milliseconds that the last local hash took. */
+  #tookMs = 0;
+
+  constructor(options: HashCheckOptions) {
+    this.#options = options;
+  }
+
+  /** Proposes a check when one is due. */
+  tick(): void {
+    const { raft, clock, proposer } = this.#options;
+    if (raft.role !== Role.Leader) {
+      this.#isEarly = true;
+      this.#proposedMs = clock.nowMs();
+      return;
+    }
+    if (clock.nowMs() - this.#proposedMs < this.#dueMs || this.#isHashing) return;
+    if (!proposer.propose({ type: FrameType.HashCheck })) return;
+    this.#proposedMs = clock.nowMs();
+    this.#isEarly = false;
+    this.#isRequested = false;
+  }
+
+  /** Requests a check soon, even if periodic checks are disabled. */
+  request(): void {
+    this.#isRequested = true;
+  }
+
+  get #dueMs(): number {
+    const { corruptCheckMs } = this.#options;
+    if (this.#isRequested) return REQUESTED_GAP_MS + REQUESTED_GAP_FACTOR * this.#tookMs;
+    if (corruptCheckMs === 0) return Number.POSITIVE_INFINITY;
+    return this.#isEarly ? corruptCheckMs * EARLY_FRACTION : corruptCheckMs;
+  }
+
+  /** Brings the next check forward, because a member has reconnected, possibly after a restart. */
+  peerReconnected(): void {
+    this.#isEarly = true;
+  }
+
+  /** Starts hashing the store when a HashCheck entry is applied. */
+  begin(index: LogIndex): void {
+    const { store, longReads, raft, clock, metrics } = this.#options;
+    const beganMs = clock.nowMs();
+    const round: Round = { index, reports: new Map() };
+    this.#round = round;
+    this.#isHashing = true;
+    const flow = { ...NO_FLOW_CONTROL, isGone: () => this.#round !== round };
+    const begin = () => store.beginHash(0);
+    longReads.add(flow, 0, begin, (result) => {
+      if (flow.isGone()) return;
+      this.#isHashing = false;
+      this.#tookMs = clock.nowMs() - beganMs;
+      metrics.hashes.observe(this.#tookMs / 1_000);
+      if (typeof result === 'object') this.#report(raft.id, { ...result, index });
+    });
+  }
+
+  /** Handles a member's hash on the leader, and raises alarms for diverged members. */
+  handleReport(from: NodeId, { index, ...result }: HashReport): void {
+    const { raft, store, log, alarms, onReport } = this.#options;
+    const round = this.#round;
+    if (raft.role !== Role.Leader || round === undefined || round.index !== index) return;
+    round.reports.set(from, result);
+    const diverged = divergedMembers(store.applied().configuration, round.reports);
+    for (const nodeId of diverged) {
+      const { revision, compactRevision, hash } = round.reports.get(nodeId)!;
+      log.error('store differs from the others', { nodeId, revision, compactRevision, hash });
+      alarms.raise({ nodeId, kind: AlarmKind.Corrupt });
+    }
+    onReport(index, round.reports, diverged);
+  }
+
+  #report(self: NodeId, body: HashReport): void {
+    const { raft, transport } = this.#options;
+    if (raft.role === Role.Leader) this.handleReport(self, body);
+    else if (raft.leader !== NO_NODE) {
+      transport.report(raft.leader, { type: FrameType.HashReport, body });
+    }
+  }
+}

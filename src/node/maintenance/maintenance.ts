@@ -1,0 +1,144 @@
+/**
+ * A member's background maintenance. It checks the store against the quota, compares hashes with
+ * other members, repairs corrupt members, scrubs the store and compacts. It also decides whether
+ * the member is fit to lead.
+ */
+
+import { AlarmAction, type ReportedAlarm } from '../../../include/kvstore.ts';
+import type { Log } from '../../../include/log.ts';
+import {
+  type LogIndex,
+  type MaintenanceSettings,
+  type NodeId,
+  Role,
+} from '../../../include/node.ts';
+import { FrameType, type MemberReport } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { DiskSpace } from '../disk/disk-space.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { Transport } from '../peers/transport.ts';
+import type { Proposer } from '../propose/proposer.ts';
+import type * as core from '../raft/raft.ts';
+import type { LongReads } from '../read/long-reads.ts';
+import { Alarms } from './alarms.ts';
+import { AutoCompactor } from './auto-compaction.ts';
+import { Fitness } from './fitness.ts';
+import { HashCheck } from './hash-check.ts';
+import { Repair } from './repair.ts';
+import { Scrub, type ScrubState } from './scrub.ts';
+
+/** What maintenance needs from its member. */
+export type MemberMaintenanceOptions = {
+  readonly raft: core.Raft;
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly metrics: NodeMetrics;
+  readonly proposer: Proposer;
+  readonly transport: Transport;
+  readonly longReads: LongReads;
+  readonly maintenance: MaintenanceSettings;
+  readonly space: DiskSpace;
+  /** Whether a write has failed for lack of space and is being retried. */
+  readonly isDiskFull: () => boolean;
+  /** Schedules a pass of the member loop. */
+  readonly schedulePump: () => void;
+};
+
+/** The maintenance tasks of one member. */
+export class MemberMaintenance {
+  readonly fitness: Fitness;
+  readonly #alarms: Alarms;
+  readonly #check: HashCheck;
+  readonly #repair: Repair;
+  readonly #compactor: AutoCompactor | undefined;
+  readonly #scrub: Scrub;
+
+  constructor(options: MemberMaintenanceOptions) {
+    const { quotaBytes, corruptCheckMs, autoCompaction: policy, scrubMs } = options.maintenance;
+    const { raft, store, clock, proposer } = options;
+    this.#alarms = new Alarms({ ...options, quotaBytes });
+    this.fitness = new Fitness({ ...options, isCorrupt: () => this.#alarms.isCorrupt });
+    this.#scrub = new Scrub({ ...options, scrubMs });
+    this.#check = new HashCheck({
+      ...options,
+      alarms: this.#alarms,
+      corruptCheckMs,
+      onReport: (...check) => this.#repair.evaluateHashes(...check),
+    });
+    this.#repair = new Repair({
+      ...options,
+      check: this.#check,
+      alarms: () => this.#alarms.known,
+    });
+    if (policy === undefined) return;
+    this.#compactor = new AutoCompactor({
+      policy,
+      nowMs: () => clock.nowMs(),
+      revision: () => store.revision(),
+      compactRevision: () => store.compactRevision(),
+      isLeader: () => raft.role === Role.Leader,
+      compact: (revision) =>
+        proposer.propose({ type: FrameType.Compact, body: { revision, physical: false } }),
+    });
+  }
+
+  /** Whether this member's data is known to be corrupt and must not be served. */
+  get isCorrupt(): boolean {
+    return this.#alarms.isCorrupt;
+  }
+
+  /** The raised alarms, including those known only to this member. */
+  get alarms(): readonly ReportedAlarm[] {
+    return union(this.#alarms.known, this.fitness.alarms);
+  }
+
+  /** Like `alarms`, plus the disk alarms of peers that do not affect this member. */
+  get clusterAlarms(): readonly ReportedAlarm[] {
+    return union(this.#alarms.known, this.fitness.clusterAlarms);
+  }
+
+  /** The progress of the store scrub. */
+  get scrub(): ScrubState {
+    return this.#scrub.state;
+  }
+
+  /** Runs the maintenance tasks that are due. */
+  tick(): void {
+    this.#alarms.tick();
+    this.fitness.tick();
+    this.#check.tick();
+    this.#repair.tick();
+    this.#compactor?.tick();
+    this.#scrub.tick();
+  }
+
+  /** Starts hashing the store when a HashCheck entry is applied. */
+  beginCheck(index: LogIndex): void {
+    this.#check.begin(index);
+  }
+
+  /** Handles a peer that is reachable again. */
+  peerReconnected(): void {
+    this.#check.peerReconnected();
+    this.#repair.peerReconnected();
+  }
+
+  /** Handles a peer's report about itself. */
+  handleReport(from: NodeId, { type, body }: MemberReport): void {
+    if (type === FrameType.HashReport) this.#check.handleReport(from, body);
+    if (type === FrameType.Fitness) this.fitness.handleReport(from, body);
+    if (type !== FrameType.AlarmSet || body.nodeId !== from) return;
+    if (body.action === AlarmAction.Raise) this.#alarms.raise(body);
+  }
+}
+
+function union(
+  alarms: readonly ReportedAlarm[],
+  more: readonly ReportedAlarm[],
+): readonly ReportedAlarm[] {
+  const isNew = ({ nodeId, kind }: ReportedAlarm): boolean =>
+    !alarms.some((alarm) => alarm.nodeId === nodeId && alarm.kind === kind);
+  return [...alarms, ...more.filter(isNew)];
+}

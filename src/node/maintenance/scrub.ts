@@ -1,0 +1,105 @@
+/**
+ * Scrubs the store: slowly verifies its whole file, to find corruption in data that no request
+ * reads. The store records what the scrub finds, and Alarms reports it. This module also confirms
+ * the store after STORE_CONFIRM_MS, so that a later crash is not blamed on the store.
+ *
+ *   started --due--> scrubbing, a few leaves per tick --> done --scrubMs--> scrubbing ...
+ */
+
+import { SCRUB_BEGIN, StoreCorruption } from '../../../include/kvstore.ts';
+import type { Log } from '../../../include/log.ts';
+import {
+  SCRUB_BYTES_PER_SECOND,
+  SCRUB_FIRST_MS,
+  SCRUB_STEP_BYTES_MAX,
+  STORE_CONFIRM_MS,
+} from '../../../include/node.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Store } from '../../kvstore/store.ts';
+
+/** What a Scrub needs from its member. */
+export type ScrubOptions = {
+  readonly store: Pick<Store, 'scrub' | 'corruption' | 'confirm'>;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: Log;
+  /** Milliseconds between scrubs. 0 disables them. */
+  readonly scrubMs: number;
+};
+
+/** The progress of scrubbing. */
+export type ScrubState = {
+  /** Bytes read by the scrub in progress, or 0 between scrubs. */
+  readonly readBytes: number;
+  /** Scrubs completed since start-up. */
+  readonly count: number;
+  /** Seconds since the last scrub ended, or 0 if none has. */
+  readonly ageSeconds: number;
+};
+
+/** Scrubs the store of one member. */
+export class Scrub {
+  readonly #options: ScrubOptions;
+  readonly #startedMs: number;
+  #isConfirmed = false;
+  #position = SCRUB_BEGIN;
+  /** When the next scrub begins, or when the current one began. */
+  #beginMs: number;
+  #readBytes = 0;
+  #count = 0;
+  #endedMs = 0;
+
+  constructor(options: ScrubOptions) {
+    this.#options = options;
+    this.#startedMs = options.clock.nowMs();
+    this.#beginMs = this.#startedMs + Math.min(options.scrubMs, SCRUB_FIRST_MS);
+  }
+
+  /** The progress, for metrics. */
+  get state(): ScrubState {
+    const ageMs = this.#count === 0 ? 0 : this.#options.clock.nowMs() - this.#endedMs;
+    return { readBytes: this.#readBytes, count: this.#count, ageSeconds: ageMs / 1_000 };
+  }
+
+  /** Continues the scrub as far as the rate limit allows. */
+  tick(): void {
+    const { store, clock, scrubMs } = this.#options;
+    const nowMs = clock.nowMs();
+    if (!this.#isConfirmed && nowMs - this.#startedMs >= STORE_CONFIRM_MS) {
+      this.#isConfirmed = true;
+      void store.confirm();
+    }
+    if (scrubMs === 0 || nowMs < this.#beginMs || store.corruption() !== undefined) return;
+    const dueBytes = ((nowMs - this.#beginMs) / 1_000) * SCRUB_BYTES_PER_SECOND;
+    let stepBytes = Math.min(dueBytes - this.#readBytes, SCRUB_STEP_BYTES_MAX);
+    while (stepBytes > 0) {
+      const readBytes = this.#step();
+      if (readBytes === 0) return;
+      stepBytes -= readBytes;
+    }
+  }
+
+  /** Verifies one leaf page. Returns the bytes read, or 0 if there is nothing more to do now. */
+  #step(): number {
+    try {
+      const { next, readBytes } = this.#options.store.scrub(this.#position);
+      this.#readBytes += readBytes;
+      if (next === undefined) this.#end();
+      this.#position = next ?? SCRUB_BEGIN;
+      return next === undefined ? 0 : readBytes;
+    } catch (cause) {
+      if (cause instanceof StoreCorruption) return 0;
+      throw cause;
+    }
+  }
+
+  #end(): void {
+    const { clock, log, scrubMs } = this.#options;
+    const nowMs = clock.nowMs();
+    const tookSeconds = Math.round((nowMs - this.#beginMs) / 1_000);
+    log.info('store scrubbed', { readBytes: this.#readBytes, tookSeconds });
+    this.#count += 1;
+    this.#endedMs = nowMs;
+    this.#readBytes = 0;
+    this.#beginMs = nowMs + scrubMs;
+  }
+}

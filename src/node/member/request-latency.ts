@@ -1,0 +1,261 @@
+/**
+ * Measures request latency. Every request is counted, and a slow or timed-out one is logged with a
+ * breakdown by phase.
+ *
+ *   write:  received --queue--> appended --sync--------> on this disk
+ *                                  |----replication----> committed --apply--> answered
+ *   read:   received --queue--> asked --confirmation--> granted ---apply--> answered
+ *
+ * A write's sync and replication run in parallel, both from the time of the append. An unfinished
+ * phase is measured up to now, so a timed-out request shows what it was waiting for.
+ *
+ * Limit: SLOW_REQUESTS_LOGGED_MAX log lines per second. Further requests are only counted.
+ */
+
+import type { Log } from '../../../include/log.ts';
+import {
+  type Entry,
+  LOCAL_READS_PER_SAMPLE,
+  type LogIndex,
+  SLOW_REQUESTS_LOG_MS,
+  SLOW_REQUESTS_LOGGED_MAX,
+} from '../../../include/node.ts';
+import { type Command, FrameType, type InternalCommand } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import { Ring } from '../../base/ring.ts';
+import { type NodeMetrics, REQUEST_NAMES } from '../metrics/node-metrics.ts';
+import type { Proposal } from '../propose/proposals.ts';
+import type { Read, ReadRequest, ReadStage, Round } from '../read/read-index-queue.ts';
+import { unwrapCommand } from '../state-machine/unwrap-command.ts';
+import { IndexTimestamps } from './index-timestamps.ts';
+
+/** Maximum characters of a key in a log line. */
+const KEY_CHARACTERS_MAX = 64;
+
+/** The `receivedMs` of a read that is not timed. */
+export const UNTIMED = -1;
+
+/** Milliseconds per phase. Undefined for a phase that has not begun. */
+type Phases = Readonly<Record<string, number | undefined>>;
+
+/** A logged command without its session and principal wrappers. */
+type Write = Command | InternalCommand;
+
+const NAMES: ReadonlyMap<FrameType, string> = new Map(REQUEST_NAMES);
+
+/** What RequestLatency needs from its member. */
+export type RequestLatencyOptions = {
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly metrics: NodeMetrics;
+  readonly log: Log;
+  /** Threshold in milliseconds for logging a slow request. */
+  readonly slowRequestMs: number;
+};
+
+/** Records the latency of a member's requests. */
+export class RequestLatency {
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #metrics: NodeMetrics;
+  readonly #log: Log;
+  readonly #slowMs: number;
+  readonly #appended = new IndexTimestamps();
+  readonly #synced = new IndexTimestamps();
+  readonly #committed = new IndexTimestamps();
+  /** Batches appended to the WAL and not yet synced. */
+  readonly #unsynced = new Ring<{ readonly ticket: number; readonly index: LogIndex }>();
+  #pointCount = 0;
+  #loggedSinceMs = Number.NEGATIVE_INFINITY;
+  #loggedCount = 0;
+  #unloggedCount = 0;
+
+  constructor({ clock, metrics, log, slowRequestMs }: RequestLatencyOptions) {
+    this.#clock = clock;
+    this.#metrics = metrics;
+    this.#log = log;
+    this.#slowMs = slowRequestMs;
+  }
+
+  /** Records that entries were appended to the WAL under `ticket`. */
+  appended(entries: readonly Entry[], ticket: number): void {
+    const last = entries.at(-1);
+    if (last === undefined) return;
+    this.#appended.record(last.index, this.#clock.nowMs());
+    this.#unsynced.push({ ticket, index: last.index });
+  }
+
+  /** Records that the WAL has synced `ticket` and all earlier tickets. */
+  synced(ticket: number): void {
+    for (;;) {
+      const oldest = this.#unsynced.peek();
+      if (oldest === undefined || oldest.ticket > ticket) return;
+      this.#unsynced.shift();
+      this.#synced.record(oldest.index, this.#clock.nowMs());
+    }
+  }
+
+  /** Records that entries were committed. */
+  committed(entries: readonly Entry[]): void {
+    const last = entries.at(-1);
+    if (last !== undefined) this.#committed.record(last.index, this.#clock.nowMs());
+  }
+
+  /** Records a completed write. */
+  recordWrite(proposal: Proposal, nowMs: number, isRejected = false): void {
+    const { command: logged, receivedMs } = proposal;
+    const command = unwrapCommand(logged);
+    const tookMs = nowMs - receivedMs;
+    const { requests } = this.#metrics;
+    requests.observe(command.type, tookMs / 1_000);
+    if (isRejected) requests.rejected(command.type, tookMs / 1_000);
+    if (tookMs < this.#slowMs || !this.#mayLog(nowMs)) return;
+    this.#logSlow('slow request', command, tookMs, this.#phasesOfWrite(proposal, nowMs));
+  }
+
+  /** Records a write that timed out. */
+  recordWriteTimeout(proposal: Proposal, nowMs: number): void {
+    const tookMs = nowMs - proposal.receivedMs;
+    const write = unwrapCommand(proposal.command);
+    this.#recordTimeout(write.type, tookMs);
+    if (!this.#mayLog(nowMs)) return;
+    this.#logSlow('request timed out', write, tookMs, this.#phasesOfWrite(proposal, nowMs));
+  }
+
+  /** Records a read that timed out. @param stage how far it had come */
+  recordReadTimeout({ request, receivedMs }: Read, stage: ReadStage, nowMs: number): void {
+    this.#recordTimeout(request.type, nowMs - receivedMs);
+    if (!this.#mayLog(nowMs)) return;
+    const phases = phasesOfRead(receivedMs, stage, nowMs);
+    this.#logSlow('request timed out', request, nowMs - receivedMs, phases);
+  }
+
+  /**
+   * Returns the start time for a read that is served immediately. Most single-key reads get
+   * UNTIMED, because two clock readings would be a tenth of their cost.
+   */
+  beginLocal(request: ReadRequest): number {
+    if (!isSingleKeyRead(request)) return this.#clock.nowMs();
+    this.#pointCount = (this.#pointCount + 1) % LOCAL_READS_PER_SAMPLE;
+    return this.#pointCount === 0 ? this.#clock.nowMs() : UNTIMED;
+  }
+
+  /**
+   * Records reads of one round that were served together, without clock readings between them.
+   * @param beganMs when the first one began
+   */
+  recordReadBatch(reads: readonly Read[], round: Round, beganMs: number, nowMs: number): void {
+    let rangeCount = 0;
+    for (const read of reads) {
+      this.#read(read, round, nowMs, 1);
+      if (read.request.type === FrameType.Range) rangeCount += 1;
+    }
+    if (rangeCount === 0) return;
+    const eachMs = (nowMs - beganMs) / reads.length;
+    this.#metrics.rangeTimes.observe(FrameType.Range, eachMs / 1_000, rangeCount);
+  }
+
+  /** Records a completed read. @param round its ReadIndex round; undefined if it needed none */
+  read(read: Read, round: Round | undefined, nowMs: number, isRejected = false): void {
+    const { request, receivedMs } = read;
+    const weight = round === undefined && isSingleKeyRead(request) ? LOCAL_READS_PER_SAMPLE : 1;
+    this.#read(read, round, nowMs, weight);
+    const { requests, rangeTimes } = this.#metrics;
+    const { type } = request;
+    const storeSeconds = (nowMs - (round?.grantedMs ?? receivedMs)) / 1_000;
+    rangeTimes.observe(type, storeSeconds, weight);
+    if (!isRejected) return;
+    requests.rejected(type, (nowMs - receivedMs) / 1_000, weight);
+    rangeTimes.rejected(type, storeSeconds, weight);
+  }
+
+  #read(
+    { request, receivedMs }: Read,
+    round: Round | undefined,
+    nowMs: number,
+    weight: number,
+  ): void {
+    const tookMs = nowMs - receivedMs;
+    this.#metrics.requests.observe(request.type, tookMs / 1_000, weight);
+    if (tookMs < this.#slowMs || !this.#mayLog(nowMs)) return;
+    const phases = round === undefined ? {} : phasesOfRead(receivedMs, round, nowMs);
+    this.#logSlow('slow request', request, tookMs, phases);
+  }
+
+  #recordTimeout(type: FrameType, tookMs: number): void {
+    const { requests } = this.#metrics;
+    requests.observe(type, tookMs / 1_000);
+    requests.rejected(type, tookMs / 1_000);
+  }
+
+  #phasesOfWrite({ index, receivedMs }: Proposal, nowMs: number): Phases {
+    const appendedMs = this.#appended.timeOf(index);
+    const committedMs = this.#committed.timeOf(index);
+    return {
+      queueMs: since(receivedMs, appendedMs ?? nowMs),
+      syncMs: since(appendedMs, this.#synced.timeOf(index) ?? nowMs),
+      replicationMs: since(appendedMs, committedMs ?? nowMs),
+      applyMs: since(committedMs, nowMs),
+    };
+  }
+
+  /** Counts a slow request, and returns whether the rate limit allows logging it. */
+  #mayLog(nowMs: number): boolean {
+    this.#metrics.slowRequests += 1;
+    if (nowMs - this.#loggedSinceMs >= SLOW_REQUESTS_LOG_MS) {
+      this.#loggedSinceMs = nowMs;
+      this.#loggedCount = 0;
+    }
+    const mayLog = this.#loggedCount < SLOW_REQUESTS_LOGGED_MAX;
+    if (mayLog) this.#loggedCount += 1;
+    else this.#unloggedCount += 1;
+    return mayLog;
+  }
+
+  #logSlow(
+    event: 'slow request' | 'request timed out',
+    request: Write | ReadRequest,
+    tookMs: number,
+    phases: Phases,
+  ): void {
+    const fields: Record<string, unknown> = {
+      type: NAMES.get(request.type),
+      ...keyOf(request),
+      tookMs: rounded(tookMs),
+    };
+    for (const [name, ms] of Object.entries(phases)) {
+      if (ms !== undefined) fields[name] = rounded(ms);
+    }
+    if (this.#unloggedCount > 0) fields.notLogged = this.#unloggedCount;
+    this.#unloggedCount = 0;
+    this.#log.warn(event, fields);
+  }
+}
+
+function phasesOfRead(
+  receivedMs: number,
+  { requestedMs, grantedMs }: ReadStage,
+  nowMs: number,
+): Phases {
+  return {
+    queueMs: since(receivedMs, requestedMs ?? nowMs),
+    confirmationMs: since(requestedMs, grantedMs ?? nowMs),
+    applyMs: since(grantedMs, nowMs),
+  };
+}
+
+/** Returns whether a read is for a single key. */
+function isSingleKeyRead(request: ReadRequest): boolean {
+  return request.type === FrameType.Range && request.body.rangeEnd.length === 0;
+}
+
+function keyOf(request: Write | ReadRequest): { key?: string } {
+  if (!('body' in request) || !('key' in request.body)) return {};
+  return { key: request.body.key.toString('utf8').slice(0, KEY_CHARACTERS_MAX) };
+}
+
+function since(fromMs: number | undefined, toMs: number): number | undefined {
+  return fromMs === undefined ? undefined : toMs - fromMs;
+}
+
+function rounded(ms: number): number {
+  return Math.round(Math.max(0, ms) * 10) / 10;
+}

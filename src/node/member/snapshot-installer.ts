@@ -1,0 +1,76 @@
+/**
+ * Replaces a member's store with a received snapshot. Nothing may access the store until the
+ * installation has finished (Member.isInstalling).
+ */
+
+import type { NodeId, SnapshotMeta } from '../../../include/node.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import type { Membership } from '../membership/membership.ts';
+import * as core from '../raft/raft.ts';
+import type { MemberOptions } from './options.ts';
+import type { Serving } from './serving.ts';
+
+/** What a SnapshotInstaller needs from its member. */
+export type SnapshotInstallerOptions = Pick<
+  MemberOptions,
+  'raft' | 'store' | 'log' | 'metrics' | 'onFatal'
+> & {
+  readonly serving: Serving;
+  readonly membership: Pick<Membership, 'snapshotInstalled'>;
+  readonly isStopped: () => boolean;
+  readonly schedulePump: () => void;
+};
+
+/** Installs snapshots on one member. */
+export class SnapshotInstaller {
+  readonly #options: SnapshotInstallerOptions;
+  #isInProgress = false;
+
+  constructor(options: SnapshotInstallerOptions) {
+    this.#options = options;
+  }
+
+  /** Whether a snapshot is being installed. */
+  get isInProgress(): boolean {
+    return this.#isInProgress;
+  }
+
+  /**
+   * Offers a snapshot from the current leader to the Raft core. If the log already covers it but
+   * the store is corrupt, only the store is replaced, and the committed entries after the snapshot
+   * are applied again.
+   *
+   * @throws KvorumError SnapshotFailed if the store is corrupt and the log does not continue from
+   *   this snapshot
+   */
+  arrived(from: NodeId, meta: SnapshotMeta): void {
+    const { raft, serving, log, metrics } = this.#options;
+    const { isCorrupt } = serving;
+    core.stepSnapshot(raft, from, raft.term, meta);
+    if (!isCorrupt) return;
+    const replacesLog = raft.outbox.snapshot !== undefined;
+    if (!replacesLog && !core.handOutAgain(raft, meta)) {
+      throw new KvorumError(ErrorCode.SnapshotFailed, 'the log does not go on behind the snapshot');
+    }
+    log.warn('replacing a corrupt state', { from, index: meta.index });
+    metrics.statesReplaced += 1;
+    if (!replacesLog) this.begin(meta, () => {});
+  }
+
+  /** Installs the snapshot. @param onInstalled called once the new store is in place, before use */
+  begin({ index, term }: SnapshotMeta, onInstalled: () => void): void {
+    const { store, log, serving, membership, isStopped, schedulePump, onFatal } = this.#options;
+    this.#isInProgress = true;
+    serving.clear();
+    log.info('installing a snapshot', { index, term });
+    store.installSnapshot().then(() => {
+      if (isStopped()) return;
+      onInstalled();
+      this.#isInProgress = false;
+      serving.snapshotInstalled();
+      membership.snapshotInstalled(index);
+      log.info('snapshot installed', { index, revision: store.revision() });
+      schedulePump();
+    }, onFatal);
+  }
+}

@@ -1,0 +1,106 @@
+/** A member's latency metrics, under etcd's names: requests by type, and rare long operations. */
+
+import {
+  COMPACTION_MS_BOUNDS,
+  DISK_SECONDS_BOUNDS,
+  LONG_SECONDS_BOUNDS,
+  type MetricFamily,
+  type MetricLabel,
+  REQUEST_SECONDS_BOUNDS,
+} from '../../../include/metrics.ts';
+import { FrameType } from '../../../include/rpc.ts';
+import { counter, gauge, histogram } from '../../base/metrics.ts';
+import type { Member } from '../member/member.ts';
+
+/** The name of each request type in etcd's labels. Three differ from kvorum's names. */
+const ETCD_NAMES: ReadonlyMap<FrameType, string> = new Map<FrameType, string>([
+  ...Object.entries(FrameType).map(([name, type]) => [type, name] as const),
+  [FrameType.Compact, 'Compaction'],
+  [FrameType.AlarmSet, 'Alarm'],
+  [FrameType.ClusterVersion, 'ClusterVersionSet'],
+]);
+
+/** Types that belong to etcd's v2 API. */
+const V2_TYPES: readonly FrameType[] = [FrameType.V2Write, FrameType.V2Expire];
+
+/** Returns the latency metric families. */
+export function latencyFamilies(member: Member): MetricFamily[] {
+  return [...requestFamilies(member), ...compactionFamilies(member), ...stateFamilies(member)];
+}
+
+function requestFamilies({ metrics }: Member): MetricFamily[] {
+  const applied = (type: FrameType): readonly MetricLabel[] => [
+    ['version', V2_TYPES.includes(type) ? 'v2' : 'v3'],
+    ['op', ETCD_NAMES.get(type)!],
+  ];
+  return [
+    histogram(
+      'etcd_server_request_duration_seconds',
+      'From a request to its answer, within the node.',
+      REQUEST_SECONDS_BOUNDS,
+      metrics.requests.samples((type) => [['type', ETCD_NAMES.get(type)!]]),
+    ),
+    histogram(
+      'etcd_server_apply_duration_seconds',
+      'Entries applied.',
+      REQUEST_SECONDS_BOUNDS,
+      metrics.applies.samples(applied),
+    ),
+    histogram(
+      'etcd_server_range_duration_seconds',
+      'Ranges, once they may begin.',
+      REQUEST_SECONDS_BOUNDS,
+      metrics.rangeTimes.samples(() => []),
+    ),
+  ];
+}
+
+function compactionFamilies({ metrics: { compactions }, store }: Member): MetricFamily[] {
+  const name = 'etcd_debugging_mvcc_db_compaction';
+  return [
+    counter(`${name}_keys_total`, 'Revisions that compactions removed.', store.compactedCount()),
+    gauge(
+      `${name}_last`,
+      'When the last compaction ended, in seconds since 1970; 0 before.',
+      compactions.lastSeconds,
+    ),
+    histogram(
+      `${name}_pause_duration_milliseconds`,
+      'Steps of compactions: each is a pause for all others.',
+      COMPACTION_MS_BOUNDS,
+      [compactions.steps.sample()],
+    ),
+    histogram(
+      `${name}_total_duration_milliseconds`,
+      'Compactions, from their first step to the end of the last.',
+      COMPACTION_MS_BOUNDS,
+      [compactions.totals.sample()],
+    ),
+  ];
+}
+
+/** Returns the metrics of operations on the whole store: hashes, backups and snapshots. */
+function stateFamilies({ metrics }: Member): MetricFamily[] {
+  return [
+    histogram(
+      'etcd_mvcc_hash_duration_seconds',
+      'Hashes of the whole store, to compare members.',
+      DISK_SECONDS_BOUNDS,
+      [metrics.hashes.sample()],
+    ),
+    histogram(
+      'etcd_mvcc_hash_rev_duration_seconds',
+      'Hashes of keys up to a revision, for whoever asked.',
+      DISK_SECONDS_BOUNDS,
+      [metrics.clientHashes.sample()],
+    ),
+    histogram(
+      'etcd_disk_backend_snapshot_duration_seconds',
+      'Backups that clients took.',
+      LONG_SECONDS_BOUNDS,
+      [metrics.backups.sample()],
+    ),
+    ...metrics.snapshotsSent.families('send', 'To'),
+    ...metrics.snapshotsReceived.families('receive', 'From'),
+  ];
+}

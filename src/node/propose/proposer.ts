@@ -1,0 +1,135 @@
+/** Proposes commands to the Raft log: client writes and the member's internal commands. */
+
+import { AlarmAction, CLUSTER, type Principal } from '../../../include/kvstore.ts';
+import { EntryType, ProposeResult, Role } from '../../../include/node.ts';
+import {
+  type AsCommand,
+  type Command,
+  ErrorCode,
+  FrameType,
+  type LoggedCommand,
+  type OnceCommand,
+} from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import { isMember } from '../../base/configuration.ts';
+import { encodeCommand, isWriteType } from '../../rpc/codecs/command.ts';
+import { wrapInEnvelope } from '../../rpc/codecs/login.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import * as core from '../raft/raft.ts';
+import type { Responder } from '../respond/responder.ts';
+import { unwrapCommand } from '../state-machine/unwrap-command.ts';
+import type { Proposals } from './proposals.ts';
+
+/** What a Proposer needs from its member. */
+export type ProposerOptions = {
+  readonly raft: core.Raft;
+  readonly proposals: Proposals;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly metrics: NodeMetrics;
+  /** Returns whether all members support a command. */
+  readonly admits: (command: LoggedCommand) => boolean;
+  /** Redirects a client to the leader. */
+  readonly redirect: (responder: Responder, id: number) => void;
+  /** Returns whether entries must record their principal, because authentication is enabled. */
+  readonly isAuthEnabled: () => boolean;
+  /** Schedules a pass of the member loop. */
+  readonly schedulePump: () => void;
+};
+
+/** Proposes commands for one member. Succeeds only while it is the leader. */
+export class Proposer {
+  readonly #options: ProposerOptions;
+
+  constructor(options: ProposerOptions) {
+    this.#options = options;
+  }
+
+  /** Proposes an internal command that no client waits for. Returns whether it was accepted. */
+  propose(own: LoggedCommand): boolean {
+    const command = this.#withPrincipal(own, CLUSTER) ?? own;
+    if (!this.#isSupported(command) || this.#isAlarmForNonMember(command)) return false;
+    return this.#propose(encodeCommand(command)) === ProposeResult.Accepted;
+  }
+
+  /**
+   * Proposes a command for a client that waits for it to be applied. If the command is not
+   * accepted, rejects or redirects the request and returns false.
+   *
+   * @param data the encoding of `command` as entry data; the log takes ownership of it
+   */
+  proposeFor(responder: Responder, id: number, data: Buffer, command: LoggedCommand): boolean {
+    const wrapped = this.#withPrincipal(command, responder.principal);
+    if (wrapped !== undefined)
+      return this.#proposeFor(responder, id, wrapInEnvelope(wrapped.principal, data), wrapped);
+    return this.#proposeFor(responder, id, data, command);
+  }
+
+  /** Wraps a client-type write with its principal. Returns undefined if none is to be recorded. */
+  #withPrincipal(command: LoggedCommand, principal: Principal): AsCommand | undefined {
+    if (principal === undefined || !this.#options.isAuthEnabled()) return undefined;
+    return isClientWrite(command) ? { type: FrameType.As, principal, command } : undefined;
+  }
+
+  #proposeFor(responder: Responder, id: number, data: Buffer, command: LoggedCommand): boolean {
+    const { raft, proposals, clock, redirect, metrics } = this.#options;
+    if (!this.#isSupported(command)) {
+      responder.reject(id, ErrorCode.ClusterTooOld, undefined);
+      return false;
+    }
+    if (this.#isAlarmForNonMember(command)) {
+      responder.reject(id, ErrorCode.MemberNotFound, undefined);
+      return false;
+    }
+    switch (this.#propose(data)) {
+      case ProposeResult.NotLeader:
+        redirect(responder, id);
+        return false;
+      case ProposeResult.Transferring:
+        responder.reject(id, ErrorCode.NoLeader, undefined);
+        return false;
+      case ProposeResult.Full:
+        responder.reject(id, ErrorCode.TooManyRequests, undefined);
+        return false;
+      case ProposeResult.Accepted: {
+        const receivedMs = clock.nowMs();
+        const index = core.lastIndex(raft);
+        const proposal = { index, term: raft.term, responder, id, command, receivedMs };
+        proposals.add(proposal, (old) => {
+          metrics.proposalsFailed += 1;
+          old.responder.reject(old.id, ErrorCode.LeaderChanged, undefined);
+        });
+        return true;
+      }
+    }
+  }
+
+  /** Returns whether all members support a command. Only the leader checks. */
+  #isSupported(command: LoggedCommand): boolean {
+    const { raft, admits } = this.#options;
+    if (raft.role !== Role.Leader || command.type === FrameType.ClusterVersion) return true;
+    return admits(command);
+  }
+
+  /**
+   * Returns whether a command raises an alarm for a node that is not a member at the end of the
+   * log. Apply cannot check this: a member that joined and replays the whole log could not tell.
+   */
+  #isAlarmForNonMember(command: LoggedCommand): boolean {
+    const { raft } = this.#options;
+    const write = unwrapCommand(command);
+    if (raft.role !== Role.Leader || write.type !== FrameType.AlarmSet) return false;
+    const { action, nodeId } = write.body;
+    return action === AlarmAction.Raise && !isMember(raft.configuration, nodeId);
+  }
+
+  #propose(data: Buffer): ProposeResult {
+    const result = core.propose(this.#options.raft, EntryType.Command, data);
+    if (result === ProposeResult.Accepted) this.#options.schedulePump();
+    return result;
+  }
+}
+
+/** Returns whether a command is a client-type write, which is authorized at apply time. */
+function isClientWrite(command: LoggedCommand): command is Command | OnceCommand {
+  return command.type !== FrameType.As && isWriteType(command.type);
+}

@@ -1,0 +1,390 @@
+/**
+ * Serves reads from the current state: linearizable reads whose read index has been applied, and
+ * serializable reads.
+ */
+
+import {
+  type KeySpan,
+  type LongRead,
+  PermissionType,
+  type RangeRequest,
+  type RangeResult,
+  type ReportedAlarm,
+  StoreCorruption,
+  type TxnRequest,
+  type TxnResult,
+  type V2ReadRequest,
+} from '../../../include/kvstore.ts';
+import type { MemoryBudget } from '../../../include/memory.ts';
+import { RANGE_BYTES_MAX } from '../../../include/node.ts';
+import {
+  ErrorCode,
+  FrameType,
+  type InternalCommand,
+  type ReplyHeader,
+} from '../../../include/rpc.ts';
+import { reportAlarms } from '../../base/alarms.ts';
+import { authorize, checkV2Path, filteredParts } from '../../kvstore/auth/check-access.ts';
+import { hasKeyRange, isSingleKey } from '../../kvstore/reads/key-range.ts';
+import { PAIR_BYTES } from '../../kvstore/reads/pair-list.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { Lessor } from '../leases/lessor.ts';
+import type { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
+import type { V2Clock } from '../leases/v2-clock.ts';
+import type { FlowControl, Responder } from '../respond/responder.ts';
+import type { LongReads } from './long-reads.ts';
+import type { Read, ReadRequest, Round } from './read-index-queue.ts';
+
+/** What serving reads needs from the member. */
+export type ReadContext = {
+  readonly store: Store;
+  readonly lessor: Lessor;
+  /** Schedules reads that take several event-loop iterations. */
+  readonly longReads: LongReads;
+  readonly memory: MemoryBudget;
+  readonly v2Clock: Pick<V2Clock, 'now'>;
+  /** Returns a reply header for a revision. */
+  readonly header: (revision: number) => ReplyHeader;
+  /** Returns whether this member's data is known to be corrupt. */
+  readonly isCorrupt: () => boolean;
+  /** Returns the raised alarms, including those known only to this member. */
+  readonly alarms: () => readonly ReportedAlarm[];
+  /** Responds with the member list. */
+  readonly listMembers: (responder: Responder, id: number) => void;
+  /** Redirects a client to the leader. */
+  readonly redirect: (responder: Responder, id: number) => void;
+  /**
+   * Called when a read has completed, or the store has rejected it. `round` is undefined if the
+   * read needed no ReadIndex round.
+   */
+  readonly onResponded: (read: Read, round: Round | undefined, isRejected: boolean) => void;
+  /** Proposes a command for a client. Fails the request and returns false if not accepted. */
+  readonly propose: (responder: Responder, id: number, command: InternalCommand) => boolean;
+};
+
+/** Serves a read. @param round the ReadIndex round that it waited for, if any */
+export function serveRead(member: ReadContext, read: Read, round: Round | undefined): void {
+  const { responder, id, request } = read;
+  const readsKeys = request.type !== FrameType.MemberList && request.type !== FrameType.AlarmList;
+  // A halted store applies nothing, so only this member's alarms are still up to date.
+  const isStale = member.store.isHalted() && request.type !== FrameType.AlarmList;
+  if ((readsKeys || isStale) && member.isCorrupt())
+    return responder.reject(id, ErrorCode.CorruptCluster, undefined);
+  const denial = checkRead(member.store, read);
+  if (denial !== 0) return responder.reject(id, denial, undefined);
+  switch (request.type) {
+    case FrameType.Range:
+      return readRange(member, read, request.body, round);
+    case FrameType.Txn:
+      return readTxn(member, read, request.body, round);
+    case FrameType.MemberList:
+      member.listMembers(responder, id);
+      return member.onResponded(read, round, false);
+    case FrameType.AlarmList:
+      serveAlarms(member, responder, id);
+      return member.onResponded(read, round, false);
+    case FrameType.V2Read:
+      if (member.store.v2.isRemoving()) return serveAfterRemoval(member, read, round);
+      rejectOnCorruption(responder, id, () => serveV2(member, responder, id, request.body));
+      return member.onResponded(read, round, false);
+    case FrameType.LeaseKeepAlive:
+    case FrameType.LeaseTimeToLive:
+      if (member.lessor.term !== read.term) return member.redirect(responder, id);
+      rejectOnCorruption(responder, id, () => serveLease(member, responder, id, request));
+      return member.onResponded(read, round, false);
+  }
+}
+
+/**
+ * Answers a keep-alive of a granted round before the store has reached the round's index, if it
+ * succeeds and no unapplied entry changes its lease. Returns whether it did.
+ */
+export function serveKeepAliveEarly(
+  member: ReadContext,
+  read: Read,
+  round: Round,
+  pending: Pick<PendingLeaseChanges, 'has'>,
+): boolean {
+  const { request, term } = read;
+  if (request.type !== FrameType.LeaseKeepAlive || member.lessor.term !== term) return false;
+  const { id } = request.body;
+  if (pending.has(id) || !member.lessor.isRenewable(id)) return false;
+  if (checkRead(member.store, read) !== 0) return false;
+  serveRead(member, read, round);
+  return true;
+}
+
+/** Authorizes a read against the current permissions. Returns the error, or 0. */
+function checkRead({ auth }: Store, { responder, request }: Read): ErrorCode | 0 {
+  return auth.status().isEnabled ? authorize(auth, responder.principal, request) : 0;
+}
+
+/** Authorizes reading all spans against the current permissions. Returns the error, or 0. */
+function checkSpans(
+  { auth }: Store,
+  { principal }: Responder,
+  spans: readonly KeySpan[],
+): ErrorCode | 0 {
+  for (const span of spans) {
+    const refusal = auth.checkKeys(principal, PermissionType.Read, span);
+    if (refusal !== 0) return refusal;
+  }
+  return 0;
+}
+
+/** Wraps a multi-step read so that it is reauthorized whenever permissions change. */
+function withReauthorization<T extends object>(
+  { auth }: Store,
+  check: () => ErrorCode | 0,
+  begin: () => T | ErrorCode | LongRead<T>,
+): () => T | ErrorCode | LongRead<T> {
+  let status = auth.status();
+  const reauthorize = (): ErrorCode | 0 => {
+    if (status === auth.status()) return 0;
+    status = auth.status();
+    return check();
+  };
+  return () => {
+    const begun = reauthorize() || begin();
+    if (typeof begun === 'number' || !('step' in begun)) return begun;
+    return { step: () => reauthorize() || begun.step() };
+  };
+}
+
+/** Runs `answer`, and rejects the request if that encounters store corruption. */
+function rejectOnCorruption(responder: Responder, id: number, answer: () => void): void {
+  try {
+    answer();
+  } catch (cause) {
+    if (!(cause instanceof StoreCorruption)) throw cause;
+    responder.reject(id, cause.code, cause.message);
+  }
+}
+
+/** Serves a range request. A single-key read is so cheap that it never waits for longer ones. */
+function readRange(
+  member: ReadContext,
+  read: Read,
+  body: RangeRequest,
+  round: Round | undefined,
+): void {
+  const { longReads, store } = member;
+  const { responder, id } = read;
+  /** The spans being read, once the read has begun. All of them must stay readable. */
+  let spans: readonly KeySpan[] | undefined;
+  const check = (): ErrorCode | 0 =>
+    spans === undefined ? checkRead(store, read) : checkSpans(store, responder, spans);
+  const begin = withReauthorization(store, check, () => {
+    const parts = filteredParts(store.auth, responder.principal, body);
+    spans = parts ?? [body];
+    return store.beginRange(body, member.memory.responseBytesMax, parts);
+  });
+  const onEnd = (result: RangeResult | ErrorCode): void => {
+    respondToRange(member, responder, id, result, body.asMessages === true);
+    if (result !== ErrorCode.Cancelled) member.onResponded(read, round, typeof result === 'number');
+  };
+  if (isSingleKey(body)) longReads.add(responder, id, begin, onEnd);
+  else longReads.addLong(responder, id, begin, onEnd);
+}
+
+/** Serves a read-only transaction. One with a key range waits while other reads buffer a lot. */
+function readTxn(
+  member: ReadContext,
+  read: Read,
+  body: TxnRequest,
+  round: Round | undefined,
+): void {
+  const { longReads, store, memory } = member;
+  const { responder, id } = read;
+  const begin = withReauthorization(
+    store,
+    () => checkRead(store, read),
+    () => store.beginReadTxn(body, memory.responseBytesMax),
+  );
+  const onEnd = (result: TxnResult | ErrorCode): void => {
+    respondToTxn(member, responder, id, result);
+    if (result !== ErrorCode.Cancelled) member.onResponded(read, round, typeof result === 'number');
+  };
+  if (hasKeyRange(body)) longReads.addLong(responder, id, begin, onEnd);
+  else longReads.add(responder, id, begin, onEnd);
+}
+
+/** Rejects a read. If its response is too large, the message gives the limit and the remedy. */
+function rejectRead(
+  { memory }: ReadContext,
+  responder: Responder,
+  id: number,
+  code: ErrorCode,
+): void {
+  if (code !== ErrorCode.ReplyTooLarge) return responder.reject(id, code, undefined);
+  const { memoryBytes, responseBytesMax, responsePairsMax } = memory;
+  const size = `more than ${responseBytesMax} bytes or ${responsePairsMax} keys`;
+  const what = `kvorum: the answer is too large: ${size}`;
+  const reason = `the limit with ${memoryBytes} bytes of memory`;
+  const orMore = responseBytesMax < RANGE_BYTES_MAX ? ', or add memory (--memory-limit-bytes)' : '';
+  responder.reject(id, code, `${what}, ${reason}; set a limit to read in pages${orMore}`);
+}
+
+/** Serves a lease keep-alive or time-to-live request. */
+function serveLease(
+  member: ReadContext,
+  responder: Responder,
+  id: number,
+  request: Extract<
+    ReadRequest,
+    { readonly type: typeof FrameType.LeaseKeepAlive | typeof FrameType.LeaseTimeToLive }
+  >,
+): void {
+  if (request.type === FrameType.LeaseKeepAlive) {
+    serveKeepAlive(member, responder, id, request.body.id);
+  } else {
+    serveTimeToLive(member, responder, id, request.body.id, request.body.keys);
+  }
+}
+
+/** Responds with the ids of all leases in the local store, sorted. */
+export function serveLeaseList(member: ReadContext, responder: Responder, id: number): void {
+  if (member.isCorrupt()) return responder.reject(id, ErrorCode.CorruptCluster, undefined);
+  rejectOnCorruption(responder, id, () => {
+    const ids: bigint[] = [];
+    member.store.visitLeases((lease) => ids.push(lease.id));
+    ids.sort((a, b) => (a < b ? -1 : 1));
+    const head = member.header(member.store.revision());
+    responder.respond(id, { type: FrameType.LeaseList, body: { ...head, ids } });
+  });
+}
+
+/** Hashes the key-value history, then responds. @param onHashed called before the response */
+export function serveHash(
+  { store, longReads, header }: ReadContext,
+  responder: Responder,
+  id: number,
+  revision: number,
+  onHashed: () => void,
+): void {
+  const begin = () => store.beginHash(revision);
+  longReads.add(responder, id, begin, (result) => {
+    if (typeof result === 'number') return responder.reject(id, result, undefined);
+    onHashed();
+    const { revision: hashRevision, compactRevision, hash } = result;
+    const body = { ...header(store.revision()), hashRevision, compactRevision, hash };
+    responder.respond(id, { type: FrameType.HashKv, body });
+  });
+}
+
+function serveAlarms(
+  { store, header, alarms }: ReadContext,
+  responder: Responder,
+  id: number,
+): void {
+  const body = { ...header(store.revision()), ...reportAlarms(alarms()) };
+  responder.respond(id, { type: FrameType.AlarmList, body });
+}
+
+/** Queues a v2 read until the directory that is being removed is gone. */
+function serveAfterRemoval(member: ReadContext, read: Read, round: Round | undefined): void {
+  const { store, longReads } = member;
+  const { responder, id } = read;
+  if (store.isHalted()) return responder.reject(id, ErrorCode.DataLoss, undefined);
+  const flow: FlowControl = {
+    isGone: (readId) => responder.isGone(readId),
+    isFull: () => store.v2.isRemoving() && !store.isHalted(),
+  };
+  const onEnd = (result: Read | ErrorCode): void => {
+    if (typeof result === 'number') responder.reject(id, result, undefined);
+    else serveRead(member, result, round);
+  };
+  longReads.add(flow, id, () => read, onEnd);
+}
+
+function serveV2(
+  { store, header, v2Clock }: ReadContext,
+  responder: Responder,
+  id: number,
+  request: V2ReadRequest,
+): void {
+  const { auth, v2 } = store;
+  const { path } = request;
+  if (auth.status().isEnabled && v2.isDirectory(path)) {
+    const denial = checkV2Path(auth, responder.principal, PermissionType.Read, path, true);
+    if (denial !== 0) return responder.reject(id, denial, undefined);
+  }
+  const answer = v2.read(request, v2Clock.now().clockMs);
+  if (typeof answer === 'number') return responder.reject(id, answer, undefined);
+  const { clusterId, nodeId, revision, term } = header(store.revision());
+  const { index, logIndex, refusal, events } = answer;
+  const body = { clusterId, nodeId, revision, term, index, logIndex, refusal, events };
+  responder.respond(id, { type: FrameType.V2Read, body });
+}
+
+function respondToRange(
+  member: ReadContext,
+  responder: Responder,
+  id: number,
+  result: RangeResult | ErrorCode,
+  asMessages: boolean,
+): void {
+  if (typeof result === 'number') return rejectRead(member, responder, id, result);
+  const { clusterId, nodeId, revision, term } = member.header(result.revision);
+  const { kvs, more, count } = result;
+  const body = { clusterId, nodeId, revision, term, kvs, more, count, asMessages };
+  responder.respond(id, { type: FrameType.Range, body });
+}
+
+function respondToTxn(
+  member: ReadContext,
+  responder: Responder,
+  id: number,
+  result: TxnResult | ErrorCode,
+): void {
+  if (typeof result === 'number') return rejectRead(member, responder, id, result);
+  const { succeeded, results } = result;
+  const body = { ...member.header(result.revision), succeeded, results };
+  responder.respond(id, { type: FrameType.Txn, body });
+}
+
+/**
+ * Renews a lease. If the log has a checkpoint with less time than the client will be promised,
+ * proposes clearing it first. The response is then sent when that entry is applied.
+ */
+function serveKeepAlive(
+  member: ReadContext,
+  responder: Responder,
+  id: number,
+  lease: bigint,
+): void {
+  const { lessor, store } = member;
+  if (lessor.isCheckpointed(lease)) {
+    const checkpoints = [{ id: lease, remainingSeconds: 0 }];
+    const command = { type: FrameType.LeaseCheckpoint, body: { checkpoints } } as const;
+    if (member.propose(responder, id, command)) lessor.clearing(lease);
+    return;
+  }
+  const head = member.header(store.revision());
+  const body = { ...head, id: lease, ttlSeconds: lessor.renew(lease) };
+  responder.respond(id, { type: FrameType.LeaseKeepAlive, body });
+}
+
+function serveTimeToLive(
+  member: ReadContext,
+  responder: Responder,
+  id: number,
+  lease: bigint,
+  hasKeys: boolean,
+): void {
+  const { lessor, store } = member;
+  const { responseBytesMax } = member.memory;
+  const keys = hasKeys ? store.leaseKeys(lease, responseBytesMax) : [];
+  if (keys.reduce((sum, key) => sum + key.length + PAIR_BYTES, 0) > responseBytesMax) {
+    const what = `kvorum: the lease's keys exceed the response limit of ${responseBytesMax} bytes`;
+    return responder.reject(id, ErrorCode.ReplyTooLarge, `${what}; request its TTL without keys`);
+  }
+  const body = {
+    ...member.header(store.revision()),
+    id: lease,
+    ttlSeconds: lessor.secondsLeft(lease),
+    grantedTtlSeconds: store.lease(lease)?.ttlSeconds ?? 0,
+    keys,
+  };
+  responder.respond(id, { type: FrameType.LeaseTimeToLive, body });
+}

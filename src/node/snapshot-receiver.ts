@@ -1,0 +1,78 @@
+/**
+ * Receives the snapshots that a leader streams to this member. A snapshot is written next to the
+ * store and offered to the Raft core once it is complete. Only one is received at a time, and only
+ * from the current leader. A newer stream replaces one that an earlier leader began.
+ */
+
+import type { NodeId } from '../../include/node.ts';
+import { ErrorCode, KvorumError } from '../../include/rpc.ts';
+import type { SnapshotWriter } from '../kvstore/store.ts';
+import type { SnapshotReceiver } from '../rpc/snapshots/receiver.ts';
+import type { Member } from './member/member.ts';
+import type { SnapshotEnded } from './metrics/peer-snapshots.ts';
+
+/** Receives a member's incoming snapshots. */
+export class IncomingSnapshots {
+  readonly #member: Member;
+  #current: object | undefined;
+  #writer: SnapshotWriter | undefined;
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** Returns a receiver for one snapshot stream from a peer. */
+  receiver(from: NodeId): SnapshotReceiver {
+    const stream = {};
+    const { log, clock, metrics } = this.#member.options;
+    let ended: SnapshotEnded = () => {};
+    return {
+      onBegin: async (meta) => {
+        if (this.#member.isStopped || this.#member.isInstalling) {
+          throw new KvorumError(ErrorCode.SnapshotFailed, 'this node cannot take a snapshot now');
+        }
+        this.#checkLeader(from);
+        log.info('receiving a snapshot', { from, index: meta.index, term: meta.term });
+        this.#current = stream;
+        ended = metrics.snapshotsReceived.begin(from, clock);
+        this.#member.isRepairing = this.#member.serving.isCorrupt;
+        this.#writer = await this.#member.store.importSnapshot();
+      },
+      onChunk: (chunk) => this.#writerOf(stream).write(chunk),
+      onEnd: async ({ bytes }) => {
+        const position = await this.#writerOf(stream).finish();
+        this.#writerOf(stream);
+        this.#end();
+        this.#checkLeader(from);
+        ended(true);
+        log.info('snapshot received', { from, index: position.index, sizeBytes: bytes });
+        this.#member.snapshotArrived(from, position);
+      },
+      onFailed: (error) => {
+        ended(false);
+        if (this.#current !== stream) return;
+        const writer = this.#writer;
+        this.#end();
+        log.warn('snapshot broken off', { from, reason: error.message });
+        writer?.abort().catch(this.#member.options.onFatal);
+      },
+    };
+  }
+
+  /** @throws KvorumError SnapshotFailed if the sender is not the current leader */
+  #checkLeader(from: NodeId): void {
+    if (this.#member.raft.leader === from) return;
+    throw new KvorumError(ErrorCode.SnapshotFailed, `node ${from} does not lead`);
+  }
+
+  #end(): void {
+    this.#current = undefined;
+    this.#writer = undefined;
+    this.#member.isRepairing = false;
+  }
+
+  #writerOf(stream: object): SnapshotWriter {
+    if (this.#current === stream && this.#writer !== undefined) return this.#writer;
+    throw new KvorumError(ErrorCode.SnapshotFailed, 'a newer snapshot took the place of this one');
+  }
+}

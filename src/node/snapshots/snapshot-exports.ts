@@ -1,0 +1,185 @@
+/**
+ * Exports a member's state: to a peer that needs a snapshot, and to clients that take a backup.
+ *
+ * A backup is throttled. While the member is busy, it pauses after each chunk for PAUSE_FACTOR
+ * times the time spent reading it, so that other requests are barely affected. A large backup
+ * pauses less in order to finish within TARGET_DURATION_MS, because LMDB reuses no page until then
+ * and a busy store's file grows. A backup waits while the client has SNAPSHOT_QUEUED_BYTES unread.
+ * Once the file grows beyond the quota, it pauses as little as possible and may be aborted
+ * (snapshot-views.ts).
+ */
+
+import { crc32 } from 'node:zlib';
+import {
+  SHARED_DELETIONS_VERSION,
+  StoreCorruption,
+  type TableSize,
+} from '../../../include/kvstore.ts';
+import {
+  ErrorCode,
+  KvorumError,
+  SNAPSHOT_QUEUED_BYTES,
+  SNAPSHOT_STREAMS_MAX,
+  type SnapshotTotals,
+} from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { Throttle } from '../maintenance/throttle.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import {
+  BACKUP_LIMITS,
+  type SnapshotView,
+  SnapshotViews,
+  type ViewLimits,
+} from './snapshot-views.ts';
+
+/** Milliseconds of pause per millisecond spent reading a chunk, while the member is busy. */
+const PAUSE_FACTOR = 25;
+
+/** The minimum pause factor, which leaves half of the event loop to other work. */
+const PAUSE_FACTOR_MIN = 1;
+
+/** Target duration of a backup in milliseconds, whatever its size. */
+const TARGET_DURATION_MS = 300_000;
+
+/** Milliseconds between polls of a client that has too much unread output. */
+const FULL_PAUSE_MS = 5;
+
+/** Milliseconds between checks whether the deletions that a snapshot waits for have ended. */
+const DELETION_PAUSE_MS = 10;
+
+/** The destination of a client's backup. */
+export type SnapshotSink = {
+  readonly isClosed: () => boolean;
+  /** Returns the bytes that the client has not read yet. */
+  readonly queuedBytes: () => number;
+  /** Receives the table sizes, before the first chunk. */
+  readonly sizes: (sizes: readonly TableSize[]) => void;
+  /** Receives a chunk and copies it before returning. */
+  readonly chunk: (chunk: Buffer) => void;
+  /** Called after the last chunk. */
+  readonly end: (totals: SnapshotTotals, revision: number) => void;
+};
+
+/** What SnapshotExports needs from its member. */
+export type SnapshotExportsOptions = {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly throttle: Throttle;
+  readonly metrics: NodeMetrics;
+  readonly quotaBytes: number;
+  /** Returns whether the store may be used now. */
+  readonly isOpen: () => boolean;
+  readonly onFatal: (cause: unknown) => void;
+};
+
+/** The outgoing snapshots and backups of a member. */
+export class SnapshotExports {
+  readonly #options: SnapshotExportsOptions;
+  readonly #views: SnapshotViews;
+  #streamCount = 0;
+
+  constructor(options: SnapshotExportsOptions) {
+    this.#options = options;
+    this.#views = new SnapshotViews(options.store, options.clock, options.quotaBytes);
+  }
+
+  /** Aborts snapshots that make the store's file grow too far. Call it on every tick. */
+  tick(): void {
+    if (this.#options.isOpen()) this.#views.check();
+  }
+
+  /** Opens a view of the state. The store flushes first: a flush that fails is fatal here too. */
+  async open(limits: ViewLimits): Promise<SnapshotView> {
+    const { store, isOpen, onFatal } = this.#options;
+    try {
+      return this.#views.add(await store.exportSnapshot(() => this.#awaitDeletions()), limits);
+    } catch (cause) {
+      if (isOpen() && !(cause instanceof StoreCorruption)) onFatal(cause);
+      throw cause;
+    }
+  }
+
+  /**
+   * Streams the state to a client.
+   *
+   * @throws KvorumError (as rejection) TooManyRequests, and SnapshotFailed when the store was
+   * replaced meanwhile or its file grew too far
+   */
+  async stream(sink: SnapshotSink): Promise<void> {
+    if (this.#streamCount >= SNAPSHOT_STREAMS_MAX) {
+      const reason = `kvorum: ${SNAPSHOT_STREAMS_MAX} snapshots are being sent: ask again later`;
+      throw new KvorumError(ErrorCode.TooManyRequests, reason);
+    }
+    this.#streamCount += 1;
+    try {
+      const reader = await this.open(BACKUP_LIMITS);
+      try {
+        await this.#send(reader, sink);
+      } finally {
+        reader.close();
+      }
+    } finally {
+      this.#streamCount -= 1;
+    }
+  }
+
+  /**
+   * Returns a promise to wait for while the state cannot be exported. The watches of an older
+   * member would miss events if it received the deletions of a transaction half done. A
+   * half-removed v2 directory is never exported.
+   */
+  #awaitDeletions(): Promise<void> | undefined {
+    const { store, clock, isOpen } = this.#options;
+    const hasOlderMembers = store.clusterVersion() < SHARED_DELETIONS_VERSION;
+    const isTxnHalfDone = hasOlderMembers && store.deletions.sharesRevision();
+    if (store.isHalted() || !(isTxnHalfDone || store.v2.isRemoving())) return undefined;
+    return new Promise<void>((resolve, reject) => {
+      clock.after(DELETION_PAUSE_MS, () => (isOpen() ? resolve() : reject(storeClosed())));
+    });
+  }
+
+  async #send(reader: SnapshotView, sink: SnapshotSink): Promise<void> {
+    const { clock, throttle, metrics } = this.#options;
+    const beganMs = clock.nowMs();
+    let bytes = 0;
+    let checksum = 0;
+    const bytesMax = reader.sizes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    sink.sizes(reader.sizes);
+    while (!sink.isClosed()) {
+      reader.throwIfAborted();
+      if (sink.queuedBytes() >= SNAPSHOT_QUEUED_BYTES) {
+        await new Promise<void>((resolve) => void clock.after(FULL_PAUSE_MS, resolve));
+        continue;
+      }
+      const startMs = clock.nowMs();
+      const chunk = this.#next(reader);
+      if (chunk === undefined) {
+        metrics.backups.observe((clock.nowMs() - beganMs) / 1_000);
+        return sink.end({ bytes, crc32: checksum }, reader.revision);
+      }
+      bytes += chunk.length;
+      checksum = crc32(chunk, checksum);
+      sink.chunk(chunk);
+      const nowMs = clock.nowMs();
+      const tookMs = nowMs - startMs;
+      const dueMs = beganMs + TARGET_DURATION_MS * (bytes / bytesMax);
+      const untilDueMs = reader.isUnderPressure ? 0 : dueMs - nowMs;
+      const pauseMs = Math.max(
+        PAUSE_FACTOR_MIN * tookMs,
+        Math.min(PAUSE_FACTOR * tookMs, untilDueMs),
+      );
+      await new Promise<void>((resolve) => throttle.after(pauseMs, resolve));
+    }
+  }
+
+  #next(reader: SnapshotView): Buffer | undefined {
+    if (!this.#options.isOpen()) throw storeClosed();
+    return reader.next();
+  }
+}
+
+function storeClosed(): KvorumError {
+  const reason = 'kvorum: the state is being replaced, or the node stops: ask again';
+  return new KvorumError(ErrorCode.SnapshotFailed, reason);
+}

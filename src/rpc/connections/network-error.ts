@@ -1,0 +1,37 @@
+/** Translates socket error codes into messages that say what to do. */
+
+import { TLS_ERROR_MESSAGES, tlsCode } from '../../tls/error-messages.ts';
+
+const MESSAGES: ReadonlyMap<string, string> = new Map([
+  ['ECONNREFUSED', 'connection refused: is a node running there?'],
+  ['ECONNRESET', 'connection reset by the other side'],
+  ['EPIPE', 'connection closed by the other side'],
+  ['ETIMEDOUT', 'no answer from that host: is it up, and does a firewall let this port through?'],
+  ['EHOSTUNREACH', 'no route to that host'],
+  ['ENETUNREACH', 'no route to that network'],
+  ['ENOTFOUND', 'no such host name: check the spelling'],
+  ['EAI_AGAIN', 'the name server does not answer'],
+  ['EADDRINUSE', 'the port is in use: stop the process that has it, or give the node another port'],
+  ['EADDRNOTAVAIL', 'no such address on this machine: check the line of the node in nodes.conf'],
+  ['EACCES', 'not allowed: ports below 1024 need privileges'],
+  ['EMFILE', 'no free file descriptor: raise the limit (ulimit -n)'],
+]);
+
+/** Returns an error's system code, such as `ECONNREFUSED`, or undefined if it has none. */
+export function systemCode(cause: unknown): string | undefined {
+  if (!(cause instanceof Error) || !('code' in cause)) return undefined;
+  return String(cause.code);
+}
+
+/**
+ * Returns a readable description of a socket error.
+ *
+ * @param otherwise returned if `cause` is null or undefined
+ */
+export function describeNetworkError(cause: unknown, otherwise: string): string {
+  if (cause === undefined || cause === null) return otherwise;
+  const code = systemCode(cause);
+  if (code !== undefined)
+    return MESSAGES.get(code) ?? TLS_ERROR_MESSAGES.get(tlsCode(cause)) ?? code;
+  return cause instanceof Error ? cause.message : String(cause);
+}

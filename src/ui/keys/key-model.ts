@@ -1,0 +1,145 @@
+/**
+ * The view model of one key: the displayed pair, the latest pair, and the actions on the key.
+ * Writes are conditional on the key still having the displayed revision.
+ */
+
+import { signal } from '@preact/signals';
+import { callGateway, fromBase64, type Pair, type RangeResponse, toBase64 } from '../api-client.ts';
+import { keepWatching } from '../watch.ts';
+import { type Change, readHistory } from './history.ts';
+
+export class KeyModel {
+  /** The displayed pair. After a deletion it is the key's last pair. */
+  readonly shown = signal<Pair | undefined>(undefined);
+  /** The key's current pair; undefined if it does not exist. */
+  readonly newest = signal<Pair | undefined>(undefined);
+  /** The key's history, newest first; undefined until it is requested. */
+  readonly history = signal<readonly Change[] | undefined>(undefined);
+  /** The last error; empty if none. */
+  readonly errorMessage = signal('');
+  readonly #key: string;
+  #isEdited = false;
+
+  constructor(key: Uint8Array) {
+    this.#key = toBase64(key);
+  }
+
+  /** Loads the key and watches it until `leaving` aborts. */
+  open(leaving: AbortSignal): Promise<boolean> {
+    return this.#attempt(async () => {
+      const { kvs = [], header } = await this.#read();
+      [this.shown.value, this.newest.value] = [kvs[0], kvs[0]];
+      if (kvs.length === 0) await this.#loadHistory();
+      await keepWatching(
+        { key: this.#key, start_revision: String(Number(header.revision ?? 0) + 1) },
+        (events) => {
+          for (const { type, kv } of events) this.#update(type === undefined ? kv : undefined);
+        },
+        leaving,
+        (reason) => {
+          this.errorMessage.value = reason;
+        },
+      );
+    }, leaving);
+  }
+
+  /** Marks the value as being edited, so that other writes are not shown until `catchUp`. */
+  edit(): void {
+    this.#isEdited = true;
+  }
+
+  /** Shows the key's current pair. */
+  catchUp(): void {
+    this.#isEdited = false;
+    this.shown.value = this.newest.value;
+  }
+
+  /** Loads the key's history. */
+  loadHistory(): Promise<boolean> {
+    return this.#attempt(() => this.#loadHistory());
+  }
+
+  /** Writes a value if the key still has the displayed revision. */
+  save(value: Uint8Array): Promise<boolean> {
+    const revision = this.newest.value === undefined ? '0' : this.shown.value?.mod_revision;
+    return this.#write(revision ?? '0', value);
+  }
+
+  /** Restores an earlier value, regardless of which revision is displayed. */
+  restore(pair: Pair): Promise<boolean> {
+    return this.#write(this.newest.value?.mod_revision ?? '0', valueBytes(pair));
+  }
+
+  /** Deletes the key if it still has the displayed revision. */
+  remove(): Promise<boolean> {
+    const revision = this.shown.value?.mod_revision ?? '0';
+    const deletion = { request_delete_range: { key: this.#key } };
+    return this.#attempt(async () => {
+      await write(this.#key, revision, deletion);
+      this.#update(undefined);
+    });
+  }
+
+  #write(revision: string, value: Uint8Array): Promise<boolean> {
+    return this.#attempt(async () => {
+      await write(this.#key, revision, { request_put: { key: this.#key, value: toBase64(value) } });
+      this.#isEdited = false;
+      // The watch may already have delivered this write.
+      const { kvs = [] } = await this.#read();
+      [this.shown.value, this.newest.value] = [kvs[0], kvs[0]];
+    });
+  }
+
+  #update(pair: Pair | undefined): void {
+    if (pair?.mod_revision === this.newest.value?.mod_revision) return;
+    this.newest.value = pair;
+    if (pair !== undefined && !this.#isEdited) this.shown.value = pair;
+    if (this.history.value !== undefined) void this.loadHistory();
+  }
+
+  async #loadHistory(): Promise<void> {
+    this.history.value = await readHistory(this.#key);
+  }
+
+  #read(): Promise<RangeResponse> {
+    return callGateway<RangeResponse>('kv/range', { key: this.#key });
+  }
+
+  /** Runs an action, records any error, and resolves to true on success. */
+  async #attempt(run: () => Promise<void>, leaving?: AbortSignal): Promise<boolean> {
+    this.errorMessage.value = '';
+    try {
+      await run();
+      return true;
+    } catch (cause) {
+      if (leaving?.aborted !== true) this.errorMessage.value = (cause as Error).message;
+      return false;
+    }
+  }
+}
+
+/** Creates a key. @throws Error if it already exists */
+export function create(path: Uint8Array, value: Uint8Array): Promise<void> {
+  const key = toBase64(path);
+  return write(key, '0', { request_put: { key, value: toBase64(value) } });
+}
+
+/** Decodes a pair's value. */
+export function valueBytes({ value }: Pair): Uint8Array {
+  return fromBase64(value);
+}
+
+/** Runs a write if the key still has this mod revision. 0 means that the key must not exist. */
+async function write(key: string, revision: string, success: object): Promise<void> {
+  const compare = { key, target: 'MOD', result: 'EQUAL', mod_revision: revision };
+  const failure = { request_range: { key } };
+  const response = await callGateway<{
+    succeeded?: boolean;
+    responses?: [{ response_range: RangeResponse }];
+  }>('kv/txn', { compare: [compare], success: [success], failure: [failure] });
+  if (response.succeeded === true) return;
+  const [now] = response.responses?.[0].response_range.kvs ?? [];
+  if (revision === '0') throw new Error('There is such a key already.');
+  if (now === undefined) throw new Error('Somebody was faster: it has been deleted.');
+  throw new Error(`Somebody was faster: it was written at revision ${now.mod_revision}.`);
+}

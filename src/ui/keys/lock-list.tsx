@@ -1,0 +1,31 @@
+/** Lists held locks and elections, found through the keys attached to leases. */
+
+import { fromBase64 } from '../api-client.ts';
+import { showKey } from '../key-text.ts';
+import { readLeases } from '../leases.tsx';
+import { usePolled } from '../polled.ts';
+import { findContended } from './recipes.ts';
+
+/** Poll interval. Each poll sends one request per listed lease. */
+const POLL_MS = 10_000;
+
+export function LockList({ onOpenFolder }: { onOpenFolder: (prefix: Uint8Array) => void }) {
+  const leases = usePolled(POLL_MS, readLeases).value.value?.leases ?? [];
+  const found = findContended(leases);
+  if (found.length === 0) return null;
+  return (
+    <>
+      <h2>Locks and elections</h2>
+      <ul class="rows">
+        {found.map(({ prefix, count }) => (
+          <li key={prefix}>
+            <button type="button" class="name" onClick={() => onOpenFolder(fromBase64(prefix))}>
+              {showKey(fromBase64(prefix))}
+            </button>
+            <span class="quiet">held{count > 1 && `, ${count - 1} waiting`}</span>
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}

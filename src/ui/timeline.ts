@@ -1,0 +1,126 @@
+/**
+ * Builds a timeline from the members' logs: elections, members joining and leaving, alarms,
+ * restarts and backups. An event that several members logged is listed once.
+ */
+
+import type { MemberLog } from '../../include/dashboard.ts';
+import type { LoggedEvent } from '../../include/log.ts';
+import { list } from './format.ts';
+
+/** An event in the timeline. */
+export type TimelineEvent = {
+  /** Milliseconds since 1970, on the clock of the node that serves the web UI. */
+  readonly atMs: number;
+  readonly level: 'well' | 'warning' | 'bad';
+  readonly text: string;
+};
+
+/** Identical events within this interval are merged. */
+const SAME_MS = 5_000;
+
+/** The fields of a log event. */
+type Fields = Readonly<Record<string, unknown>>;
+
+const AWAY = ' went away.';
+const BACK = ' is back.';
+
+/** Formatters by log event name. */
+const FORMATTERS: Readonly<Record<string, (fields: Fields, nodeId: number) => string>> = {
+  'leader elected': ({ leader, term }) => `Node ${leader} leads, in term ${term}.`,
+  'node started': (_, nodeId) => `Node ${nodeId} has started.`,
+  'node stopping': (_, nodeId) => `Node ${nodeId} stops.`,
+  'peer offline': ({ peer }) => `Node ${peer}${AWAY}`,
+  'peer online': ({ peer }) => `Node ${peer}${BACK}`,
+  configuration: formatMembers,
+  'alarm raised': ({ member, alarm }) => `${alarm}: alarm of node ${member}.`,
+  'alarm disarmed': ({ member, alarm }) => `${alarm}: alarm of node ${member} disarmed.`,
+  'backup sent': (_, nodeId) => `Node ${nodeId} has sent a backup.`,
+  'snapshot installed': (_, nodeId) => `Node ${nodeId} has the state of the others.`,
+  'disk has room again': (_, nodeId) => `Node ${nodeId} has room on its disk again.`,
+};
+
+/** Warnings that are about requests or connections, not about the cluster. */
+const OTHERS = new Set([
+  ...['slow request', 'request timed out', 'connection refused', 'log level set'],
+  ...['peer cannot be reached'],
+]);
+
+function formatMembers({ voters, outgoing, learners }: Fields): string {
+  const [voting, leaving, learning] = [voters, outgoing, learners].map((ids) =>
+    Array.isArray(ids) ? ids.map(String) : [],
+  );
+  const also = learning!.length === 0 ? '' : `; ${list(learning!)} learning`;
+  const change = leaving!.length === 0 ? '' : `, until now ${list(leaving!)}`;
+  return `Members: ${list(voting!)} voting${change}${also}.`;
+}
+
+/** Returns the timeline's events, newest first. */
+export function buildTimeline(logs: readonly MemberLog[]): readonly TimelineEvent[] {
+  const entries = logs.flatMap(({ nodeId, aheadMs, events }) =>
+    events.flatMap((logged) => {
+      const { atMs, event, level, fields } = logged;
+      const text = formatEvent(logged, nodeId);
+      if (text === undefined) return [];
+      const { index } = JSON.parse(fields) as { readonly index?: number };
+      return [{ event, index, what: { atMs: atMs - aheadMs, level: LEVELS[level], text } }];
+    }),
+  );
+  entries.sort((a, b) => a.what.atMs - b.what.atMs);
+  const lastMs = new Map<string, number>();
+  const members = { index: 0, text: '' };
+  const once = entries.filter(({ event, index = 0, what: { atMs, text } }) => {
+    // All peers come online at startup, so list only those that were offline before.
+    if (text.endsWith(BACK) && !lastMs.has(text.replace(BACK, AWAY))) return false;
+    // A member that starts later logs events that the others logged long before.
+    if (event === 'leader elected' && lastMs.has(text)) return false;
+    if (event === 'configuration') {
+      const isNew = index > members.index && text !== members.text;
+      if (isNew) Object.assign(members, { index, text });
+      return isNew;
+    }
+    const isAgain = atMs - (lastMs.get(text) ?? Number.NEGATIVE_INFINITY) < SAME_MS;
+    lastMs.set(text, atMs);
+    return !isAgain;
+  });
+  return once.map(({ what }) => what).reverse();
+}
+
+const LEVELS = { debug: 'well', info: 'well', warn: 'warning', error: 'bad' } as const;
+
+function formatEvent({ event, level, fields }: LoggedEvent, nodeId: number): string | undefined {
+  const formatter = Object.hasOwn(FORMATTERS, event) ? FORMATTERS[event] : undefined;
+  const isOther = level === 'info' || level === 'debug' || OTHERS.has(event);
+  if (formatter === undefined && isOther) return undefined;
+  const known: Fields = JSON.parse(fields);
+  if (formatter !== undefined) return formatter(known, nodeId);
+  const { reason, remedy } = known;
+  return [`Node ${nodeId}: ${event}`, reason, remedy]
+    .filter((part) => part !== undefined)
+    .join('; ');
+}
+
+/** Returns the time and member of the last successful backup, or undefined if there is none. */
+export function lastBackup(
+  logs: readonly MemberLog[],
+): { readonly atMs: number; readonly nodeId: number } | undefined {
+  const sent = logs.flatMap(({ nodeId, aheadMs, events }) =>
+    events
+      .filter(({ event }) => event === 'backup sent')
+      .map(({ atMs }) => ({ atMs: atMs - aheadMs, nodeId })),
+  );
+  return sent.sort((a, b) => b.atMs - a.atMs)[0];
+}
+
+/** Clock skew between members that is tolerated without a warning. */
+const CLOCK_SKEW_MS = 2_000;
+
+/** Describes the members whose clocks differ from the serving node's; empty if none do. */
+export function describeClockSkew(logs: readonly MemberLog[]): string {
+  return logs
+    .filter(({ aheadMs }) => Math.abs(aheadMs) > CLOCK_SKEW_MS)
+    .map(({ nodeId, aheadMs }) => {
+      const seconds = Math.round(Math.abs(aheadMs) / 1_000);
+      return `The clock of node ${nodeId} is ${seconds} s ${aheadMs > 0 ? 'ahead' : 'behind'}.`;
+    })
+    .join(' ');
+}

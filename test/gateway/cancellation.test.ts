@@ -1,0 +1,168 @@
+/** Range reads are cancelled when their call ends, and paused while the client does not read. */
+
+import { connect as connectTcp } from 'node:net';
+import t, { type Test } from 'tap';
+import { encode } from '../../src/etcd/protobuf/encode.ts';
+import { KVService, RangeRequest } from '../../src/etcd/schema/kv.ts';
+import { H2Flag, H2Frame, PREFACE } from '../../src/gateway/http2/frames.ts';
+import type { Header } from '../../src/gateway/http2/hpack.ts';
+import { nextTick } from '../cluster/processes.ts';
+import { envelope, GrpcClient } from '../conformance/grpc-client.ts';
+import { frame, headersFrame, RawClient, u32 } from './http2/raw-http2.ts';
+import { type InProcess, startInProcess } from './in-process.ts';
+
+const KEYS = 3_000;
+const VALUE_BYTES = 1_000;
+
+/** Bytes of an answer, about. */
+const ANSWER_BYTES = KEYS * (VALUE_BYTES + 50);
+
+/** Requests of one who leaves, and of one who does not read but will. */
+const RANGES = 60;
+const WAITING = 12;
+
+const HEADERS: readonly Header[] = [
+  [':method', 'POST'],
+  [':scheme', 'http'],
+  [':path', '/etcdserverpb.KV/Range'],
+  [':authority', 'x'],
+  ['content-type', 'application/grpc'],
+  ['te', 'trailers'],
+];
+
+const keys = { key: Buffer.from('k/'), range_end: Buffer.from('k0') };
+const BODY = envelope(encode(RangeRequest, { ...RangeRequest.create(), ...keys }));
+
+/** The largest windows there are. */
+const WIDE = 0x7fff_ffff;
+
+/** A client with windows of that size. */
+function open(port: number, windowBytes: number): RawClient {
+  const setting = Buffer.concat([Buffer.from([0, 4]), u32(windowBytes)]);
+  const client = new RawClient(port);
+  client.send(PREFACE, frame(H2Frame.Settings, 0, 0, setting));
+  if (windowBytes > 0) client.send(frame(H2Frame.WindowUpdate, 0, 0, u32(WIDE - 65_535)));
+  return client;
+}
+
+function ask(client: RawClient, count: number, headers = HEADERS): number[] {
+  const streams = Array.from({ length: count }, (_, slot) => 2 * slot + 1);
+  for (const stream of streams) {
+    const body = frame(H2Frame.Data, H2Flag.EndStream, stream, BODY);
+    client.send(headersFrame(stream, headers, false), body);
+  }
+  return streams;
+}
+
+/** A gateway whose node has some megabytes. */
+async function start(t: Test): Promise<InProcess> {
+  const started = await startInProcess(t);
+  const value = 'v'.repeat(VALUE_BYTES);
+  const puts = Array.from({ length: KEYS }, (_, slot) => started.client.put(`k/${slot}`, value));
+  await Promise.all(puts);
+  return started;
+}
+
+/** Reads under way at the node. */
+async function underWay({ client }: InProcess): Promise<number> {
+  const { families } = await client.metrics();
+  const family = families.find(({ name }) => name === 'kvorum_reads_under_way');
+  const [sample] = family?.samples ?? [];
+  return sample !== undefined && 'value' in sample ? sample.value : 0;
+}
+
+/** Asks, leaves when the node is at it, and says how much the node told all the same. */
+async function leave(
+  started: InProcess,
+  begin: () => { readonly leave: () => void },
+): Promise<number> {
+  const before = started.toldBytes();
+  const asker = begin();
+  while ((await underWay(started)) === 0) await nextTick();
+  asker.leave();
+  while ((await underWay(started)) > 0) await nextTick();
+  return started.toldBytes() - before;
+}
+
+t.test('range reads are cancelled when their call ends', async (t) => {
+  const started = await start(t);
+  const { port } = started;
+  const most = (RANGES * ANSWER_BYTES) / 2;
+  const tell = (bytes: number): string => `${bytes} of ${RANGES * ANSWER_BYTES} bytes were told`;
+
+  await t.test('when the connection closes', async (t) => {
+    const told = await leave(started, () => {
+      const client = open(port, WIDE);
+      ask(client, RANGES);
+      return { leave: () => client.socket.destroy() };
+    });
+    t.ok(told < most, tell(told));
+  });
+
+  await t.test('when the client sends RST_STREAM', async (t) => {
+    const client = open(port, WIDE);
+    t.teardown(() => client.socket.destroy());
+    const told = await leave(started, () => {
+      const streams = ask(client, RANGES);
+      const resets = streams.map((stream) => frame(H2Frame.RstStream, 0, stream, u32(8)));
+      return { leave: () => client.send(...resets) };
+    });
+    t.ok(told < most, tell(told));
+    t.notOk(client.isClosed);
+  });
+
+  await t.test('when the deadline expires', async (t) => {
+    const client = open(port, WIDE);
+    t.teardown(() => client.socket.destroy());
+    const told = await leave(started, () => {
+      ask(client, RANGES, [...HEADERS, ['grpc-timeout', '20m']]);
+      return { leave: () => {} };
+    });
+    t.ok(told < most, tell(told));
+  });
+
+  await t.test('when an HTTP/1.1 JSON connection closes', async (t) => {
+    const told = await leave(started, () => {
+      const text = '{"key":"ay8=","range_end":"azA="}';
+      const length = `Content-Length: ${text.length}`;
+      const head = `POST /v3/kv/range HTTP/1.1\r\nHost: a\r\n${length}\r\n\r\n`;
+      const sockets = Array.from({ length: RANGES }, () => {
+        const socket = connectTcp({ host: '127.0.0.1', port });
+        socket.on('error', () => undefined);
+        socket.write(head + text);
+        return socket;
+      });
+      return { leave: () => sockets.forEach((socket) => void socket.resetAndDestroy()) };
+    });
+    t.ok(told < most, tell(told));
+  });
+});
+
+t.test('ranges pause for a client with a zero window, and others are served', async (t) => {
+  const started = await start(t);
+  const { port, toldBytes } = started;
+  const before = toldBytes();
+  const client = open(port, 0);
+  t.teardown(() => client.socket.destroy());
+  const streams = ask(client, WAITING);
+  const other = new GrpcClient(`127.0.0.1:${port}`);
+  t.teardown(() => other.close());
+  while (toldBytes() - before < ANSWER_BYTES) await nextTick();
+  while ((await underWay(started)) > 0) await nextTick();
+  const { kvs } = await other.call(KVService.Range, keys);
+  t.equal(kvs.length, KEYS);
+  const told = toldBytes() - before;
+  t.ok(told < (WAITING * ANSWER_BYTES) / 2, `${told} bytes were told`);
+
+  // It reads after all: every answer comes.
+  client.send(frame(H2Frame.WindowUpdate, 0, 0, u32(WIDE - 65_535)));
+  client.send(...streams.map((stream) => frame(H2Frame.WindowUpdate, 0, stream, u32(WIDE))));
+  for (const stream of streams) {
+    const isEnd = (each: { streamId: number; type: number; flags: number }): boolean =>
+      each.streamId === stream && each.type === H2Frame.Headers && (each.flags & 1) !== 0;
+    await client.until(isEnd);
+  }
+  const ofBodies = client.frames.filter(({ type }) => type === H2Frame.Data);
+  const bytes = ofBodies.reduce((sum, { payload }) => sum + payload.length, 0);
+  t.ok(bytes > WAITING * KEYS * VALUE_BYTES, `${bytes} bytes were answered`);
+});

@@ -1,0 +1,34 @@
+import t from 'tap';
+import { RECENT_BYTES_MAX } from '../../../include/kvstore.ts';
+import { ValueCache } from '../../../src/kvstore/state/value-cache.ts';
+
+const VALUE_BYTES = 8_000;
+const MOST = RECENT_BYTES_MAX / VALUE_BYTES;
+
+const bytesOf = (main: number): Buffer => Buffer.alloc(VALUE_BYTES, String(main));
+
+t.test('the cache stays within its limit, and keeps recently read values', async (t) => {
+  const recent = new ValueCache();
+  const given = bytesOf(1);
+  recent.add(1, given);
+  given.fill(0);
+  for (let main = 2; main <= 3 * MOST; main += 1) {
+    recent.add(main, bytesOf(main));
+    if (!recent.get(1)?.equals(bytesOf(1))) t.fail(`the first is gone at ${main}`);
+  }
+  let keptCount = 0;
+  for (let main = 2; main <= 3 * MOST; main += 1) {
+    const value = recent.get(main);
+    if (value === undefined) continue;
+    keptCount += 1;
+    if (!value.equals(bytesOf(main))) t.fail(`${main} is another`);
+  }
+  t.ok(keptCount <= MOST, `${keptCount} of ${MOST} are kept`);
+  t.ok(keptCount >= 0.45 * MOST, `${keptCount} of ${MOST} are kept`);
+});
+
+t.test('a large value is not cached', async (t) => {
+  const recent = new ValueCache();
+  recent.add(7, Buffer.alloc(1_000_000));
+  t.equal(recent.get(7), undefined);
+});

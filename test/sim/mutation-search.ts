@@ -1,0 +1,61 @@
+/** Searches for a seed that catches a mutation (a deliberate bug). */
+
+import { DIRECTORY_MUTATIONS } from './directory-mutations.ts';
+import { FITNESS_MUTATIONS } from './fitness-trials.ts';
+import { MEMBERSHIP_MUTATIONS, MEMBERSHIP_SCENARIO } from './membership-mutations.ts';
+import { MUTATIONS } from './mutations.ts';
+import { LEASE_MUTATIONS } from './read-leases.ts';
+import { runSeed, SimFailure } from './run.ts';
+import { V2_MUTATIONS } from './v2-mutations.ts';
+
+/** Each mutation must be caught within this many seeds. */
+export const CATCH_SEEDS_MAX = 200;
+
+/** A seed that caught a mutation, and the resulting failure. */
+export type CaughtMutation = { readonly seed: number; readonly failure: SimFailure };
+
+/**
+ * Runs seeds with a mutation until one of them fails.
+ *
+ * @param seeds tried in this order
+ * @returns undefined if no seed catches the mutation
+ */
+export async function findCatchingSeed(
+  name: string,
+  seeds: Iterable<number>,
+): Promise<CaughtMutation | undefined> {
+  const staged =
+    LEASE_MUTATIONS.get(name) ?? DIRECTORY_MUTATIONS.get(name) ?? FITNESS_MUTATIONS.get(name);
+  const mutationHooks =
+    MUTATIONS.get(name) ??
+    V2_MUTATIONS.get(name) ??
+    MEMBERSHIP_MUTATIONS.get(name) ??
+    staged?.mutationHooks;
+  if (mutationHooks === undefined) throw new Error(`no deliberate fault is called ${name}`);
+  const scenario = MEMBERSHIP_MUTATIONS.has(name) ? MEMBERSHIP_SCENARIO : staged?.scenario;
+  const how = scenario === undefined ? {} : { scenario };
+  for (const seed of seeds) {
+    try {
+      await runSeed(seed, { ...how, mutationHooks });
+    } catch (error) {
+      if (error instanceof SimFailure) return { seed, failure: error };
+      throw error;
+    }
+  }
+  return undefined;
+}
+
+/** The names of all mutations. */
+export const MUTATION_NAMES: readonly string[] = [
+  ...MUTATIONS.keys(),
+  ...V2_MUTATIONS.keys(),
+  ...MEMBERSHIP_MUTATIONS.keys(),
+  ...LEASE_MUTATIONS.keys(),
+  ...DIRECTORY_MUTATIONS.keys(),
+  ...FITNESS_MUTATIONS.keys(),
+];
+
+/** Returns all seeds that may be tried, in ascending order. */
+export function allSeeds(): readonly number[] {
+  return Array.from({ length: CATCH_SEEDS_MAX }, (_, at) => at + 1);
+}

@@ -1,0 +1,114 @@
+/** The layering of each module's submodules (folders). Imports must not go to a higher layer. */
+
+import { importsOf } from './imports.ts';
+import type { Source } from './source.ts';
+
+/** What lies in a module's folder itself. */
+const TOP = '.';
+
+/**
+ * The rooms of each module, the highest first: one imports those behind it. A file may stand where
+ * it has another place than the rest of its folder.
+ */
+export const ROOMS: Readonly<Record<string, readonly string[]>> = {
+  tls: [TOP, 'certificates', 'node-tls.ts'],
+  rpc: ['snapshots', 'connections', 'codecs', 'frames'],
+  kvstore: [
+    TOP,
+    'snapshots',
+    'watch',
+    'v2',
+    'auth',
+    'writes',
+    'reads',
+    'state',
+    'records',
+    'lmdb',
+    'map',
+  ],
+  etcd: ['store', 'wal', 'database', 'bbolt', 'schema', 'protobuf', TOP],
+  node: [
+    TOP,
+    'admit',
+    'metrics-export',
+    'start',
+    'member',
+    'incarnation',
+    'membership',
+    'snapshots',
+    'apply',
+    'maintenance',
+    'read',
+    'leases',
+    'propose',
+    'respond',
+    'audit',
+    'identity',
+    'metrics',
+    'peers',
+    'state-machine',
+    'wal',
+    'disk',
+    'raft',
+  ],
+  client: [TOP, 'recipes', 'operations', 'routing', 'requests'],
+  gateway: [
+    TOP,
+    'ui',
+    'v2',
+    'http',
+    'connections',
+    'grpc',
+    'tracing',
+    'v3',
+    'http2',
+    'calls',
+    'threads',
+  ],
+  commands: [
+    'run.ts',
+    'table',
+    TOP,
+    'shell',
+    'cert',
+    'txn',
+    'watch',
+    'service',
+    'v2',
+    'snapshot',
+    'check',
+    'migrate',
+    'transfer',
+    'etcd',
+    'operations',
+    'server',
+    'discovery',
+    'line',
+    'terminal',
+    'printers',
+  ],
+};
+
+/** Where a file lies: its module, and its room as ROOMS names it. */
+function placeOf(path: string): { readonly module: string; readonly room: string } | undefined {
+  const [top, module = '', room = '', file] = path.split('/');
+  const rooms = ROOMS[module];
+  if (top !== 'src' || rooms === undefined || room === '') return undefined;
+  return { module, room: file !== undefined || rooms.includes(room) ? room : TOP };
+}
+
+/** Imports that climb from a room to a higher one, and rooms that have no place in the order. */
+export function findClimbs(sources: readonly Source[]): string[] {
+  return sources.flatMap((source) => {
+    const from = placeOf(source.path);
+    if (from === undefined) return [];
+    const { module, room } = from;
+    const order = ROOMS[module]!;
+    if (!order.includes(room)) return [`${source.path}: ${module} has no room ${room}`];
+    return importsOf(source).flatMap(({ target, isOurs, line }) => {
+      const to = isOurs ? placeOf(target) : undefined;
+      if (to?.module !== module || order.indexOf(to.room) >= order.indexOf(room)) return [];
+      return [`${source.path}:${line}: ${module}/${room} climbs to ${module}/${to.room}`];
+    });
+  });
+}
