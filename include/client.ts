@@ -198,7 +198,7 @@ export type StatusOptions = CallOptions & {
 export type SnapshotOptions = StatusOptions & {
   /** Cancels the snapshot, which then throws the signal's reason. */
   readonly signal?: AbortSignal;
-  /** The file format to produce. Default: kvorum's native format (docs/STORAGE.md). */
+  /** The file format to produce. Default: kvorum's own (docs/internals/storage.md#backup-file). */
   readonly format?: SnapshotFormat;
 };
 
@@ -332,7 +332,7 @@ export type Client = Administration & {
    */
   readonly endSession: (session: number, options?: CallOptions) => Promise<SessionEndReply>;
   /**
-   * Streams a snapshot file (docs/STORAGE.md) of one node's whole state at a single revision, over
+   * Streams a snapshot file (docs/internals/storage.md) of one node's state at one revision, over
    * a dedicated connection. The node keeps serving meanwhile. Without `timeoutMs`, there is no
    * deadline as long as data keeps arriving.
    *

@@ -86,7 +86,8 @@ export class StoreError extends Error {
 
 /**
  * Unflushed bytes that trigger a flush: about 40,000 writes of 256 bytes. Larger flushes write
- * fewer bytes per key (see docs/STORAGE.md), but leave more for the first scan to process.
+ * fewer bytes per key (see docs/internals/storage.md#layers), but leave more for the first scan to
+ * process.
  */
 export const FLUSH_BYTES = 16 * 1024 * 1024;
 

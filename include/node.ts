@@ -146,7 +146,7 @@ export const MAINTENANCE_DEFAULTS: MaintenanceSettings = {
   scrubMs: SCRUB_MS,
 };
 
-// ---- the WAL (src/node/wal, src/node/start/data-directory.ts; docs/STORAGE.md) ----
+// ---- the WAL (src/node/wal, src/node/start/data-directory.ts; docs/internals/storage.md) ----
 
 /** The WAL format version. A node refuses to open a WAL with a newer version. */
 export const WAL_FORMAT_VERSION = 1;

@@ -29,7 +29,7 @@ export const EntryType = {
   Empty: 0,
   /**
    * A write to the key-value store. The data is a type byte followed by a request body
-   * (docs/PROTOCOL.md).
+   * (docs/internals/protocol.md).
    */
   Command: 1,
   /**
@@ -84,7 +84,10 @@ export const Role = {
 /** One of the values of Role. */
 export type Role = (typeof Role)[keyof typeof Role];
 
-/** The messages between two cores. The number is the frame type on the wire (docs/PROTOCOL.md). */
+/**
+ * The messages between two cores. The number is the frame type on the wire
+ * (docs/internals/protocol.md).
+ */
 export const MessageType = {
   /** Asks whether the receiver would grant a vote in term+1. Changes no term (thesis 9.6). */
   PreVote: 0x20,

@@ -1,6 +1,6 @@
 /**
  * The native wire protocol: frames, limits and error codes. Request and reply types are in
- * messages.ts. docs/PROTOCOL.md is the byte-level specification.
+ * messages.ts. docs/internals/protocol.md is the byte-level specification.
  *
  * A frame is `length u32 | type u8 | flags u8 | id u32 | body`, big-endian; `length` counts the
  * bytes after it. Both sides open a connection with HELLO. Requests are multiplexed and pipelined:

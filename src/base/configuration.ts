@@ -8,7 +8,7 @@
  * (0 for none) | name bytes u16 | name | address bytes u16 | address. Then, if there are
  * incarnations: cluster u48 | upgraded u8 | count u32 | records, each as id u32 | incarnation u48 |
  * admitted u8.
- * Byte table: docs/PROTOCOL.md 11.
+ * Byte table: docs/internals/protocol.md#configuration.
  */
 
 import {

@@ -14,7 +14,7 @@ function frame(type: number, id: number, body: Buffer): Buffer {
   return bytes;
 }
 
-/** Written by hand from docs/PROTOCOL.md, so that the codec is not its own judge. */
+/** Written by hand from docs/internals/protocol.md, so that the codec is not its own judge. */
 function hello(version: number, clusterId: bigint): Buffer {
   const body = Buffer.alloc(23);
   body.write('KVRM', 0);

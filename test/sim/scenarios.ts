@@ -1,7 +1,8 @@
 /**
  * Scenarios that provoke bugs that etcd releases have had. Each fixes the otherwise random
  * parameters so that the triggering situation occurs repeatedly. If kvorum had the bug, one of the
- * properties that every run checks would fail (docs/CORRECTNESS.md lists them).
+ * properties that every run checks would fail (docs/internals/testing.md#checked-properties lists
+ * them).
  */
 
 import { scenarioWithFaults } from './directory-mutations.ts';

@@ -10,7 +10,7 @@
  * The file size is therefore a multiple of 512 plus 32. etcdctl treats any other size as
  * incomplete.
  *
- * Source: docs/STORAGE.md.
+ * Source: docs/internals/storage.md#backup-file.
  */
 
 import { createHash, type Hash } from 'node:crypto';

@@ -1,7 +1,7 @@
 /**
  * Handles native clients that connect to the etcd client port, as a user who knows etcd will try
- * first. The gateway replies to HELLO with a REDIRECT to the node's native port (docs/PROTOCOL.md
- * 3).
+ * first. The gateway replies to HELLO with a REDIRECT to the node's native port
+ * (docs/internals/protocol.md#handshake).
  */
 
 import type { Socket } from 'node:net';

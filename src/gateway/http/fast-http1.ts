@@ -6,8 +6,8 @@
  *   idle --head--> reading --body complete--> responding --end--> idle
  *     '--anything else--> node:http
  *
- * It exists because it costs less than node:http (docs/DECISIONS.md). It parses what nearly all
- * clients send, and nothing ambiguous.
+ * It exists because it costs less than node:http (docs/internals/decisions.md). It parses what
+ * nearly all clients send, and nothing ambiguous.
  *
  * A repeated identical request may get a cached response (response-cache.ts).
  *

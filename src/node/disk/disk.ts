@@ -7,7 +7,7 @@
  * operation, except when the disk is full (disk/disk-full-retry.ts).
  *
  * On Linux, files are opened with O_DSYNC. A durable write then takes one trip to the thread pool,
- * whereas write plus fdatasync would take two (docs/DECISIONS.md).
+ * whereas write plus fdatasync would take two (docs/internals/decisions.md).
  */
 
 import * as fs from 'node:fs';

@@ -8,7 +8,7 @@
  *   lock       see disk/directory-lock.ts
  *   promise    for how many milliseconds the member may have promised its leader not to elect
  *              another (read-lease-options.ts); absent if it makes no such promise
- *   wal/       the write-ahead log (docs/STORAGE.md)
+ *   wal/       the write-ahead log (docs/internals/storage.md#write-ahead-log)
  *   store/     the applied state
  *   set-aside-TIME/  a discarded WAL and store; kvorum never deletes them
  *   events     the server's recent log events (commands/server/kept-events.ts)

@@ -2,7 +2,7 @@
  * WAL recovery at start-up: reads the segments, distinguishes a torn write from corruption,
  * discards a torn last group, and makes the recovered state durable.
  *
- * Rules (docs/STORAGE.md gives the reasons):
+ * Rules (docs/internals/storage.md#recovery gives the reasons):
  * - Segment numbers are consecutive, and group numbers are consecutive across segments.
  * - All segments but the newest were fully synced, so an invalid group in them is corruption.
  * - In the newest, a torn last group is discarded; a valid group after an invalid one is

@@ -1,4 +1,4 @@
-/** Codecs for alarms and alarm requests. Byte tables: docs/PROTOCOL.md 5 and 6. */
+/** Codecs for alarms and alarm requests. See docs/internals/protocol.md#requests, #replies. */
 
 import {
   AlarmAction,

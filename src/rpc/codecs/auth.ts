@@ -1,5 +1,6 @@
 /**
- * Codecs for RBAC changes, queries and their replies. Byte tables: docs/PROTOCOL.md 5 and 6.
+ * Codecs for RBAC changes, queries and their replies.
+ * Byte tables: docs/internals/protocol.md#requests, #replies.
  *
  * Names have a u32 length prefix, so that an overlong name can be decoded and rejected with a
  * specific error. Decoded byte fields are views of the frame.

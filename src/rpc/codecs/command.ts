@@ -1,6 +1,6 @@
 /**
  * Codecs for writes, on the wire and in the log. An entry's data is the type byte and the unchanged
- * body of the request frame. Byte tables: docs/PROTOCOL.md 5 and 11.
+ * body of the request frame. Byte tables: docs/internals/protocol.md#requests, #log-entries.
  *
  * Only the leader proposes `Expire`, `LeaseCheckpoint`, `ClusterVersion`, `HashCheck` and
  * `V2Expire`. They are rejected from clients, whether alone or inside a ONCE. An AS envelope names

@@ -1,4 +1,7 @@
-/** Codec for a configuration, as the last field of a body. Byte table: docs/PROTOCOL.md 11. */
+/**
+ * Codec for a configuration, as the last field of a body.
+ * Byte table: docs/internals/protocol.md#configuration.
+ */
 
 import type { Configuration } from '../../../include/node.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../base/configuration.ts';

@@ -1,6 +1,6 @@
 /**
  * Codecs for connection-level frames: HELLO, ERROR, CANCEL, REDIRECT, PING, PONG.
- * Byte tables: docs/PROTOCOL.md 4.
+ * Byte tables: docs/internals/protocol.md#handshake, #control-frames.
  */
 
 import { INCARNATIONS_VERSION } from '../../../include/node.ts';

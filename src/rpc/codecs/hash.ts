@@ -1,4 +1,7 @@
-/** Codecs for hashes of the key-value history. Byte tables: docs/PROTOCOL.md 5, 6 and 10. */
+/**
+ * Codecs for hashes of the key-value history.
+ * Byte tables: docs/internals/protocol.md#requests, #replies, #peer-messages.
+ */
 
 import type { HashResult } from '../../../include/kvstore.ts';
 import type { HashKvReply, HashKvRequest, HashReport, ReplyHeader } from '../../../include/rpc.ts';

@@ -1,4 +1,7 @@
-/** Codec for a member's introduction, in an INTRODUCE or HELLO frame. See docs/PROTOCOL.md 4. */
+/**
+ * Codec for a member's introduction, in an INTRODUCE or HELLO frame.
+ * See docs/internals/protocol.md#control-frames.
+ */
 
 import { INCARNATION_MAX, type Incarnation, type Introduction } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';

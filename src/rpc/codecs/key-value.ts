@@ -1,6 +1,6 @@
 /**
  * Codecs for key-value requests and their results: the bodies of PUT, RANGE, DELETE_RANGE and
- * COMPACT. Transactions reuse the first three. Byte tables: docs/PROTOCOL.md 5 and 6.
+ * COMPACT. Transactions reuse the first three. See docs/internals/protocol.md#requests, #replies.
  *
  * Decoded byte fields are views of the frame.
  */

@@ -1,6 +1,6 @@
 /**
  * Codecs for lease requests and replies, and for the entries that the leader itself proposes about
- * leases and sessions. Byte tables: docs/PROTOCOL.md 5, 6 and 11.
+ * leases and sessions. Byte tables: docs/internals/protocol.md#requests, #replies, #log-entries.
  */
 
 import type {

@@ -1,4 +1,7 @@
-/** Codec for the LOG_TAIL reply: a node's latest log lines. Byte table: docs/PROTOCOL.md 6. */
+/**
+ * Codec for the LOG_TAIL reply: a node's latest log lines.
+ * Byte table: docs/internals/protocol.md#replies.
+ */
 
 import { LOG_LEVELS, type LoggedEvent, type LogLevel } from '../../../include/log.ts';
 import type { LogTailReply, ReplyHeader } from '../../../include/rpc.ts';

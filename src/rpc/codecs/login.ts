@@ -1,5 +1,6 @@
 /**
- * Codecs for logins and for the AS envelope. Byte tables: docs/PROTOCOL.md 5, 6 and 11.
+ * Codecs for logins and for the AS envelope.
+ * Byte tables: docs/internals/protocol.md#requests, #replies, #log-entries.
  *
  * The envelope precedes a request and names its principal, in a gateway's frames and in the log.
  */

@@ -1,4 +1,4 @@
-/** Codecs for listing and changing members. Byte tables: docs/PROTOCOL.md 5 and 6. */
+/** Codecs for listing and changing members. See docs/internals/protocol.md#requests, #replies. */
 
 import {
   MEMBER_STEPS_MAX,

@@ -1,4 +1,4 @@
-/** Codec for the reply to METRICS. Byte table: docs/PROTOCOL.md 6. */
+/** Codec for the reply to METRICS. Byte table: docs/internals/protocol.md#replies. */
 
 import {
   type HistogramSample,

@@ -1,4 +1,7 @@
-/** Codec for the reply to OBSERVE: a member's live Raft state. Byte table: docs/PROTOCOL.md 6. */
+/**
+ * Codec for the reply to OBSERVE: a member's live Raft state.
+ * Byte table: docs/internals/protocol.md#replies.
+ */
 
 import { MessageType, type NodeId, type Role } from '../../../include/node.ts';
 import type {

@@ -1,5 +1,5 @@
 /**
- * Codec for key-value pairs in replies and watch events. Byte table: docs/PROTOCOL.md 6.
+ * Codec for key-value pairs in replies and watch events. See docs/internals/protocol.md#replies.
  *
  * Decoded keys and values are views of the frame; copy them to keep them for long.
  */

@@ -1,6 +1,6 @@
 /**
  * The encoder and decoder for all replies. Every reply is a REPLY frame, and the client uses the
- * frame's id to look up the request's type. Byte tables: docs/PROTOCOL.md 6.
+ * frame's id to look up the request's type. Byte tables: docs/internals/protocol.md#replies.
  *
  * Decoded keys and values are views of the frame; copy them to keep them for long.
  */

@@ -1,4 +1,7 @@
-/** Codecs for the reports that members send to the leader about themselves. docs/PROTOCOL.md 10. */
+/**
+ * Codecs for the reports that members send to the leader about themselves.
+ * See docs/internals/protocol.md#peer-messages.
+ */
 
 import { type FitnessReport, FrameType, type MemberReport } from '../../../include/rpc.ts';
 import { BodyReader } from '../frames/body-reader.ts';

@@ -1,5 +1,5 @@
 /**
- * The encoder and decoder for all client requests. Byte tables: docs/PROTOCOL.md 5.
+ * The encoder and decoder for all client requests. See docs/internals/protocol.md#requests.
  *
  * decodeRequest also decodes writes, but a node that stores them uses command.ts, which copies them
  * out of the frame once.

@@ -1,4 +1,4 @@
-/** Codecs for session requests and replies. Byte tables: docs/PROTOCOL.md 5 and 6. */
+/** Codecs for session requests and replies. See docs/internals/protocol.md#requests, #replies. */
 
 import type {
   SessionEndRequest,

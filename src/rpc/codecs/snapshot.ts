@@ -1,4 +1,7 @@
-/** Codecs for a snapshot stream: begin, chunks, end and the reply. See docs/PROTOCOL.md 12. */
+/**
+ * Codecs for a snapshot stream: begin, chunks, end and the reply.
+ * See docs/internals/protocol.md#snapshots.
+ */
 
 import type { TableSize } from '../../../include/kvstore.ts';
 import type { SnapshotMeta } from '../../../include/node.ts';

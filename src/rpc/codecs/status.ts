@@ -1,4 +1,4 @@
-/** Codec for the reply to a status request. Byte table: docs/PROTOCOL.md 6. */
+/** Codec for the reply to a status request. Byte table: docs/internals/protocol.md#replies. */
 
 import type { NodeStatus, PeerStatus, Role } from '../../../include/node.ts';
 import type { BodyReader } from '../frames/body-reader.ts';

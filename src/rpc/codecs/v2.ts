@@ -1,5 +1,6 @@
 /**
- * Codecs for the requests and replies of etcd's v2 API. Byte tables: docs/PROTOCOL.md 5, 6 and 11.
+ * Codecs for the requests and replies of etcd's v2 API.
+ * Byte tables: docs/internals/protocol.md#requests, #replies, #log-entries.
  *
  * A path that is too long or too deep can be encoded, and the decoder rejects it with KeyTooLong.
  * Decoded values are views of the frame.

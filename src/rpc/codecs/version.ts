@@ -1,4 +1,7 @@
-/** Codecs for cluster version changes and downgrades. Byte tables: docs/PROTOCOL.md 5, 6 and 11. */
+/**
+ * Codecs for cluster version changes and downgrades.
+ * Byte tables: docs/internals/protocol.md#requests, #replies, #log-entries.
+ */
 
 import type { DowngradeAction, DowngradeRequest } from '../../../include/kvstore.ts';
 import type { ClusterVersionRequest, DowngradeReply, ReplyHeader } from '../../../include/rpc.ts';

@@ -1,6 +1,6 @@
 /**
  * Codecs for watch requests and for the notifications that a node pushes, whose frame id is the
- * watch id. Byte tables: docs/PROTOCOL.md 5 and 7.
+ * watch id. Byte tables: docs/internals/protocol.md#requests, #watches.
  *
  * Decoded keys and values are views of the frame; copy them to keep them for long.
  */

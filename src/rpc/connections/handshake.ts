@@ -1,6 +1,6 @@
 /**
  * Validates the HELLO that each side receives. No I/O. decodeHello checks the magic number and the
- * minimum version. The rules are in docs/PROTOCOL.md 3.
+ * minimum version. The rules are in docs/internals/protocol.md#handshake.
  *
  * A rejection repeats what the caller sent and discloses nothing that it did not already know.
  */

@@ -3,7 +3,7 @@
  *
  * Layout: length u32 | type u8 | flags u8 | id u32 | body; length counts what follows it.
  * Invariant: the length is validated as soon as its four bytes arrive, before any body is buffered.
- * Source: docs/PROTOCOL.md 2.
+ * Source: docs/internals/protocol.md#frames.
  */
 
 import {
