@@ -48,9 +48,9 @@ SHELL := /bin/bash
 tests = $(if $(T),'$(if $(wildcard $(T)/.),$(T)/**/*.test.ts,$(T))')
 
 deps := node_modules/.kvorum-installed
-sources := $(shell find src include -name '*.ts' 2>/dev/null)
+sources := $(shell find src include -name '*.ts' -not -path 'src/sim/*' 2>/dev/null)
 pages := build/ui.js build/lab.js
-laboratory := $(sources) $(shell find src/ui test/sim test/lab test/interaction scripts -type f 2>/dev/null)
+laboratory := $(sources) $(shell find src/ui src/sim scripts -type f 2>/dev/null)
 
 .PHONY: all build prepare run test test-all cover sim chaos fuzz hostile bench lab screenshots
 .PHONY: unlink-global lint typecheck-tests fmt install uninstall deb clean help

@@ -1,6 +1,6 @@
 /**
  * An esbuild plugin that lets Node.js code run in a browser by replacing Node's built-in modules
- * with the shims in test/lab/browser. An export without a shim becomes a function that throws when
+ * with the shims in src/sim/browser. An export without a shim becomes a function that throws when
  * called, so the bundle may include server code that the simulator never runs.
  */
 
@@ -9,7 +9,7 @@ import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type { Plugin } from 'esbuild';
 
-const SHIMS = resolve(import.meta.dirname, '../test/lab/browser');
+const SHIMS = resolve(import.meta.dirname, '../src/sim/browser');
 const require = createRequire(import.meta.url);
 
 /** The shim for Node's globals. Pass it to esbuild's `inject`. */

@@ -1,6 +1,6 @@
 /**
  * Bundles the laboratory: the page in src/ui/lab, and a web worker that contains the simulator
- * (test/sim) and the production code. By default it writes `build/lab.js`, which holds the contents
+ * (src/sim) and the production code. By default it writes `build/lab.js`, which holds the contents
  * of each file for a node to serve. Given a directory as its argument, it writes the files there
  * for any static web server.
  */
@@ -8,7 +8,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
-import { scripts } from '../test/lab/scripts.ts';
+import { scripts } from '../src/sim/lab/scripts.ts';
 import { browserNode, globals } from './browser-node.ts';
 
 const root = resolve(import.meta.dirname, '..');
@@ -23,7 +23,7 @@ const scenes: Plugin = {
       return [name, text.replace(/^----\n(?:.+\n)*/gm, '')];
     });
     const contents = `export const scripts = ${JSON.stringify(Object.fromEntries(bare))};`;
-    onLoad({ filter: /\/test\/lab\/scripts\.ts$/ }, () => ({ contents }));
+    onLoad({ filter: /\/src\/sim\/lab\/scripts\.ts$/ }, () => ({ contents }));
   },
 };
 
@@ -46,7 +46,7 @@ const page = await build({
 });
 const thread = await build({
   ...settings,
-  entryPoints: { simulator: join(root, 'test/lab/browser/thread.ts') },
+  entryPoints: { simulator: join(root, 'src/sim/browser/thread.ts') },
   outdir: 'lab',
   inject: [globals],
   // `import.meta` is only needed to start threads and open files, which the simulator never does.

@@ -12,8 +12,8 @@ import { ConnectionRole, FrameType, LoginMethod, PROTOCOL_VERSION } from '../../
 import { createRandom, type Random } from '../../src/base/random.ts';
 import { writeHello } from '../../src/rpc/codecs/connection.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
+import { bytesOf } from '../../src/sim/faults/frames.ts';
 import { mutate } from '../fuzz/mutate.ts';
-import { bytesOf } from '../rpc/frames.ts';
 import { SAMPLES } from '../rpc/samples.ts';
 
 /** Longest that one holds its connection, in milliseconds. */

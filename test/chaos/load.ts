@@ -7,12 +7,12 @@ import type { Client, Watcher } from '../../include/client.ts';
 import { KvorumError } from '../../include/rpc.ts';
 import { createRandom, type Random } from '../../src/base/random.ts';
 import { connect } from '../../src/client/connect.ts';
-import type { GroundTruth } from '../sim/ground-truth.ts';
-import type { History } from '../sim/history.ts';
-import type { LeaseOwner, LeaseWorkload } from '../sim/lease-workload.ts';
-import { pickRecentRevision, RequestGenerator } from '../sim/request-generator.ts';
-import { executeAction } from '../sim/requests.ts';
-import type { WatchWorkload } from '../sim/watch-workload.ts';
+import type { GroundTruth } from '../../src/sim/checks/ground-truth.ts';
+import type { History } from '../../src/sim/checks/history.ts';
+import type { LeaseOwner, LeaseWorkload } from '../../src/sim/workloads/lease-workload.ts';
+import { pickRecentRevision, RequestGenerator } from '../../src/sim/workloads/request-generator.ts';
+import { executeAction } from '../../src/sim/workloads/requests.ts';
+import type { WatchWorkload } from '../../src/sim/workloads/watch-workload.ts';
 import type { Recorder } from './recorder.ts';
 
 const CLIENT_COUNT = 3;

@@ -13,7 +13,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { generateSeed } from '../../src/base/random.ts';
-import { Violation } from '../sim/violation.ts';
+import { Violation } from '../../src/sim/world/violation.ts';
 import { Cleanup } from './cleanup.ts';
 import { showFigures } from './format-stats.ts';
 import { canFreeze, probeMachine } from './machine.ts';

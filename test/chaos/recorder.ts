@@ -6,7 +6,7 @@
 import { type Client, WatchError } from '../../include/client.ts';
 import type { WatchEvent } from '../../include/kvstore.ts';
 import { KvorumError } from '../../include/rpc.ts';
-import type { GroundTruth } from '../sim/ground-truth.ts';
+import type { GroundTruth } from '../../src/sim/checks/ground-truth.ts';
 
 /** Milliseconds before a watch that failed is opened again. */
 const RETRY_MS = 200;

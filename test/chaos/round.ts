@@ -4,13 +4,13 @@
  */
 
 import { createRandom, type Random } from '../../src/base/random.ts';
-import { checkHistory } from '../sim/check-history.ts';
-import { GroundTruth, isSamePair } from '../sim/ground-truth.ts';
-import { History } from '../sim/history.ts';
-import { LeaseWorkload } from '../sim/lease-workload.ts';
-import { pairOf } from '../sim/requests.ts';
-import { must } from '../sim/violation.ts';
-import { WatchWorkload } from '../sim/watch-workload.ts';
+import { checkHistory } from '../../src/sim/checks/check-history.ts';
+import { GroundTruth, isSamePair } from '../../src/sim/checks/ground-truth.ts';
+import { History } from '../../src/sim/checks/history.ts';
+import { LeaseWorkload } from '../../src/sim/workloads/lease-workload.ts';
+import { pairOf } from '../../src/sim/workloads/requests.ts';
+import { WatchWorkload } from '../../src/sim/workloads/watch-workload.ts';
+import { must } from '../../src/sim/world/violation.ts';
 import type { Cleanup } from './cleanup.ts';
 import { Cluster } from './cluster.ts';
 import { ACCIDENTS, findNotVoting } from './directory-faults.ts';

@@ -8,9 +8,9 @@ import { BoltReader } from '../../src/etcd/bbolt/reader.ts';
 import { importEtcdDatabase } from '../../src/etcd/store/import.ts';
 import { createLog, readSegment } from '../../src/etcd/wal/read-log.ts';
 import { openStore } from '../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
 import { type EntryText, segmentOf } from '../etcd/log-bytes.ts';
 import { savedFor, sourceOf } from '../etcd/memory-source.ts';
-import { createMemoryHome } from '../kvstore/memory-base.ts';
 import { applyRandomCommands } from './random-store.ts';
 import { readOrRefuse, type Target } from './target.ts';
 

@@ -19,7 +19,7 @@ import { openSnapshot } from '../../src/commands/snapshot/open-snapshot.ts';
 import { SnapshotImport } from '../../src/kvstore/snapshots/import.ts';
 import { END_BYTES, END_MARK, PAIR_HEADER_BYTES } from '../../src/kvstore/snapshots/stream.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createMemoryHome } from '../kvstore/memory-base.ts';
+import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
 import { applyRandomCommands } from './random-store.ts';
 import type { Target } from './target.ts';
 import { useStore } from './use-store.ts';

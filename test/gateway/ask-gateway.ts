@@ -10,8 +10,8 @@ import { type Clock, createSystemClock } from '../../src/base/clock.ts';
 import { createRandom } from '../../src/base/random.ts';
 import { startGateway } from '../../src/gateway/gateway.ts';
 import { writeHello } from '../../src/rpc/codecs/connection.ts';
+import { bytesOf } from '../../src/sim/faults/frames.ts';
 import { nextTick } from '../cluster/processes.ts';
-import { bytesOf } from '../rpc/frames.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
 
 /** Waits for something while time passes, if the test makes it pass. */

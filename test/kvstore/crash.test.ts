@@ -9,9 +9,9 @@ import { Table } from '../../include/kvstore.ts';
 import { createRandom } from '../../src/base/random.ts';
 import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
 import { applyEntry, CRASH_LIMITS } from './crash-entries.ts';
 import { temporaryDirectory } from './map/map-homes.ts';
-import { createMemoryHome } from './memory-base.ts';
 import { putOf, rangeOf } from './store-requests.ts';
 
 const KILLS = 12;

@@ -12,8 +12,8 @@ import {
 import { ErrorCode } from '../../include/rpc.ts';
 import { STORE_LIMITS } from '../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
 import { HOMES } from './map/map-homes.ts';
-import { createMemoryHome } from './memory-base.ts';
 import { deleteOf, putOf, rangeOf } from './store-requests.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };

@@ -15,8 +15,8 @@ import {
 } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import { openStore } from '../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
 import { HOMES } from './map/map-homes.ts';
-import { createMemoryHome } from './memory-base.ts';
 import { deleteOf, putOf, rangeOf, showError, showPair, showRange } from './store-requests.ts';
 
 const CONFIGURATION = { voters: [0, 1, 2], outgoing: [], learners: [7] };

@@ -9,7 +9,7 @@ import { SNAPSHOT_FILE_VERSION } from '../../src/client/operations/snapshot-file
 import { checksumOf } from '../../src/kvstore/lmdb/checksum.ts';
 import { TREE_NAMES } from '../../src/kvstore/lmdb/trees.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createMemoryHome } from '../kvstore/memory-base.ts';
+import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf } from '../kvstore/store-requests.ts';
 import { treePut } from '../kvstore/v2/tree-requests.ts';
 import { RELEASES } from './releases.ts';

@@ -7,7 +7,7 @@ import * as kvstore from '../../include/kvstore.ts';
 import { MessageType } from '../../include/node.ts';
 import * as rpc from '../../include/rpc.ts';
 import { ERRORS, FrameType, KvorumError, Retry } from '../../include/rpc.ts';
-import { bytesOf, framesOf } from './frames.ts';
+import { bytesOf, framesOf } from '../../src/sim/faults/frames.ts';
 import { SAMPLES } from './samples.ts';
 
 const path = resolve(import.meta.dirname, '../../docs/PROTOCOL.md');

@@ -55,7 +55,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'gateway/v3/{watch-order,fields/request-fields}',
     'kvstore/{long-keys,lmdb/corruption,lmdb/key-corruption,map/long-keys,map/sorted-entries}',
     'kvstore/{reads/long-reads,snapshots/snapshot,writes/session}',
-    'lab/laboratory',
+    'sim/lab/laboratory',
     'node/{cancellation,corruption,embed,large,wal/crash}',
     'node/admit/{authorization,client-connection,overload,tokens}',
     'node/{identity/jwt,membership/membership,peers/versions,member/serving,start/bump-revision}',
@@ -95,7 +95,7 @@ export function suiteOf(path: string): string {
 
 /** Returns the flags of Node for a test file. */
 export function nodeFlagsOf(path: string): readonly string[] {
-  return path.startsWith('test/sim/') && suiteOf(path) !== QUICK ? SIMULATOR_FLAGS : [];
+  return matchesGlob(path, 'test/sim/*') && suiteOf(path) !== QUICK ? SIMULATOR_FLAGS : [];
 }
 
 /**

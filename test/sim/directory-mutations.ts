@@ -2,8 +2,8 @@
 
 import { Role } from '../../include/node.ts';
 import { changeIncarnations } from '../../src/node/raft/raft.ts';
-import type { Scenario } from './plan.ts';
-import type { MutationHooks } from './sim-node.ts';
+import type { MutationHooks } from '../../src/sim/cluster/sim-node.ts';
+import type { Scenario } from '../../src/sim/plan.ts';
 
 type Mutation = { readonly mutationHooks: MutationHooks; readonly scenario: Scenario };
 

@@ -1,7 +1,11 @@
 import t from 'tap';
 import { createRandom } from '../../src/base/random.ts';
-import { checkLinearizability, type Interval, Verdict } from './linearizability.ts';
-import { REGISTER, type RegisterOperation } from './register.ts';
+import {
+  checkLinearizability,
+  type Interval,
+  Verdict,
+} from '../../src/sim/checks/linearizability.ts';
+import { REGISTER, type RegisterOperation } from '../../src/sim/checks/register.ts';
 
 type Written = readonly [invoked: number, returned: number, operation: RegisterOperation];
 

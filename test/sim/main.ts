@@ -11,11 +11,11 @@
 
 import { isMainThread, parentPort } from 'node:worker_threads';
 import { createSystemClock } from '../../src/base/clock.ts';
-import { sumOf } from './counters.ts';
+import { READS_BY_LEASE } from '../../src/sim/plan.ts';
+import { type Outcome, runSeed, SimFailure } from '../../src/sim/run.ts';
+import { sumOf } from '../../src/sim/world/counters.ts';
+import { LINES_MAX } from '../../src/sim/world/trace.ts';
 import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './mutation-search.ts';
-import { READS_BY_LEASE } from './plan.ts';
-import { type Outcome, runSeed, SimFailure } from './run.ts';
-import { LINES_MAX } from './trace.ts';
 import { runJobs } from './worker-pool.ts';
 
 /** A worker thread's result for a seed. */

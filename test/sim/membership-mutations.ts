@@ -1,9 +1,9 @@
 /** Mutations that only show during membership changes, and a scenario that reveals them quickly. */
 
 import { Role } from '../../include/node.ts';
-import type { Scenario } from './plan.ts';
-import type { MutationHooks } from './sim-node.ts';
-import { treatCorruptionAsTorn } from './wal-corruption.ts';
+import type { MutationHooks } from '../../src/sim/cluster/sim-node.ts';
+import { treatCorruptionAsTorn } from '../../src/sim/disk/wal-corruption.ts';
+import type { Scenario } from '../../src/sim/plan.ts';
 
 /** Constant, slow membership changes, interrupted by partitions that often last a whole term. */
 export const MEMBERSHIP_SCENARIO: Scenario = {

@@ -1,11 +1,11 @@
 /** Searches for a seed that catches a mutation (a deliberate bug). */
 
+import { FITNESS_MUTATIONS } from '../../src/sim/faults/fitness-trials.ts';
+import { LEASE_MUTATIONS } from '../../src/sim/faults/read-leases.ts';
+import { runSeed, SimFailure } from '../../src/sim/run.ts';
 import { DIRECTORY_MUTATIONS } from './directory-mutations.ts';
-import { FITNESS_MUTATIONS } from './fitness-trials.ts';
 import { MEMBERSHIP_MUTATIONS, MEMBERSHIP_SCENARIO } from './membership-mutations.ts';
 import { MUTATIONS } from './mutations.ts';
-import { LEASE_MUTATIONS } from './read-leases.ts';
-import { runSeed, SimFailure } from './run.ts';
 import { V2_MUTATIONS } from './v2-mutations.ts';
 
 /** Each mutation must be caught within this many seeds. */

@@ -17,7 +17,7 @@ import { entryAt, lastTermOf, sizeOf } from '../../src/node/raft/log.ts';
 import { quorumValue } from '../../src/node/raft/quorum.ts';
 import type { Raft } from '../../src/node/raft/raft.ts';
 import { confirmReadRound } from '../../src/node/raft/read-index.ts';
-import type { MutationHooks } from './sim-node.ts';
+import type { MutationHooks } from '../../src/sim/cluster/sim-node.ts';
 
 /** The smallest possible key. */
 const SMALLEST = Buffer.of(0);

@@ -1,7 +1,7 @@
 /** A few simulator seeds for the quick suite. sim.test.ts and `make sim` run many more. */
 
 import t from 'tap';
-import { runSeed } from './run.ts';
+import { runSeed } from '../../src/sim/run.ts';
 
 for (const seed of [1, 2, 3]) {
   t.test(`seed ${seed} violates no guarantee (make sim SEED=${seed})`, async (t) => {

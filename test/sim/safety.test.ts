@@ -3,8 +3,8 @@
 import t from 'tap';
 import { type Entry, EntryType, Role } from '../../include/node.ts';
 import { createRaft, type Raft } from '../../src/node/raft/raft.ts';
-import { Counters } from './counters.ts';
-import { SafetyChecker } from './safety.ts';
+import { SafetyChecker } from '../../src/sim/checks/safety.ts';
+import { Counters } from '../../src/sim/world/counters.ts';
 
 const CONFIGURATION = { voters: [0, 1, 2], outgoing: [], learners: [] };
 

@@ -1,8 +1,8 @@
 /** Runs the scenarios that provoke past etcd bugs, and checks that kvorum does not have them. */
 
 import t from 'tap';
-import { sumOf } from './counters.ts';
-import { type Outcome, runSeed } from './run.ts';
+import { type Outcome, runSeed } from '../../src/sim/run.ts';
+import { sumOf } from '../../src/sim/world/counters.ts';
 import { SCENARIOS } from './scenarios.ts';
 
 const SEEDS = [1, 2, 3];

@@ -8,9 +8,9 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { sumOf } from './counters.ts';
-import { ALL_FAULTS } from './faults.ts';
-import { type Outcome, runSeed, SimFailure } from './run.ts';
+import { ALL_FAULTS } from '../../src/sim/faults/faults.ts';
+import { type Outcome, runSeed, SimFailure } from '../../src/sim/run.ts';
+import { sumOf } from '../../src/sim/world/counters.ts';
 import { runJobs } from './worker-pool.ts';
 
 const execFile = promisify(execFileWithCallback);

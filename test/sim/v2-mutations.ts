@@ -2,8 +2,8 @@
 
 import { Table, type V2Time, type V2Tree } from '../../include/kvstore.ts';
 import type { Store } from '../../src/kvstore/store.ts';
+import type { MutationHooks } from '../../src/sim/cluster/sim-node.ts';
 import { withoutTable } from './mutations.ts';
-import type { MutationHooks } from './sim-node.ts';
 
 /** The mutations, keyed by a description of the bug. */
 export const V2_MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<string, MutationHooks>([

@@ -36,6 +36,7 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
     'dns',
   ],
   ui: [],
+  sim: ['base', 'rpc', 'kvstore', 'node', 'node/raft', 'client', 'gateway'],
   main: ['commands'],
   kvorum: ['base', 'rpc', 'node', 'client'],
   raft: ['node/raft'],
@@ -52,6 +53,9 @@ const ENTRIES = [
   ...['src/main.ts', 'src/kvorum.ts', 'src/raft.ts', 'src/ui/main.tsx'],
   'src/ui/lab/main.tsx',
 ];
+
+/** The lab's web worker and the shims of Node's modules, which scripts/lab.ts injects by path. */
+const LAB_ENTRIES = 'src/sim/browser/';
 
 const PATTERNS = [
   /\b(?:import|export)\b[^'"`;]*?\bfrom\s*'([^']+)'/g,
@@ -131,7 +135,9 @@ export function findCycles(sources: readonly Source[]): string[] {
 export function findUnreachable(sources: readonly Source[]): string[] {
   const graph = graphOf(sources);
   const reached = new Set<string>();
-  const waiting = ENTRIES.filter((entry) => graph.has(entry));
+  const waiting = [...graph.keys()].filter(
+    (file) => ENTRIES.includes(file) || file.startsWith(LAB_ENTRIES),
+  );
 
   for (let file = waiting.pop(); file !== undefined; file = waiting.pop()) {
     if (reached.has(file)) continue;

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
 import t, { type Test } from 'tap';
 import { needsBrowser, openBrowser, openPage } from '../browser.ts';
 import { startGateways } from '../conformance/servers.ts';
-import { runExperiment } from '../lab/run-experiment.ts';
+import { runExperiment } from '../sim/lab/run-experiment.ts';
 
 t.setTimeout(120_000);
 

@@ -4,11 +4,11 @@ import { resolve } from 'node:path';
 import type { Page } from 'playwright-core';
 import t from 'tap';
 import type { Experiment, LabRequest, LabSnapshot } from '../../include/laboratory.ts';
+import { Laboratory } from '../../src/sim/lab/laboratory.ts';
 import { writeLink } from '../../src/ui/lab/link.ts';
 import { openBrowser } from '../browser.ts';
 import { startGateways } from '../conformance/servers.ts';
 import { startVoting } from '../examples/start-voting.ts';
-import { Laboratory } from '../lab/laboratory.ts';
 import { startDevelopment } from './development.ts';
 
 t.setTimeout(1_800_000);

@@ -1,6 +1,6 @@
 /**
  * The durable layer beneath a map's overlays: LMDB (lmdb/base.ts), or a simulated disk in memory
- * (test/kvstore/memory-base.ts). It changes only by committing a whole overlay.
+ * (src/sim/disk/memory-base.ts). It changes only by committing a whole overlay.
  */
 
 import type {

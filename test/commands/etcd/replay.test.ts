@@ -9,8 +9,8 @@ import { Bucket, readAlarms } from '../../../src/etcd/database/database.ts';
 import { encodeAlarm } from '../../../src/etcd/database/encode.ts';
 import { createLog, type LoggedEntry } from '../../../src/etcd/wal/read-log.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { databaseOf, sourceOf } from '../../etcd/memory-source.ts';
-import { createMemoryHome } from '../../kvstore/memory-base.ts';
 import { rangeOf } from '../../kvstore/store-requests.ts';
 
 /** A protobuf message, by field number. */

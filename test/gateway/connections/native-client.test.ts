@@ -7,7 +7,7 @@ import { FrameType } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { parseEndpoint } from '../../../src/client/routing/endpoint.ts';
 import { decodeRedirect, writeHello } from '../../../src/rpc/codecs/connection.ts';
-import { bytesOf, framesOf } from '../../rpc/frames.ts';
+import { bytesOf, framesOf } from '../../../src/sim/faults/frames.ts';
 import { CLIENT_HELLO } from '../../rpc/raw-client.ts';
 import { startInProcess } from '../in-process.ts';
 

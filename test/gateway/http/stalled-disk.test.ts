@@ -11,9 +11,9 @@ import { HealthService } from '../../../src/etcd/schema/health.ts';
 import { MaintenanceService } from '../../../src/etcd/schema/maintenance.ts';
 import type { Member } from '../../../src/node/member/member.ts';
 import { decodeReply } from '../../../src/rpc/codecs/reply.ts';
+import { writeStatus } from '../../../src/sim/faults/frames.ts';
 import { nextTick } from '../../cluster/processes.ts';
 import { envelope, GrpcClient } from '../../conformance/grpc-client.ts';
-import { writeStatus } from '../../rpc/frames.ts';
 import { CLIENT_HELLO, RawClient } from '../../rpc/raw-client.ts';
 import { startInProcess } from '../in-process.ts';
 

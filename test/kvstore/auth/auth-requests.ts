@@ -13,7 +13,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { ERRORS, type ErrorCode } from '../../../include/rpc.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 

@@ -13,7 +13,7 @@ import {
 import { AUTH_LIMITS, changeAuth } from '../../../src/kvstore/auth/change-auth.ts';
 import { loadState } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { addUser, change, guardedStore, nameOf, permissionOf, SECRET } from './auth-requests.ts';
 
 const {

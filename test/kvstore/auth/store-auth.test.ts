@@ -16,7 +16,7 @@ import { fillFromSnapshot, restoreStore } from '../../../src/kvstore/snapshots/r
 import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { loadState, STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { putOf } from '../store-requests.ts';
 import {
   addUser,

@@ -6,7 +6,7 @@ import { createRandom } from '../../../src/base/random.ts';
 import { CountCache } from '../../../src/kvstore/state/count-cache.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf, rangeOf } from '../store-requests.ts';
 
 const KEYS = 1_000;

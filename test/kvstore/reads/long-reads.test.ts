@@ -13,8 +13,8 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
-import { createMemoryHome } from '../memory-base.ts';
 import { deleteOf, putOf, rangeOf, rangeOp, showRange, showTxn, txnOf } from '../store-requests.ts';
 import { account } from '../watch/watched-store.ts';
 

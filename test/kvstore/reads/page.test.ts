@@ -10,8 +10,8 @@ import {
   type StoreLocation,
 } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
-import { createMemoryHome } from '../memory-base.ts';
 import { deleteOf, putOf, rangeOf, showError } from '../store-requests.ts';
 
 function account(store: Store): void {

@@ -18,8 +18,8 @@ import { createRandom, type Random } from '../../../src/base/random.ts';
 import { filteredParts } from '../../../src/kvstore/auth/check-access.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { addUser, change, entry, SECRET, userNow } from '../auth/auth-requests.ts';
-import { createMemoryHome } from '../memory-base.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
 const KEYS = 200;

@@ -7,8 +7,8 @@ import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
 import { isValidPair } from '../../../src/kvstore/snapshots/check-pair.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { applyRandomCommands } from '../../fuzz/random-store.ts';
-import { createMemoryHome } from '../memory-base.ts';
 
 type Pair = readonly [key: Buffer, value: Buffer];
 

@@ -3,7 +3,7 @@
 import t from 'tap';
 import type { StoreLocation } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 
 t.test('the next import is created only after the previous one is discarded', async (t) => {
   const home = createMemoryHome();

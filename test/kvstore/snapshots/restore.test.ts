@@ -10,7 +10,7 @@ import {
 } from '../../../src/kvstore/snapshots/restore.ts';
 import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
 const OLD = { voters: [0, 1, 2], outgoing: [], learners: [] };

@@ -13,8 +13,8 @@ import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
 import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { loadState, saveState } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES, temporaryDirectory } from '../map/map-homes.ts';
-import { createMemoryHome } from '../memory-base.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
 /** More than the length of a key says in two bytes. */

@@ -5,7 +5,7 @@ import { StoreError, Table } from '../../../include/kvstore.ts';
 import { decodeDeletions, encodeDeletions } from '../../../src/kvstore/records/deletion.ts';
 import { loadState, STORE_LIMITS, saveState } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 
 const STATE_KEY = Buffer.from('state');

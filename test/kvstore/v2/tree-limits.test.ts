@@ -13,7 +13,7 @@ import {
 import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { timeAt, treeGet, treePut } from './tree-requests.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };

@@ -4,9 +4,9 @@ import t from 'tap';
 import { type Store, V2_STEPPED_REMOVAL_VERSION } from '../../../include/kvstore.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome, type MemoryHome } from '../memory-base.ts';
+import { eventText } from '../../../src/sim/checks/tree-model.ts';
+import { createMemoryHome, type MemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { account } from '../watch/watched-store.ts';
-import { eventText } from './tree-model.ts';
 import { timeAt, treeDelete, treePut } from './tree-requests.ts';
 
 const STEPPED = { ...STORE_LIMITS, deleteAtOnceKeysMax: 3, deleteStepKeysMax: 2 };

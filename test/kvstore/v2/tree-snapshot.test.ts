@@ -7,9 +7,9 @@ import { fillFromSnapshot, restoreStore } from '../../../src/kvstore/snapshots/r
 import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { eventText, nodeText } from '../../../src/sim/checks/tree-model.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { putOf } from '../store-requests.ts';
-import { eventText, nodeText } from './tree-model.ts';
 import { timeAt, treeDelete, treeGet, treePut } from './tree-requests.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };

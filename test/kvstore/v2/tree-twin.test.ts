@@ -12,8 +12,8 @@ import { eventAt } from '../../../src/kvstore/state/v2-history.ts';
 import { scanLevel } from '../../../src/kvstore/state/v2-table.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { toResponseNode } from '../../../src/kvstore/v2/tree.ts';
-import { createMemoryHome } from '../memory-base.ts';
-import { eventText, nodeText, TreeModel } from './tree-model.ts';
+import { eventText, nodeText, TreeModel } from '../../../src/sim/checks/tree-model.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { randomTreeWrite, timeAt } from './tree-requests.ts';
 
 const SEQUENCES = Number(process.env.SEQUENCES ?? 150);

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import type { Store, WatchStream } from '../../../include/kvstore.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, delOp, putOf, putOp, txnOf } from '../store-requests.ts';
 import { Listener, watchOf } from './watch-requests.ts';
 import { account, catchUp } from './watched-store.ts';

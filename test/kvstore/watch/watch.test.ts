@@ -5,7 +5,7 @@ import { OpKind, STREAM_WATCHES_MAX, WATCH_BYTES } from '../../../include/kvstor
 import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 import { Listener, watchOf } from './watch-requests.ts';
 import { apply, applyTogether, catchUp, openWatched, write } from './watched-store.ts';

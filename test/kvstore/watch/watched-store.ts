@@ -2,7 +2,7 @@
 
 import type { Store, TxnOp, WatchStream } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 import { Listener } from './watch-requests.ts';
 

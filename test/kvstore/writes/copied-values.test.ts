@@ -5,7 +5,7 @@ import { COPIED_BYTES_VERSION, type Store } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { putOf, putOp, rangeOp, txnOf, txnOp } from '../store-requests.ts';
 
 const LIMITS = { ...STORE_LIMITS, txnCopiedBytesMax: 200, deleteAtOnceKeysMax: 1 };

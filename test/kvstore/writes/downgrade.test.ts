@@ -13,7 +13,7 @@ import { protocolVersionOf } from '../../../include/release.ts';
 import { ErrorCode, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { SnapshotPairs } from '../../../src/kvstore/snapshots/pairs.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf, showAnswer } from '../store-requests.ts';
 import { treeDelete, treePut } from '../v2/tree-requests.ts';
 

@@ -3,8 +3,8 @@
 import t from 'tap';
 import { KEY_BYTES_MAX, type Lease, type Store } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
-import { createMemoryHome } from '../memory-base.ts';
 import { deleteOf, LEASES, putOf, rangeOf, showAnswer, showRange } from '../store-requests.ts';
 
 /** Applies an entry; its answer as text. */

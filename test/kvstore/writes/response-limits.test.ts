@@ -10,8 +10,8 @@ import {
 import { createRandom } from '../../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
-import { createMemoryHome } from '../memory-base.ts';
 import { putOf, showAnswer } from '../store-requests.ts';
 
 /** An answer to a put with a value of so many bytes before it takes 51 more, the key is one. */

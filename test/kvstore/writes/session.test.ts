@@ -14,8 +14,8 @@ import { createRandom } from '../../../src/base/random.ts';
 import { decodeResponse, encodeResponse } from '../../../src/kvstore/records/response.ts';
 import { CHANGED_SESSIONS_MAX } from '../../../src/kvstore/state/session-table.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
-import { createMemoryHome } from '../memory-base.ts';
 import { randomTxn } from '../random-commands.ts';
 import { deleteOf, delOp, putOf, putOp, showAnswer, txnOf } from '../store-requests.ts';
 

@@ -10,7 +10,7 @@ import {
   type TxnRequest,
 } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import {
   compareOf,
   delOp,

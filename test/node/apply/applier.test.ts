@@ -28,7 +28,7 @@ import { Proposals } from '../../../src/node/propose/proposals.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 import { isBlockedByDeletion } from '../../../src/node/state-machine/blocked-by-deletion.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
-import { createMemoryHome } from '../../kvstore/memory-base.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { delOp, putOf, putOp, rangeOp, txnOf, txnOp } from '../../kvstore/store-requests.ts';
 import { account, replace } from '../../kvstore/watch/watched-store.ts';
 

@@ -4,7 +4,7 @@ import t from 'tap';
 import { createRandom } from '../../../src/base/random.ts';
 import type { Disk, DiskDone } from '../../../src/node/disk/disk.ts';
 import { DiskFullRetry, withDiskFullRetry } from '../../../src/node/disk/disk-full-retry.ts';
-import { createFaultDisk } from '../../fault-disk.ts';
+import { createFaultDisk } from '../../../src/sim/disk/fault-disk.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 
 const codeOf = (code: string): Error => Object.assign(new Error(code), { code });

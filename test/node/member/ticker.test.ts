@@ -11,8 +11,8 @@ import {
 } from '../../../include/node.ts';
 import { Ticker } from '../../../src/node/member/ticker.ts';
 import * as core from '../../../src/node/raft/raft.ts';
+import { createCluster, DEFAULT_SETTINGS, memberOf } from '../../../src/sim/interaction/cluster.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
-import { createCluster, DEFAULT_SETTINGS, memberOf } from '../raft/cluster.ts';
 
 const VOTERS = { voters: [1, 2, 3], outgoing: [], learners: [] };
 

@@ -5,7 +5,7 @@ import type { PeerStatus } from '../../../include/node.ts';
 import { MessageType, NO_ENTRIES, Role } from '../../../include/node.ts';
 import { FirstElection } from '../../../src/node/peers/first-election.ts';
 import { type Raft, step, tick } from '../../../src/node/raft/raft.ts';
-import { createCluster, DEFAULT_SETTINGS, memberOf } from '../raft/cluster.ts';
+import { createCluster, DEFAULT_SETTINGS, memberOf } from '../../../src/sim/interaction/cluster.ts';
 
 const SETTINGS = { ...DEFAULT_SETTINGS, electionTicks: 100, lostLeaderStaggerTicks: 3 };
 const VOTERS = [1, 2, 3];

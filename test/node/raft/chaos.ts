@@ -35,7 +35,7 @@ import {
   ticksToDue,
   transferLeader,
 } from '../../../src/node/raft/raft.ts';
-import type { Cluster, Member, Parcel } from './cluster.ts';
+import type { Cluster, Member, Parcel } from '../../../src/sim/interaction/cluster.ts';
 import {
   addMember,
   crash,
@@ -48,7 +48,7 @@ import {
   restart,
   syncMember,
   takeReady,
-} from './cluster.ts';
+} from '../../../src/sim/interaction/cluster.ts';
 import type { Safety } from './safety.ts';
 import {
   createSafety,

@@ -36,8 +36,14 @@ import {
   termOf,
   tick,
 } from '../../../src/node/raft/raft.ts';
-import type { ClusterSettings, Member } from './cluster.ts';
-import { createCluster, DEFAULT_SETTINGS, memberOf, syncMember, takeReady } from './cluster.ts';
+import type { ClusterSettings, Member } from '../../../src/sim/interaction/cluster.ts';
+import {
+  createCluster,
+  DEFAULT_SETTINGS,
+  memberOf,
+  syncMember,
+  takeReady,
+} from '../../../src/sim/interaction/cluster.ts';
 
 const ALONE = { voters: [1], outgoing: [], learners: [] };
 const THREE = { voters: [1, 2, 3], outgoing: [], learners: [] };

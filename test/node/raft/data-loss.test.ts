@@ -3,7 +3,7 @@
 import t from 'tap';
 import { EntryType, type Message, MessageType, NO_ENTRIES } from '../../../include/node.ts';
 import * as core from '../../../src/node/raft/raft.ts';
-import { DEFAULT_SETTINGS } from './cluster.ts';
+import { DEFAULT_SETTINGS } from '../../../src/sim/interaction/cluster.ts';
 
 const configuration = { voters: [1, 2, 3], outgoing: [], learners: [] };
 const entry = (index: number, term: number) => ({

@@ -6,9 +6,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import t from 'tap';
-import { runScript } from './script.ts';
+import { runScript } from '../../../src/sim/interaction/script.ts';
 
-const folder = resolve(import.meta.dirname, '../../interaction');
+const folder = resolve(import.meta.dirname, '../../../src/sim/interaction/scripts');
 const scripts = readdirSync(folder)
   .filter((name) => name.endsWith('.txt'))
   .sort();

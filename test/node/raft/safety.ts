@@ -11,8 +11,8 @@
 
 import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../../include/node.ts';
 import { Role } from '../../../include/node.ts';
-import type { Cluster, Member } from './cluster.ts';
-import { effectOf } from './cluster.ts';
+import type { Cluster, Member } from '../../../src/sim/interaction/cluster.ts';
+import { effectOf } from '../../../src/sim/interaction/cluster.ts';
 
 /** What was seen so far. */
 export type Safety = {

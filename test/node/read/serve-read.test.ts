@@ -10,6 +10,7 @@ import { Lessor } from '../../../src/node/leases/lessor.ts';
 import { LongReads } from '../../../src/node/read/long-reads.ts';
 import { type ReadContext, serveRead } from '../../../src/node/read/serve-read.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import {
   addUser,
   change,
@@ -18,7 +19,6 @@ import {
   SECRET,
   userNow,
 } from '../../kvstore/auth/auth-requests.ts';
-import { createMemoryHome } from '../../kvstore/memory-base.ts';
 import { putOf, rangeOf } from '../../kvstore/store-requests.ts';
 
 /** A store whose reads take many turns, with keys `a00` to `c99`; ann may read all of them. */

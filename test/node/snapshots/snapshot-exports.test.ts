@@ -16,8 +16,8 @@ import {
   PEER_SNAPSHOT_LIMITS,
   SnapshotViews,
 } from '../../../src/node/snapshots/snapshot-views.ts';
+import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { nextTick } from '../../cluster/processes.ts';
-import { createMemoryHome } from '../../kvstore/memory-base.ts';
 import { delOp, putOf, putOp, txnOf } from '../../kvstore/store-requests.ts';
 import { treeDelete, treePut } from '../../kvstore/v2/tree-requests.ts';
 import { account } from '../../kvstore/watch/watched-store.ts';

@@ -6,7 +6,7 @@ import { finalizeGroup, type Group } from '../../../src/node/wal/group.ts';
 import { readGroups } from '../../../src/node/wal/read-segment.ts';
 import { type Recovered, recoverLog } from '../../../src/node/wal/recover.ts';
 import { decodeSegmentHeader } from '../../../src/node/wal/segment-header.ts';
-import type { FaultDisk } from '../../fault-disk.ts';
+import type { FaultDisk } from '../../../src/sim/disk/fault-disk.ts';
 import {
   createDisk,
   DIRECTORY,

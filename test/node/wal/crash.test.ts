@@ -11,7 +11,7 @@ import t, { type Test } from 'tap';
 import { FaultKind, type HardState, WAL_EXTEND_BYTES } from '../../../include/node.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
 import type { Recovered } from '../../../src/node/wal/recover.ts';
-import type { FaultDisk } from '../../fault-disk.ts';
+import type { FaultDisk } from '../../../src/sim/disk/fault-disk.ts';
 import {
   createDisk,
   entries,

@@ -11,7 +11,7 @@ import {
 import { createRandom } from '../../../src/base/random.ts';
 import type { Recovered } from '../../../src/node/wal/recover.ts';
 import { openWal, type Wal, type WalOptions } from '../../../src/node/wal/wal.ts';
-import { createFaultDisk, type FaultDisk } from '../../fault-disk.ts';
+import { createFaultDisk, type FaultDisk } from '../../../src/sim/disk/fault-disk.ts';
 
 export const DIRECTORY = '/data/wal';
 

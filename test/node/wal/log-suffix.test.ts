@@ -11,7 +11,7 @@ import {
 } from '../../../include/node.ts';
 import type { Disk } from '../../../src/node/disk/disk.ts';
 import type { WalOptions } from '../../../src/node/wal/wal.ts';
-import type { FaultDisk } from '../../fault-disk.ts';
+import type { FaultDisk } from '../../../src/sim/disk/fault-disk.ts';
 import {
   createDisk,
   entries,

@@ -15,7 +15,7 @@ import {
 import { createRandom, type Random } from '../../../src/base/random.ts';
 import { addEntry, createGroup, type Group } from '../../../src/node/wal/group.ts';
 import { groupBytes } from '../../../src/node/wal/group-header.ts';
-import type { FaultDisk } from '../../fault-disk.ts';
+import type { FaultDisk } from '../../../src/sim/disk/fault-disk.ts';
 import {
   addGroup,
   attempt,

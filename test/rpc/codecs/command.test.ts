@@ -15,7 +15,7 @@ import {
   isWriteType,
 } from '../../../src/rpc/codecs/command.ts';
 import { decodeRequest, writeRequest } from '../../../src/rpc/codecs/request.ts';
-import { frameOf } from '../frames.ts';
+import { frameOf } from '../../../src/sim/faults/frames.ts';
 import { drawAuth } from './generate-auth.ts';
 import { drawAlarm } from './generate-replies.ts';
 import {

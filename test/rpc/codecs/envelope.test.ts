@@ -7,7 +7,7 @@ import { createRandom } from '../../../src/base/random.ts';
 import { decodeCommand, decodeWrite, encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { openEnvelope, wrapInEnvelope } from '../../../src/rpc/codecs/login.ts';
 import { decodeRequest, writeRequest } from '../../../src/rpc/codecs/request.ts';
-import { frameOf } from '../frames.ts';
+import { frameOf } from '../../../src/sim/faults/frames.ts';
 import { drawAsCommand, drawAsRequest } from './generate-auth.ts';
 import { drawPut } from './generate-requests.ts';
 

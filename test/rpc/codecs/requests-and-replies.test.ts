@@ -18,7 +18,7 @@ import {
 } from '../../../src/rpc/codecs/connection.ts';
 import { decodeMessage, writeMessage } from '../../../src/rpc/codecs/raft.ts';
 import { decodeSnapshotBegin } from '../../../src/rpc/codecs/snapshot.ts';
-import { frameOf } from '../frames.ts';
+import { frameOf } from '../../../src/sim/faults/frames.ts';
 import { drawMessage } from '../generate.ts';
 import { SAMPLES } from '../samples.ts';
 

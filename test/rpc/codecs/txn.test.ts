@@ -16,7 +16,7 @@ import { createRandom } from '../../../src/base/random.ts';
 import { decodeReply, writeReply } from '../../../src/rpc/codecs/reply.ts';
 import { decodeRequest, writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { SEGMENT_LARGE_BYTES } from '../../../src/rpc/frames/segment-pool.ts';
-import { frameOf } from '../frames.ts';
+import { frameOf } from '../../../src/sim/faults/frames.ts';
 import { drawHeader } from '../generate.ts';
 import { drawCompare, drawPut } from './generate-requests.ts';
 

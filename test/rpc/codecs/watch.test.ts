@@ -12,7 +12,7 @@ import {
   writeWatchEvents,
   writeWatchNote,
 } from '../../../src/rpc/codecs/watch.ts';
-import { createWriter, frameOf, framesOf, takeBytes } from '../frames.ts';
+import { createWriter, frameOf, framesOf, takeBytes } from '../../../src/sim/faults/frames.ts';
 import { drawBatch } from './generate-replies.ts';
 import { drawWatchCreate } from './generate-requests.ts';
 

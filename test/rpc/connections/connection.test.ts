@@ -12,7 +12,7 @@ import { decodeStamp, writePing } from '../../../src/rpc/codecs/connection.ts';
 import { Connection } from '../../../src/rpc/connections/connection.ts';
 import { CLIENT_LIMITS, type ConnectionLimits } from '../../../src/rpc/connections/limits.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
-import { bytesOf, writeStatus } from '../frames.ts';
+import { bytesOf, writeStatus } from '../../../src/sim/faults/frames.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { CLIENT_HELLO, RawClient } from '../raw-client.ts';
 

@@ -7,7 +7,7 @@ import type { Connection } from '../../../src/rpc/connections/connection.ts';
 import { dial } from '../../../src/rpc/connections/dial.ts';
 import { NODE_LIMITS } from '../../../src/rpc/connections/limits.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
-import { bytesOf, writeStatus } from '../frames.ts';
+import { bytesOf, writeStatus } from '../../../src/sim/faults/frames.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { CLIENT_HELLO } from '../raw-client.ts';
 import { startServer } from '../test-server.ts';

@@ -9,7 +9,7 @@ import { isLargeReply, LargeReply } from '../../../src/rpc/connections/large-rep
 import { CLIENT_LIMITS } from '../../../src/rpc/connections/limits.ts';
 import { createMemoryPair } from '../../../src/rpc/connections/memory-pair.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
-import { bytesOf, framesOf, takeBytes, writeStatus } from '../frames.ts';
+import { bytesOf, framesOf, takeBytes, writeStatus } from '../../../src/sim/faults/frames.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 function open(t: Test, limits = CLIENT_LIMITS): Connection {

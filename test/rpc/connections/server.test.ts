@@ -26,7 +26,7 @@ import { CONNECTION_TICK_MS } from '../../../src/rpc/connections/limits.ts';
 import { REJECTIONS_LOG_MS } from '../../../src/rpc/connections/rejection-log.ts';
 import { listen } from '../../../src/rpc/connections/server.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
-import { bytesOf, writeStatus } from '../frames.ts';
+import { bytesOf, writeStatus } from '../../../src/sim/faults/frames.ts';
 import { drawMessage } from '../generate.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { CLIENT_HELLO, RawClient } from '../raw-client.ts';

@@ -2,7 +2,7 @@ import t from 'tap';
 import { ErrorCode, FRAME_LENGTH_MIN, FrameType } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { FrameReader } from '../../../src/rpc/frames/reader.ts';
-import { bytesOf, type Frame, framesOf } from '../frames.ts';
+import { bytesOf, type Frame, framesOf } from '../../../src/sim/faults/frames.ts';
 import { SAMPLES } from '../samples.ts';
 
 const MAX = 1024 * 1024;

@@ -7,7 +7,7 @@ import {
   SegmentPool,
 } from '../../../src/rpc/frames/segment-pool.ts';
 import { FrameWriter } from '../../../src/rpc/frames/writer.ts';
-import { createWriter, framesOf, takeBytes } from '../frames.ts';
+import { createWriter, framesOf, takeBytes } from '../../../src/sim/faults/frames.ts';
 
 function writeBody(writer: FrameWriter, body: Buffer): void {
   writer.begin(FrameType.SnapshotChunk, 7);

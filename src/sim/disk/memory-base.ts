@@ -1,0 +1,369 @@
+/**
+ * An in-memory MapBase and StoreLocation: the disk of the simulator and of tests. Flushed data
+ * outlives the maps on top of it. A crash loses everything else, including the flush in flight.
+ */
+
+import {
+  type BulkLoad,
+  type ByteMap,
+  type ByteMapSnapshot,
+  FLUSH_BYTES,
+  SCRUB_BEGIN,
+  type ScanBounds,
+  type StoreCorruption,
+  type StoreLocation,
+  type StoreSize,
+  TABLE_COUNT,
+  type Table,
+  type TableSize,
+} from '../../../include/kvstore.ts';
+import { CorruptionTracker, checksumOf } from '../../kvstore/lmdb/checksum.ts';
+import type { MapBase } from '../../kvstore/map/base.ts';
+import { createLayeredMap } from '../../kvstore/map/layered-map.ts';
+import { isEmptyRange, mergePairs, type PairCursor } from '../../kvstore/map/pair-cursor.ts';
+import { type SharedRecords, visitRecords } from '../../kvstore/map/slabs.ts';
+
+/** What a simulated disk holds for one map. */
+type Tables = readonly MemoryTable[];
+type MemoryPair = { readonly key: Buffer; readonly value: Buffer; readonly seal: number };
+
+/** One table, never changed: a flush makes a new one. */
+class MemoryTable {
+  readonly pairs: ReadonlyMap<string, MemoryPair>;
+  #keys: readonly string[] | undefined;
+  #sizeBytes: number | undefined;
+
+  constructor(pairs: ReadonlyMap<string, MemoryPair>) {
+    this.pairs = pairs;
+  }
+
+  /** The keys in order, sorted when first asked for. */
+  get keys(): readonly string[] {
+    this.#keys ??= [...this.pairs.keys()].sort();
+    return this.#keys;
+  }
+
+  /** Of all keys and values, added up when first asked for. */
+  get sizeBytes(): number {
+    if (this.#sizeBytes !== undefined) return this.#sizeBytes;
+    let sizeBytes = 0;
+    for (const { key, value } of this.pairs.values()) sizeBytes += key.length + value.length;
+    this.#sizeBytes = sizeBytes;
+    return sizeBytes;
+  }
+}
+
+/** The contents of a home: survives crashes. */
+type MemoryDisk = { current: Tables; incoming: Tables | undefined };
+
+/** A home in memory. */
+export type MemoryHome = StoreLocation & {
+  /**
+   * Loses what no completed flush covers. Maps opened before are dead: their flushes never resolve.
+   */
+  readonly crash: () => void;
+  /**
+   * Flips a bit of a value on the disk, or of a key that has none.
+   * @param below draws from 0 to below a bound
+   * @returns the table; undefined when there is nothing yet
+   */
+  readonly rot: (below: (bound: number) => number) => Table | undefined;
+  /** Returns what is on the disk now. */
+  readonly save: () => Tables;
+  /** Replaces what is on the disk, while no map is open. Empties it if left out. */
+  readonly load: (tables?: Tables) => void;
+};
+
+/** How a simulated disk behaves. */
+export type MemoryHomeOptions = {
+  /** Waits as long as a flush takes; by default a flush is done in the next microtask. */
+  readonly flushDelay?: () => Promise<void>;
+  /** Whether records are held to their seals; true when left out. */
+  readonly checksSeals?: boolean;
+};
+
+/** What one step of a look reads, about. */
+const SCRUB_BYTES = 4_096;
+
+const NO_TABLES: Tables = Array.from({ length: TABLE_COUNT }, () => new MemoryTable(new Map()));
+
+/** Makes an empty home in memory. */
+export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
+  const disk: MemoryDisk = { current: NO_TABLES, incoming: undefined };
+  const flushDelay = options.flushDelay ?? (() => Promise.resolve());
+  const { checksSeals = true } = options;
+  let life = 0;
+  /** Those that read the disk now. */
+  let bases: MemoryBase[] = [];
+  /** Makes a base over one of the disk's maps that belongs to the life it was opened in. */
+  const createBase = (which: keyof MemoryDisk): MapBase => {
+    const born = life;
+    const isAlive = () => born === life;
+    const load = () => disk[which] ?? NO_TABLES;
+    const store = (tables: Tables) => {
+      disk[which] = tables;
+    };
+    const base = new MemoryBase(load, store, flushDelay, isAlive);
+    if (!checksSeals) base.findings.check = () => {};
+    bases = [...bases.filter((other) => other.isOpen), base];
+    return base;
+  };
+  return {
+    path: 'in memory',
+    open: async () => {
+      disk.incoming = undefined;
+      return createLayeredMap(createBase('current'));
+    },
+    createIncoming: async () => {
+      disk.incoming = NO_TABLES;
+      return fillOf(createLayeredMap(createBase('incoming')));
+    },
+    discardIncoming: async () => {
+      disk.incoming = undefined;
+    },
+    installIncoming: async () => {
+      disk.current = disk.incoming ?? disk.current;
+      disk.incoming = undefined;
+    },
+    confirm: async () => {},
+    save: () => disk.current,
+    load: (tables = NO_TABLES) => {
+      disk.current = tables;
+      disk.incoming = undefined;
+    },
+    crash: () => {
+      life += 1;
+    },
+    rot: (below) => {
+      const filled = disk.current.flatMap(({ pairs }, table) => (pairs.size > 0 ? [table] : []));
+      if (filled.length === 0) return undefined;
+      const table = filled[below(filled.length)]! as Table;
+      disk.current = disk.current.map((one, slot) => (slot === table ? rotten(one, below) : one));
+      for (const base of bases) base.refresh();
+      return table;
+    },
+  };
+}
+
+/** Fills a map as if it were any other. */
+function fillOf(map: ByteMap): BulkLoad {
+  const lastKeys = new Map<Table, Buffer>();
+  return {
+    put: (table, key, value) => {
+      const last = lastKeys.get(table);
+      if (last !== undefined && key.compare(last) <= 0) return false;
+      lastKeys.set(table, Buffer.from(key));
+      map.put(table, key, value);
+      return true;
+    },
+    settle: () => (map.unflushedBytes() < FLUSH_BYTES ? Promise.resolve() : map.flush()),
+    end: async () => {
+      await map.flush();
+      return map;
+    },
+    close: map.close,
+  };
+}
+
+class MemoryBase implements MapBase {
+  readonly #load: () => Tables;
+  readonly #store: (tables: Tables) => void;
+  readonly #flushDelay: () => Promise<void>;
+  readonly #isAlive: () => boolean;
+  readonly findings = new CorruptionTracker('in memory');
+  isOpen = true;
+  #view: MemoryView;
+
+  constructor(
+    load: () => Tables,
+    store: (tables: Tables) => void,
+    flushDelay: () => Promise<void>,
+    isAlive: () => boolean,
+  ) {
+    this.#load = load;
+    this.#store = store;
+    this.#flushDelay = flushDelay;
+    this.#isAlive = isAlive;
+    this.#view = new MemoryView(load(), this.findings);
+  }
+
+  readonly get: MapBase['get'] = (table, key) => this.#view.get(table, key);
+  readonly has: MapBase['has'] = (table, key) => this.#view.has(table, key);
+  readonly cursor: MapBase['cursor'] = (table, bounds) => this.#view.cursor(table, bounds);
+
+  readonly countSome: MapBase['countSome'] = (table, bounds, countMax) => {
+    let count = 0;
+    let rest: Buffer | undefined;
+    this.#view.scan(table, bounds, (key) => {
+      if (count >= countMax && count > 0) rest = key;
+      else count += 1;
+      return rest === undefined;
+    });
+    return { count, rest };
+  };
+
+  readonly readAhead: MapBase['readAhead'] = async (table, bounds, countMax) => {
+    const { rest } = this.countSome(table, bounds, countMax);
+    return rest;
+  };
+
+  readonly write = async (records: SharedRecords): Promise<void> => {
+    await this.#flushDelay();
+    if (!this.#isAlive()) await new Promise<void>(() => {});
+    this.#store(applyWrites(this.#load(), records));
+  };
+
+  readonly refresh = (): void => {
+    this.#view = new MemoryView(this.#load(), this.findings);
+  };
+
+  readonly snapshot = (): ByteMapSnapshot => new MemoryView(this.#load(), this.findings);
+
+  readonly damage = (): StoreCorruption | undefined => this.findings.first;
+  readonly scrub: MapBase['scrub'] = ({ table, from }) => {
+    let readBytes = 0;
+    let last: Buffer | undefined;
+    this.#view.scan(table, { from, to: undefined, reverse: false }, (key, value) => {
+      readBytes += key.length + value.length;
+      last = key;
+      return readBytes < SCRUB_BYTES;
+    });
+    if (readBytes >= SCRUB_BYTES) {
+      return { next: { table, from: Buffer.concat([last!, Buffer.alloc(1)]) }, readBytes };
+    }
+    const after = (table + 1) as Table;
+    return {
+      next: after < TABLE_COUNT ? { ...SCRUB_BEGIN, table: after } : undefined,
+      readBytes: readBytes + 1,
+    };
+  };
+  readonly noteDamage = (what: string): StoreCorruption => this.findings.corruption(what);
+
+  readonly size = (): StoreSize => {
+    const sizeBytes = this.#load().reduce((sum, table) => sum + table.sizeBytes, 0);
+    return { dbSizeBytes: sizeBytes, dbSizeInUseBytes: sizeBytes };
+  };
+
+  readonly close = async (): Promise<void> => {
+    this.isOpen = false;
+  };
+}
+
+/** The table with a bit of a record flipped. */
+function rotten({ pairs }: MemoryTable, below: (bound: number) => number): MemoryTable {
+  const [text, { key, value, seal }] = [...pairs][below(pairs.size)]!;
+  const flip = (bytes: Buffer): Buffer => {
+    const flipped = Buffer.from(bytes);
+    flipped[below(bytes.length)]! ^= 1 << below(8);
+    return flipped;
+  };
+  const pair =
+    value.length > 0 ? { key, value: flip(value), seal } : { key: flip(key), value, seal };
+  return new MemoryTable(new Map([...pairs, [text, pair]]));
+}
+
+function applyWrites(tables: Tables, records: SharedRecords): Tables {
+  const changed = new Map<Table, Map<string, MemoryPair>>();
+  visitRecords(records, (table, key, value) => {
+    const pairs = changed.get(table) ?? new Map(tables[table]!.pairs);
+    changed.set(table, pairs);
+    const copy = Buffer.from(key);
+    const text = copy.toString('latin1');
+    if (value === undefined) pairs.delete(text);
+    else {
+      const seal = checksumOf(table, key, value);
+      pairs.set(text, { key: copy, value: Buffer.from(value), seal });
+    }
+  });
+  return tables.map((table, slot) => {
+    const pairs = changed.get(slot as Table);
+    return pairs === undefined ? table : new MemoryTable(pairs);
+  });
+}
+
+/** The tables at one moment. */
+class MemoryView implements ByteMapSnapshot {
+  readonly #tables: Tables;
+  readonly #findings: CorruptionTracker;
+
+  constructor(tables: Tables, findings: CorruptionTracker) {
+    this.#tables = tables;
+    this.#findings = findings;
+  }
+
+  get sizes(): readonly TableSize[] {
+    return this.#tables.map(({ pairs, sizeBytes }) => ({ pairCount: pairs.size, sizeBytes }));
+  }
+
+  readonly get = (table: Table, key: Buffer): Buffer | undefined => {
+    const pair = this.#tables[table]!.pairs.get(key.toString('latin1'));
+    if (pair !== undefined) this.#findings.check(table, key, pair.value, pair.seal);
+    return pair?.value;
+  };
+
+  readonly has = (table: Table, key: Buffer): boolean =>
+    this.#tables[table]!.pairs.has(key.toString('latin1'));
+
+  readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
+    const check = ({ key, value, seal }: MemoryPair): void =>
+      this.#findings.check(table, key, value, seal);
+    return new MemoryCursor(this.#tables[table]!, bounds, check);
+  };
+
+  readonly scan: ByteMapSnapshot['scan'] = (table, bounds, visit) => {
+    if (isEmptyRange(bounds)) return;
+    mergePairs([this.cursor(table, bounds)], bounds.reverse, visit);
+  };
+
+  readonly close = (): void => {};
+}
+
+/** Walks over a sorted array of keys, either way. */
+class MemoryCursor implements PairCursor {
+  key: Buffer | undefined;
+  value: Buffer | undefined;
+  readonly #table: MemoryTable;
+  readonly #check: (pair: MemoryPair) => void;
+  readonly #step: number;
+  readonly #endSlot: number;
+  #slot: number;
+
+  constructor(table: MemoryTable, bounds: ScanBounds, check: (pair: MemoryPair) => void) {
+    this.#table = table;
+    this.#check = check;
+    const from = slotOf(table.keys, bounds.from);
+    const to = bounds.to === undefined ? table.keys.length : slotOf(table.keys, bounds.to);
+    this.#step = bounds.reverse ? -1 : 1;
+    this.#slot = bounds.reverse ? to - 1 : from;
+    this.#endSlot = bounds.reverse ? from - 1 : to;
+    this.#settle();
+  }
+
+  advance(): void {
+    this.#slot += this.#step;
+    this.#settle();
+  }
+
+  close(): void {}
+
+  #settle(): void {
+    const text = this.#slot === this.#endSlot ? undefined : this.#table.keys[this.#slot];
+    const pair = text === undefined ? undefined : this.#table.pairs.get(text);
+    if (pair !== undefined) this.#check(pair);
+    this.key = pair?.key;
+    this.value = pair?.value;
+  }
+}
+
+/** The slot of the first key at or behind another. */
+function slotOf(keys: readonly string[], key: Buffer): number {
+  const text = key.toString('latin1');
+  let low = 0;
+  let high = keys.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (keys[middle]! < text) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -1,0 +1,91 @@
+/** An in-memory data directory: the WAL, the store and the metadata files. It survives restarts. */
+
+import type { NodeId } from '../../../include/node.ts';
+import type { OwnIncarnation } from '../../node/incarnation/own-incarnation.ts';
+import type { DataDirectory } from '../../node/start/data-directory.ts';
+import type { FaultDisk } from './fault-disk.ts';
+import type { MemoryHome } from './memory-base.ts';
+
+type MetadataFiles = { hasIdentity: boolean; promisedMs: number; own: OwnIncarnation | undefined };
+
+/** A copy of a whole directory. */
+export type DirectoryImage = {
+  readonly metadata: Readonly<MetadataFiles>;
+  readonly log: ReadonlyMap<string, Buffer>;
+  readonly store: ReturnType<MemoryHome['save']> | undefined;
+};
+
+/** The image of a directory in which no member has run. */
+export const EMPTY_IMAGE: DirectoryImage = {
+  metadata: { hasIdentity: false, promisedMs: 0, own: undefined },
+  log: new Map(),
+  store: undefined,
+};
+
+/** The directory of one member. */
+export class SimDirectory {
+  /** Called when the member has moved its log and store aside. */
+  onSetAside: () => void = () => {};
+  readonly #path: string;
+  readonly #disk: FaultDisk;
+  readonly #home: MemoryHome;
+  #metadata: MetadataFiles = { ...EMPTY_IMAGE.metadata };
+
+  constructor(id: NodeId, disk: FaultDisk, home: MemoryHome) {
+    this.#path = `/data/${id}`;
+    this.#disk = disk;
+    this.#home = home;
+  }
+
+  get incarnation(): OwnIncarnation | undefined {
+    return this.#metadata.own;
+  }
+
+  /** Copies the directory as a killed process would leave it. */
+  save(): DirectoryImage {
+    const log = new Map(this.#disk.paths().map((path) => [path, this.#disk.contentOf(path)]));
+    return { metadata: { ...this.#metadata }, log, store: this.#home.save() };
+  }
+
+  /** Replaces the content of the directory, which must not be open. */
+  load({ metadata, log, store }: DirectoryImage): void {
+    for (const path of this.#disk.paths()) this.#disk.lose(path);
+    // Also drops files that were unlinked but whose removal was never synced.
+    this.#disk.crashPower();
+    for (const path of this.#disk.paths()) this.#disk.lose(path);
+    for (const [path, content] of log) this.#disk.replace(path, content);
+    this.#home.load(store);
+    this.#metadata = { ...metadata };
+  }
+
+  open(): DataDirectory {
+    const path = this.#path;
+    const metadata = this.#metadata;
+    return {
+      path,
+      walPath: `${path}/wal`,
+      storePath: `${path}/store`,
+      isNew: !metadata.hasIdentity,
+      isOpenToOthers: false,
+      holdsIncarnations: false,
+      promisedMs: metadata.promisedMs,
+      savePromise: (ms) => {
+        metadata.promisedMs = ms;
+      },
+      incarnation: () => metadata.own,
+      saveIncarnation: (own) => {
+        metadata.own = own;
+      },
+      saveFormat: () => {},
+      confirm: () => {
+        metadata.hasIdentity = true;
+      },
+      setAside: (own) => {
+        this.load({ ...EMPTY_IMAGE, metadata: { ...metadata, hasIdentity: false, own } });
+        this.onSetAside();
+        return `${path}/set-aside`;
+      },
+      close: async () => {},
+    };
+  }
+}

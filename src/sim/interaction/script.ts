@@ -1,0 +1,71 @@
+/**
+ * Runs the interaction scripts in test/interaction. Each block is a command, `----` and the
+ * expected output. Comments are preserved.
+ *
+ * The invariants of every core are checked after every command.
+ */
+
+import { checkRaft } from '../../node/raft/raft.ts';
+import type { Words } from './args.ts';
+import type { Session } from './commands.ts';
+import { COMMANDS, createSession } from './commands.ts';
+
+/** A command that was run, or is under way. */
+export type Ran = {
+  /** What the script says before it, without the `#`. */
+  readonly comment: string;
+  readonly command: string;
+  readonly shown: readonly string[];
+};
+
+/**
+ * Runs a script.
+ *
+ * @param onRan told of each command when it is done, and of each turn of one that has many
+ * @returns the script with what its commands show now
+ */
+export function runScript(
+  script: string,
+  onRan: (session: Session, ran: Ran) => void = () => {},
+): string {
+  const session = createSession();
+  const shown: string[] = [];
+  const lines = script.split('\n');
+  let comment = '';
+  let at = 0;
+  while (at < lines.length) {
+    const line = lines[at]!;
+    shown.push(line);
+    at += 1;
+    if (line.startsWith('#')) comment += `${line.slice(1)}`;
+    if (line === '' || line.startsWith('#')) continue;
+    const ran = { comment: comment.trim(), command: line };
+    session.onTurn = () => onRan(session, { ...ran, shown: [] });
+    const told = runCommand(session, line);
+    onRan(session, { ...ran, shown: told });
+    comment = '';
+    shown.push('----', ...told);
+    if (lines[at] === '----') at += 1;
+    while (at < lines.length && lines[at] !== '') at += 1;
+  }
+  return shown.join('\n');
+}
+
+function runCommand(session: Session, line: string): string[] {
+  const [name = '', ...rest] = line.split(' ');
+  const command = COMMANDS.get(name);
+  if (command === undefined) throw new Error(`no command ${name}`);
+  const shown = command(session, wordsOf(rest));
+  for (const member of session.cluster.members.values()) checkRaft(member.raft);
+  return shown;
+}
+
+function wordsOf(rest: readonly string[]): Words {
+  const words: Words = { plain: [], named: new Map() };
+  for (const word of rest) {
+    const cut = word.indexOf('=');
+    if (cut < 0) words.plain.push(word);
+    else words.named.set(word.slice(0, cut), word.slice(cut + 1));
+  }
+  return words;
+}

@@ -1,0 +1,94 @@
+/**
+ * Plays a Raft interaction script as a scene. Each command, or each round of a command that has
+ * several, yields one moment, STEP_MS after the previous one. A message is in flight from the step
+ * that sends it until the step that delivers it.
+ */
+
+import { crc32 } from 'node:zlib';
+import type { LabMessage, LabSnapshot, SceneTitle } from '../../../include/laboratory.ts';
+import { UNREACHABLE_VIEW } from '../../gateway/ui/raft-views.ts';
+import { effectOf, type Parcel } from '../interaction/cluster.ts';
+import type { Session } from '../interaction/commands.ts';
+import { formatMessage } from '../interaction/format.ts';
+import { type Ran, runScript } from '../interaction/script.ts';
+import { viewMember, viewMessage } from './views.ts';
+
+/** Simulated milliseconds per step: one real second at quarter speed. */
+const STEP_MS = 250;
+
+/** Lists the scenes. A scene's title is the first sentence of its script's header comment. */
+export function titlesOf(scripts: Readonly<Record<string, string>>): readonly SceneTitle[] {
+  return Object.entries(scripts).map(([name, script]) => {
+    const header = /^(?:#.*\n)+/.exec(script)?.[0] ?? '';
+    const text = header.replace(/^# ?/gm, '').replaceAll('\n', ' ');
+    return { name, title: /^.*?[.:](?= |$)/.exec(text)?.[0].slice(0, -1) ?? name };
+  });
+}
+
+/** Plays a scene to its end and returns its moments. */
+export function playScene(script: string): readonly LabSnapshot[] {
+  const scene = new Scene();
+  runScript(script, (session, ran) => scene.add(session, ran));
+  return scene.finish();
+}
+
+type Seen = { readonly sentMs: number; goneMs: number; readonly view: LabMessage };
+
+class Scene {
+  readonly #moments: LabSnapshot[] = [];
+  /** Every message that was still in flight after some command. */
+  readonly #seen: Map<Parcel, Seen> = new Map();
+  #hash = 0;
+
+  add(session: Session, { comment, command, shown }: Ran): void {
+    const { cluster, cut } = session;
+    const step = this.#moments.length + 1;
+    const atMs = step * STEP_MS;
+    this.#hash = crc32([command, ...shown].join('\n'), this.#hash);
+    for (const parcel of cluster.wire) this.#trackMessage(parcel, atMs, session);
+    const members = [...cluster.members.values()].sort((one, other) => one.id - other.id);
+    const links = [...cut].map((link) => link.split('->').map(Number) as [number, number]);
+    this.#moments.push({
+      step,
+      atMs,
+      hash: this.#hash.toString(16).padStart(8, '0'),
+      members: members.map(({ id, raft, applied, isUp }) =>
+        isUp ? viewMember(raft, applied.length, effectOf) : { id, ...UNREACHABLE_VIEW },
+      ),
+      messages: [],
+      frozen: [],
+      cut: links.filter(([from, to]) => from < to),
+      ...(comment === '' ? {} : { comment }),
+      notes: [`> ${command}`, ...shown],
+    });
+  }
+
+  /** Returns the moments with their messages, whose flight times are only known at the end. */
+  finish(): readonly LabSnapshot[] {
+    const seen = [...this.#seen.values()];
+    return this.#moments.map((moment) => ({
+      ...moment,
+      messages: seen
+        .filter(({ sentMs, goneMs }) => sentMs <= moment.atMs && moment.atMs <= goneMs)
+        .map(({ goneMs, view }) => ({ ...view, arrivesMs: goneMs + STEP_MS })),
+    }));
+  }
+
+  #trackMessage(parcel: Parcel, atMs: number, { cut }: Session): void {
+    const seen = this.#seen.get(parcel);
+    if (seen !== undefined) {
+      seen.goneMs = atMs;
+      return;
+    }
+    const { message } = parcel;
+    const view = {
+      ...viewMessage(message),
+      id: this.#seen.size + 1,
+      sentMs: atMs,
+      arrivesMs: atMs,
+      isLost: cut.has(`${message.from}->${message.to}`),
+      text: formatMessage(message),
+    };
+    this.#seen.set(parcel, { sentMs: atMs, goneMs: atMs, view });
+  }
+}
