@@ -1,9 +1,9 @@
 /**
- * What a backup of a large state costs: how long the system's own tool takes to save one from the
- * leader, alone and under load, and what a client of that node notices of it meanwhile.
+ * Measures the cost of a backup of a large state: how long the system's own tool takes to save a
+ * snapshot from the leader, idle and under load, and how that affects a client of the leader.
  *
- * Tool, client and nodes share the machine. What reads is measured after a restart of the nodes, as
- * in throughput.ts.
+ * The tool, the client and the nodes share the machine. Reads are measured after a restart of the
+ * nodes, for the reason given in throughput.ts.
  */
 
 import { type Bench, fill, fillState, progress } from './bench.ts';
@@ -11,15 +11,15 @@ import type { Cluster } from './cluster.ts';
 import { type Effect, measureEffect } from './effect.ts';
 import { Operation } from './wire.ts';
 
-/** What a backup took, and what it took away. */
+/** The duration of a backup and its effect on a client. */
 export type Backup = {
-  /** While nobody asked anything. */
+  /** Duration without any load. */
   readonly aloneMs: number;
   readonly puts: Effect;
   readonly gets: Effect;
 };
 
-/** Fills a fresh cluster and backs it up, three times. */
+/** Fills a fresh cluster and backs it up three times: idle, under gets and under puts. */
 export async function measureBackup(bench: Bench, cluster: Cluster): Promise<Backup> {
   await fill(bench, cluster, bench.options.keyCount);
   await fillState(bench, cluster);

@@ -1,4 +1,4 @@
-/** What every part of the benchmark works with. */
+/** The context and helpers that all parts of the benchmark share. */
 
 import type { Cluster } from './cluster.ts';
 import type { Generator } from './generate.ts';
@@ -8,8 +8,8 @@ import { Operation } from './wire.ts';
 import type { SystemName } from './wires.ts';
 
 /**
- * Gateways of kvorum's for clients of etcd; TLS between all; a log of who changed what; one node in
- * place of three, with a gateway.
+ * A variation of the default cluster: kvorum with etcd gateways, TLS on all connections, an audit
+ * log, or a single node with a gateway.
  */
 export type Extra = 'gateways' | 'tls' | 'audit' | 'alone';
 
@@ -18,36 +18,36 @@ export type Bench = {
   readonly options: Options;
   readonly generator: Generator;
   /**
-   * Starts a fresh cluster of a system; it is destroyed with the run at the latest.
+   * Starts a fresh cluster of a system. It is destroyed at the end of the run at the latest.
    *
-   * @param extra what its nodes have only where it is asked for
+   * @param extra a variation of the default cluster
    */
   readonly startCluster: (system: SystemName, extra?: Extra) => Promise<Cluster>;
-  /** The first of so many key numbers that nobody has used. */
+  /** Reserves `count` unused key numbers and returns the first. */
   readonly takeKeys: (count: number) => number;
-  /** Ends a cluster and removes its data. */
+  /** Kills a cluster and removes its data. */
   readonly destroyCluster: (cluster: Cluster) => void;
 };
 
-/** Milliseconds the machine may stand still in a window; beyond, the window is measured again. */
+/** A window is measured again if the machine stalls for longer than this. */
 const STILL_MAX_MS = 500;
 
-/** Times a disturbed window is measured again. */
+/** Maximum number of times that a window is repeated because of a stall. */
 const REPEATS_MAX = 3;
 
-/** Bytes of a value of which a hundred are less than 64 KiB. */
+/** A hundred requests with values of this size fit in 64 KiB. */
 const SMALL_VALUE_BYTES = 600;
 
-/** Milliseconds for what a load left behind: flushes, garbage. */
+/** Pause for the flushes and garbage collection caused by the previous load. */
 const SETTLE_MS = 300;
 
-/** Tells whoever waits what goes on; the results go to the standard output. */
+/** Prints a progress message to stderr. Results go to stdout. */
 export function progress(text: string): void {
   const seconds = Math.round(performance.now() / 1_000);
   console.error(`${String(seconds).padStart(4)} s  ${text}`);
 }
 
-/** Measures, again when the machine stood still meanwhile. */
+/** Runs a measurement, and repeats it if the machine stalled during it. */
 export async function undisturbed<T extends { readonly stillMs: number }>(
   measure: () => Promise<T>,
 ): Promise<T> {
@@ -59,7 +59,7 @@ export async function undisturbed<T extends { readonly stillMs: number }>(
   }
 }
 
-/** Writes every one of `keyCount` keys once; the store is empty before. */
+/** Writes each of `keyCount` keys once. The store must be empty. */
 export async function fill(bench: Bench, cluster: Cluster, keyCount: number): Promise<LoadResult> {
   const { valueBytes } = bench.options;
   const asked = { operation: Operation.Put, keyCount, firstKey: 0, valueBytes };
@@ -73,7 +73,7 @@ export async function fill(bench: Bench, cluster: Cluster, keyCount: number): Pr
   return result;
 }
 
-/** Makes the state large: pairs that nobody asks about, behind the keys of `fill`. */
+/** Enlarges the state with pairs that no load uses. Their keys sort after those of `fill`. */
 export async function fillState(bench: Bench, cluster: Cluster): Promise<void> {
   const { statePairCount: keyCount, stateValueBytes: valueBytes } = bench.options;
   const firstKey = bench.takeKeys(keyCount);
@@ -90,12 +90,16 @@ function tellFilled(cluster: Cluster, keyCount: number, { elapsedMs }: LoadResul
   progress(`${cluster.system.name}: ${keyCount} keys written in ${seconds} s`);
 }
 
-/** Grants the leases of `keyCount` keys. */
+/** Grants one lease for each of `keyCount` keys. */
 export async function grantLeases(bench: Bench, cluster: Cluster, keyCount: number): Promise<void> {
   await askAll(bench, cluster, { operation: Operation.LeaseGrant, keyCount, firstKey: 0 });
 }
 
-/** Asks about every key once. @throws Error when one is refused */
+/**
+ * Sends one request per key.
+ *
+ * @throws Error if any request fails
+ */
 export async function askAll(
   bench: Bench,
   cluster: Cluster,
@@ -107,7 +111,7 @@ export async function askAll(
   throw new Error(`${cluster.system.name}: ${keys.operation}: ${result.lastFailure}`);
 }
 
-/** Asks about every key once, over pipelined connections to the leader. */
+/** Sends one request per key over pipelined connections to the leader. */
 async function askOnceEach(
   bench: Bench,
   cluster: Cluster,
@@ -119,7 +123,7 @@ async function askOnceEach(
     ...asked,
     caFile: cluster.system.caFile,
     ports: [cluster.ports[leaderSlot]!],
-    // What is in flight on a connection fits the window that etcd opens at first.
+    // The requests in flight on a connection must fit etcd's initial HTTP/2 window.
     ...(asked.valueBytes > SMALL_VALUE_BYTES
       ? { connectionCount: 100, inflightPerConnection: 10 }
       : { connectionCount: 10, inflightPerConnection: 100 }),
@@ -130,13 +134,13 @@ async function askOnceEach(
   });
 }
 
-/** The middle one of some values; of an even number, the upper of the two in the middle. */
+/** Returns the median, or the upper of the two middle values if their number is even. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[sorted.length >> 1] ?? Number.NaN;
 }
 
-/** Waits. */
+/** Resolves after a delay. */
 export function sleep(delayMs: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, delayMs));
 }

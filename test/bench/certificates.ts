@@ -1,4 +1,4 @@
-/** Certificates of a run, and connections that believe them. */
+/** The TLS certificates of a run, and connections that trust them. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, type OnReadOpts, type Socket } from 'node:net';
@@ -6,14 +6,14 @@ import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { createAuthority, issueCertificate } from '../../src/tls/certificates/issue.ts';
 
-/** Files, in PEM: of an authority, and of what it signed for all nodes. */
+/** Paths of PEM files: the CA certificate, and the certificate and key that all nodes share. */
 export type Certificates = {
   readonly caFile: string;
   readonly certFile: string;
   readonly keyFile: string;
 };
 
-/** Makes certificates for nodes at 127.0.0.1. @param directory where they are written */
+/** Creates certificates for nodes at 127.0.0.1 and writes them to `directory`. */
 export async function makeCertificates(directory: string): Promise<Certificates> {
   const validity = { nowMs: Date.now(), days: 1 };
   const authority = await createAuthority('bench', validity);
@@ -35,10 +35,10 @@ export async function makeCertificates(directory: string): Promise<Certificates>
 }
 
 /**
- * Connects to a port of 127.0.0.1, by TLS if there is an authority to believe.
+ * Connects to a port on 127.0.0.1, with TLS if a CA file is given.
  *
- * @param protocol of HTTP/2, which etcd wants to hear of
- * @param opened called when both sides may speak
+ * @param protocol the ALPN protocol, which etcd needs for HTTP/2
+ * @param opened called when the connection is ready for data
  */
 export function openSocket(
   port: number,

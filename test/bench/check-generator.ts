@@ -1,7 +1,7 @@
 /**
- * Is the load generator to be believed? Drives the same puts at etcd's leader with it and with
- * h2load (nghttp2), which is written in C, and prints both: they should agree within the noise.
- * h2load puts one key again and again, so here the generator does too.
+ * Validates the load generator against h2load (nghttp2), which is written in C. Both send the same
+ * puts to etcd's leader, and the printed results should agree within the noise. h2load can only
+ * repeat one key, so the generator does the same here.
  *
  *   node test/bench/check-generator.ts
  */
@@ -63,7 +63,7 @@ for (const [connectionCount, inflightPerConnection] of SHAPES) {
 }
 process.exit(0);
 
-/** Puts a second and the mean time of a request, as h2load reports them. */
+/** Runs h2load and returns its puts per second and mean latency. */
 async function runH2load(port: number, clients: number, streams: number): Promise<string> {
   const { stdout } = await promisify(execFile)('h2load', [
     ...['-c', String(clients), '-m', String(streams), '-d', bodyPath],
@@ -71,7 +71,7 @@ async function runH2load(port: number, clients: number, streams: number): Promis
     ...['-H', 'content-type: application/grpc', '-H', 'te: trailers'],
     `http://127.0.0.1:${port}/etcdserverpb.KV/Put`,
   ]);
-  // Its own rate divides by the warm-up too: what was done in the window is divided by the window.
+  // h2load's own rate includes the warm-up time, so compute the rate from the window alone.
   const doneCount = Number(/, (\d+) succeeded/.exec(stdout)?.[1]);
   const mean = /time for request:\s+\S+\s+\S+\s+(\S+)/.exec(stdout)?.[1];
   return `${Math.round(doneCount / WINDOW_SECONDS)}/s, mean ${mean}`;

@@ -1,8 +1,8 @@
 /**
- * Some nodes of one system as processes of their own, with fresh data directories; more may join.
+ * Runs the nodes of one system as child processes with fresh data directories.
  *
- * Invariant: every process started here, of a node or a tool, is ended here, by its pid; the
- * directory is removed with it.
+ * Invariant: this file ends every node and tool process that it starts, by pid, and removes the
+ * cluster's directory.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -12,13 +12,13 @@ import { join } from 'node:path';
 import { freePorts } from '../free-ports.ts';
 import type { Command, Layout, System } from './system.ts';
 
-/** Milliseconds a cluster may take to elect a leader, or a node to catch up or to stop. */
+/** Time allowed for an election, or for a node to catch up or stop. */
 const PATIENCE_MS = 60_000;
 
-/** Milliseconds between two questions while waiting. */
+/** Polling interval while waiting. */
 const POLL_MS = 20;
 
-/** Bytes of a dead node's log that are shown. */
+/** How much of the end of a dead node's log is shown. */
 const LOG_SHOWN_BYTES = 2_000;
 
 /** A running cluster. */
@@ -33,7 +33,7 @@ export class Cluster {
     this.#layout = layout;
   }
 
-  /** Makes a cluster in a new directory below `parent`; nothing runs yet. */
+  /** Creates a cluster in a new directory under `parent`, without starting it. */
   static async create(system: System, parent: string, founderCount = 3): Promise<Cluster> {
     const ports = await freePorts(2 * founderCount);
     const directory = mkdtempSync(join(parent, `${system.name}-`));
@@ -44,22 +44,22 @@ export class Cluster {
     return new Cluster(system, layout);
   }
 
-  /** Where its nodes live. */
+  /** The directory and ports of the nodes. */
   get layout(): Layout {
     return this.#layout;
   }
 
-  /** Ports that clients use, by slot. */
+  /** Client ports, by slot. */
   get ports(): readonly number[] {
     return this.layout.clientPorts;
   }
 
-  /** Ports that speak etcd's API, by slot, in a cluster that has them. */
+  /** Ports that serve etcd's API, by slot, if the cluster has them. */
   get etcdPorts(): readonly number[] {
     return this.system.etcdPorts(this.layout);
   }
 
-  /** Pids of the nodes that run. */
+  /** Process ids of the running nodes. */
   get pids(): number[] {
     return this.#children.flatMap((child) => (child?.pid === undefined ? [] : [child.pid]));
   }
@@ -82,7 +82,7 @@ export class Cluster {
     return slot;
   }
 
-  /** Makes a backup of one node's state, and removes it; returns how long the tool ran. */
+  /** Saves a snapshot from one node, deletes it, and returns how long the tool ran. */
   async backUp(slot: number): Promise<number> {
     const path = join(this.layout.directory, 'backup');
     const startedMs = performance.now();
@@ -92,7 +92,7 @@ export class Cluster {
     return elapsedMs;
   }
 
-  /** Compacts, until what goes is removed. */
+  /** Compacts and waits until the old revisions are physically removed. */
   async compact(slot: number, revision: number): Promise<void> {
     await this.#runTool(this.system.compact(this.layout, slot, revision));
   }
@@ -110,7 +110,7 @@ export class Cluster {
     child.once('error', (error) => console.error(`${file}: ${error.message}`));
     child.once('exit', (code, signal) => {
       this.#children[slot] = undefined;
-      // Its log goes with the run, which fails of this in some other place.
+      // Print the log now: the run will fail elsewhere and then delete it.
       if (child.killed) return;
       const what = `${this.system.name} node ${slot} ended by itself (${signal ?? code})`;
       console.error(`${what}${this.#lastLogLines(slot)}`);
@@ -118,7 +118,7 @@ export class Cluster {
     this.#children[slot] = child;
   }
 
-  /** Ends one node with `signal` and waits until it is gone. */
+  /** Sends `signal` to one node and waits for it to exit. */
   async endNode(slot: number, signal: NodeJS.Signals): Promise<void> {
     const child = this.#children[slot];
     if (child === undefined) return;
@@ -129,12 +129,12 @@ export class Cluster {
     clearTimeout(hammer);
   }
 
-  /** Stops all nodes as an operator would. */
+  /** Stops all nodes gracefully. */
   async stopAll(): Promise<void> {
     await Promise.all(this.#children.map((_, slot) => this.endNode(slot, 'SIGTERM')));
   }
 
-  /** The slot of the leader, once all nodes run, know a leader and have applied what it has. */
+  /** Waits until all nodes know a leader and have caught up with it. Returns the leader's slot. */
   async settled(): Promise<number> {
     return await this.#until('settle', async () => {
       const states = await Promise.all(this.ports.map((port) => this.system.state(port)));
@@ -146,13 +146,13 @@ export class Cluster {
     });
   }
 
-  /** Ends all nodes at once and removes their data. */
+  /** Kills all nodes and removes their data. */
   destroy(): void {
     for (const child of [...this.#children, this.#tool]) child?.kill('SIGKILL');
     rmSync(this.layout.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** Runs a tool to its end. */
+  /** Runs a tool to completion. */
   async #runTool({ file, args, env }: Command): Promise<void> {
     const tool = spawn(file, args, {
       stdio: ['ignore', 'ignore', 'pipe'],

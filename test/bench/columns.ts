@@ -1,24 +1,24 @@
-/** Columns of a table: kvorum, then each etcd with the ratio to it. */
+/** Formats table columns: kvorum, then each other system with kvorum's ratio to it. */
 
 import type { SystemName } from './wires.ts';
 
-/** What a figure reads when it was not measured. */
+/** Shown in place of a figure that was not measured. */
 export const NONE = '-';
 
-/** What each system made of something. */
+/** One result per system. */
 export type Results<T> = ReadonlyMap<SystemName, T>;
 
-/** All but kvorum. */
+/** Returns all systems other than kvorum, including a baseline. */
 export function etcdsOf(results: Results<unknown>): SystemName[] {
   return [...results.keys()].filter((name) => name !== 'kvorum');
 }
 
-/** What stands above the lines that `pair` makes of such results. */
+/** Returns the header for the rows that `pair` builds from these results. */
 export function headsOf(results: Results<unknown> = new Map()): string[] {
   return ['', 'kvorum', ...etcdsOf(results).flatMap((name) => [name, 'ratio'])];
 }
 
-/** A line: what kvorum made of it, then what each etcd did, with the ratio. */
+/** Builds a row: kvorum's figure, then each other system's figure and the ratio. */
 export function pair<T>(
   label: string,
   results: Results<T>,
@@ -31,7 +31,7 @@ export function pair<T>(
   return [label, text(ours), ...theirs.flatMap((each) => [text(each), ratio(ours, each)])];
 }
 
-/** Columns as wide as their widest text, the first to the left, the others to the right. */
+/** Pads each column to its widest cell. The first is left-aligned, the others right-aligned. */
 export function align(rows: readonly (readonly string[])[]): string {
   const widths = rows[rows.length - 1]!.map((_, column) =>
     Math.max(...rows.map((row) => row[column]!.length)),
@@ -47,18 +47,18 @@ export function align(rows: readonly (readonly string[])[]): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** No digits behind the point. */
+/** Formats a number without decimals. */
 export function whole(value: number): string {
   return Number.isNaN(value) ? NONE : Math.round(value).toLocaleString('en');
 }
 
-/** Three digits that count. */
+/** Formats a number with about three significant digits. */
 export function short(value: number): string {
   if (Number.isNaN(value)) return NONE;
   return value >= 100 ? whole(value) : value.toPrecision(value < 1 ? 2 : 3);
 }
 
-/** The one over the other. */
+/** Formats `ours / theirs`. */
 export function ratio(ours: number, theirs: number): string {
   const value = ours / theirs;
   return Number.isNaN(value) ? NONE : value.toFixed(2);

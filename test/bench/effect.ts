@@ -1,6 +1,6 @@
 /**
- * What a client notices of something that an operator does: the same closed loop before and
- * meanwhile, of a hundred connections to the leader.
+ * Measures how an event, such as a backup, affects a client. The same closed-loop load of 100
+ * connections to the leader runs before and during the event.
  */
 
 import { type Bench, progress, sleep, undisturbed } from './bench.ts';
@@ -8,34 +8,34 @@ import type { Cluster } from './cluster.ts';
 import type { LoadJob, LoadResult } from './load.ts';
 import type { Operation } from './wire.ts';
 
-/** Connections of the client, with one request each in flight. */
+/** The client's connections, each with one request in flight. */
 export const CLIENTS = 100;
 
-/** Milliseconds after which nobody waits for the end of something. */
+/** Maximum time to wait for an event to end. */
 const EVENT_MAX_MS = 3_600_000;
 
 /**
- * After a restart of the nodes the client is faster for a while than what it keeps up: so many
- * windows pass before anything is measured.
+ * Windows of load before anything is measured. Just after a restart, the nodes are faster than
+ * their sustained rate.
  */
 const SETTLE_WINDOWS = 10;
 
-/** The window before, as a multiple of the usual one: the event lasts for a while too. */
+/** Length of the measurement before the event, in windows. Events also last several windows. */
 const BEFORE_WINDOWS = 4;
 
-/** Rates and times of a client. */
+/** A client's throughput and latency before and during an event. */
 export type Effect = {
   readonly before: LoadResult;
   readonly meanwhile: LoadResult;
-  /** What the event says that it took; Infinity: it had no end in time. */
+  /** Duration that the event reported, or Infinity if it did not end in time. */
   readonly eventMs: number;
 };
 
 /**
  * Measures a client before an event and during it.
  *
- * @param event returns Effect.eventMs
- * @param begins resolves when the event is about to begin, if that is not ours to say
+ * @param event runs the event and returns its duration in milliseconds
+ * @param begins resolves when the event is about to begin, for events that start by themselves
  */
 export async function measureEffect(
   bench: Bench,
@@ -60,7 +60,7 @@ export async function measureEffect(
   return { before, meanwhile, eventMs };
 }
 
-/** What that client does before an event. */
+/** Returns the client's load for the measurement before an event. */
 export function jobOf(
   { options }: Bench,
   cluster: Cluster,
@@ -83,12 +83,12 @@ export function jobOf(
   };
 }
 
-/** Rate and p99, for whoever waits. */
+/** Formats throughput and p99 latency for a progress message. */
 export function summaryOf(result: LoadResult): string {
   return `${Math.round(perSecond(result))}/s, p99 ${(result.p99Micros / 1_000).toFixed(1)} ms`;
 }
 
-/** Answers in a second. */
+/** Returns the successful responses per second. */
 export function perSecond({ answeredCount, elapsedMs }: LoadResult): number {
   return (answeredCount / elapsedMs) * 1_000;
 }

@@ -1,4 +1,4 @@
-/** Renewals of leases as etcd takes them: one stream a connection, answered in order. */
+/** Lease keep-alives in etcd's protocol: one stream per connection, with responses in order. */
 
 import { ETCD_METHODS, etcdRequestBody } from './etcd-messages.ts';
 import { EtcdStream } from './etcd-stream.ts';
@@ -6,15 +6,15 @@ import { H2Type, h2Frame } from './http2-frames.ts';
 import { findField, PADDED_VARINT_BYTES, writePaddedVarint } from './protobuf.ts';
 import { leaseOf, Operation, type Wire } from './wire.ts';
 
-/** Most requests in flight on a connection. */
+/** Maximum requests in flight on a connection. */
 const INFLIGHT_MAX = 1 << 12;
 
-/** `TTL` of a LeaseKeepAliveResponse: left out when the lease is gone. */
+/** The `TTL` field of LeaseKeepAliveResponse, which is absent if the lease no longer exists. */
 const TTL_FIELD = 3;
 
 const STREAM = 1;
 
-/** Makes one connection's side. */
+/** Creates the client side of one connection. */
 export function createEtcdKeepAliveWire(authority: string): Wire {
   const stream = new EtcdStream(ETCD_METHODS[Operation.KeepAlive], authority);
   const body = etcdRequestBody(Operation.KeepAlive, Buffer.alloc(0));

@@ -1,11 +1,11 @@
-/** Messages of etcd's rpc.proto, about key 0 and lease 0, put together once. */
+/** Prebuilt messages of etcd's rpc.proto, with key 0 and lease 0 as placeholders. */
 
 import { bytesField, paddedField, varintField } from './protobuf.ts';
 import { keyOf, LEASE_BRIEF_SECONDS, LEASE_SECONDS, Operation } from './wire.ts';
 
 const GRPC_ENVELOPE_BYTES = 5;
 
-/** The method of each operation. */
+/** The gRPC method of each operation. */
 export const ETCD_METHODS: Readonly<Record<Operation, string>> = {
   [Operation.Put]: '/etcdserverpb.KV/Put',
   [Operation.GetLinearizable]: '/etcdserverpb.KV/Range',
@@ -17,22 +17,22 @@ export const ETCD_METHODS: Readonly<Record<Operation, string>> = {
   [Operation.KeepAlive]: '/etcdserverpb.Lease/LeaseKeepAlive',
 };
 
-/** The method of a stream of watches. */
+/** The gRPC method of a watch stream. */
 export const ETCD_WATCH_METHOD = '/etcdserverpb.Watch/Watch';
 
-/** A message in gRPC's envelope. */
+/** Adds gRPC's length prefix to a message. */
 export function inEnvelope(message: Buffer): Buffer {
   const envelope = Buffer.alloc(GRPC_ENVELOPE_BYTES);
   envelope.writeUInt32BE(message.length, 1);
   return Buffer.concat([envelope, message]);
 }
 
-/** The body of a call. */
+/** Returns the request body for an operation. */
 export function etcdRequestBody(operation: Operation, value: Buffer): Buffer {
   return inEnvelope(messageOf(operation, value));
 }
 
-/** The body of a list: RangeRequest {key=1, range_end=2, revision=4}. */
+/** Returns the request body for a list: RangeRequest {key=1, range_end=2, revision=4}. */
 export function etcdListBody(from: Buffer, to: Buffer, revision: number): Buffer {
   return inEnvelope(
     Buffer.concat([bytesField(1, from), bytesField(2, to), varintField(4, revision)]),
@@ -45,9 +45,14 @@ export function etcdWatchMessage(key: Buffer): Buffer {
 }
 
 /**
- * PutRequest {key=1, value=2, lease=3}; RangeRequest {key=1, serializable=7}; LeaseGrantRequest
- * {TTL=1, ID=2}; LeaseKeepAliveRequest {ID=1}; TxnRequest {compare=1 {key=3, version=4}, success=2
- * {request_put=2}}: result and target of a compare are left out, they mean equal and version.
+ * Encodes one of these messages:
+ * - PutRequest {key=1, value=2, lease=3}
+ * - RangeRequest {key=1, serializable=7}
+ * - LeaseGrantRequest {TTL=1, ID=2}
+ * - LeaseKeepAliveRequest {ID=1}
+ * - TxnRequest {compare=1 {key=3, version=4}, success=2 {request_put=2}}
+ *
+ * The compare omits its result and target, whose defaults are EQUAL and VERSION.
  */
 function messageOf(operation: Operation, value: Buffer): Buffer {
   const key = bytesField(1, keyOf(0));

@@ -1,8 +1,8 @@
 /**
- * gRPC's stream of messages both ways, for which a connection is used alone: watches and renewals
- * of leases. It is stream 1, and lives as long as the connection.
+ * A bidirectional gRPC stream for watches or lease keep-alives. It is the only stream on its
+ * connection, has id 1, and lives as long as the connection.
  *
- * Invariant: what is sent and not yet read by the server stays far below a stream's window.
+ * Invariant: the data that the server has not yet read stays far below the stream's window.
  */
 
 import { inEnvelope } from './etcd-messages.ts';
@@ -13,12 +13,12 @@ import { Rejoiner } from './rejoiner.ts';
 const STREAM = 1;
 const GRPC_ENVELOPE_BYTES = 5;
 
-/** Told of each message. The bytes are borrowed. */
+/** Receives each message. The bytes are borrowed. */
 export type OnMessage = (bytes: Buffer, start: number, end: number) => void;
 
-/** The client's side of a stream. */
+/** The client side of a stream. */
 export class EtcdStream {
-  /** What the connection starts with. */
+  /** The first bytes to send on the connection. */
   readonly opening: Buffer;
   readonly #connection: H2Connection;
   readonly #messages = new Rejoiner((bytes) => this.#readMessages(bytes));
@@ -42,18 +42,18 @@ export class EtcdStream {
     );
   }
 
-  /** Counts a frame that is sent. */
+  /** Charges a sent frame against the flow-control window. */
   spend(frame: Buffer): void {
     this.#connection.spend(frame.length);
   }
 
-  /** Reads the whole frames at the start of `bytes`; returns how many bytes they are. */
+  /** Reads the complete frames at the start of `bytes` and returns the number of bytes consumed. */
   read(bytes: Buffer, onMessage: OnMessage): number {
     this.#onMessage = onMessage;
     return this.#connection.read(bytes);
   }
 
-  /** What must be sent, taken once; undefined for nothing. */
+  /** Removes and returns the pending control frames, or undefined if there are none. */
   takeOwed(): Buffer | undefined {
     return this.#connection.takeOwed();
   }
@@ -71,7 +71,7 @@ export class EtcdStream {
   }
 }
 
-/** The frame of one message of a stream. */
+/** Returns the DATA frame for one message of the stream. */
 export function messageFrame(message: Buffer): Buffer {
   return h2Frame(H2Type.Data, 0, STREAM, inEnvelope(message));
 }

@@ -1,10 +1,11 @@
 /**
- * etcd's gRPC as a load generator speaks it: prebuilt HTTP/2 frames on a plain socket.
+ * The load generator's client for etcd's gRPC API: prebuilt HTTP/2 frames on a raw socket.
  *
- * A request is HEADERS + DATA (five bytes of gRPC envelope, then the protobuf message) with stream
- * id and key digits patched. A unary reply is HEADERS, DATA, HEADERS with END_STREAM; a call that
- * failed has no DATA (gRPC's trailers-only answer), so success is told from frame headers alone,
- * but for a transaction, whose answer says whether its compares held.
+ * A request is HEADERS and DATA (the five-byte gRPC prefix, then the protobuf message), with the
+ * stream id and key digits patched in. A unary response is HEADERS, DATA, and HEADERS with
+ * END_STREAM. A failed call has no DATA (a trailers-only response), so the frame headers are enough
+ * to detect success. Only a transaction's response is parsed, to see whether its compares
+ * succeeded.
  */
 
 import { ETCD_METHODS, etcdRequestBody } from './etcd-messages.ts';
@@ -22,31 +23,31 @@ import {
   type Wire,
 } from './wire.ts';
 
-/** Streams whose slot is remembered: far more than any load has in flight on a connection. */
+/** Size of the table of streams. No load has nearly this many in flight on a connection. */
 const STREAMS_REMEMBERED = 1 << 13;
 
 const GRPC_ENVELOPE_BYTES = 5;
 
 /**
- * A reset that follows a whole answer (RFC 9113 section 8.1): etcd sends it now and then, when its
- * answer was ready before it had noted the end of the request.
+ * Code of a reset that follows a complete response (RFC 9113 section 8.1). etcd sometimes sends one
+ * when its response is ready before it has seen the end of the request.
  */
 const H2_NO_ERROR = 0;
 
-/** `succeeded` of a TxnResponse. */
+/** The `succeeded` field of TxnResponse. */
 const SUCCEEDED_FIELD = 2;
 
-/** Bytes behind a compare's key and before its version: the version's tag. */
+/** Size of the tag between a compare's key and its version. */
 const VERSION_TAG_BYTES = 1;
 
-/** A request as it is sent, but for stream ids, key and numbers. */
+/** A request's bytes before the stream ids, key and numbers are patched in. */
 type Template = {
   readonly bytes: Buffer;
   readonly dataOffset: number;
   readonly keyOffsets: readonly number[];
 };
 
-/** What ends with the number of a lease. */
+/** Operations whose message ends with a lease id. */
 const ENDING_WITH_LEASE: ReadonlySet<Operation> = new Set([
   Operation.PutLeased,
   Operation.LeaseGrant,
@@ -54,9 +55,9 @@ const ENDING_WITH_LEASE: ReadonlySet<Operation> = new Set([
 ]);
 
 /**
- * Makes one connection's side.
+ * Creates the client side of one connection.
  *
- * @param value what a put writes, and the least a get must bring
+ * @param value the value of puts; the response to a get must be at least this long
  */
 export function createEtcdWire(operation: Operation, value: Buffer, authority: string): Wire {
   const wire = new EtcdWire(operation, value, authority);
@@ -151,12 +152,12 @@ class EtcdWire {
   }
 }
 
-/** Where what is remembered of a stream lies. */
+/** Returns a stream's position in the table of streams. */
 function placeOf(stream: number): number {
   return (stream >>> 1) & (STREAMS_REMEMBERED - 1);
 }
 
-/** HEADERS and DATA of one call, on stream 0 as yet. */
+/** Builds the HEADERS and DATA frames of one call, with stream id 0 as a placeholder. */
 function templateOf(block: Buffer, body: Buffer): Template {
   const headers = h2Frame(H2Type.Headers, H2Flag.EndHeaders, 0, block);
   const data = h2Frame(H2Type.Data, H2Flag.EndStream, 0, body);

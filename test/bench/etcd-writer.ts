@@ -1,7 +1,7 @@
 /**
- * A client that writes to an etcd cluster as etcd's own (clientv3) does: a connection to every
- * node, puts to those that are up in turn, and none sent again that may have taken effect. On
- * node:http2, which lets what is in flight end when a node says that it goes.
+ * Writes to an etcd cluster as etcd's clientv3 does: it connects to every node, sends puts
+ * round-robin to those that are up, and never retries a put that may have taken effect. It uses
+ * node:http2, which lets in-flight requests finish after a GOAWAY.
  */
 
 import { type ClientHttp2Session, connect } from 'node:http2';
@@ -10,7 +10,7 @@ import { ETCD_METHODS, inEnvelope } from './etcd-messages.ts';
 import { bytesField } from './protobuf.ts';
 import { Operation } from './wire.ts';
 
-/** Milliseconds until a connection that was lost is tried again, and between two looks for one. */
+/** Delay before reconnecting, and polling interval while no connection is up. */
 const AGAIN_MS = 20;
 
 const HEADERS = {
@@ -26,19 +26,19 @@ export class EtcdWriter {
   #turn = 0;
   #isClosed = false;
 
-  /** @param ports of all nodes */
+  /** @param ports the client ports of all nodes */
   constructor(ports: readonly number[]) {
     for (const [slot, port] of ports.entries()) this.#connect(slot, port);
   }
 
-  /** Writes one pair. @throws Error (as rejection) when it failed, or its outcome is unknown */
+  /** Writes one pair. Rejects if the put failed or its outcome is unknown. */
   async put(key: Buffer, value: Buffer): Promise<void> {
     const request = (await this.#session()).request(HEADERS);
     request.end(inEnvelope(Buffer.concat([bytesField(1, key), bytesField(2, value)])));
     request.resume();
     await new Promise<void>((resolve, reject) => {
       let status: unknown;
-      // A call that fails at once has its status in the headers.
+      // A call that fails immediately has its status in the headers instead of the trailers.
       for (const event of ['response', 'trailers'] as const) {
         request.on(event, (headers) => {
           status = headers['grpc-status'] ?? status;
@@ -60,7 +60,7 @@ export class EtcdWriter {
 
   #connect(slot: number, port: number): void {
     const session = connect(`http://127.0.0.1:${port}`);
-    // The node is down, or died: it is closed behind that.
+    // The node is down. A close event follows and triggers the reconnect.
     session.on('error', () => undefined);
     session.on('close', () => {
       if (!this.#isClosed) setTimeout(() => this.#connect(slot, port), AGAIN_MS);
@@ -68,7 +68,7 @@ export class EtcdWriter {
     this.#sessions[slot] = session;
   }
 
-  /** The next connection that is up. */
+  /** Returns the next open connection, waiting for one if necessary. */
   async #session(): Promise<ClientHttp2Session> {
     for (;;) {
       for (const _ of this.#sessions) {

@@ -1,4 +1,4 @@
-/** Three real etcd nodes, with etcd's defaults. Asked after their health over its JSON gateway. */
+/** Runs real etcd nodes, mostly with default settings, and polls them through the JSON gateway. */
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -17,19 +17,19 @@ import {
 } from './system.ts';
 import type { SystemName } from './wires.ts';
 
-/** Far beyond what a run writes, so that the space quota (2 GiB by default) plays no part. */
+/** Far more than a run writes, so that the space quota (2 GiB by default) has no effect. */
 const QUOTA_BYTES = 8 * 1024 * 1024 * 1024;
 
-/** The etcd of PATH. */
+/** The etcd on PATH. */
 export const INSTALLED: Installation = { name: 'etcd', file: 'etcd' };
 
-/** A release of etcd: its program, and what its column is called. */
+/** An etcd release: its column name and its executable. */
 export type Installation = { readonly name: SystemName; readonly file: string };
 
 /**
- * The releases of some programs, the newest first.
+ * Returns the releases of the given executables, newest first. A missing etcd on PATH is skipped.
  *
- * @throws Error for a file that is no etcd; without the one of PATH there is none
+ * @throws Error if any other file is not an etcd executable
  */
 export function findEtcds(files: readonly string[]): Installation[] {
   const found = files.flatMap((file): Installation[] => {
@@ -42,7 +42,7 @@ export function findEtcds(files: readonly string[]): Installation[] {
   return found.sort((a, b) => b.name.localeCompare(a.name, 'en', { numeric: true }));
 }
 
-/** etcd as the benchmark sees it. @param certificates with them its nodes speak TLS */
+/** Returns the benchmark's adapter for an etcd release. With certificates, its nodes use TLS. */
 export function createEtcd({ name, file }: Installation, certificates?: Certificates): System {
   const caFile = certificates?.caFile;
   const urlOf = (port: number | undefined): string => {
@@ -67,7 +67,7 @@ export function createEtcd({ name, file }: Installation, certificates?: Certific
         ...['--logger', 'zap', '--log-outputs', 'stderr'],
         ...tlsFlags(certificates),
       ];
-      // A variable: releases without v2 do not mind it.
+      // Releases without the v2 API ignore the variable, but would reject the flag.
       return { file, args, env: { ETCD_ENABLE_V2: 'true' } };
     },
 
@@ -105,7 +105,7 @@ export function createEtcd({ name, file }: Installation, certificates?: Certific
 function tlsFlags(certificates: Certificates | undefined): string[] {
   if (certificates === undefined) return [];
   const { certFile, keyFile, caFile } = certificates;
-  // A CA for clients would have them show certificates.
+  // No --trusted-ca-file, because etcd would then require client certificates.
   return [
     ...['--cert-file', certFile, '--key-file', keyFile],
     ...['--peer-cert-file', certFile, '--peer-key-file', keyFile],
@@ -118,9 +118,9 @@ function dataDirectory(layout: Layout, slot: number): string {
 }
 
 /**
- * A command of the tool that lies beside a release, or of the one of PATH.
+ * Returns a command for the etcdctl next to the etcd executable, or else the one on PATH.
  *
- * @param slot the node that is asked
+ * @param slot the node to connect to
  */
 function etcdctl(file: string, layout: Layout, slot: number, words: readonly string[]): Command {
   const beside = join(dirname(file), 'etcdctl');
@@ -130,7 +130,11 @@ function etcdctl(file: string, layout: Layout, slot: number, words: readonly str
   return { file: tool, args, env: { ETCDCTL_API: '3' } };
 }
 
-/** Asks a node over the JSON of etcd's API. @param caFile who signed its certificate, with TLS */
+/**
+ * Calls a node's JSON gateway.
+ *
+ * @param caFile the CA that signed the node's certificate, if it uses TLS
+ */
 export async function post(
   port: number,
   path: string,

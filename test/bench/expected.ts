@@ -1,11 +1,11 @@
-/** The ratios that were reached, in expected.json: compared with, or noted anew. */
+/** Checks measured ratios against expected.json, or records them there. */
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { fallenBehind, type Line, type Ratios, ratiosOf } from './ratios.ts';
 
 const PATH = new URL('./expected.json', import.meta.url);
 
-/** Notes the ratios of some lines; those of others stay. */
+/** Records the ratios of the given rows and keeps those of all other rows. */
 export function recordRatios(lines: readonly Line[]): void {
   const recorded = readRecorded();
   for (const [system, ratios] of Object.entries(ratiosOf(lines))) {
@@ -15,10 +15,10 @@ export function recordRatios(lines: readonly Line[]): void {
 }
 
 /**
- * Says which lines fell behind what is recorded.
+ * Prints the rows that regressed from the recorded ratios.
  *
- * @returns whether none did
- * @throws Error when nothing is recorded of what was measured
+ * @returns true if none regressed
+ * @throws Error if none of the measured rows has a recorded ratio
  */
 export function checkRatios(lines: readonly Line[]): boolean {
   const recorded = readRecorded();

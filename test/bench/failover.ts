@@ -1,10 +1,10 @@
 /**
- * How long nobody can write after the leader's process is killed.
+ * Measures how long writes are unavailable after the leader's process is killed.
  *
- * A client keeps a connection to every node and puts to each every few milliseconds without waiting
- * for answers. What counts is the time from `kill -9` of the leader to the first acknowledgement,
- * by a survivor, of a put that was sent after the kill. Then the node is started again, and the
- * next round begins once it has caught up.
+ * A client keeps a connection to every node and sends each a put every few milliseconds without
+ * waiting for responses. The result is the time from `kill -9` of the leader until a survivor first
+ * acknowledges a put that was sent after the kill. The killed node is then restarted, and the next
+ * round begins once it has caught up.
  */
 
 import { type Bench, fill, median, progress, sleep } from './bench.ts';
@@ -13,28 +13,28 @@ import { Probe } from './probe.ts';
 import { Ticker } from './ticker.ts';
 import { Operation } from './wire.ts';
 
-/** Milliseconds between two puts to a node: the grain of the result. */
+/** Interval between puts to a node, and so the resolution of the result. */
 const ASK_MS = 5;
 
-/** Milliseconds the client writes before the kill; up to CALM_JITTER_MS more, to hit any moment. */
+/** How long the client writes before the kill. Up to CALM_JITTER_MS more varies the timing. */
 const CALM_MS = 500;
 const CALM_JITTER_MS = 200;
 
-/** Milliseconds after which a cluster without a leader counts as broken. */
+/** The run fails if no new leader is elected within this time. */
 const PATIENCE_MS = 30_000;
 
 const KEY_COUNT = 1_000;
 
-/** Milliseconds this process may get no processor in a round; beyond, the round does not count. */
+/** A round is discarded if this process stalls for longer than this. */
 const STILL_MAX_MS = 250;
 
-/** Rounds that may be lost that way. */
+/** Maximum number of discarded rounds. */
 const LOST_ROUNDS_MAX = 10;
 
-/** Milliseconds without an acknowledged write. */
+/** Time without an acknowledged write. */
 export type Failover = { readonly medianMs: number; readonly worstMs: number };
 
-/** Kills the leader of a fresh cluster again and again. */
+/** Kills the leader of a fresh cluster repeatedly. */
 export async function measureFailover(bench: Bench, cluster: Cluster): Promise<Failover> {
   await fill(bench, cluster, KEY_COUNT);
   const times: number[] = [];
@@ -48,7 +48,7 @@ export async function measureFailover(bench: Bench, cluster: Cluster): Promise<F
   return { medianMs: median(times), worstMs: Math.max(...times) };
 }
 
-/** What a round brought. */
+/** The result of one round. */
 type Round = { readonly resumedMs: number; readonly stillMs: number };
 
 async function killLeader(bench: Bench, cluster: Cluster, round: number): Promise<Round> {

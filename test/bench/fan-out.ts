@@ -1,8 +1,9 @@
 /**
- * Many watchers of one key, which is put again and again, each time once all of them have been told
- * of the put before. What counts is how long after a put was sent half of them know, and the last.
+ * Measures watch fan-out. Many watchers watch one key, and each put is sent once all of them have
+ * received the previous one. The results are the times from sending a put until half of the
+ * watchers, and all of them, have received its event.
  *
- * A watcher that is told of a put twice, or not at all, ends it with an error.
+ * The run fails if a watcher receives an event twice or misses one.
  */
 
 import { connect, type Socket } from 'node:net';
@@ -15,22 +16,22 @@ import { createWatchWire } from './watch-wires.ts';
 import { keyOf, Operation } from './wire.ts';
 import { createWire, type SystemName } from './wires.ts';
 
-/** Milliseconds between two looks at how it gets on. */
+/** Interval of the watchdog. */
 const TICK_MS = 250;
 
-/** Ticks without any answer after which the server counts as stuck: 15 s that this process saw. */
+/** The server counts as stuck after this many ticks (15 s) without a response. */
 const SILENT_TICKS_MAX = 60;
 
-/** Whom to watch, for how long. Plain data: it travels to the generator's process. */
+/** Describes a run. It is plain data because it is sent to the generator process. */
 export type FanOutJob = {
   readonly system: SystemName;
-  /** Port of 127.0.0.1 that takes the puts. */
+  /** Port on 127.0.0.1 that receives the puts. */
   readonly putPort: number;
-  /** Ports at which the connections of watchers are made, in turn. */
+  /** Ports for the watchers' connections, used round-robin. */
   readonly watchPorts: readonly number[];
   readonly connectionCount: number;
   readonly watchersPerConnection: number;
-  /** The key watched. */
+  /** The watched key. */
   readonly keyNumber: number;
   readonly valueBytes: number;
   readonly warmupMs: number;
@@ -38,26 +39,26 @@ export type FanOutJob = {
   readonly serverPids: readonly number[];
 };
 
-/** What was measured; times from when a put was sent. */
+/** The result of a run. Latencies start when a put is sent. */
 export type FanOutResult = {
   readonly putCount: number;
   readonly elapsedMs: number;
-  /** Until half of the watchers know: the median of all puts. */
+  /** Median time until half of the watchers have the event. */
   readonly halfP50Micros: number;
-  /** Until the last watcher knows: the median of all puts, and what 99 % of them stay below. */
+  /** Median and p99 time until the last watcher has the event. */
   readonly lastP50Micros: number;
   readonly lastP99Micros: number;
   readonly serverCpuMicros: number;
   readonly generatorCpuMicros: number;
-  /** Until all watches were there. */
+  /** Time to create all watches. */
   readonly openMs: number;
-  /** By how much that made the nodes' own memory grow. */
+  /** Growth of the nodes' anonymous memory while the watches were created. */
   readonly openedBytes: number;
-  /** The longest time this process got no processor. */
+  /** The longest stall of this process. */
   readonly stillMs: number;
 };
 
-/** A run: it opens, then rounds of one put follow each other until it is told to stop. */
+/** One run: creates the watches, then sends one put per round until it is stopped. */
 class FanOut {
   readonly #job: FanOutJob;
   readonly #watcherCount: number;
@@ -65,9 +66,9 @@ class FanOut {
   readonly #watchdog: Ticker;
   #put: () => void = () => undefined;
   #createdCount = 0;
-  /** Watchers that know of the put in flight. */
+  /** Watchers that have received the event of the put in flight. */
   #toldCount = 0;
-  /** That put is acknowledged. */
+  /** Whether the put in flight has been acknowledged. */
   #isAnswered = false;
   #sentMs = 0;
   #halfMs = 0;
@@ -87,11 +88,11 @@ class FanOut {
     });
   }
 
-  /** Connects all; resolves when every watch is created. */
+  /** Opens all connections and resolves when every watch is created. */
   async open(): Promise<void> {
     const { system, keyNumber, valueBytes, putPort } = this.#job;
     const { connectionCount, watchersPerConnection, watchPorts } = this.#job;
-    // All are made before the first connects: a server does not wait long for what comes first.
+    // Build all requests before connecting, because servers time out silent new connections.
     const watching = Array.from({ length: connectionCount }, (_, slot) => {
       const port = watchPorts[slot % watchPorts.length]!;
       const key = keyOf(keyNumber);
@@ -124,7 +125,7 @@ class FanOut {
     await this.#opened.promise;
   }
 
-  /** Puts, and goes on putting. */
+  /** Starts a round. Each round starts the next when it ends. */
   start(): void {
     this.#toldCount = 0;
     this.#isAnswered = false;
@@ -132,13 +133,13 @@ class FanOut {
     this.#put();
   }
 
-  /** Forgets what was measured so far. */
+  /** Discards the measurements so far. */
   beginWindow(): void {
     this.#half = createHistogram();
     this.#last = createHistogram();
   }
 
-  /** What was measured since. */
+  /** Returns the measurements since `beginWindow`. */
   result(): Pick<
     FanOutResult,
     'putCount' | 'halfP50Micros' | 'lastP50Micros' | 'lastP99Micros' | 'stillMs'
@@ -152,13 +153,13 @@ class FanOut {
     };
   }
 
-  /** Resolves when the put in flight is over. */
+  /** Resolves when the current round has ended. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     await this.#stopped.promise;
   }
 
-  /** Rejects when something goes wrong. */
+  /** Rejects if the run fails, and never resolves. */
   get failed(): Promise<void> {
     return this.#stopped.promise.then(() => new Promise<never>(() => undefined));
   }
@@ -192,7 +193,7 @@ class FanOut {
     else this.start();
   }
 
-  /** @param read reads the whole frames at the start of some bytes, returns how many they are */
+  /** @param read reads the complete frames in a buffer and returns the bytes consumed */
   #connect(
     port: number,
     opening: Buffer,
@@ -233,9 +234,9 @@ class FanOut {
 }
 
 /**
- * Runs a job to its end.
+ * Runs a job to completion.
  *
- * @throws Error when a server cannot be reached, breaks its protocol or falls silent
+ * @throws Error if a server is unreachable, violates the protocol or stops responding
  */
 export async function runFanOut(job: FanOutJob): Promise<FanOutResult> {
   const fanOut = new FanOut(job);

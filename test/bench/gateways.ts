@@ -1,8 +1,7 @@
 /**
- * etcd's APIs at kvorum's client port beside etcd's own: gRPC as h2load drives it, JSON and v2 as
- * wrk does.
- * One key is put and read again and again, or many are listed, at the leader; the systems take
- * turns, window by window.
+ * Compares kvorum's client port with etcd on etcd's own APIs. h2load drives gRPC, and wrk drives
+ * JSON and v2. Each load repeatedly puts or reads one key, or lists many, at the leader. The
+ * systems' windows are interleaved.
  */
 
 import { execFile, spawnSync } from 'node:child_process';
@@ -19,20 +18,20 @@ import type { SystemName } from './wires.ts';
 
 const run = promisify(execFile);
 
-/** What drives the load, by the API that is asked. */
+/** The load tool for each API. */
 const TOOLS = { grpc: 'h2load', json: 'wrk', v2: 'wrk' } as const;
 type Api = keyof typeof TOOLS;
 
-/** What Kubernetes asks for: objects as of a revision, behind which others were written. */
+/** A Kubernetes-style list: objects at a past revision, after which other keys were written. */
 const LIST = 'list';
 const LISTED = { operation: Operation.Put, keyCount: 2_000, firstKey: 1 } as const;
 const LISTED_BYTES = 1_024;
 const UNLISTED = { ...LISTED, keyCount: 50, firstKey: LISTED.firstKey + LISTED.keyCount };
 
-/** A store begins at revision 1, and what is listed is the first that is written to it. */
+/** A new store is at revision 1, and the listed keys are its first writes. */
 const LISTED_REVISION = 1 + LISTED.keyCount;
 
-/** One line. */
+/** The load for one row of the table. */
 type GatewayLoad = {
   readonly label: string;
   readonly api: Api;
@@ -41,19 +40,19 @@ type GatewayLoad = {
   readonly inflightPerConnection: number;
 };
 
-/** What a window showed. */
+/** The result of one window. */
 type GatewayWindow = Window & {
-  /** CPU of what drives the load: its part of what the machine has for both. */
+  /** CPU time of the load tool per request. The tool shares the machine with the nodes. */
   readonly clientCpuMicros: number;
 };
 
 /** Medians of the windows. */
 export type GatewayCell = GatewayWindow & { readonly windows: readonly Window[] };
 
-/** Requests answered well, and the CPU of what drove them. */
+/** The number of successful requests, and the load tool's CPU time. */
 type Driven = { readonly count: number; readonly usedMicros: number };
 
-/** A line of the table. */
+/** A row of the table. */
 export type GatewayRow = {
   readonly label: string;
   readonly cells: ReadonlyMap<SystemName, GatewayCell>;
@@ -81,13 +80,13 @@ const LIST_LOADS: readonly GatewayLoad[] = [1, 4].map((connectionCount) => ({
   ...{ api: 'grpc' as const, operation: LIST, connectionCount, inflightPerConnection: 1 },
 }));
 
-/** HTTP/1.1 has one request in flight. */
+/** HTTP/1.1 has one request in flight per connection. */
 const JSON_LOADS: readonly GatewayLoad[] = OPERATIONS.map(([what, operation]) => ({
   ...{ label: `JSON ${what}, 100 clients`, api: 'json' as const, operation },
   ...{ connectionCount: 100, inflightPerConnection: 1 },
 }));
 
-/** A read that says nothing else is local there, with etcd as well. */
+/** v2 reads are local by default, in both systems. */
 const V2_LOADS: readonly GatewayLoad[] = OPERATIONS.map(([, operation]) => ({
   label: `v2 ${operation === Operation.Put ? 'sets' : 'gets'}, 100 clients`,
   ...{ api: 'v2' as const, operation, connectionCount: 100, inflightPerConnection: 1 },
@@ -96,18 +95,19 @@ const V2_LOADS: readonly GatewayLoad[] = OPERATIONS.map(([, operation]) => ({
 const WARMUP_SECONDS = 1;
 
 /**
- * Warm-ups of each load before its first window. The nodes have just been started, and V8 compiles
- * for so long what it has not run before: other parts fill their store first.
+ * Length of the warm-up before a load's first window, in normal warm-ups. The nodes have just
+ * started, and V8 needs this long to compile their hot paths. Other parts warm up by filling the
+ * store.
  */
 const FIRST_WARMUPS = 8;
 
-/** Milliseconds a gateway may take to serve. */
+/** Time allowed for a gateway to start serving. */
 const START_MS = 60_000;
 
-/** Milliseconds for what a load left behind. */
+/** Pause for background work caused by the previous load. */
 const SETTLE_MS = 300;
 
-/** Starts clusters and measures the lines of the parts that are asked for. */
+/** Starts the clusters and measures the rows of the selected parts. */
 export async function measureGateways(bench: Bench): Promise<GatewayRow[]> {
   const { parts, systems } = bench.options;
   const asked = [
@@ -130,7 +130,7 @@ export async function measureGateways(bench: Bench): Promise<GatewayRow[]> {
   return rows;
 }
 
-/** A gateway starts behind its node. */
+/** Waits until a gateway responds. It starts later than its node. */
 export async function gatewayServes(port: number): Promise<void> {
   for (let waitedMs = 0; waitedMs < START_MS; waitedMs += SETTLE_MS) {
     const answer = await fetch(`http://127.0.0.1:${port}/version`).catch(() => undefined);
@@ -166,7 +166,7 @@ async function measureLoad(
   return { label: load.label, cells: new Map(cells) };
 }
 
-/** Runs a load without a look at it; returns what runs it again. */
+/** Runs a load without measuring it, and returns a function that runs it again. */
 async function warmUp(
   bench: Bench,
   cluster: Cluster,
@@ -199,7 +199,7 @@ async function measureWindow(
   };
 }
 
-/** Runs what drives a load; returns what it prints, and its CPU. */
+/** Runs a load tool and returns its output and CPU time. */
 async function runTool(
   tool: string,
   args: readonly string[],
@@ -210,7 +210,7 @@ async function runTool(
   return { text: stdout, usedMicros: seconds.reduce((sum, each) => sum + each, 0) * 1_000_000 };
 }
 
-/** Requests that h2load had answered well. */
+/** Runs h2load and counts the successful requests. */
 async function driveGrpc(
   port: number,
   bodyPath: string,
@@ -224,13 +224,13 @@ async function driveGrpc(
     `http://127.0.0.1:${port}/etcdserverpb.KV/${method}`,
   ]);
   const count = countIn(text, / (\d+) succeeded, 0 failed, 0 errored/);
-  // To h2load a refusal of gRPC is a success as well.
+  // h2load counts a gRPC error as a success, so check the amount of data too.
   const listedBytes = operation === LIST ? count * LISTED.keyCount * LISTED_BYTES : 0;
   if (countIn(text, /\((\d+)\) data/) < listedBytes) throw new Error(`lists are short: ${text}`);
   return { count, usedMicros };
 }
 
-/** Requests that wrk had answered well. */
+/** Runs wrk and counts the successful requests. */
 async function driveHttp(
   port: number,
   bodyPath: string,
@@ -254,7 +254,7 @@ function countIn(report: string, pattern: RegExp): number {
   throw new Error(`answers that are not good: ${report}`);
 }
 
-/** Writes what is sent: bytes for h2load, a script for wrk. Returns the file. */
+/** Writes the request body for h2load or the script for wrk, and returns the file's path. */
 function writeBody(directory: string, { api, operation }: GatewayLoad, valueBytes: number): string {
   const value = Buffer.alloc(valueBytes, 'v');
   const path = join(directory, `${api}-${operation}`);

@@ -1,4 +1,4 @@
-/** The parent's side of the load generator's process. */
+/** Controls the load generator process from the parent. */
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { NODE_FLAGS } from '../../src/commands/server/heap.ts';
@@ -20,30 +20,30 @@ export class Generator {
   }
 
   /**
-   * Runs one job; only one at a time.
+   * Runs a load job. Only one job can run at a time.
    *
-   * @throws Error with what the generator says went wrong
+   * @throws Error with the generator's error message
    */
   run(job: LoadJob): Promise<LoadResult> {
     return this.#ask<LoadResult>({ kind: 'load', job });
   }
 
-  /** Ends the window of the load that runs. */
+  /** Ends the window of the running load early. */
   finish(): void {
     this.#child.send({ kind: 'finish' } satisfies GeneratorJob);
   }
 
-  /** The same, for watchers. */
+  /** Runs a watch fan-out job. */
   fanOut(job: FanOutJob): Promise<FanOutResult> {
     return this.#ask<FanOutResult>({ kind: 'fan-out', job });
   }
 
-  /** The same, for the nodes of a Kubernetes cluster. */
+  /** Runs a job that simulates the nodes of a Kubernetes cluster. */
   nodes(job: NodesJob): Promise<NodesResult> {
     return this.#ask<NodesResult>({ kind: 'nodes', job });
   }
 
-  /** Ends the process. */
+  /** Kills the process. */
   stop(): void {
     this.#child.kill('SIGKILL');
   }

@@ -1,6 +1,6 @@
 /**
- * The load generator's process: takes one job at a time from its parent, answers with the result.
- * A process of its own, so that reading tables and logs never steals time from the requests.
+ * The load generator process: receives one job at a time from its parent and returns the result. It
+ * is a separate process so that formatting tables and reading logs never delays a request.
  */
 
 import { Ballast, tuneHeap } from '../../src/commands/server/heap.ts';
@@ -8,18 +8,18 @@ import { type FanOutJob, type FanOutResult, runFanOut } from './fan-out.ts';
 import { type LoadJob, type LoadResult, runLoad } from './load.ts';
 import { type NodesJob, type NodesResult, runNodes } from './nodes-load.ts';
 
-/** What the process is asked. */
+/** A message from the parent. */
 export type GeneratorJob =
   | { readonly kind: 'load'; readonly job: LoadJob }
   | { readonly kind: 'fan-out'; readonly job: FanOutJob }
   | { readonly kind: 'nodes'; readonly job: NodesJob }
-  /** Ends the window of the load under way; answered by that one's result. */
+  /** Ends the window of the running load early. The reply is that load's result. */
   | { readonly kind: 'finish' };
 
-/** What the process answers. */
+/** A message to the parent. */
 export type GeneratorReply<T> = { readonly result: T } | { readonly error: string };
 
-// A pause of its collector would count as the latency of whoever is measured.
+// A garbage collection pause here would be counted as server latency.
 tuneHeap(Ballast.Frontend);
 
 let finishing = new AbortController();

@@ -1,12 +1,12 @@
 /**
- * Latencies counted in buckets that widen with the value: 64 buckets each power of two, so a
- * percentile is off by less than 1.6 %, whatever its size, and recording costs a few nanoseconds.
+ * A latency histogram with 64 buckets per power of two. A percentile of any size is accurate to
+ * 1.6%, and recording takes a few nanoseconds.
  *
- * Limits: 1 µs to 2^31 µs (36 minutes); what lies outside is counted in the first or last bucket.
+ * Limits: 1 µs to 2^31 µs (36 minutes); other values are counted in the first or last bucket.
  * Source: the idea of HdrHistogram (Tene).
  */
 
-/** Buckets each power of two, as a power of two itself. */
+/** Base-2 logarithm of the number of buckets per power of two. */
 const PRECISION_BITS = 6;
 const PRECISION = 1 << PRECISION_BITS;
 const VALUE_MICROS_MAX = 0x7fff_ffff;
@@ -18,12 +18,12 @@ export type Histogram = {
   count: number;
 };
 
-/** Makes an empty histogram. */
+/** Creates an empty histogram. */
 export function createHistogram(): Histogram {
   return { buckets: new Uint32Array(BUCKET_COUNT), count: 0 };
 }
 
-/** Counts one latency. */
+/** Records one latency. */
 export function record(histogram: Histogram, micros: number): void {
   const bounded = Math.min(Math.max(micros, 1), VALUE_MICROS_MAX) | 0;
   const bucket = bucketOf(bounded);
@@ -32,9 +32,9 @@ export function record(histogram: Histogram, micros: number): void {
 }
 
 /**
- * The latency that `fraction` of all recorded ones do not exceed, in microseconds.
+ * Returns the latency that `fraction` of the recorded values do not exceed, in microseconds.
  *
- * @returns 0 when nothing was recorded
+ * @returns 0 if nothing was recorded
  */
 export function percentileMicros(histogram: Histogram, fraction: number): number {
   const wanted = Math.ceil(histogram.count * fraction);
@@ -46,14 +46,14 @@ export function percentileMicros(histogram: Histogram, fraction: number): number
   return 0;
 }
 
-/** Values below 64 have a bucket each; above, the top six bits after the leading one choose. */
+/** Values below 64 have a bucket each. Larger ones use the six bits after the leading one. */
 function bucketOf(micros: number): number {
   if (micros < PRECISION) return micros;
   const shift = 31 - Math.clz32(micros) - PRECISION_BITS;
   return (shift << PRECISION_BITS) + (micros >>> shift);
 }
 
-/** The middle of a bucket. */
+/** Returns the midpoint of a bucket. */
 function microsOf(bucket: number): number {
   if (bucket < 2 * PRECISION) return bucket;
   const shift = (bucket >>> PRECISION_BITS) - 1;

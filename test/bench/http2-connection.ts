@@ -1,9 +1,9 @@
 /**
- * What a client owes HTTP/2 besides requests: settings and pings acknowledged, windows refilled and
- * kept to. Frames about a stream are handed on.
+ * The connection-level duties of an HTTP/2 client: acknowledging settings and pings, and flow
+ * control. Stream frames are passed to handlers.
  *
- * Invariant: what is sent fits the server's window of the connection, else `spend` throws. Windows
- * of streams are not counted: a stream carries one small request, or few that are small at a time.
+ * Invariant: sent data fits the server's connection window, or `spend` throws. Stream windows are
+ * not tracked, because a stream has only a few small requests in flight.
  */
 
 import {
@@ -15,10 +15,10 @@ import {
   h2WindowUpdate,
 } from './http2-frames.ts';
 
-/** Bytes received after which windows are refilled. */
+/** The receive windows are refilled after this many bytes. */
 const REFILL_BYTES = 1 << 29;
 
-/** Told of each stream's frames. The bytes are borrowed. */
+/** Handlers for stream frames. The bytes are borrowed. */
 export type H2Handlers = {
   readonly data: (stream: number, bytes: Buffer, start: number, end: number) => void;
   readonly headers: (
@@ -31,10 +31,10 @@ export type H2Handlers = {
   readonly reset: (stream: number, code: number) => void;
 };
 
-/** One connection, from the client's side. */
+/** The client side of one connection. */
 export class H2Connection {
   readonly #handlers: H2Handlers;
-  /** A stream that lives as long as the connection; 0 for none. */
+  /** Id of a stream that lives as long as the connection, or 0 if there is none. */
   readonly #longStream: number;
   #sendWindow = H2_WINDOW_INITIAL;
   #receivedBytes = 0;
@@ -45,18 +45,18 @@ export class H2Connection {
     this.#longStream = longStream;
   }
 
-  /** Bytes of DATA that the server's window has room for. */
+  /** Bytes of DATA that the server's window still allows. */
   get room(): number {
     return this.#sendWindow;
   }
 
-  /** Counts payload of DATA that is sent. @throws Error when there is no room for it */
+  /** Charges sent DATA against the window. @throws Error if it does not fit */
   spend(sizeBytes: number): void {
     this.#sendWindow -= sizeBytes;
     if (this.#sendWindow < 0) throw new Error('the server did not open its window in time');
   }
 
-  /** Reads the whole frames at the start of `bytes`; returns how many bytes they are. */
+  /** Reads the complete frames at the start of `bytes` and returns the number of bytes consumed. */
   read(bytes: Buffer): number {
     let at = 0;
     while (bytes.length - at >= H2_HEADER_BYTES) {
@@ -70,7 +70,7 @@ export class H2Connection {
     return at;
   }
 
-  /** What must be sent, taken once; undefined for nothing. */
+  /** Removes and returns the pending control frames, or undefined if there are none. */
   takeOwed(): Buffer | undefined {
     if (this.#owed.length === 0) return undefined;
     const all = Buffer.concat(this.#owed);
@@ -117,7 +117,7 @@ export class H2Connection {
     }
   }
 
-  /** An acknowledgement. */
+  /** Queues an acknowledgement. */
   #owe(type: number, payload: Buffer): void {
     this.#owed.push(h2Frame(type, H2Flag.Ack, 0, payload));
   }

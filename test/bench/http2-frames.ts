@@ -1,12 +1,12 @@
 /**
- * The few bytes of HTTP/2 (RFC 9113) and HPACK (RFC 7541) that a load generator needs.
+ * The subset of HTTP/2 (RFC 9113) and HPACK (RFC 7541) that the load generator needs.
  *
- * A frame is `length u24 | type u8 | flags u8 | stream u32 | payload`. Header blocks are made once:
- * the first request of a connection enters its fields into the server's dynamic table, all others
- * are indexes into it, as any real gRPC client ends up sending them.
+ * A frame is `length u24 | type u8 | flags u8 | stream u32 | payload`. Header blocks are built
+ * once. The first request on a connection adds its fields to the server's dynamic table, and later
+ * requests refer to them by index, as real gRPC clients do.
  */
 
-/** Bytes of a frame before its payload. */
+/** Size of a frame header. */
 export const H2_HEADER_BYTES = 9;
 
 /** Frame types in use. */
@@ -23,13 +23,13 @@ export const H2Type = {
 /** Frame flags in use. ACK is the same bit as END_STREAM, on SETTINGS and PING. */
 export const H2Flag = { EndStream: 0x1, Ack: 0x1, EndHeaders: 0x4 } as const;
 
-/** What a client says first. */
+/** The client connection preface. */
 export const H2_PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
-/** The window every connection and stream starts with (RFC 9113, 6.9.2). */
+/** The initial window of every connection and stream (RFC 9113, 6.9.2). */
 export const H2_WINDOW_INITIAL = 65_535;
 
-/** The largest window there can be. */
+/** The largest possible window. */
 export const H2_WINDOW_MAX = 0x7fff_ffff;
 
 const SETTING_INITIAL_WINDOW_SIZE = 0x4;
@@ -52,7 +52,7 @@ export function h2WindowUpdate(stream: number, increment: number): Buffer {
   return h2Frame(H2Type.WindowUpdate, 0, stream, payload);
 }
 
-/** Preface, settings and a window so large that it is refilled once a gigabyte. */
+/** Returns the preface, settings and a window update to the largest possible window. */
 export function h2Opening(): Buffer {
   const setting = Buffer.alloc(6);
   setting.writeUInt16BE(SETTING_INITIAL_WINDOW_SIZE, 0);
@@ -66,18 +66,17 @@ export function h2Opening(): Buffer {
 
 /** The header blocks of a gRPC call. */
 export type HeaderBlocks = {
-  /** For a connection's first request: fills the server's dynamic table. */
+  /** For a connection's first request. It fills the server's dynamic table. */
   readonly first: Buffer;
-  /** For all others: indexes only. */
+  /** For all later requests. It contains only indexes. */
   readonly next: Buffer;
 };
 
-/** Makes the header blocks of the gRPC method `path`. */
+/** Builds the header blocks for the gRPC method `path`. */
 export function grpcHeaderBlocks(path: string, authority: string): HeaderBlocks {
   const methodPost = 0x83;
   const schemeHttp = 0x86;
-  // Fields of the dynamic table, oldest first: static index of the name (0: spelt out), name,
-  // value.
+  // Dynamic table entries, oldest first: static index of the name (0 for a literal), name, value.
   const fields = [
     [4, '', path],
     [1, '', authority],
@@ -90,7 +89,7 @@ export function grpcHeaderBlocks(path: string, authority: string): HeaderBlocks 
     if (nameIndex === 0) first.push(hpackString(name));
     first.push(hpackString(value));
   }
-  // The newest entry is 62: the first of four has moved to 65.
+  // The newest entry has index 62, so the first of the four now has 65.
   const indexes = fields.map((_, slot) => 0x80 | (62 + fields.length - 1 - slot));
   return {
     first: Buffer.concat(first),
@@ -98,7 +97,7 @@ export function grpcHeaderBlocks(path: string, authority: string): HeaderBlocks 
   };
 }
 
-/** A string literal without Huffman coding, shorter than 127 bytes. */
+/** Encodes a string of fewer than 127 bytes as a literal without Huffman coding. */
 function hpackString(text: string): Buffer {
   const bytes = Buffer.from(text, 'latin1');
   if (bytes.length >= 0x7f) throw new Error(`HPACK string too long: ${text}`);

@@ -1,10 +1,10 @@
 /**
- * How long a new member takes until it has caught up with a large state, and what a client that
- * writes to the leader notices of it.
+ * Measures how long a new member takes to catch up with a large state, and how that affects a
+ * client that writes to the leader.
  *
- * Measured from the first step of an operator (etcd: `member add`; kvorum: the start of the node,
- * which adds itself) until the new node votes and has applied what the leader had a moment before.
- * One that has not caught up after JOIN_MAX_MS counts as one that never does.
+ * The time starts with the operator's first step: `member add` for etcd, and starting the node for
+ * kvorum, whose nodes add themselves. It ends when the new node is a voter and has applied what the
+ * leader had applied just before. After JOIN_MAX_MS the result is Infinity.
  */
 
 import { type Bench, fill, fillState, sleep } from './bench.ts';
@@ -12,10 +12,10 @@ import type { Cluster } from './cluster.ts';
 import { type Effect, measureEffect } from './effect.ts';
 import { Operation } from './wire.ts';
 
-/** Milliseconds between two looks at the new node: the grain of the result. */
+/** Polling interval for the new node, and so the resolution of the result. */
 const LOOK_MS = 100;
 
-/** Milliseconds that a node may take. */
+/** Time allowed for a node to catch up. */
 const JOIN_MAX_MS = 180_000;
 
 /** Fills a fresh cluster and adds a fourth node. */
@@ -27,7 +27,7 @@ export async function measureJoin(bench: Bench, cluster: Cluster): Promise<Effec
   );
 }
 
-/** Adds a node; returns the milliseconds until it has caught up, Infinity beyond `patienceMs`. */
+/** Adds a node and returns the milliseconds until it caught up, or Infinity after `patienceMs`. */
 export async function joinNode(
   cluster: Cluster,
   leaderSlot: number,
@@ -49,6 +49,6 @@ async function hasCaughtUp(cluster: Cluster, slot: number, leaderSlot: number): 
     const node = await system.state(ports[slot]!);
     return node.isVoter && node.appliedIndex >= leader.appliedIndex;
   } catch {
-    return false; // it does not answer yet
+    return false; // The node does not respond yet.
   }
 }

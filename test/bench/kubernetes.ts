@@ -1,9 +1,10 @@
 /**
- * How many nodes of Kubernetes a cluster holds: the most with which 99 % of the writes take less
- * than HELD_P99_MS, no call fails, and every watcher hears of a write within HELD_TOLD_MS.
+ * Finds the largest number of Kubernetes nodes that a cluster sustains: the p99 write latency is
+ * below HELD_P99_MS, no call fails, and every watcher receives a write within HELD_TOLD_MS.
  *
- * The number is doubled until they are too many, then halved in between; the systems take turns.
- * Two windows of three decide each number: one stall of the machine would end the search far below.
+ * The search doubles the number until it is too large and then bisects, with the systems
+ * interleaved. Two windows out of three decide each step, because a single stall of the machine
+ * would otherwise end the search far too low.
  */
 
 import { type Bench, progress, undisturbed } from './bench.ts';
@@ -15,35 +16,35 @@ import type { SystemName } from './wires.ts';
 const HELD_P99_MS = 100;
 const HELD_TOLD_MS = 1_000;
 
-/** Where it begins, and where it gives up. */
+/** The search starts at NODES_FIRST and does not go below NODES_MIN. */
 const NODES_FIRST = 4_000;
 const NODES_MIN = 250;
 
-/** It ends when too many are less than so many times what is held. */
+/** The search ends when its upper bound is within this factor of its lower bound. */
 const PRECISION = 1.2;
 
-/** Windows of a step, in those of the other parts. */
+/** Length of a measurement, in normal windows. */
 const STEP_WINDOWS = 4;
 
-/** Windows that have to agree about a number. */
+/** Measurements that must agree to decide a step. */
 const AGREEING_WINDOWS = 2;
 
-/** What is held, and how it was with so many. */
+/** The largest sustained number of nodes, and its measurements. */
 export type Held = { readonly nodeCount: number; readonly result: NodesResult | undefined };
 
-/** A search for the largest number that is held. */
+/** A search for the largest sustained number of nodes. */
 class Search {
   readonly cluster: Cluster;
   held: Held = { nodeCount: 0, result: undefined };
   #tooMany = Number.POSITIVE_INFINITY;
-  /** Whether the number that is being tried was held, window by window. */
+  /** Whether each measurement of the current step was sustained. */
   #verdicts: boolean[] = [];
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
   }
 
-  /** What to try next; undefined when it is found. */
+  /** The number to try next, or undefined when the search has ended. */
   get next(): number | undefined {
     const { nodeCount } = this.held;
     if (this.#tooMany === Number.POSITIVE_INFINITY) return 2 * nodeCount || NODES_FIRST;
@@ -66,7 +67,7 @@ class Search {
   }
 }
 
-/** Starts clusters and finds what each holds. */
+/** Starts the clusters and finds how many nodes each sustains. */
 export async function measureKubernetes(bench: Bench): Promise<Map<SystemName, Held>> {
   const searches: Search[] = [];
   for (const system of bench.options.systems) {

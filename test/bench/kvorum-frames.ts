@@ -1,4 +1,4 @@
-/** Frames of kvorum's protocol, built once by the real codec. */
+/** Prebuilds frames of kvorum's native protocol with the real codec. */
 
 import { NO_NODE } from '../../include/node.ts';
 import {
@@ -11,7 +11,7 @@ import { writeHello } from '../../src/rpc/codecs/connection.ts';
 import { SegmentPool } from '../../src/rpc/frames/segment-pool.ts';
 import { FrameWriter } from '../../src/rpc/frames/writer.ts';
 
-/** Runs `write` on a frame writer and returns the bytes it made. */
+/** Runs `write` on a frame writer and returns the bytes written. */
 export function framesOf(write: (writer: FrameWriter) => void): Buffer {
   const writer = new FrameWriter(
     new SegmentPool(),
@@ -27,7 +27,7 @@ export function framesOf(write: (writer: FrameWriter) => void): Buffer {
   return Buffer.concat(parts);
 }
 
-/** What a client that will talk to any cluster says first. */
+/** Returns the HELLO frame of a client that accepts any cluster id. */
 export function helloFrame(): Buffer {
   return framesOf((writer) =>
     writeHello(writer, {

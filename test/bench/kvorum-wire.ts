@@ -1,8 +1,8 @@
 /**
- * kvorum's own protocol as the load generator speaks it: one prebuilt frame, in which the id and
- * the digits of the key are patched; of a reply only the header is looked at.
+ * The load generator's client for kvorum's native protocol. A request is a prebuilt frame with the
+ * id and key digits patched in. Successful replies are not decoded.
  *
- * The id of a request is its slot plus one, so that a reply leads to its slot without a table.
+ * A request's id is its slot plus one, so that no table is needed to match a reply to its slot.
  */
 
 import {
@@ -45,9 +45,9 @@ const TYPE_OFFSET = 4;
 const ID_OFFSET = 6;
 
 /**
- * Makes one connection's side.
+ * Creates the client side of one connection.
  *
- * @param value what a put writes, and the least a get must bring
+ * @param value the value of puts; the reply to a get must be at least this long
  */
 export function createKvorumWire(operation: Operation, value: Buffer): Wire {
   const { bytes: template, numberOffset } = templateOf(operation, value);
@@ -109,7 +109,7 @@ export function createKvorumWire(operation: Operation, value: Buffer): Wire {
   };
 }
 
-/** The frame of an operation on key 0, and where in it a number stands that changes. */
+/** The frame of an operation on key 0, and the offset of its lease id or version. */
 type Template = { readonly bytes: Buffer; readonly numberOffset: number };
 
 function templateOf(operation: Operation, value: Buffer): Template {
@@ -119,7 +119,7 @@ function templateOf(operation: Operation, value: Buffer): Template {
   return { bytes, numberOffset: counterOffset(bytes, frameFor(1)) };
 }
 
-/** @param number the lease of a grant or renewal, the version that a compare-and-swap expects */
+/** @param number the lease id, or the version that a compare-and-swap expects */
 function requestOf(operation: Operation, value: Buffer, number: number): Request {
   const key = keyOf(0);
   const put = { key, value, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
@@ -160,8 +160,8 @@ function leaseGrant(number: number, ttlSeconds: number): Request {
 }
 
 /**
- * Where the reply to an operation has a byte that is 0 when it did not succeed: whether compares
- * held, the last byte of a lease's seconds. 0: nowhere.
+ * Returns the offset of a reply byte that is 0 on failure: a transaction's `succeeded`, or the last
+ * byte of a keep-alive's TTL. Returns 0 if the operation has no such byte.
  */
 function successOffset(operation: Operation): number {
   const header = { clusterId: 0n, nodeId: 0, revision: 0, term: 0 };
@@ -179,13 +179,13 @@ function successOffset(operation: Operation): number {
   return bytes.findIndex((byte, at) => byte !== others[at]);
 }
 
-/** Where a counter of 64 bits stands that is 0 in one and 1 in the other; 0 if they are equal. */
+/** Returns the offset of a 64-bit counter that is 0 in `zero` and 1 in `one`, or 0 if none is. */
 function counterOffset(zero: Buffer, one: Buffer): number {
   const last = zero.findIndex((byte, at) => byte !== one[at]);
   return last < 0 ? 0 : last - 7;
 }
 
-/** A linearizable read of one key. */
+/** Returns a linearizable read of one key. */
 export function plainRange(key: Buffer): RangeRequest {
   return {
     key,

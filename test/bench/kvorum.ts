@@ -1,4 +1,4 @@
-/** Three kvorum nodes, with kvorum's defaults. Asked after their health in their own protocol. */
+/** Runs kvorum nodes with default settings and polls them over the native protocol. */
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,19 +35,19 @@ const TYPE_OFFSET = 4;
 /** How the nodes are started. */
 export type KvorumOptions = {
   readonly name: SystemName;
-  /** The packaged binary; undefined: node on src/main.ts. */
+  /** The packaged binary, or undefined to run src/main.ts with node. */
   readonly binary: string | undefined;
-  /** Where each node leaves a CPU profile when it stops; undefined: none is taken. */
+  /** Where each node writes a CPU profile when it stops, or undefined for no profiles. */
   readonly profileDirectory: string | undefined;
-  /** Whether the nodes have gateways for clients of etcd. */
+  /** Whether the nodes serve etcd's API. */
   readonly hasGateways: boolean;
-  /** Whether each node notes who changed what. */
+  /** Whether each node writes an audit log. */
   readonly isAudited: boolean;
-  /** With these nodes speak TLS, to clients and to each other. */
+  /** If set, the nodes use TLS for both clients and peers. */
   readonly certificates?: Certificates | undefined;
 };
 
-/** kvorum as the benchmark sees it. */
+/** Returns the benchmark's adapter for kvorum. */
 export function createKvorum(options: KvorumOptions): System {
   const { certificates } = options;
   const caFile = certificates?.caFile;
@@ -125,7 +125,7 @@ function endpointOf(layout: Layout, slot: number): string {
   return `127.0.0.1:${layout.clientPorts[slot]}`;
 }
 
-/** @param nodeFlags of node, where no binary is run */
+/** @param nodeFlags flags for node; unused if a binary is run */
 function command({ binary }: KvorumOptions, args: string[], nodeFlags: string[]): Command {
   if (binary !== undefined) return { file: binary, args, env: {} };
   return { file: process.execPath, args: [...NODE_FLAGS, ...nodeFlags, MAIN, ...args], env: {} };
@@ -137,7 +137,7 @@ function profileFlags(options: KvorumOptions, slot: number): string[] {
   return ['--cpu-prof', `--cpu-prof-dir=${options.profileDirectory}`, name];
 }
 
-/** Asks one question on a connection of its own. */
+/** Sends one request on a new connection. */
 function ask<R extends Extract<Request, { type: Reply['type'] }>>(
   port: number,
   caFile: string | undefined,

@@ -1,7 +1,7 @@
 /**
- * Tens of millions of keys in one node: how fast they are written, how long a start takes, what a
- * client notices of a compaction and of a backup, how long a new member takes to have it all.
- * That client keeps to the first keys; another one, by itself, draws from all.
+ * Measures one node with tens of millions of keys: the write rate, the start-up time, the effect of
+ * a compaction and a backup on a client, and the time for a new member to catch up. That client
+ * uses only the first keys. A separate load picks from all keys.
  */
 
 import { type Bench, fill, progress, sleep } from './bench.ts';
@@ -13,16 +13,18 @@ import { type Memory, memoryOfLargest } from './proc.ts';
 import { untilServed } from './restart.ts';
 import { Operation } from './wire.ts';
 
-/** Milliseconds after which memory is looked at. */
+/** Delay before memory is measured. */
 const CALM_MS = 5_000;
 
-/** Milliseconds that a new member may take. */
+/** Time allowed for a new member to catch up. */
 const JOIN_MAX_MS = 3_600_000;
 
-/** Windows for which keys are drawn from all: what waits for a flush is little beside that. */
+/**
+ * Length of the load on all keys, in windows. It is long so that unflushed writes matter little.
+ */
 const SCATTERED_WINDOWS = 10;
 
-/** What so many keys cost. */
+/** The results for a large store. */
 export type Large = {
   readonly keysPerSecond: number;
   readonly startMs: number;
@@ -37,7 +39,7 @@ export type Large = {
   readonly joinMs: number;
 };
 
-/** Fills a fresh cluster of one node. */
+/** Fills and measures a fresh single-node cluster. */
 export async function measureLarge(bench: Bench, cluster: Cluster): Promise<Large> {
   const keyCount = bench.options.largeKeyCount;
   const { name } = cluster.system;
@@ -64,7 +66,7 @@ export async function measureLarge(bench: Bench, cluster: Cluster): Promise<Larg
     return performance.now() - compactingMs;
   };
   const getsWhileCompacting = await whileEvent(Operation.GetLinearizable, compactTo(keyCount >> 1));
-  // At least so many revisions are behind those of the filling.
+  // At least this many revisions were written after the fill.
   const putCount = putsWhileBackingUp.before.answeredCount;
   const putsWhileCompacting = await whileEvent(Operation.Put, compactTo(keyCount + putCount));
   const getsOfAll = await askScattered(bench, cluster, Operation.GetLinearizable);

@@ -1,11 +1,13 @@
 /**
- * A closed loop of requests over plain sockets: each connection keeps a fixed number in flight and
- * asks anew for each answer. One thread, one buffer a connection, one write a chunk received.
+ * Closed-loop load over raw sockets: each connection keeps a fixed number of requests in flight and
+ * sends a new one for each response. It uses one thread, one buffer per connection and one write
+ * per received chunk.
  *
- * Phases: connect, warm up, measure, drain. What is answered inside the measured window counts.
- * Limits: connecting, and any silence while requests are in flight, ends with an error after
- * SILENT_TICKS_MAX. A machine that stands still for a while is not the server's fault: time is
- * counted in ticks of this process, and how long it got none is part of the result.
+ * The phases are connect, warm up, measure and drain. Only responses inside the window count.
+ *
+ * A run fails after SILENT_TICKS_MAX ticks without progress. Time is counted in ticks of this
+ * process, so that a stalled machine is not blamed on the server. The result includes the longest
+ * stall.
  */
 
 import type { Socket } from 'node:net';
@@ -18,78 +20,74 @@ import { Ticker } from './ticker.ts';
 import { Operation, type Wire } from './wire.ts';
 import { createWire, isKvorum, type SystemName } from './wires.ts';
 
-/** Milliseconds between two looks at how the load gets on. */
+/** Interval of the watchdog. */
 const TICK_MS = 250;
 
-/**
- * Ticks without any answer after which the server counts as stuck: 15 s that this process has seen.
- */
+/** The server counts as stuck after this many ticks (15 s) without a response. */
 const SILENT_TICKS_MAX = 60;
 
-/** Connections opened at once, below any listen backlog. */
+/** Maximum connections being opened at once. This is below any listen backlog. */
 const CONNECTING_MAX = 100;
 
-/** What all sockets read into: a chunk is used up before the next one is read. */
+/** The read buffer that all sockets share. Each chunk is consumed before the next is read. */
 const CHUNK = Buffer.allocUnsafe(64 * 1024);
 
-/**
- * Steps through all keys in an order that is not theirs: a prime that divides no key count used.
- */
+/** Step that visits all keys in scattered order: a prime that divides none of the key counts. */
 const KEY_STRIDE = 611_953;
 
-/** Keys that are scattered among each other: more come in runs of so many. */
+/** Keys are scattered within consecutive runs of this many. */
 const RUN_KEYS = 1_000_000;
 
-/** What to ask, of whom, for how long. Plain data: it travels to the generator's process. */
+/** Describes a load. It is plain data because it is sent to the generator process. */
 export type LoadJob = {
   readonly system: SystemName;
   readonly operation: Operation;
-  /** Ports of 127.0.0.1; connections are spread over them in turn. */
+  /** Ports on 127.0.0.1, used round-robin for the connections. */
   readonly ports: readonly number[];
   readonly connectionCount: number;
   readonly inflightPerConnection: number;
-  /** Keys are drawn from keyCount ones, from the number firstKey on. */
+  /** Keys are picked from `keyCount` consecutive numbers, starting at `firstKey`. */
   readonly keyCount: number;
-  /** Of a compare-and-swap: nobody has put one of these keys yet. */
+  /** For compare-and-swap, none of the keys may exist yet. */
   readonly firstKey: number;
   readonly valueBytes: number;
-  /** Who signed the certificates of the servers; plain when left out. */
+  /** The CA that signed the servers' certificates. Without it, connections are plaintext. */
   readonly caFile?: string | undefined;
   readonly warmupMs: number;
-  /** Length of the measured window; 0: ask for every key exactly once, in scattered order. */
+  /** Length of the measured window. 0 requests every key exactly once, in scattered order. */
   readonly windowMs: number;
   readonly seed: number;
   /** Processes whose CPU time is charged to the requests. */
   readonly serverPids: readonly number[];
 };
 
-/** What was measured. */
+/** The result of a load. */
 export type LoadResult = {
   readonly answeredCount: number;
   readonly failedCount: number;
-  /** The last failure, for a message. */
+  /** Description of the last failure. */
   readonly lastFailure: string;
   readonly elapsedMs: number;
   readonly p50Micros: number;
   readonly p99Micros: number;
   readonly serverCpuMicros: number;
   readonly generatorCpuMicros: number;
-  /** The longest time this process, idle or not, got no processor. */
+  /** The longest stall of this process. */
   readonly stillMs: number;
 };
 
 type Connection = {
   readonly socket: Socket;
   readonly wire: Wire;
-  /** Requests of one turn, gathered; replaced while a write of it is in flight. */
+  /** Collects the requests of one write. It is replaced if the socket still needs it. */
   out: Buffer;
-  /** Its place among the connections. */
+  /** Position in the list of connections. */
   readonly number: number;
-  /** When each slot's request was written, in ms; -1 while the slot is free. */
+  /** When each slot's request was written, or -1 while the slot is free. */
   readonly startedMs: Float64Array;
-  /** Which key each slot's request is about. */
+  /** The key of each slot's request. */
   readonly keys: Uint32Array;
-  /** Bytes of a frame that has not arrived whole. */
+  /** The bytes of an incomplete frame. */
   rest: Buffer | undefined;
 };
 
@@ -97,7 +95,7 @@ type Load = {
   readonly job: LoadJob;
   readonly random: Random;
   readonly connections: Connection[];
-  /** Of each key, how often it was swapped: its version. Zeros for other operations. */
+  /** Each key's version, which is its number of successful swaps. Zero for other operations. */
   readonly versions: Uint32Array;
   histogram: Histogram;
   isMeasuring: boolean;
@@ -108,15 +106,15 @@ type Load = {
   askedCount: number;
   silentTicks: number;
   lastFailure: string;
-  /** Called when nothing is in flight any more, or with what went wrong. */
+  /** Called when no request is in flight any more, or with an error. */
   settle: (error?: Error) => void;
 };
 
 /**
- * Runs a job to its end.
+ * Runs a job to completion.
  *
  * @param signal ends the measured window early
- * @throws Error when a server cannot be reached, breaks its protocol or falls silent
+ * @throws Error if a server is unreachable, violates the protocol or stops responding
  */
 export async function runLoad(job: LoadJob, signal: AbortSignal): Promise<LoadResult> {
   const load = createLoad(job);
@@ -137,14 +135,14 @@ export async function runLoad(job: LoadJob, signal: AbortSignal): Promise<LoadRe
   }
 }
 
-/** Where the requests are that nobody answers. */
+/** Describes the requests that have no response. */
 function stuckText({ job, connections, inflightCount }: Load): string {
   const stuck = connections.filter(({ startedMs }) => startedMs.some((ms) => ms >= 0));
   const where = `${inflightCount} requests in flight on ${stuck.length} connections`;
   return `${job.system}: no answer for ${(SILENT_TICKS_MAX * TICK_MS) / 1_000} s, ${where}`;
 }
 
-/** The result, or at once the failure that `drained` reports; its success alone is no result. */
+/** Returns `result`, but rejects as soon as `drained` rejects. */
 function orFailure(result: Promise<LoadResult>, drained: Promise<void>): Promise<LoadResult> {
   return new Promise((resolve, reject) => {
     drained.catch(reject);
@@ -242,7 +240,7 @@ function openConnection(
   const { job } = load;
   const wire = createWire(job.system, job.operation, value, `127.0.0.1:${port}`);
   return new Promise((resolve, reject) => {
-    // Past the stream machinery.
+    // `onread` avoids the overhead of Node's streams.
     const onread = {
       buffer: CHUNK,
       callback: (sizeBytes: number, buffer: Uint8Array) => {
@@ -278,7 +276,7 @@ function allocateOut(job: LoadJob, wire: Wire): Buffer {
   return Buffer.allocUnsafe(wire.requestBytesMax * job.inflightPerConnection);
 }
 
-/** The first requests of a connection, one for every slot. */
+/** Sends a connection's first requests, one per slot. */
 function startConnection(load: Load, connection: Connection): void {
   const nowMs = performance.now();
   let end = 0;
@@ -288,7 +286,7 @@ function startConnection(load: Load, connection: Connection): void {
   if (end > 0) flush(load, connection, end);
 }
 
-/** Writes the next request into the connection's buffer, unless the job is at its end. */
+/** Writes the next request into the connection's buffer, unless the job has ended. */
 function ask(load: Load, connection: Connection, end: number, slot: number, nowMs: number): number {
   if (load.isStopping) return end;
   const key = nextKey(load, connection, slot);
@@ -311,8 +309,8 @@ function nextKey(load: Load, connection: Connection, slot: number): number {
 }
 
 /**
- * Swaps in flight are about different keys, so that each expects the right version: each slot has
- * keys of its own.
+ * Picks a key that only this slot uses. Concurrent swaps then never conflict, so each one knows the
+ * key's version.
  */
 function ownKey(load: Load, connection: Connection, slot: number): number {
   const { connectionCount, inflightPerConnection, keyCount } = load.job;
@@ -366,7 +364,7 @@ function isAtEnd(load: Load): boolean {
 
 function flush(load: Load, connection: Connection, end: number): void {
   connection.socket.write(connection.out.subarray(0, end));
-  // What the kernel did not take at once still needs the buffer.
+  // The socket still needs the buffer if the kernel did not accept all of it.
   if (connection.socket.writableLength > 0) connection.out = allocateOut(load.job, connection.wire);
 }
 

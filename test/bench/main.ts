@@ -1,10 +1,10 @@
 /**
- * kvorum and etcd side by side: the same requests, one machine, one file system, every write
- * synced. `--help` tells the options; what is measured stands in throughput.ts, secured.ts,
- * watchers.ts, gateways.ts, kubernetes.ts, failover.ts, restart.ts, rolling.ts, join.ts, backup.ts,
- * removal.ts, shapes.ts, many-watches.ts, many-leases.ts and large.ts.
+ * Benchmarks kvorum against etcd with the same requests, machine and file system, and with every
+ * write synced. `--help` lists the options. The measurements are described in throughput.ts,
+ * secured.ts, watchers.ts, gateways.ts, kubernetes.ts, failover.ts, restart.ts, rolling.ts,
+ * join.ts, backup.ts, removal.ts, shapes.ts, many-watches.ts, many-leases.ts and large.ts.
  *
- * The nodes, the load generator and whatever else runs share the machine: take the ratios.
+ * The nodes and the load generator share the machine, so rely on ratios, not absolute figures.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -50,11 +50,11 @@ import type { SystemName } from './wires.ts';
 
 const GIB = 1024 ** 3;
 
-/** Parts that are lines of one table, and of another. */
+/** The parts that make up the throughput table and the gateway table. */
 const THROUGHPUT_PARTS = ['puts', 'txns', 'keepalives', 'gets'] as const;
 const GATEWAY_PARTS = ['grpc', 'lists', 'json', 'v2'] as const;
 
-/** How clusters are started to which something happens. */
+/** The cluster variation that each event measurement needs. */
 const EXTRAS: Partial<Record<Part, Extra>> = {
   removal: 'gateways',
   'many-watches': 'alone',
@@ -62,7 +62,7 @@ const EXTRAS: Partial<Record<Part, Extra>> = {
   large: 'alone',
 };
 
-/** Above the numbers of all keys that are filled in. */
+/** Unused key numbers start here, above those of any fill. */
 const FRESH_KEYS_FROM = 1_000_000_000;
 
 const options = readOptions(process.argv.slice(2));
@@ -134,7 +134,7 @@ async function run(options: Options): Promise<void> {
   }
 }
 
-/** Measures and shows what is asked for; returns the lines whose ratios can be compared. */
+/** Measures and prints the selected parts. Returns the rows whose ratios can be checked. */
 async function measureAll(bench: Bench): Promise<Line[]> {
   const lines = await measureLines(bench);
   await measureEvents(bench);
@@ -203,7 +203,7 @@ async function measureEvents(bench: Bench): Promise<void> {
   if (larges.size > 0) console.log(largeTable(larges, options.largeKeyCount));
 }
 
-/** Measures something that happens to a fresh cluster, if it is asked for. */
+/** Measures an event on a fresh cluster, if its part is selected. */
 async function measureEvent<T>(
   bench: Bench,
   part: Part,
@@ -216,7 +216,7 @@ async function measureEvent<T>(
   try {
     results.set(system, await measure(bench, cluster));
   } catch (error) {
-    // What is too much for an etcd is a finding, and no reason to lose the others.
+    // A failure of another system is a result, so report it and continue.
     if (system === 'kvorum') throw error;
     progress(`${part} has no column for ${system}: ${error}`);
   }

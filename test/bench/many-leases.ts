@@ -1,6 +1,7 @@
 /**
- * Hundreds of thousands of leases that end in the same minute, each with a key, as when a large
- * site is cut off: how long until the last key is gone, and what another client notices.
+ * Measures the expiry of hundreds of thousands of leases within a minute, as when a large site is
+ * disconnected. Each lease has one key. The results are the time until the last key is deleted and
+ * the effect on another client.
  */
 
 import { askAll, type Bench, fill, progress, sleep } from './bench.ts';
@@ -8,10 +9,10 @@ import type { Cluster } from './cluster.ts';
 import { type Effect, measureEffect } from './effect.ts';
 import { Operation } from './wire.ts';
 
-/** Milliseconds between two looks at the number of keys. */
+/** Polling interval for the number of keys. */
 const LOOK_MS = 500;
 
-/** Fills a fresh cluster with keys that end. */
+/** Fills a fresh cluster with leased keys and measures their expiry. */
 export async function measureManyLeases(bench: Bench, cluster: Cluster): Promise<Effect> {
   const { keyCount: lastingCount, manyLeasesCount: keyCount } = bench.options;
   await fill(bench, cluster, lastingCount);
@@ -40,7 +41,10 @@ export async function measureManyLeases(bench: Bench, cluster: Cluster): Promise
   );
 }
 
-/** By the metrics: to count keys while so many change is a load of its own. Infinity: not told. */
+/**
+ * Returns the number of keys from the metrics, or Infinity if the metric is missing. Counting with
+ * a range request would add load of its own.
+ */
 async function keysHeld(port: number): Promise<number> {
   const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
   return Number(/^etcd_debugging_mvcc_keys_total (\S+)/m.exec(metrics)?.[1] ?? Infinity);

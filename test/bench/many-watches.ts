@@ -1,6 +1,6 @@
 /**
- * A million watches of a key at one node: what each takes of its memory, and how long it is until
- * the last of them is told of a put. By each system's own protocol, and by etcd's at both.
+ * Measures a million watches of one key on one node: the memory per watch, and the time until the
+ * last watch receives a put. kvorum is measured with both its native protocol and etcd's API.
  */
 
 import { type Bench, progress, sleep } from './bench.ts';
@@ -9,23 +9,23 @@ import type { FanOutResult } from './fan-out.ts';
 import { gatewayServes } from './gateways.ts';
 import { isKvorum } from './wires.ts';
 
-/** Of a connection: their creation fits the window that etcd opens at first. */
+/** The create requests of one connection must fit etcd's initial HTTP/2 window. */
 const WATCHES_PER_CONNECTION = 1_000;
 
-/** A window, in those of the other parts: a put may take seconds. */
+/** Length of the measurement, in normal windows. One put may take seconds. */
 const LONG_WINDOWS = 10;
 
-/** Milliseconds after which a node that has started uses no more memory. */
+/** Time for a started node's memory to stop growing. */
 const CALM_MS = 3_000;
 
-/** What so many watches cost, by either protocol. */
+/** The results for the system's own protocol and for etcd's API. */
 export type ManyWatches = { readonly own: FanOutResult; readonly byEtcdsApi: FanOutResult };
 
-/** Watches a key of a fresh cluster. */
+/** Measures the watches on a fresh cluster. */
 export async function measureManyWatches(bench: Bench, cluster: Cluster): Promise<ManyWatches> {
   const own = await measure(bench, cluster, cluster.system.name, cluster.ports);
   if (!isKvorum(cluster.system.name)) return { own, byEtcdsApi: own };
-  // What the first watches took and left would hide what the next take.
+  // Restart, because memory left over from the first watches would hide the cost of the next.
   await cluster.stopAll();
   cluster.startAll();
   return { own, byEtcdsApi: await measure(bench, cluster, 'etcd', cluster.etcdPorts) };

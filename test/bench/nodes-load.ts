@@ -1,7 +1,7 @@
 /**
- * The load of the nodes of a Kubernetes cluster (test/conformance/kubernetes-storage), with
- * watchers of everything, for a window of time. Runs in the generator's process, which keeps the
- * objects and the watchers of each cluster from one window to the next.
+ * Generates the load of a Kubernetes cluster's nodes (test/conformance/kubernetes-storage), with
+ * watchers on all keys. It runs in the generator process, which keeps each cluster's objects and
+ * watchers between windows.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,17 +12,17 @@ import { createHistogram, percentileMicros, record } from './histogram.ts';
 import { cpuMicros } from './proc.ts';
 import { Ticker } from './ticker.ts';
 
-/** Watchers of everything, and connections of the others, spread over the members. */
+/** The watchers of all keys and the connections for other calls, both spread over the members. */
 export const WATCHER_COUNT = 20;
 const CONNECTION_COUNT = 12;
 
-/** Milliseconds between two looks. */
+/** Polling interval. */
 const LOOK_MS = 10;
 
-/** Milliseconds after which watchers that were not told count as lost. */
+/** The run fails if a watcher has not received a revision within this time. */
 const TOLD_MS_MAX = 60_000;
 
-/** As Kubernetes does by default, but for the compactions, which come every five minutes there. */
+/** Kubernetes' default intervals, except for compaction, which it runs every five minutes. */
 const RATES: Rates = {
   renewMs: 10_000,
   reportMs: 300_000,
@@ -32,7 +32,7 @@ const RATES: Rates = {
   compactMs: 5_000,
 };
 
-/** How many nodes, for how long. Plain data: it travels to the generator's process. */
+/** Describes a load. It is plain data because it is sent to the generator process. */
 export type NodesJob = {
   /** `host:port` of each member. */
   readonly endpoints: readonly string[];
@@ -42,7 +42,7 @@ export type NodesJob = {
   readonly serverPids: readonly number[];
 };
 
-/** What was measured. */
+/** The result of a load. */
 export type NodesResult = {
   readonly writeCount: number;
   readonly failedCount: number;
@@ -50,15 +50,15 @@ export type NodesResult = {
   readonly elapsedMs: number;
   readonly p50Micros: number;
   readonly p99Micros: number;
-  /** Until the last watcher knew what was written last. */
+  /** Time until the last watcher received the last write. */
   readonly toldMs: number;
   readonly serverCpuMicros: number;
   readonly generatorCpuMicros: number;
-  /** The longest time this process got no processor. */
+  /** The longest stall of this process. */
   readonly stillMs: number;
 };
 
-/** One cluster, as it was left by the window before. */
+/** The state kept for one cluster between windows. */
 type Site = {
   readonly plane: ControlPlane;
   readonly watchers: readonly Watcher[];
@@ -68,7 +68,7 @@ type Site = {
 
 const sites = new Map<string, Site>();
 
-/** Runs the load. @throws Error when a connection ends, or a watcher misses a change */
+/** Runs the load. @throws Error if a connection closes or a watcher misses a change */
 export async function runNodes(job: NodesJob): Promise<NodesResult> {
   const site = siteOf(job.endpoints);
   const { plane } = site;
@@ -100,7 +100,7 @@ export async function runNodes(job: NodesJob): Promise<NodesResult> {
   return {
     ...result,
     toldMs,
-    // Those that were slow to be answered count as well.
+    // These include slow writes that finished after the window.
     p50Micros: percentileMicros(site.histogram, 0.5),
     p99Micros: percentileMicros(site.histogram, 0.99),
     failedCount: plane.failedCount - failedCount,
@@ -131,7 +131,7 @@ function siteOf(endpoints: readonly string[]): Site {
   return site;
 }
 
-/** How long it takes until all watchers know a revision. */
+/** Waits until all watchers have received a revision, and returns the milliseconds waited. */
 async function untilTold(site: Site, revision: number): Promise<number> {
   const startedMs = performance.now();
   for (;;) {

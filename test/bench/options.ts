@@ -1,11 +1,11 @@
-/** What the benchmark's command line says. */
+/** Parses the benchmark's command line. */
 
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import { findEtcds, type Installation } from './etcd.ts';
 import type { SystemName } from './wires.ts';
 
-/** What can be measured. */
+/** The parts of the benchmark that `--only` can select. */
 export const PARTS = [
   'puts',
   'txns',
@@ -32,10 +32,10 @@ export const PARTS = [
 /** One of PARTS. */
 export type Part = (typeof PARTS)[number];
 
-/** Windows without which nobody knows how much a ratio changes by itself. */
+/** Minimum number of windows needed to estimate the noise of a ratio. */
 const COMPARED_WINDOWS_MIN = 3;
 
-/** What takes too long, or too much of a disk, to be measured unasked. */
+/** Parts that run only if selected, because they need too much time or disk space. */
 const ASKED_PARTS: ReadonlySet<Part> = new Set(['shapes', 'many-watches', 'many-leases', 'large']);
 
 const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
@@ -43,27 +43,28 @@ const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
 /** Text of `--help`. */
 export const USAGE = `usage: node test/bench/main.ts [options]
 
-  --quick               short windows, few rounds, no million keys, no GiB: for development
-  --only=PART,...       ${PARTS.join(', ')}; all but the last four when left out
-  --system=NAME         kvorum, etcd or both (default)
-  --etcd=PATH,...       etcds to measure beside kvorum, a column each (default: the one of PATH)
-  --check               tell what fell behind the ratios in expected.json, and end with 1
-  --record              note the ratios there, of the lines that are measured
-  --keys=COUNT          keys of the part large (default 10000000): 2.5 kB of the disk each
-  --binary=PATH         measure the packaged binary, not node on src/main.ts
-  --baseline=PATH       another kvorum binary to measure, interleaved, in a column of its own
-  --dir=PATH            where data directories are made (default ${tmpdir()})
-  --windows=COUNT       measured windows a line, of which the median is shown
-  --profile=DIR         kvorum's nodes leave CPU profiles there
+  --quick               Use short windows, fewer rounds and less data, for development
+  --only=PART,...       Parts to run (default: all but the last four):
+                        ${PARTS.join(', ')}
+  --system=NAME         System to measure: kvorum, etcd or both (default: both)
+  --etcd=PATH,...       etcd executables to compare with, one column each (default: etcd on PATH)
+  --check               Report regressions from the ratios in expected.json; exit with 1 if any
+  --record              Write the ratios of the measured rows to expected.json
+  --keys=COUNT          Keys for the part large, at 2.5 kB of disk each (default: 10000000)
+  --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
+  --baseline=PATH       Also measure this kvorum binary, interleaved, in its own column
+  --dir=PATH            Where to create the data directories (default: ${tmpdir()})
+  --windows=COUNT       Measured windows per row; the median is shown (default: 3)
+  --profile=DIR         Write CPU profiles of kvorum's nodes to DIR (ignored with --binary)
 `;
 
-/** What to measure, and how long. */
+/** What to measure, and for how long. */
 export type Options = {
   readonly parts: ReadonlySet<Part>;
-  /** kvorum first, then the etcds, the newest first. */
+  /** kvorum first, then the baseline if there is one, then the etcds from newest to oldest. */
   readonly systems: readonly SystemName[];
   readonly etcds: readonly Installation[];
-  /** What becomes of the ratios: compared with those of expected.json, or noted there. */
+  /** Whether ratios are only printed, checked against expected.json, or recorded there. */
   readonly ratios: 'shown' | 'checked' | 'recorded';
   readonly binary: string | undefined;
   readonly baseline: string | undefined;
@@ -76,23 +77,23 @@ export type Options = {
   readonly windowCount: number;
   readonly failoverRounds: number;
   readonly restartRounds: number;
-  /** Keys in the store that is restarted, or emptied. */
+  /** Number of keys for the parts `restart` and `removal`. */
   readonly restartKeyCount: number;
-  /** Pairs of a large state, besides the keys: what a member receives, or a backup holds. */
+  /** Number of extra pairs that enlarge the state for the parts `join` and `backup`. */
   readonly statePairCount: number;
-  /** Of their values. */
+  /** Value size of those extra pairs. */
   readonly stateValueBytes: number;
   readonly manyWatchesCount: number;
   readonly manyLeasesCount: number;
-  /** Keys of the part large. */
+  /** Number of keys for the part `large`. */
   readonly largeKeyCount: number;
 };
 
 /**
- * Reads the command line.
+ * Parses the command line.
  *
- * @returns undefined when help was asked for
- * @throws Error for what makes no sense
+ * @returns undefined for `--help`
+ * @throws Error if an option is invalid
  */
 export function readOptions(args: string[]): Options | undefined {
   const { values } = parseArgs({
@@ -148,7 +149,7 @@ export function readOptions(args: string[]): Options | undefined {
   return options;
 }
 
-/** Ratios need both systems, and noise some windows. */
+/** Checking or recording ratios needs two systems, and enough windows to estimate the noise. */
 function checkComparison({ ratios, systems, windowCount }: Options): void {
   if (ratios === 'shown') return;
   const hasBoth = systems.includes('kvorum') && systems.length > 1;

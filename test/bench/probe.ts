@@ -1,19 +1,19 @@
 /**
- * A client that asks one node again and again, does not wait for answers, and connects anew when
- * its connection is gone: it finds out when a node starts to serve, to the grain of its asking.
+ * Detects when a node starts to serve. A probe sends requests without waiting for responses, and
+ * reconnects when its connection closes. The interval between requests sets the resolution.
  */
 
 import { connect, type Socket } from 'node:net';
 import type { Operation, Wire } from './wire.ts';
 import { createWire, type SystemName } from './wires.ts';
 
-/** Most requests unanswered on a connection; further ones are not sent. */
+/** Maximum requests in flight on a connection. Further requests are dropped. */
 const INFLIGHT_MAX = 4_096;
 
-/** Told of a success: when its request was sent. */
+/** Called for each successful request, with the time it was sent. */
 export type OnSuccess = (sentMs: number) => void;
 
-/** Asks one node. */
+/** Probes one node. */
 export class Probe {
   readonly #system: SystemName;
   readonly #operation: Operation;
@@ -26,7 +26,7 @@ export class Probe {
   #slot = 0;
   #isClosed = false;
 
-  /** @param valueBytes of what is put, or the least a get must bring */
+  /** @param valueBytes the value size of puts, or the minimum response size of gets */
   constructor(
     system: SystemName,
     operation: Operation,
@@ -41,7 +41,7 @@ export class Probe {
     this.#onSuccess = onSuccess;
   }
 
-  /** Asks about one key, if there is a connection; starts to connect if there is none. */
+  /** Sends a request for one key, or starts to connect if there is no connection. */
   ask(keyNumber: number): void {
     if (this.#socket === undefined) this.#connect();
     if (this.#wire === undefined || this.#sentMs[this.#slot]! >= 0) return;
@@ -52,7 +52,7 @@ export class Probe {
     this.#socket?.write(bytes.subarray(0, end));
   }
 
-  /** Asks no more. */
+  /** Closes the connection and stops probing. */
   close(): void {
     this.#isClosed = true;
     this.#socket?.destroy();
@@ -79,7 +79,7 @@ export class Probe {
       const owed = wire.takeOwed();
       if (owed !== undefined) socket.write(owed);
     });
-    // The node is down, or died: the next ask connects anew.
+    // The node is down. The next request reconnects.
     socket.on('error', () => undefined);
     socket.on('close', () => {
       this.#socket = undefined;

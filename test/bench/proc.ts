@@ -1,13 +1,13 @@
 /**
- * What /proc tells of a process: CPU time of all its threads and resident memory.
+ * Reads a process's CPU time (all threads) and resident memory from /proc.
  *
- * RssAnon is memory that only the process accounts for; RssFile are pages of mapped files (LMDB's
- * and bbolt's databases, binaries), which the kernel may drop when it needs the room.
+ * RssAnon is the process's anonymous memory. RssFile is pages of mapped files (LMDB and bbolt
+ * databases, executables), which the kernel can drop under memory pressure.
  */
 
 import { readFileSync } from 'node:fs';
 
-/** Microseconds of one clock tick of /proc/PID/stat: USER_HZ is 100 on Linux. */
+/** Length of a clock tick in /proc/PID/stat. USER_HZ is 100 on Linux. */
 const TICK_MICROS = 10_000;
 
 /** Resident memory of a process, in bytes. */
@@ -16,26 +16,26 @@ export type Memory = {
   readonly anonBytes: number;
 };
 
-/** CPU time the processes have used since they started, in microseconds, summed. */
+/** Returns the total CPU time of the processes since they started, in microseconds. */
 export function cpuMicros(pids: readonly number[]): number {
   let ticks = 0;
   for (const pid of pids) {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // The name in parentheses may hold spaces: fields are counted from behind it. utime and stime
-    // are fields 14 and 15 of the line, 12 and 13 of what follows the name's closing parenthesis.
+    // The name in parentheses may contain spaces, so count fields after it. utime and stime are
+    // fields 14 and 15 of the line, or 12 and 13 after the closing parenthesis.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     ticks += Number(fields[11]) + Number(fields[12]);
   }
   return ticks * TICK_MICROS;
 }
 
-/** Resident memory of a process now. */
+/** Returns a process's current resident memory. */
 export function memoryOf(pid: number): Memory {
   const status = readFileSync(`/proc/${pid}/status`, 'latin1');
   return { rssBytes: kibField(status, 'VmRSS'), anonBytes: kibField(status, 'RssAnon') };
 }
 
-/** The largest resident set and the largest anonymous part among the processes. */
+/** Returns the largest resident set and the largest anonymous memory among the processes. */
 export function memoryOfLargest(pids: readonly number[]): Memory {
   const all = pids.map(memoryOf);
   return {
@@ -44,7 +44,7 @@ export function memoryOfLargest(pids: readonly number[]): Memory {
   };
 }
 
-/** Memory that only these processes account for, in all. */
+/** Returns the total anonymous memory of the processes. */
 export function anonBytes(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + memoryOf(pid).anonBytes, 0);
 }

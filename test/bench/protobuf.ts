@@ -1,12 +1,12 @@
 /**
- * The little of protobuf that a load generator needs: fields are put together once, and numbers in
- * them are patched, so they always take the same room.
+ * The subset of protobuf that the load generator needs. Messages are built once and their numbers
+ * are patched in place, so those numbers have a fixed width.
  */
 
-/** Bytes of a patched number: enough for 35 bits. */
+/** Width of a patched number, which holds 35 bits. */
 export const PADDED_VARINT_BYTES = 5;
 
-/** A number of any size. */
+/** Encodes a varint. */
 export function varint(value: number): Buffer {
   const bytes: number[] = [];
   let rest = value;
@@ -14,25 +14,25 @@ export function varint(value: number): Buffer {
   return Buffer.from([...bytes, rest]);
 }
 
-/** A field of bytes: its number, length and content. */
+/** Encodes a length-delimited field. */
 export function bytesField(field: number, ...content: readonly Buffer[]): Buffer {
   const bytes = Buffer.concat(content);
   return Buffer.concat([varint((field << 3) | 2), varint(bytes.length), bytes]);
 }
 
-/** A field of a number. */
+/** Encodes a varint field. */
 export function varintField(field: number, value: number): Buffer {
   return Buffer.concat([varint(field << 3), varint(value)]);
 }
 
-/** A field of a number that is patched later. */
+/** Encodes a fixed-width varint field that can be patched later. */
 export function paddedField(field: number, value: number): Buffer {
   const number = Buffer.alloc(PADDED_VARINT_BYTES);
   writePaddedVarint(number, 0, value);
   return Buffer.concat([varint(field << 3), number]);
 }
 
-/** Writes a number below 2^35 in PADDED_VARINT_BYTES: all but the last one say that more follow. */
+/** Writes a number below 2^35 as a varint of exactly PADDED_VARINT_BYTES. */
 export function writePaddedVarint(out: Buffer, offset: number, value: number): void {
   let rest = value;
   for (let at = offset; at < offset + PADDED_VARINT_BYTES - 1; at += 1) {
@@ -43,9 +43,10 @@ export function writePaddedVarint(out: Buffer, offset: number, value: number): v
 }
 
 /**
- * Finds a field of a message.
- * @returns where its number or content starts; -1 when it is not there
- * @throws Error for what is no message
+ * Finds a field in a message.
+ *
+ * @returns the offset of its value or content, or -1 if the field is absent
+ * @throws Error if the message is malformed
  */
 export function findField(bytes: Buffer, start: number, end: number, wanted: number): number {
   let at = start;
@@ -61,7 +62,7 @@ export function findField(bytes: Buffer, start: number, end: number, wanted: num
   return -1;
 }
 
-/** Visits the content of each field of a number, which is a message, text or bytes. */
+/** Visits the content of each length-delimited field with the number `wanted`. */
 export function eachField(
   bytes: Buffer,
   start: number,
@@ -85,7 +86,7 @@ function skipVarint(bytes: Buffer, start: number): number {
   return at + 1;
 }
 
-/** A number below 2^53. */
+/** Decodes a varint below 2^53. */
 export function readVarint(bytes: Buffer, start: number): number {
   let value = 0;
   let scale = 1;

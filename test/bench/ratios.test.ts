@@ -1,12 +1,12 @@
 import t from 'tap';
 import { fallenBehind, type Line, type Ratios, ratiosOf, type Window } from './ratios.ts';
 
-/** Windows of these rates; a request costs so many microseconds. */
+/** Returns one window per rate, all with the same CPU time per request. */
 function windowsOf(rates: readonly number[], serverCpuMicros: number): { windows: Window[] } {
   return { windows: rates.map((perSecond) => ({ perSecond, serverCpuMicros })) };
 }
 
-/** A line at which etcd does 100 a second for 100 microseconds each. */
+/** Returns a row in which etcd serves 100 requests per second at 100 µs of CPU time each. */
 function lineOf(label: string, rates: readonly number[], serverCpuMicros: number): Line {
   const theirs = windowsOf([100, 100, 100], 100);
   const ours = windowsOf(rates, serverCpuMicros);

@@ -1,37 +1,37 @@
 /**
- * What kvorum makes of a line as a ratio to what etcd makes of it, and which of them are worse than
- * those that were recorded. Only rates and processor time a request are compared, never absolute
- * times: both systems are measured by turns, so the machine is in both.
+ * Computes the ratios of kvorum's results to etcd's, and finds regressions from recorded ratios.
+ * Only the ratios of throughput and of CPU time per request are compared. The systems' windows are
+ * interleaved, so the machine's speed cancels out.
  *
- * A ratio is the middle one of its windows. Its noise is how far those lie apart, but never less
- * than is usual in that run, since three windows may agree by chance.
+ * A row's ratio is the median over its windows. Its noise is the spread of those windows, but at
+ * least the median noise of the run, because three windows may agree by chance.
  */
 
 import { median } from './bench.ts';
 import type { SystemName } from './wires.ts';
 
-/** What a system did in one window. */
+/** One system's result for one window. */
 export type Window = {
   readonly perSecond: number;
-  /** CPU of all nodes for a request. */
+  /** CPU time of all nodes per request. */
   readonly serverCpuMicros: number;
 };
 
-/** A line that was measured, with its windows in the same order at each system. */
+/** A measured row. Every system's windows are in the same order. */
 export type Line = {
   readonly label: string;
   readonly cells: ReadonlyMap<SystemName, { readonly windows: readonly Window[] }>;
 };
 
-/** A ratio, and its noise as a part of it. */
+/** A ratio, and its noise as a fraction of the ratio. */
 export type Ratio = { readonly ratio: number; readonly noise: number };
 
-/** Both ratios of each line, by its label, by the release of etcd. */
+/** The throughput and CPU ratios, by etcd release and then by row label. */
 export type Ratios = Record<string, Record<string, Record<keyof Window, Ratio>>>;
 
 const DIGITS = 3;
 
-/** The ratios of all lines that were measured at kvorum and at an etcd. */
+/** Returns the ratios of all rows that were measured for kvorum and another system. */
 export function ratiosOf(lines: readonly Line[]): Ratios {
   const found: Ratios = {};
   for (const { label, cells } of lines) {
@@ -49,7 +49,7 @@ export function ratiosOf(lines: readonly Line[]): Ratios {
   return withUsualNoise(found);
 }
 
-/** What is worse than recorded by more than the noise of both, a sentence each. */
+/** Returns a message for each ratio that regressed by more than the noise of both runs. */
 export function fallenBehind(measured: Ratios, recorded: Ratios): string[] {
   const sentences: string[] = [];
   const compare = (what: string, now: Ratio, then: Ratio, sign: number): void => {

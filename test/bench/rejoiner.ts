@@ -1,17 +1,17 @@
 /**
- * Joins what was cut on its way, in memory that is used again: a generator that made a buffer for
- * each piece would spend more on its collector than on its load.
+ * Reassembles frames that arrive in pieces, in a reused buffer. With a new buffer per piece, the
+ * generator would spend more time on garbage collection than on its load.
  */
 
 import { connect, type Socket } from 'node:net';
 
-/** Reads what is whole at the start of borrowed bytes; returns how many bytes that is. */
+/** Reads the complete frames at the start of borrowed bytes and returns the bytes consumed. */
 export type ReadWhole = (bytes: Buffer) => number;
 
-/** What all sockets read into. */
+/** The read buffer that all sockets share. */
 const buffer = Buffer.allocUnsafeSlow(1024 * 1024);
 
-/** Keeps what is not whole until more has come. */
+/** Buffers an incomplete frame until the rest arrives. */
 export class Rejoiner {
   readonly #read: ReadWhole;
   #rest: Buffer = Buffer.alloc(0);
@@ -21,7 +21,7 @@ export class Rejoiner {
     this.#read = read;
   }
 
-  /** Takes the next piece, borrowed. */
+  /** Processes the next piece, which is borrowed. */
   push(piece: Buffer): void {
     const isJoined = this.#restBytes > 0;
     if (isJoined) this.#keep(piece);
@@ -40,7 +40,7 @@ export class Rejoiner {
   }
 }
 
-/** Connects to `host:port`. What `read` throws is an error of the socket. */
+/** Connects to `host:port`. An exception from `read` destroys the socket with that error. */
 export function connectRejoining(endpoint: string, read: ReadWhole): Socket {
   const [host = '', port] = endpoint.split(':');
   const rejoiner = new Rejoiner(read);

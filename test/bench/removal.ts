@@ -1,7 +1,7 @@
 /**
- * What a client notices of a large removal: the deletion of all keys of a prefix by one request,
- * then the compaction that removes their history. Another client puts and gets a pair of its own
- * meanwhile, again and again, over the JSON of etcd's API, which both systems speak.
+ * Measures how a large removal affects a client: one request deletes all keys under a prefix, and a
+ * compaction then removes their history. Meanwhile the client repeatedly puts and gets its own key
+ * through etcd's JSON API, which both systems serve.
  */
 
 import { type Bench, fill, progress, sleep } from './bench.ts';
@@ -9,37 +9,37 @@ import type { Cluster } from './cluster.ts';
 import { post } from './etcd.ts';
 import { KEY_PREFIX } from './wire.ts';
 
-/** Milliseconds between two looks whether the keys are gone: etcd gives up on its answer. */
+/** Polling interval for the end of the deletion, whose request can time out in etcd. */
 const LOOK_MS = 20;
 
-/** Milliseconds a request may take: etcd answers nobody until all is deleted. */
+/** Request timeout. It is long because etcd serves no request until the deletion has finished. */
 const ANSWER_MS_MAX = 600_000;
 
 const KEY = base64('other');
 const VALUE = base64('v'.repeat(256));
 const PREFIX = { key: base64(KEY_PREFIX), range_end: base64(behind(KEY_PREFIX)) };
 
-/** What a put and a get after it took, together. */
+/** Latencies of a put followed by a get. */
 export type PairTimes = {
   readonly count: number;
-  /** A request was refused, or nobody waited for it any longer. */
+  /** Pairs in which a request failed or timed out. */
   readonly failedCount: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly worstMs: number;
 };
 
-/** How long something took, and what the other client noticed. */
+/** The duration of an event, and the client's latencies during it. */
 export type Noticed = { readonly eventMs: number; readonly times: PairTimes };
 
-/** What a removal took away. */
+/** The client's latencies before and during a removal. */
 export type Removal = {
   readonly before: PairTimes;
   readonly deletion: Noticed;
   readonly compaction: Noticed;
 };
 
-/** Fills a fresh cluster and empties it. */
+/** Fills a fresh cluster, then deletes and compacts all keys. */
 export async function measureRemoval(bench: Bench, cluster: Cluster): Promise<Removal> {
   await fill(bench, cluster, bench.options.restartKeyCount);
   const leaderSlot = await cluster.settled();
@@ -61,14 +61,14 @@ export async function measureRemoval(bench: Bench, cluster: Cluster): Promise<Re
   return { before, deletion, compaction };
 }
 
-/** Puts and gets while something happens. */
+/** Measures puts and gets while an event runs. */
 async function notice(port: number, event: () => Promise<unknown>): Promise<Noticed> {
   const startedMs = performance.now();
   let endedMs = 0;
   const happening = event().finally(() => {
     endedMs = performance.now();
   });
-  // It is awaited below, maybe long after it failed.
+  // Avoid an unhandled rejection: the promise is awaited below, possibly long after it fails.
   happening.catch(() => undefined);
   const pairMs: number[] = [];
   let failedCount = 0;
@@ -92,7 +92,7 @@ async function notice(port: number, event: () => Promise<unknown>): Promise<Noti
 }
 
 async function deleteAll(port: number): Promise<void> {
-  // Whoever gives up waiting for it goes on with it all the same.
+  // The deletion continues even if the request times out.
   await ask(port, 'deleterange', PREFIX).catch(() => undefined);
   for (;;) {
     const found = await ask(port, 'range', { ...PREFIX, count_only: true });
@@ -109,7 +109,7 @@ function base64(text: string): string {
   return Buffer.from(text).toString('base64');
 }
 
-/** The first text behind all that begin with a prefix. */
+/** Returns the first string after all strings with this prefix. */
 function behind(prefix: string): string {
   return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
 }

@@ -1,7 +1,7 @@
 /**
- * How long a cluster with many keys takes from the start of its processes to its first linearizable
- * read, and what it keeps in memory. The nodes were stopped in order; the files are in the page
- * cache, as after any restart of a program on a machine that stays up.
+ * Measures the time from starting a cluster with many keys to its first linearizable read, and its
+ * memory use. The nodes were stopped gracefully and their files are in the page cache, as after a
+ * restart without a reboot.
  */
 
 import { type Bench, fill, median, progress, sleep } from './bench.ts';
@@ -10,18 +10,18 @@ import { Probe } from './probe.ts';
 import { type Memory, memoryOfLargest } from './proc.ts';
 import { Operation } from './wire.ts';
 
-/** Milliseconds between two reads of a node: the grain of the result. */
+/** Interval between reads to a node, and so the resolution of the result. */
 const ASK_MS = 10;
 
-/** Milliseconds after which a cluster that does not serve counts as broken. */
+/** The run fails if the cluster does not serve within this time. */
 const PATIENCE_MS = 60_000;
 
-/** Milliseconds after which memory is looked at: garbage of the start is gone. */
+/** Delay before memory is measured, so that start-up garbage has been collected. */
 const CALM_MS = 3_000;
 
-/** What restarts took. */
+/** The results of the restarts. */
 export type Restart = {
-  /** Until some node answers a linearizable read. */
+  /** Time until any node serves a linearizable read. */
   readonly medianMs: number;
   readonly worstMs: number;
   readonly memoryFilled: Memory;
@@ -29,7 +29,7 @@ export type Restart = {
   readonly memoryRestarted: Memory;
 };
 
-/** Fills a fresh cluster and restarts it, several times. */
+/** Fills a fresh cluster and restarts it several times. */
 export async function measureRestart(bench: Bench, cluster: Cluster): Promise<Restart> {
   const keyCount = bench.options.restartKeyCount;
   await fill(bench, cluster, keyCount);
@@ -53,7 +53,7 @@ export async function measureRestart(bench: Bench, cluster: Cluster): Promise<Re
   };
 }
 
-/** When the first read succeeded, at whichever node. */
+/** Returns the time at which a read first succeeded on any node. */
 export async function untilServed(
   bench: Bench,
   cluster: Cluster,

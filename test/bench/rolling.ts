@@ -1,11 +1,11 @@
 /**
- * A rolling restart under load: each node in turn is stopped by SIGTERM and started again, and the
- * next one's turn comes when it has caught up. What counts is the longest time in which nobody
- * could write.
+ * Measures a rolling restart under load. Each node is stopped with SIGTERM and started again, and
+ * the next follows once it has caught up. The main result is the longest time without an
+ * acknowledged write.
  *
- * The writers share a client that knows all nodes: kvorum's library with its defaults, and one that
- * does what etcd's does (etcd-writer.ts). Each puts one key after the other. A put that fails or of
- * which the outcome is unknown counts as failed, and the writer goes on with the next.
+ * The writers share one client that knows all nodes: kvorum's library with its defaults, or an
+ * imitation of etcd's client (etcd-writer.ts). Each writer sends one put at a time. A put that
+ * fails or has an unknown outcome counts as failed, and the writer continues with the next key.
  */
 
 import { connect } from '../../src/client/connect.ts';
@@ -16,37 +16,37 @@ import { Ticker } from './ticker.ts';
 import { keyOf } from './wire.ts';
 import { isKvorum } from './wires.ts';
 
-/** Writers of one client. */
+/** Concurrent writers that share the client. */
 export const WRITERS = 10;
 const KEY_COUNT = 1_000;
 
-/** Milliseconds of calm before the first stop and behind each start. */
+/** Pause before the first stop and after each start. */
 const CALM_MS = 1_000;
 
-/** Milliseconds between two looks at whether this process gets a processor. */
+/** Interval of the ticker that detects stalls of this process. */
 const TICK_MS = 5;
 
-/** Who writes. */
+/** A client that the writers share. */
 type Writer = {
-  /** @throws Error (as rejection) when the put failed, or its outcome is unknown */
+  /** Rejects if the put failed or its outcome is unknown. */
   readonly put: (key: Buffer, value: Buffer) => Promise<unknown>;
   readonly close: () => Promise<void> | void;
 };
 
-/** What rounds of restarts took away. */
+/** The results of all rounds. */
 export type Rolling = {
-  /** The longest time between two acknowledged writes, of all writers together. */
+  /** The longest time between two acknowledged writes, across all writers. */
   readonly pauseMedianMs: number;
   readonly pauseWorstMs: number;
-  /** The longest that one put took. */
+  /** The highest latency of a single put. */
   readonly slowestMs: number;
   readonly putCount: number;
   readonly failedCount: number;
-  /** Until all nodes had been restarted and had caught up; the median. */
+  /** Median time until all nodes had restarted and caught up. */
   readonly elapsedMs: number;
 };
 
-/** Restarts the nodes of a fresh cluster, several times. */
+/** Runs several rolling restarts of a fresh cluster. */
 export async function measureRolling(bench: Bench, cluster: Cluster): Promise<Rolling> {
   await fill(bench, cluster, KEY_COUNT);
   const rounds: Round[] = [];
@@ -67,7 +67,7 @@ export async function measureRolling(bench: Bench, cluster: Cluster): Promise<Ro
   };
 }
 
-/** What a round brought. */
+/** The result of one round. */
 type Round = {
   pauseMs: number;
   slowestMs: number;
@@ -104,7 +104,7 @@ async function restartAll(bench: Bench, cluster: Cluster): Promise<Round> {
   return round;
 }
 
-/** Lets the writers write, and notes in `round` what becomes of it. */
+/** Starts the writers and records their results in `round`. */
 function startWriting(writer: Writer, value: Buffer, round: Round): { stop: () => Promise<void> } {
   let isStopping = false;
   let keyNumber = 0;

@@ -1,4 +1,4 @@
-/** What very many of something cost, as text. */
+/** Formats the results of the large-scale parts as tables. */
 
 import { align, headsOf, pair, type Results, short, whole } from './columns.ts';
 import { type Effect, perSecond } from './effect.ts';
@@ -10,7 +10,7 @@ import { effectRows } from './table.ts';
 
 const MIB = 1024 * 1024;
 
-/** Very many watches, and leases. */
+/** Formats the results of `many-watches` and `many-leases`. */
 export function crowdTable(
   watches: Results<ManyWatches>,
   leases: Results<Effect>,
@@ -41,7 +41,7 @@ export function crowdTable(
   return align(rows);
 }
 
-/** Very many keys. */
+/** Formats the results of `large`. */
 export function largeTable(larges: Results<Large>, keyCount: number): string {
   const rows = [headsOf(larges)];
   const add = (label: string, value: (large: Large) => number, text = short): void => {

@@ -1,14 +1,14 @@
 /**
- * What TLS and the audit log cost: the same puts and gets by a plain kvorum, one with TLS, one that
- * notes who changed what, and an etcd with TLS, all clients at the leader.
- * Nodes speak TLS to each other, too. They take turns, window by window.
+ * Measures the cost of TLS and of the audit log. The same puts and gets are sent to the leaders of
+ * four clusters: plain kvorum, kvorum with TLS, kvorum with an audit log, and etcd with TLS. TLS
+ * covers peer connections too. The clusters' windows are interleaved.
  */
 
 import { type Bench, fill } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { type Cell, measureCells, WORKLOADS_SECURED } from './throughput.ts';
 
-/** What is compared, in the order of columns. */
+/** The compared clusters, in column order. */
 export const SECURED = [
   { title: 'kvorum', system: 'kvorum', extra: undefined },
   { title: 'kvorum TLS', system: 'kvorum', extra: 'tls' },
@@ -16,15 +16,15 @@ export const SECURED = [
   { title: 'etcd TLS', system: 'etcd', extra: 'tls' },
 ] as const;
 
-/** A line: cells by title, of those that were measured. */
+/** A row of the table, with a cell for each measured cluster, by title. */
 export type SecuredRow = { readonly label: string; readonly cells: ReadonlyMap<string, Cell> };
 
-/** Starts the clusters, fills them, measures. */
+/** Starts, fills and measures the clusters. */
 export async function measureSecured(bench: Bench): Promise<SecuredRow[]> {
   const clusters: Cluster[] = [];
   const measured: { readonly title: string }[] = [];
   for (const { title, system, extra } of SECURED) {
-    // Of several etcds the newest, which comes first.
+    // If there are several etcds, this finds the newest, which is listed first.
     const name = bench.options.systems.find((each) => each.startsWith(system));
     if (name === undefined) continue;
     measured.push({ title });

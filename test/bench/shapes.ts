@@ -1,7 +1,7 @@
 /**
- * The lines that etcd's documentation has about itself, by etcd's API at both systems: one client,
- * then a thousand on a hundred connections, at the leader or at all members; and the connections
- * that fifty nodes of clients have.
+ * Runs the workloads from etcd's performance documentation, through etcd's API on both systems:
+ * from one client to 1,000 clients on 100 connections, at the leader or at all members. It also
+ * runs a workload with 5,000 connections.
  */
 
 import { type Bench, fill } from './bench.ts';
@@ -16,7 +16,7 @@ import {
 } from './throughput.ts';
 import { Operation } from './wire.ts';
 
-/** Name, connections, requests in flight on each. */
+/** Label, number of connections, and requests in flight per connection. */
 const SHAPES = [
   ['1 client', 1, 1],
   ['100 clients', 100, 1],
@@ -31,7 +31,7 @@ const READS = [
   ['serializable ranges', Operation.GetSerializable],
 ] as const;
 
-/** A line, and where its clients connect. */
+/** A workload, and where its clients connect. */
 type Asked = { readonly workload: Workload; readonly placement: Placement };
 
 const ASKED: readonly Asked[] = [
@@ -43,7 +43,7 @@ const ASKED: readonly Asked[] = [
   ...[WRITES, READS[0]].map((what) => askedOf(what, CROWD, 'spread')),
 ];
 
-/** Starts the clusters, fills them, measures. */
+/** Starts, fills and measures the clusters. */
 export async function measureShapes(bench: Bench): Promise<Throughput> {
   const clusters: Cluster[] = [];
   for (const system of bench.options.systems) {

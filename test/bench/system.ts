@@ -1,65 +1,65 @@
-/** What the benchmark must know of a system to start it and to ask after its health. */
+/** The interface through which the benchmark starts and polls a system. */
 
 import type { SystemName } from './wires.ts';
 
-/** Where a cluster's nodes live. */
+/** The directory and ports of a cluster's nodes. */
 export type Layout = {
-  /** A directory of its own for each cluster. */
+  /** Each cluster has its own directory. */
   readonly directory: string;
-  /** Ports of peers, by slot; kvorum, whose peers use its one port, has its gateways there. */
+  /** Peer ports, by slot. kvorum's peers use its native port, so its gateways listen here. */
   readonly peerPorts: readonly number[];
-  /** Ports that clients use, by slot. */
+  /** Client ports, by slot. */
   readonly clientPorts: readonly number[];
-  /** Slots below are of the nodes that the cluster is born with; the others join it. */
+  /** Number of initial members. Nodes in higher slots join later. */
   readonly founderCount: number;
 };
 
-/** How to start a node, or a tool. */
+/** The command that starts a node or a tool. */
 export type Command = {
   readonly file: string;
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
 };
 
-/** What a node says of itself. */
+/** The state that a node reports. */
 export type NodeState = {
   readonly isLeader: boolean;
-  /** It knows a leader, itself or another. */
+  /** Whether the node knows a leader, which may be itself. */
   readonly hasLeader: boolean;
   readonly appliedIndex: number;
-  /** Its vote counts. */
+  /** False for a learner. */
   readonly isVoter: boolean;
 };
 
-/** One of the systems compared. */
+/** One of the compared systems. */
 export type System = {
   readonly name: SystemName;
-  /** Who signed the certificates of its nodes; undefined without TLS. */
+  /** The CA that signed the nodes' certificates, or undefined without TLS. */
   readonly caFile: string | undefined;
   /** Writes the files that all nodes share. Called once, before the first start. */
   readonly prepare: (layout: Layout) => void;
   readonly command: (layout: Layout, slot: number) => Command;
-  /** Makes a node known to the running cluster; undefined: it does that itself. */
+  /** Returns the command that adds a member, or undefined if a new node adds itself. */
   readonly addMember: (layout: Layout, slot: number) => Command | undefined;
-  /** Makes a backup of the state of one node. */
+  /** Returns the command that saves a snapshot from one node. */
   readonly saveSnapshot: (layout: Layout, slot: number, path: string) => Command;
-  /** Removes what a revision supersedes, and waits until it is removed. */
+  /** Returns the command that compacts to a revision and waits for the physical removal. */
   readonly compact: (layout: Layout, slot: number, revision: number) => Command;
-  /** Ports that speak etcd's API, by slot, in a cluster that has them. */
+  /** Returns the ports that serve etcd's API, by slot, if the cluster has them. */
   readonly etcdPorts: (layout: Layout) => readonly number[];
-  /** @throws Error while the node does not answer */
+  /** @throws Error if the node does not respond */
   readonly state: (port: number) => Promise<NodeState>;
-  /** Keys the store holds, by a linearizable read. */
+  /** Counts the keys in the store with a linearizable read. */
   readonly countKeys: (port: number) => Promise<number>;
 };
 
-/** Milliseconds a question to a node may take. */
+/** Timeout for a status request. */
 export const STATE_TIMEOUT_MS = 2_000;
 
-/** And one about all its keys, which may be tens of millions, on the disk. */
+/** Timeout for counting all keys, which may mean reading tens of millions from disk. */
 export const COUNT_TIMEOUT_MS = 600_000;
 
-/** Words of the command of both tools that compacts. */
+/** Returns the arguments for a compaction, which are the same for etcdctl and kvorum. */
 export function compaction(revision: number): string[] {
   return ['compaction', String(revision), '--physical', '--command-timeout=1h'];
 }

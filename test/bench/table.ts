@@ -1,4 +1,4 @@
-/** The results as text. */
+/** Formats the results as text tables. */
 
 import type { Backup } from './backup.ts';
 import { align, etcdsOf, headsOf, NONE, pair, ratio, short, whole } from './columns.ts';
@@ -20,7 +20,7 @@ import type { SystemName } from './wires.ts';
 
 const MIB = 1024 * 1024;
 
-/** A group of columns: kvorum, each etcd and, where it makes sense, the one over the other. */
+/** A group of columns for one quantity: kvorum, each other system and, optionally, the ratios. */
 type Group = {
   readonly title: string;
   readonly value: (cell: Cell) => number;
@@ -38,7 +38,7 @@ const GROUPS: readonly Group[] = [
   { title: 'anon MiB', value: (cell) => cell.memory.anonBytes / MIB, text: whole, hasRatio: false },
 ];
 
-/** Puts and gets. */
+/** Formats the throughput and latency results. */
 export function throughputTable(throughput: Throughput): string {
   const { rows, idleCpuPercent } = throughput;
   const etcds = etcdsOf(idleCpuPercent);
@@ -60,7 +60,7 @@ the nodes. Idle nodes, all three: ${idle.join(', ')} of a core.
 `;
 }
 
-/** What TLS costs. */
+/** Formats the results for TLS and the audit log. */
 export function securedTable(rows: readonly SecuredRow[]): string {
   const systems = SECURED.map(({ title }) => title);
   const others = systems.slice(1).map(() => '');
@@ -77,7 +77,7 @@ export function securedTable(rows: readonly SecuredRow[]): string {
   return `${align([titles, heads, ...lines])}TLS 1.3 for clients and between nodes\n`;
 }
 
-/** Watch fan-out. */
+/** Formats the watch fan-out results. */
 export function watchersTable(cells: ReadonlyMap<SystemName, Watching>): string {
   const rows = [headsOf(cells)];
   const add = (label: string, value: (cell: Watching) => number): void => {
@@ -93,7 +93,7 @@ export function watchersTable(cells: ReadonlyMap<SystemName, Watching>): string 
   return `${align(rows)}watchers at: ${placed.join(', ')}\n`;
 }
 
-/** etcd's API, at both. */
+/** Formats the results for etcd's APIs. */
 export function gatewaysTable(rows: readonly GatewayRow[]): string {
   const columns = headsOf(rows[0]?.cells).slice(1);
   const others = columns.slice(1).map(() => '');
@@ -108,7 +108,7 @@ export function gatewaysTable(rows: readonly GatewayRow[]): string {
   return `${align([titles, heads, ...lines])}clients at the leader's port for clients of etcd\n`;
 }
 
-/** Nodes of Kubernetes. */
+/** Formats the results of the Kubernetes load. */
 export function kubernetesTable(cells: ReadonlyMap<SystemName, Held>): string {
   const rows = [headsOf(cells)];
   const add = (label: string, value: (result: NodesResult) => number): void => {
@@ -126,7 +126,7 @@ ${WATCHER_COUNT} watchers of everything, spread over the members like the writes
 `;
 }
 
-/** Failover and restart. */
+/** Formats the failover and restart results. */
 export function eventsTable(
   failovers: ReadonlyMap<SystemName, Failover>,
   restarts: ReadonlyMap<SystemName, Restart>,
@@ -158,14 +158,14 @@ export function eventsTable(
   return align(rows);
 }
 
-/** What operators do. */
+/** The results of maintenance operations. */
 export type Upkeep = {
   readonly rollings: ReadonlyMap<SystemName, Rolling>;
   readonly joins: ReadonlyMap<SystemName, Effect>;
   readonly backups: ReadonlyMap<SystemName, Backup>;
 };
 
-/** Rolling restarts, a new member, backups. */
+/** Formats the results for rolling restarts, adding a member and backups. */
 export function upkeepTable({ rollings, joins, backups }: Upkeep, options: Options): string {
   const rows = [headsOf([rollings, joins, backups].find(({ size }) => size > 0))];
   const add = <T>(
@@ -197,7 +197,7 @@ export function upkeepTable({ rollings, joins, backups }: Upkeep, options: Optio
   return `${align(rows)}${upkeepNote(options)}`;
 }
 
-/** How long an event took, and what a client noticed of it. */
+/** Returns the rows for an event's duration and its effect on a client. */
 export function effectRows<T>(
   results: ReadonlyMap<SystemName, T>,
   what: string,
@@ -222,7 +222,7 @@ export function effectRows<T>(
   return rows;
 }
 
-/** Large removals. */
+/** Formats the results of a large removal. */
 export function removalTable(removals: ReadonlyMap<SystemName, Removal>, keyCount: number): string {
   const rows = [headsOf(removals)];
   const addTimes = (when: string, times: (removal: Removal) => PairTimes): void => {

@@ -1,17 +1,16 @@
 /**
- * Puts, gets, compare-and-swaps and keep-alives in closed loop: how many a second, how long each
- * takes, what they cost.
+ * Measures the throughput, latency and CPU cost of puts, gets, compare-and-swaps and keep-alives in
+ * a closed loop.
  *
- * The systems take turns, window by window, and the median of a line's windows is shown: what else
- * the machine does meanwhile hits both alike. Only one is under load at a time.
+ * The systems' windows are interleaved, so that background activity affects all alike, and each row
+ * shows the median of its windows. Only one system is under load at a time.
  *
- * Where clients connect is each system's better choice, tried for every line: all to the leader, or
- * spread over the nodes. Writes and keep-alives of kvorum always go to the leader, as its client
- * library sends them.
+ * For each row and system, a trial run decides whether clients connect to the leader or to all
+ * nodes. kvorum's writes and keep-alives always go to the leader, as with its client library.
  *
- * What reads (gets, compares) is measured after a restart of the nodes. Right after many puts etcd
- * 3.4 answers each read with a copy of a buffer that the puts have grown, which makes it several
- * times slower until it is restarted; one line shows that state too.
+ * Gets and compare-and-swaps are measured after a restart. After many puts, etcd 3.4 copies a grown
+ * buffer for each read, which makes it several times slower until it restarts. One row measures
+ * that state too.
  */
 
 import { type Bench, fill, grantLeases, median, progress, sleep, undisturbed } from './bench.ts';
@@ -27,19 +26,19 @@ import { isKvorum } from './wires.ts';
 /** Where clients connect. */
 export type Placement = 'leader' | 'spread';
 
-/** One line: what is asked by how many. */
+/** The load for one row of the table. */
 export type Workload = {
   readonly label: string;
   readonly operation: Operation;
   readonly connectionCount: number;
   readonly inflightPerConnection: number;
-  /** Keys asked about; those of the options when left out. */
+  /** Number of keys used. Defaults to `keyCount` of the options. */
   readonly keyCount?: number;
-  /** By etcd's API, at kvorum too. */
+  /** Whether kvorum is also measured through etcd's API. */
   readonly isByEtcdsApi?: boolean;
 };
 
-/** What one system made of a workload: medians of its windows. */
+/** One system's result for a workload: the medians of its windows. */
 export type Cell = {
   readonly placement: Placement;
   readonly perSecond: number;
@@ -52,16 +51,16 @@ export type Cell = {
   readonly windows: readonly Window[];
 };
 
-/** A line of the table. */
+/** A row of the table. */
 export type Row = {
   readonly workload: Workload;
   readonly cells: ReadonlyMap<SystemName, Cell>;
 };
 
-/** The lines, and what the nodes use while nobody asks anything. */
+/** All rows, and the CPU use of the idle nodes. */
 export type Throughput = {
   readonly rows: readonly Row[];
-  /** CPU of all three nodes, in hundredths of one core. */
+  /** CPU use of all three nodes, as a percentage of one core. */
   readonly idleCpuPercent: ReadonlyMap<SystemName, number>;
 };
 
@@ -72,10 +71,10 @@ const SHAPES = [
   { label: '10 x 100 in flight', connectionCount: 10, inflightPerConnection: 100 },
 ] as const;
 
-/** Keys that are swapped, and leases that are renewed. */
+/** Number of keys for compare-and-swaps, and of leases for keep-alives. */
 const HOT_KEYS = 1_000;
 
-/** Windows for what filling left behind: flushes, and V8 gives back the memory of each thread. */
+/** Windows to wait after the fill, until flushes end and V8 has released each thread's memory. */
 const SETTLE_WINDOWS = 10;
 
 const IDLE_WINDOWS = 4;
@@ -100,20 +99,20 @@ const KEEP_ALIVES = {
   keyCount: HOT_KEYS,
 };
 
-/** What is measured with TLS, too. */
+/** The workloads that are also measured with TLS. */
 export const WORKLOADS_SECURED: readonly Workload[] = [SHAPES[1], SHAPES[3]].flatMap((shape) => [
   workloadOf('puts', Operation.Put, shape),
   workloadOf('linearizable gets', Operation.GetLinearizable, shape),
 ]);
 
-/** What only a leader of kvorum answers; its client library asks it at once. */
+/** Operations that only kvorum's leader serves. Its client library sends them there directly. */
 const LEADERS_OPERATIONS: ReadonlySet<Operation> = new Set([
   Operation.Put,
   Operation.CompareAndSwap,
   Operation.KeepAlive,
 ]);
 
-/** Starts the clusters, fills them, measures the lines asked for. */
+/** Starts and fills the clusters, and measures the selected rows. */
 export async function measureThroughput(bench: Bench): Promise<Throughput> {
   const clusters: Cluster[] = [];
   for (const system of bench.options.systems) {
@@ -155,7 +154,7 @@ function workloadOf(label: string, operation: Operation, shape: (typeof SHAPES)[
   return { ...shape, operation, label: `${label}, ${shape.label}` };
 }
 
-/** What the nodes use while nobody asks anything. */
+/** Measures the CPU use of the idle nodes. */
 export async function measureIdle(
   bench: Bench,
   clusters: readonly Cluster[],
@@ -186,7 +185,7 @@ async function measureRow(
   };
 }
 
-/** Measures a workload at some clusters by turns; returns what each made of it. */
+/** Measures a workload on several clusters, interleaved, and returns one cell per cluster. */
 export async function measureCells(
   bench: Bench,
   clusters: readonly Cluster[],

@@ -1,8 +1,8 @@
-/** An interval that knows by how much it came late: then the machine stood still. */
+/** An interval timer that measures how late its ticks are, to detect stalls of the machine. */
 
 /** Ticks until it is stopped. */
 export class Ticker {
-  /** Milliseconds of the longest delay of a tick. */
+  /** The longest delay of a tick. */
   stillMs = 0;
   readonly #timer: NodeJS.Timeout;
 

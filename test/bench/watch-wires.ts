@@ -1,6 +1,4 @@
-/**
- * Watches of one key, as the generator speaks them: of what comes only how much it is is counted.
- */
+/** The load generator's clients for watches of one key. They count events without decoding them. */
 
 import { FRAME_HEADER_BYTES, FRAME_LENGTH_BYTES, FrameType } from '../../include/rpc.ts';
 import { decodeError, decodeStamp, writePong } from '../../src/rpc/codecs/connection.ts';
@@ -20,22 +18,22 @@ const CREATED_FIELD = 3;
 const CANCELED_FIELD = 4;
 const EVENTS_FIELD = 11;
 
-/** One connection's side. */
+/** The client side of one connection. */
 export type WatchWire = {
-  /** What a new connection sends first: it creates the watches too. */
+  /** The first bytes to send on the connection, including the requests that create the watches. */
   readonly opening: Buffer;
   /**
-   * Reads the whole frames at the start of `bytes` (borrowed); returns how many bytes they are.
+   * Reads the complete frames at the start of `bytes` (borrowed) and returns the bytes consumed.
    *
-   * @param created called for each watch
+   * @param created called for each created watch
    * @param told called for each event of a watch
    */
   readonly read: (bytes: Buffer, created: () => void, told: () => void) => number;
-  /** What the protocol itself owes the server, taken once; undefined for nothing. */
+  /** Removes and returns the pending control frames, or undefined if there are none. */
   readonly takeOwed: () => Buffer | undefined;
 };
 
-/** Makes a connection with some watches of a key, from now on. */
+/** Creates the client side of a connection with `count` watches of a key's future changes. */
 export function createWatchWire(
   system: SystemName,
   key: Buffer,

@@ -1,8 +1,8 @@
 /**
- * Watch fan-out: how long after a put a thousand watchers of its key know, on ten connections.
+ * Measures watch fan-out: the time from a put until 1,000 watchers on ten connections receive it.
  *
- * The systems take turns, as in throughput.ts, and watchers connect where it is better for them:
- * all at the leader, or spread over the nodes. The puts go to the leader.
+ * The systems' windows are interleaved, as in throughput.ts. Watchers connect to the leader or to
+ * all nodes, whichever is faster for that system. Puts go to the leader.
  */
 
 import { type Bench, median, progress, undisturbed } from './bench.ts';
@@ -15,7 +15,7 @@ import type { SystemName } from './wires.ts';
 const CONNECTIONS = 10;
 const WATCHERS_PER_CONNECTION = 100;
 
-/** Watchers of the key. */
+/** Total number of watchers. */
 export const WATCHERS = CONNECTIONS * WATCHERS_PER_CONNECTION;
 
 /** Medians of the windows. */
@@ -25,12 +25,12 @@ export type Watching = {
   readonly lastP50Micros: number;
   readonly lastP99Micros: number;
   readonly eventsPerSecond: number;
-  /** CPU of all three nodes for an event told to a watcher. */
+  /** CPU time of all three nodes per delivered event. */
   readonly serverCpuMicros: number;
   readonly windows: readonly Window[];
 };
 
-/** Starts clusters and measures them. */
+/** Starts and measures the clusters. */
 export async function measureWatchers(bench: Bench): Promise<Map<SystemName, Watching>> {
   const clusters: Cluster[] = [];
   for (const system of bench.options.systems) clusters.push(await bench.startCluster(system));
@@ -58,7 +58,7 @@ async function choosePlacement(bench: Bench, cluster: Cluster): Promise<Placemen
   return spread.lastP50Micros < leader.lastP50Micros ? 'spread' : 'leader';
 }
 
-/** @param share of a whole window's time */
+/** @param share the fraction of a normal window to run for */
 async function runWindow(
   bench: Bench,
   cluster: Cluster,

@@ -1,27 +1,27 @@
 /**
- * What the load generator needs to know of a protocol: how a request is written and how a reply is
- * recognised. Each system has one; both are equally light, so that what is measured is the server.
+ * The interface between the load generator and a protocol: how to write a request and recognise its
+ * reply. The implementations are equally cheap, so that the benchmark measures the server.
  *
- * Every key is KEY_BYTES long, a prefix and a number: a request is a prebuilt frame in
- * which the id, the digits and what else changes are patched.
+ * Every key is a prefix and a number, KEY_BYTES long in total. A request can therefore be a
+ * prebuilt frame with the id, key digits and other variable fields patched in.
  */
 
-/** What is asked. */
+/** The kinds of request. */
 export const Operation = {
   Put: 'put',
   /** A get that sees every write acknowledged before it. */
   GetLinearizable: 'get-linearizable',
-  /** A get that one node answers from its own state. */
+  /** A get that a node serves from its local state. */
   GetSerializable: 'get-serializable',
-  /** A transaction that puts a key if its version is the one expected. */
+  /** A transaction that puts a key if it has the expected version. */
   CompareAndSwap: 'compare-and-swap',
-  /** A put of a key that ends with its lease, the one of its number (leaseOf). */
+  /** A put that attaches the key to its lease (see `leaseOf`). */
   PutLeased: 'put-leased',
-  /** Grants that lease: one that none outlives. */
+  /** Grants the key's lease with a TTL longer than any run. */
   LeaseGrant: 'lease-grant',
-  /** Grants it for LEASE_BRIEF_SECONDS. */
+  /** Grants the key's lease with a TTL of LEASE_BRIEF_SECONDS. */
   LeaseGrantBrief: 'lease-grant-brief',
-  /** Renews that lease. */
+  /** Renews the key's lease. */
   KeepAlive: 'keep-alive',
 } as const;
 /** One of the values of Operation. */
@@ -33,23 +33,23 @@ const KEY_DIGITS = 7;
 const DIGIT_BITS = 5;
 const DIGITS = Buffer.from('0123456789abcdefghijklmnopqrstuv');
 
-/** Bytes of every key. */
+/** Length of every key. */
 export const KEY_BYTES: number = KEY_PREFIX.length + KEY_DIGITS;
 
-/** Called for each reply: the slot its request was sent with, and whether it succeeded. */
+/** Called for each reply, with the slot of its request and whether it succeeded. */
 export type Answered = (slot: number, isOk: boolean) => void;
 
-/** One connection's side of a protocol. */
+/** The client side of one connection. */
 export type Wire = {
-  /** What a new connection sends first. */
+  /** The first bytes to send on the connection. */
   readonly opening: Buffer;
-  /** Most bytes that one request takes. */
+  /** Maximum size of one request. */
   readonly requestBytesMax: number;
   /**
-   * Writes the request for a key into `out` at `offset`; returns where it ends.
+   * Writes the request for a key into `out` at `offset`, and returns the offset of its end.
    *
-   * @param slot comes back with the reply; not in use by a request in flight
-   * @param version what a compare-and-swap expects the key's version to be
+   * @param slot returned with the reply; must not be in use by a request in flight
+   * @param version the key version that a compare-and-swap expects
    */
   readonly request: (
     out: Buffer,
@@ -59,45 +59,43 @@ export type Wire = {
     version: number,
   ) => number;
   /**
-   * Reads the whole frames at the start of `bytes` (borrowed); returns how many bytes they are.
+   * Reads the complete frames at the start of `bytes` (borrowed) and returns the bytes consumed.
    *
-   * @throws Error when the server closes the connection or breaks the protocol
+   * @throws Error if the server closes the connection or violates the protocol
    */
   readonly read: (bytes: Buffer, answered: Answered) => number;
-  /**
-   * What the protocol itself owes the server (acknowledgements), taken once; undefined for nothing.
-   */
+  /** Removes and returns the pending control frames, or undefined if there are none. */
   readonly takeOwed: () => Buffer | undefined;
-  /** The last reply that was a failure, for messages. */
+  /** Describes the last failed reply. */
   readonly lastFailure: () => string;
 };
 
-/** Seconds of a lease: none runs out. */
+/** TTL of a lease that outlasts any run. */
 export const LEASE_SECONDS = 86_400;
 
-/** Seconds of a brief one. */
+/** TTL of a lease that expires during a run. */
 export const LEASE_BRIEF_SECONDS = 180;
 
-/** The lease of a key's number: ids start with 1. */
+/** Returns the lease id for a key number. Lease ids start at 1. */
 export function leaseOf(keyNumber: number): number {
   return keyNumber + 1;
 }
 
-/** The key of a number. */
+/** Returns the key for a key number. */
 export function keyOf(keyNumber: number): Buffer {
   const key = Buffer.from(KEY_PREFIX.padEnd(KEY_BYTES, '0'));
   patchKey(key, 0, keyNumber);
   return key;
 }
 
-/** Where a key stands in bytes that are built once. */
+/** Returns every offset at which `key` occurs in a prebuilt request. */
 export function keyOffsetsOf(bytes: Buffer, key: Buffer): number[] {
   const offsets: number[] = [];
   for (let at = bytes.indexOf(key); at >= 0; at = bytes.indexOf(key, at + 1)) offsets.push(at);
   return offsets;
 }
 
-/** Writes the digits of `keyNumber` over those of a key that starts at `offset`. */
+/** Overwrites the digits of the key at `offset` with those of `keyNumber`. */
 export function patchKey(out: Buffer, offset: number, keyNumber: number): void {
   let rest = keyNumber;
   for (let at = offset + KEY_BYTES - 1; at >= offset + KEY_PREFIX.length; at -= 1) {

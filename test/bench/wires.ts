@@ -1,4 +1,4 @@
-/** The systems that are measured, and which protocol the generator speaks to each. */
+/** The measured systems, and the protocol that the generator uses for each. */
 
 import { createEtcdKeepAliveWire } from './etcd-keep-alive-wire.ts';
 import { createEtcdWire } from './etcd-wire.ts';
@@ -13,7 +13,7 @@ export function isKvorum(system: SystemName): boolean {
   return system === 'kvorum' || system === 'baseline';
 }
 
-/** Makes one connection's side of a system's protocol. */
+/** Creates the client side of a connection in a system's protocol. */
 export function createWire(
   system: SystemName,
   operation: Operation,
