@@ -66,7 +66,7 @@ export async function bundleProgram(directory: string, root = ROOT): Promise<str
       replace(/\/node-gyp-build-optional-packages\/index\.js$/, addonLoader()),
       // As in the binary, msgpackr runs without its optional addon.
       replace(/\/msgpackr-extract\/index\.js$/, 'module.exports = undefined;'),
-      replace(/\/src\/thread\.ts$/, THREAD_STARTER),
+      replace(/\/src\/(base\/)?thread\.ts$/, THREAD_STARTER),
       replace(/\/src\/kvstore\/lmdb-writer-body\.ts$/, WRITER_BODY),
     ],
   });

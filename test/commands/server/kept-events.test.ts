@@ -68,7 +68,7 @@ t.test('the error with which a process exits is kept', async (t) => {
     const tail = new LogTail(() => 1);
     const clock = { after: () => ({ cancel: () => {} }) };
     (await KeptEvents.open(process.argv[1], tail, clock)).begin();
-    tail.note('error', 'node failed');
+    tail.record('error', 'node failed');
     process.exit(1);`;
   const { status } = spawnSync(process.execPath, ['--input-type=module', '-e', program, path]);
   t.equal(status, 1);
