@@ -190,7 +190,7 @@ export type Request = OwnRequest | AsRequest;
 export type AsRequest = {
   readonly type: typeof FrameType.As;
   /** The principal. An empty user name means an anonymous client. */
-  readonly asker: ForwardedPrincipal;
+  readonly principal: ForwardedPrincipal;
   /** The client's address, for the audit log. Present only if the gateway is set to send it. */
   readonly origin?: string;
   readonly request: Exclude<OwnRequest, { type: typeof FrameType.Login }>;

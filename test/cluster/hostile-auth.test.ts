@@ -181,7 +181,7 @@ t.test('a client without the cluster secret cannot act as a gateway', async (t) 
   const client = new RawClient(knock(nativePorts[0]!, { own: alice }));
   client.write((writer) => writeHello(writer, CLIENT_HELLO));
   const range = { type: FrameType.MemberList, body: { serializable: true } } as const;
-  const envelope = { type: FrameType.As, asker: CLUSTER, request: range } as const;
+  const envelope = { type: FrameType.As, principal: CLUSTER, request: range } as const;
   const login = {
     method: LoginMethod.Gateway,
     secret: Buffer.alloc(CLUSTER_SECRET_BYTES),

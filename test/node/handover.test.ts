@@ -9,12 +9,12 @@ import { ManualClock } from '../rpc/manual-clock.ts';
 /** A transfer under way, and whether a stop still waits for it. */
 function beginTransfer() {
   const clock = new ManualClock();
-  const state = { isThere: true, isWaiting: true, asker: undefined as Responder | undefined };
+  const state = { isThere: true, isWaiting: true, responder: undefined as Responder | undefined };
   const over = waitForTransfer(
     clock,
     () => state.isThere,
-    (asker) => {
-      state.asker = asker;
+    (responder) => {
+      state.responder = responder;
     },
   ).then(() => {
     state.isWaiting = false;
@@ -24,7 +24,7 @@ function beginTransfer() {
 
 t.test('the wait ends when another member is the leader', async (t) => {
   const { clock, state, over } = beginTransfer();
-  state.asker!.redirect(0, undefined as never);
+  state.responder!.redirect(0, undefined as never);
   await over;
   t.equal(clock.alarmCount, 0, 'nothing is left to wait for');
 });

@@ -179,11 +179,7 @@ class Download {
     const { principal } = this.#options;
     const { writer } = this.connection;
     const hasPrincipal = principal !== undefined && supportsFrame(this.connection, FrameType.As);
-    writeRequest(
-      writer,
-      id,
-      hasPrincipal ? { type: FrameType.As, asker: principal, request } : request,
-    );
+    writeRequest(writer, id, hasPrincipal ? { type: FrameType.As, principal, request } : request);
   }
 
   /** Records the cluster ID for the file header, then requests the snapshot. */

@@ -114,5 +114,5 @@ export function withPrincipal(
   principal: ForwardedPrincipal | undefined,
   request: AsRequest['request'],
 ): Request {
-  return principal === undefined ? request : { type: FrameType.As, asker: principal, request };
+  return principal === undefined ? request : { type: FrameType.As, principal, request };
 }

@@ -333,7 +333,7 @@ function withCaller(caller: Caller, request: OwnRequest, forwardsOrigins: boolea
   if (request.type === FrameType.Login) return request;
   const origin = forwardsOrigins ? caller.origin : undefined;
   if (origin !== undefined) {
-    return { type: FrameType.As, asker: principal ?? ANONYMOUS, origin, request };
+    return { type: FrameType.As, principal: principal ?? ANONYMOUS, origin, request };
   }
   return withPrincipal(principal, request);
 }

@@ -100,7 +100,7 @@ function serveEnvelope(
   end: number,
 ): void {
   const { member, responder, authenticator } = client;
-  const { asker: claimed, origin, type, start: bodyStart } = openEnvelope(buffer, start, end);
+  const { principal: claimed, origin, type, start: bodyStart } = openEnvelope(buffer, start, end);
   const isAllowedType = type !== FrameType.As && type !== FrameType.Login;
   if (!isAllowedType)
     throw new KvorumError(ErrorCode.FrameUnknown, 'an envelope has a request in it');

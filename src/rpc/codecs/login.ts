@@ -86,39 +86,42 @@ export function readLoginReply(body: BodyReader, header: ReplyHeader): LoginRepl
 // ---- the envelope ----
 
 /** The principal on whose behalf a gateway sends a request, and the request's origin. */
-type EnvelopeHeader = Pick<AsRequest, 'asker' | 'origin'>;
+type EnvelopeHeader = Pick<AsRequest, 'principal' | 'origin'>;
 
 /** Encodes a principal. The type and body of its request follow. */
-export function putPrincipal(writer: FrameWriter, asker: ForwardedPrincipal): void {
-  if (asker === CLUSTER) return writer.u8(PrincipalKind.Cluster);
-  if ('token' in asker) {
+export function putPrincipal(writer: FrameWriter, principal: ForwardedPrincipal): void {
+  if (principal === CLUSTER) return writer.u8(PrincipalKind.Cluster);
+  if ('token' in principal) {
     writer.u8(PrincipalKind.TokenBearer);
-    return putName(writer, asker.token);
+    return putName(writer, principal.token);
   }
-  writer.u8(asker.isVouchedFor ? PrincipalKind.VouchedFor : PrincipalKind.User);
-  writer.u64(asker.authRevision);
-  putName(writer, asker.user);
+  writer.u8(principal.isVouchedFor ? PrincipalKind.VouchedFor : PrincipalKind.User);
+  writer.u64(principal.authRevision);
+  putName(writer, principal.user);
 }
 
 /** Encodes a request's origin, if it has one, and then its principal. */
-export function putEnvelopeHeader(writer: FrameWriter, { asker, origin }: EnvelopeHeader): void {
+export function putEnvelopeHeader(
+  writer: FrameWriter,
+  { principal, origin }: EnvelopeHeader,
+): void {
   if (origin !== undefined) {
     writer.u8(PrincipalKind.From);
     putName(writer, origin);
   }
-  putPrincipal(writer, asker);
+  putPrincipal(writer, principal);
 }
 
 /** Reads the origin and principal of an AS frame. @throws KvorumError FrameMalformed */
 export function readEnvelopeHeader(body: BodyReader): EnvelopeHeader {
-  const kind = body.choice('asker', PrincipalKind.From);
-  if (kind !== PrincipalKind.From) return { asker: readPrincipalOfKind(body, kind) };
+  const kind = body.choice('principal', PrincipalKind.From);
+  if (kind !== PrincipalKind.From) return { principal: readPrincipalOfKind(body, kind) };
   const origin = readName(body, 'origin');
-  return { origin, asker: readForwardedPrincipal(body) };
+  return { origin, principal: readForwardedPrincipal(body) };
 }
 
 function readForwardedPrincipal(body: BodyReader): ForwardedPrincipal {
-  return readPrincipalOfKind(body, body.choice('asker', PrincipalKind.TokenBearer));
+  return readPrincipalOfKind(body, body.choice('principal', PrincipalKind.TokenBearer));
 }
 
 function readPrincipalOfKind(body: BodyReader, kind: number): ForwardedPrincipal {
@@ -131,9 +134,10 @@ function readPrincipalOfKind(body: BodyReader, kind: number): ForwardedPrincipal
 
 /** Reads a log entry's principal, which cannot be a token. @throws KvorumError FrameMalformed */
 export function readLoggedPrincipal(body: BodyReader): Identity | typeof CLUSTER {
-  const asker = readForwardedPrincipal(body);
-  if (asker !== CLUSTER && 'token' in asker) throw malformed('asker', 'a token in the log');
-  return asker;
+  const principal = readForwardedPrincipal(body);
+  if (principal !== CLUSTER && 'token' in principal)
+    throw malformed('principal', 'a token in the log');
+  return principal;
 }
 
 /**
@@ -141,10 +145,10 @@ export function readLoggedPrincipal(body: BodyReader): Identity | typeof CLUSTER
  *
  * @param data the unwrapped entry data (the write's type and body); copied
  */
-export function wrapInEnvelope(asker: Identity | typeof CLUSTER, data: Buffer): Buffer {
+export function wrapInEnvelope(principal: Identity | typeof CLUSTER, data: Buffer): Buffer {
   return encodeBody((writer) => {
     writer.u8(FrameType.As);
-    putPrincipal(writer, asker);
+    putPrincipal(writer, principal);
     writer.bytes(data);
   }, allocateEntryMemory);
 }

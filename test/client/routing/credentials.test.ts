@@ -177,7 +177,7 @@ const KEY = Buffer.from('a');
 /** What a gateway asks for somebody who has a token. */
 const PUT_OF_ANN: Request = {
   type: FrameType.As,
-  asker: { token: 'of ann' },
+  principal: { token: 'of ann' },
   request: {
     type: FrameType.Put,
     body: {

@@ -118,7 +118,7 @@ t.test('a joiner gets no secret, and its other requests are rejected', async (t)
     { type: FrameType.SnapshotSave },
     { type: FrameType.MemberChange, body: changeRequest([{ update: 1, name: 'x' }], {}) },
     { type: FrameType.MemberChange, body: changeRequest([{ remove: 1 }], {}) },
-    { type: FrameType.As, asker: CLUSTER, request: list },
+    { type: FrameType.As, principal: CLUSTER, request: list },
   ];
   for (const request of requests) {
     const { body: error } = await send((writer) => writeRequest(writer, 2, request));

@@ -104,8 +104,11 @@ const REFUSED: readonly (readonly [name: string, request: OwnRequest])[] = [
 ];
 
 const ann = userNow(store, 'ann');
-const answerTo = (request: OwnRequest, asker: Parameters<typeof authorize>[1] = ann): string => {
-  return nameOf(authorize(store.auth, asker, request));
+const answerTo = (
+  request: OwnRequest,
+  principal: Parameters<typeof authorize>[1] = ann,
+): string => {
+  return nameOf(authorize(store.auth, principal, request));
 };
 
 for (const [name, request] of PERMITTED) {
@@ -171,8 +174,9 @@ t.test('only root may change roles, and only the cluster may change tokens', asy
   const root = userNow(store, 'root');
   const add = { action: AuthAction.RoleAdd, role: 'x' } as const;
   const end = { action: AuthAction.TokenEnd, digests: [] } as const;
-  const check = (...[asker, request]: [typeof root | typeof CLUSTER, typeof add | typeof end]) =>
-    nameOf(checkAuthRequest(store.auth, asker, request));
+  const check = (
+    ...[principal, request]: [typeof root | typeof CLUSTER, typeof add | typeof end]
+  ) => nameOf(checkAuthRequest(store.auth, principal, request));
   t.strictSame([check(root, add), check(ann, add)], ['ok', 'PermissionDenied']);
   t.strictSame([check(CLUSTER, end), check(root, end)], ['ok', 'PermissionDenied']);
 });

@@ -157,7 +157,8 @@ t.test('an auth record that is truncated or has a dangling reference is rejected
 t.test('a user must log in again after a password change', async (t) => {
   const store = await fullStore();
   const before = userNow(store, 'ann');
-  const check = (asker: Identity): string => nameOf(store.auth.checkKeys(asker, Read, span('a')));
+  const check = (principal: Identity): string =>
+    nameOf(store.auth.checkKeys(principal, Read, span('a')));
   change(store, { action: AuthAction.RoleAdd, role: 'other' });
   t.equal(check(before), 'ok', 'another change is none to him');
   change(store, { action: AuthAction.UserPassword, user: 'ann', passwordHash: 'new' });
@@ -221,8 +222,8 @@ t.test('only the owner of a session may write in it', async (t) => {
     const opened = entry(store, () => store.sessionOpen({ ttlSeconds: 60 }));
     return typeof opened === 'object' ? opened.session : 0;
   };
-  const claim = (asker: Parameters<Auth['claimSession']>[0], session: number): string =>
-    nameOf(store.auth.claimSession(asker, session));
+  const claim = (principal: Parameters<Auth['claimSession']>[0], session: number): string =>
+    nameOf(store.auth.claimSession(principal, session));
 
   const own = open();
   t.strictSame([claim(ann, own), claim(ann, own)], ['ok', 'ok']);

@@ -26,7 +26,7 @@ const range = { type: FrameType.Range, body: rangeOf('key', '') } as const;
 /** Counts what it is told. */
 function createCounter() {
   const told = { answered: 0, refused: [] as ErrorCode[] };
-  const asker: Responder = {
+  const responder: Responder = {
     ...NO_FLOW_CONTROL,
     respond: () => {
       told.answered += 1;
@@ -34,18 +34,18 @@ function createCounter() {
     reject: (_id, code) => told.refused.push(code),
     redirect: () => {},
   };
-  return { asker, told };
+  return { responder, told };
 }
 
 t.test('a write above the limit is rejected at once, and the others are not', async (t) => {
   const lone = await LoneMember.start(t);
-  const { asker, told } = createCounter();
+  const { responder, told } = createCounter();
   const data = encodeCommand(put);
   for (let count = 0; count < WRITES_WAITING_MAX; count += 1) {
-    handleWrite(lone.member, asker, count, data, put);
+    handleWrite(lone.member, responder, count, data, put);
   }
   t.strictSame(told.refused, []);
-  handleWrite(lone.member, asker, WRITES_WAITING_MAX, data, put);
+  handleWrite(lone.member, responder, WRITES_WAITING_MAX, data, put);
   t.strictSame(told.refused, [ErrorCode.TooManyRequests]);
   while (told.answered + told.refused.length <= WRITES_WAITING_MAX) await nextTick();
   // What a slow machine does not apply in time is given up, and says so.
@@ -54,10 +54,10 @@ t.test('a write above the limit is rejected at once, and the others are not', as
 
 t.test('writes are rejected while the apply backlog is too long', async (t) => {
   const lone = await LoneMember.start(t);
-  const { asker, told } = createCounter();
+  const { responder, told } = createCounter();
   const data = encodeCommand(put);
   const count = APPLY_BACKLOG_MAX + 10 * APPLY_SLICE_ENTRIES;
-  for (let id = 0; id < count; id += 1) handleWrite(lone.member, asker, id, data, put);
+  for (let id = 0; id < count; id += 1) handleWrite(lone.member, responder, id, data, put);
   while (lone.member.serving.backlog < APPLY_BACKLOG_MAX) await nextTick();
   await t.rejects(lone.write(put), { code: ErrorCode.TooManyRequests });
   while (lone.member.serving.backlog >= APPLY_BACKLOG_MAX) await nextTick();
@@ -67,12 +67,12 @@ t.test('writes are rejected while the apply backlog is too long', async (t) => {
 
 t.test('a read above the limit is rejected at once', async (t) => {
   const lone = await LoneMember.start(t);
-  const { asker, told } = createCounter();
+  const { responder, told } = createCounter();
   for (let count = 0; count < READS_WAITING_MAX; count += 1) {
-    handleRead(lone.member, asker, count, range);
+    handleRead(lone.member, responder, count, range);
   }
   t.strictSame(told.refused, []);
-  handleRead(lone.member, asker, READS_WAITING_MAX, range);
+  handleRead(lone.member, responder, READS_WAITING_MAX, range);
   t.strictSame(told.refused, [ErrorCode.TooManyRequests]);
   while (told.answered < READS_WAITING_MAX) await nextTick();
 });

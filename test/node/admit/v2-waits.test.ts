@@ -24,7 +24,7 @@ class Waiter {
   }
 
   wait(watchId: number, path: string, more: Partial<V2WatchRequest> = {}): void {
-    const asker = {
+    const responder = {
       ...NO_FLOW_CONTROL,
       respond: (_id: number, reply: { readonly type: number; readonly body: object }) => {
         this.told.push(`${watchId} answer ${show(reply.body as V2Response)}`.trim());
@@ -34,7 +34,7 @@ class Waiter {
       redirect: () => this.told.push('redirected'),
     };
     const request = { watchId, path, isRecursive: true, fromIndex: 0, eventsMax: 1, ...more };
-    this.waits.request(asker, 1, request);
+    this.waits.request(responder, 1, request);
   }
 }
 

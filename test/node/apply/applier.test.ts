@@ -66,7 +66,7 @@ async function createStage(t: Test, lookMs = 0) {
     onConfiguration: () => {},
     onLost: ({ id }) => told.push(`${id} lost`),
   });
-  const asker: Responder = {
+  const responder: Responder = {
     ...NO_FLOW_CONTROL,
     respond: (id, reply) => {
       told.push(`${id} answered`);
@@ -82,7 +82,7 @@ async function createStage(t: Test, lookMs = 0) {
     const data = encodeCommand(command);
     const entry: Entry = { index, term: TERM, type: EntryType.Command, data };
     if (id !== undefined) {
-      const proposal = { index, term: TERM, responder: asker, id, command, receivedMs: 0 };
+      const proposal = { index, term: TERM, responder, id, command, receivedMs: 0 };
       proposals.add(proposal, () => t.fail('nothing is lost here'));
     }
     applier.add([entry]);

@@ -107,7 +107,7 @@ async function raise(cluster: GrowingCluster, alarm: Alarm): Promise<void> {
   const { member } = cluster.nodes.get(await cluster.leader())!;
   await new Promise<void>((resolve, reject) => {
     const answer = (): void => resolve();
-    const asker = { ...NO_FLOW_CONTROL, respond: answer, reject, redirect: reject };
-    handleWrite(member, asker, 1, encodeCommand(command), command);
+    const responder = { ...NO_FLOW_CONTROL, respond: answer, reject, redirect: reject };
+    handleWrite(member, responder, 1, encodeCommand(command), command);
   });
 }

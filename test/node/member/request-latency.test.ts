@@ -17,7 +17,7 @@ import type { Read, ReadRequest } from '../../../src/node/read/read-index-queue.
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 import { drawPut, drawRange } from '../../rpc/codecs/generate-requests.ts';
 
-const asker: Responder = {
+const responder: Responder = {
   ...NO_FLOW_CONTROL,
   respond: () => {},
   reject: () => {},
@@ -49,11 +49,11 @@ function createStage() {
 
 function proposal(index: number, receivedMs: number): Proposal {
   const command = { type: FrameType.Put, body } as const;
-  return { index, term: 1, responder: asker, id: 1, command, receivedMs };
+  return { index, term: 1, responder, id: 1, command, receivedMs };
 }
 
 function read(request: ReadRequest, receivedMs: number): Read {
-  return { responder: asker, id: 1, request, term: 1, receivedMs };
+  return { responder, id: 1, request, term: 1, receivedMs };
 }
 
 const entry = (index: number): Entry => ({

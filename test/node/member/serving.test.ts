@@ -266,14 +266,14 @@ t.test('a lease request is served only in the term in which it arrived', async (
   const { serving, raft } = lone.member;
   for (const request of [keepAlive(7n), timeToLive(7n)]) {
     const told: string[] = [];
-    const asker: Responder = {
+    const responder: Responder = {
       ...NO_FLOW_CONTROL,
       respond: () => told.push('answered'),
       reject: (_id, code) => told.push(`refused ${code}`),
       redirect: () => told.push('redirected'),
     };
-    serving.serveRead({ responder: asker, id: 1, request, term: raft.term, receivedMs: 0 });
-    serving.serveRead({ responder: asker, id: 1, request, term: raft.term - 1, receivedMs: 0 });
+    serving.serveRead({ responder, id: 1, request, term: raft.term, receivedMs: 0 });
+    serving.serveRead({ responder, id: 1, request, term: raft.term - 1, receivedMs: 0 });
     t.strictSame(told, ['answered', `refused ${ErrorCode.NoLeader}`]);
   }
 });

@@ -4,7 +4,7 @@ import { FrameType } from '../../../include/rpc.ts';
 import { type Proposal, Proposals } from '../../../src/node/propose/proposals.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 
-const asker: Responder = {
+const responder: Responder = {
   ...NO_FLOW_CONTROL,
   respond: () => {},
   reject: () => {},
@@ -13,7 +13,7 @@ const asker: Responder = {
 const command = { type: FrameType.Compact, body: { revision: 1, physical: false } } as const;
 
 function proposal(index: number, term: number, receivedMs = 0): Proposal {
-  return { index, term, responder: asker, id: index * 100 + term, command, receivedMs };
+  return { index, term, responder, id: index * 100 + term, command, receivedMs };
 }
 
 function collector(): { lost: number[]; onLost: (proposal: Proposal) => void } {

@@ -25,9 +25,9 @@ t.test('a write without a majority is logged when it times out', async (t) => {
   const put = { type: FrameType.Put, body: putOf('key', 'v') } as const;
   const code = await new Promise<ErrorCode>((resolve, reject) => {
     const refuse = (_: number, code: ErrorCode): void => resolve(code);
-    const asker = { ...NO_FLOW_CONTROL, respond: reject, reject: refuse };
+    const responder = { ...NO_FLOW_CONTROL, respond: reject, reject: refuse };
     const redirect = (): void => reject(new Error('it does not lead'));
-    handleWrite(member, { ...asker, redirect }, 1, encodeCommand(put), put);
+    handleWrite(member, { ...responder, redirect }, 1, encodeCommand(put), put);
   });
   await stopped;
   t.equal(code, ErrorCode.TimedOut);

@@ -15,34 +15,34 @@ import { LoneMember } from '../lone-member.ts';
 const put = { type: FrameType.Put, body: putOf('key', 'v') } as const;
 
 /** Remembers how each request ended. */
-function createAsker(): { readonly asker: Responder; readonly told: string[] } {
+function createResponder(): { readonly responder: Responder; readonly told: string[] } {
   const told: string[] = [];
-  const asker: Responder = {
+  const responder: Responder = {
     ...NO_FLOW_CONTROL,
     respond: (id) => told.push(`${id} answered`),
     reject: (id, code) => told.push(`${id} refused ${code}`),
     redirect: (id) => told.push(`${id} redirected`),
   };
-  return { asker, told };
+  return { responder, told };
 }
 
 t.test('a write whose log index is reused fails with LeaderChanged', async (t) => {
   const { member } = await LoneMember.start(t);
-  const { asker, told } = createAsker();
+  const { responder, told } = createResponder();
   const { raft, proposals, proposer } = member;
   const index = core.lastIndex(raft) + 1;
-  const old = { index, term: raft.term - 1, responder: asker, id: 1, command: put, receivedMs: 0 };
+  const old = { index, term: raft.term - 1, responder, id: 1, command: put, receivedMs: 0 };
   proposals.add(old, () => t.fail('it is the only one'));
-  proposer.proposeFor(asker, 2, encodeCommand(put), put);
+  proposer.proposeFor(responder, 2, encodeCommand(put), put);
   t.strictSame(told, [`1 refused ${ErrorCode.LeaderChanged}`]);
 });
 
 t.test('a membership change that a snapshot covers fails with LeaderChanged', async (t) => {
   const { member } = await LoneMember.start(t);
-  const { asker, told } = createAsker();
+  const { responder, told } = createResponder();
   const place = { name: '', address: '127.0.0.1', port: 1, clientPort: 0 };
   const add = { kind: MemberStepKind.Add, id: NO_NODE, ...place, isLearner: true };
-  member.membership.change(asker, 1, { steps: [add], force: false });
+  member.membership.change(responder, 1, { steps: [add], force: false });
   const index = core.lastIndex(member.raft);
   member.membership.snapshotInstalled(index - 1);
   t.strictSame(told, [], 'it is behind the snapshot');

@@ -10,7 +10,7 @@ import {
 } from '../../../src/node/read/read-index-queue.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 
-const asker: Responder = {
+const responder: Responder = {
   ...NO_FLOW_CONTROL,
   respond: () => {},
   reject: () => {},
@@ -19,7 +19,7 @@ const asker: Responder = {
 const request: ReadRequest = { type: FrameType.LeaseKeepAlive, body: { id: 7n } };
 
 function read(id: number, receivedMs = 90): Read {
-  return { responder: asker, id, request, term: 1, receivedMs };
+  return { responder, id, request, term: 1, receivedMs };
 }
 
 function ids(round: Round | undefined): number[] | undefined {

@@ -62,7 +62,7 @@ async function readWhile(
   for (const request of before) change(store, request);
   const longReads = new LongReads();
   const told: string[] = [];
-  const asker: Responder = {
+  const responder: Responder = {
     ...NO_FLOW_CONTROL,
     principal: userNow(store, 'ann'),
     respond: (_, reply) => {
@@ -72,7 +72,7 @@ async function readWhile(
     redirect: () => told.push('redirected'),
   };
   const request = { type: FrameType.Range, body: rangeOf('a', 'd') } as const;
-  const read = { responder: asker, id: 1, request, term: 1, receivedMs: 0 };
+  const read = { responder, id: 1, request, term: 1, receivedMs: 0 };
   serveRead(memberOf(store, longReads), read, undefined);
   for (let turn = 0; turn < 5; turn += 1) longReads.step();
   for (const request of meanwhile) change(store, request);

@@ -32,13 +32,13 @@ const once = (session: number, sequence: number, command: ReturnType<typeof put>
   return { type: FrameType.Once, mark: { session, sequence, acknowledged: 0 }, command } as const;
 };
 const v2 = (body: V2WriteRequest) => ({ type: FrameType.V2Write, body }) as const;
-const apply = (store: Store, command: Command | OnceCommand, asker: Principal) => {
-  const logged = asker === undefined ? command : { type: FrameType.As, principal: asker, command };
+const apply = (store: Store, command: Command | OnceCommand, principal: Principal) => {
+  const logged = principal === undefined ? command : { type: FrameType.As, principal, command };
   return entry(store, () => applyCommand(store, logged));
 };
 
-function openSession(store: Store, asker: Principal): number {
-  const result = apply(store, { type: FrameType.SessionOpen, body: { ttlSeconds: 60 } }, asker);
+function openSession(store: Store, principal: Principal): number {
+  const result = apply(store, { type: FrameType.SessionOpen, body: { ttlSeconds: 60 } }, principal);
   if (typeof result === 'number' || !('session' in result)) throw new Error('it was not opened');
   return result.session;
 }
@@ -47,7 +47,7 @@ t.test('a write is authorized by the permissions at its log position', async (t)
   const store = await guardedStore();
   addUser(store, 'ann', 'readwrite a');
   const ann = userNow(store, 'ann');
-  const answer = (asker: Principal): string => nameOf(apply(store, put('a'), asker));
+  const answer = (principal: Principal): string => nameOf(apply(store, put('a'), principal));
   t.strictSame([answer(ann), answer(undefined), answer(CLUSTER)], ['ok', 'UserEmpty', 'ok']);
   const { key, rangeEnd } = permissionOf('read a');
   change(store, { action: AuthAction.RoleRevokePermission, role: 'ann', key, rangeEnd });
@@ -84,10 +84,10 @@ t.test('a session is ended by its owner or by root', async (t) => {
   const store = await guardedStore();
   addUser(store, 'ann');
   addUser(store, 'bob');
-  const end = (asker: string, owner: string): string => {
+  const end = (principal: string, owner: string): string => {
     const session = openSession(store, userNow(store, owner));
     const command = { type: FrameType.SessionEnd, body: { session } } as const;
-    return nameOf(apply(store, command, userNow(store, asker)));
+    return nameOf(apply(store, command, userNow(store, principal)));
   };
   t.strictSame([end('ann', 'ann'), end('root', 'ann')], ['ok', 'ok']);
   t.equal(end('bob', 'ann'), 'PermissionDenied');

@@ -19,8 +19,8 @@ t.test('an envelope can be decoded separately from its inner request', async (t)
     const { body } = frameOf((writer) => writeRequest(writer, 1, request));
     const chunk = Buffer.concat([Buffer.from('before'), body, Buffer.from('behind')]);
     const end = 6 + body.length;
-    const { asker, type, start } = openEnvelope(chunk, 6, end);
-    t.strictSame(asker, request.asker);
+    const { principal, type, start } = openEnvelope(chunk, 6, end);
+    t.strictSame(principal, request.principal);
     t.strictSame(decodeRequest(type, chunk, start, end), request.request);
   }
 });
@@ -38,12 +38,12 @@ const put = { type: FrameType.Put, body: drawPut(random) } as const;
 const login = { method: LoginMethod.Token, token: 'x' } as const;
 
 const refused: readonly (readonly [string, object])[] = [
-  ['another envelope', { type: FrameType.As, asker: CLUSTER, request: put }],
+  ['another envelope', { type: FrameType.As, principal: CLUSTER, request: put }],
   ['a login', { type: FrameType.Login, body: login }],
 ];
 for (const [name, request] of refused) {
   t.test(`an envelope around ${name} is rejected`, async (t) => {
-    const nested = { type: FrameType.As, asker: CLUSTER, request } as unknown as Request;
+    const nested = { type: FrameType.As, principal: CLUSTER, request } as unknown as Request;
     const { body } = frameOf((writer) => writeRequest(writer, 1, nested));
     t.throws(() => decodeRequest(FrameType.As, body, 0, body.length), {
       code: ErrorCode.FrameUnknown,

@@ -126,7 +126,7 @@ export function drawAsRequest(random: Random): AsRequest {
   ];
   const request = requests[random.below(requests.length)]!;
   const origin = drawFlag(random) ? { origin: drawText(random) } : {};
-  return { type: FrameType.As, asker: drawSpokenFor(random), ...origin, request };
+  return { type: FrameType.As, principal: drawSpokenFor(random), ...origin, request };
 }
 
 /** An entry that says who asked. */
