@@ -120,12 +120,12 @@ async function runReporting(context: CommandContext, mirror: Mirror): Promise<vo
 }
 
 /** Reads the destination's TLS settings and login. The source's credentials are never reused. */
-function readDestination(argv: Argv): Pick<Settings, 'tls' | 'login'> {
+function readDestination(argv: Argv): Pick<Settings, 'tls' | 'login' | 'token'> {
   const tls = readTls((name) =>
     name === 'insecure-skip-tls-verify' ? undefined : argv[`dest-${name}`],
   );
   const login = readLogin({ user: argv['dest-user'], password: argv['dest-password'] }, {});
-  return { tls, login };
+  return { tls, login, token: undefined };
 }
 
 function readDestinationPrefix(argv: Argv, prefix: Buffer): Buffer {

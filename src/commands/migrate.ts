@@ -141,7 +141,7 @@ async function readGateway(
 ): Promise<JsonGatewayOptions> {
   const tls = readTls((name) => (name === 'insecure-transport' ? undefined : argv[`etcd-${name}`]));
   const given = readLogin({ user: argv['etcd-user'], password: argv['etcd-password'] }, {});
-  const { login } = await completeLogin(context, { ...settings, login: given });
+  const { login } = await completeLogin(context, { ...settings, login: given, token: undefined });
   const scheme = tls === undefined ? 'http' : 'https';
   const origins = endpoints
     .split(',')

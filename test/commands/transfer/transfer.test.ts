@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import type { Client } from '../../../include/client.ts';
+import { ROOT } from '../../../include/kvstore.ts';
+import { enableAuth, PASSWORD } from '../../node/admit/auth-fixture.ts';
 import { startOneNode } from '../one-node.ts';
 
 /** Every pair there is, as text. */
@@ -167,6 +169,19 @@ t.test('import', async (t) => {
       t.equal(exitCode, 3);
     });
   }
+});
+
+t.test('make-mirror does not use the token of the source at the destination', async (t) => {
+  const [source, target] = [await startOneNode(t), await startOneNode(t)];
+  const sourceRoot = await enableAuth(t, [source.endpoint]);
+  const targetRoot = await enableAuth(t, [target.endpoint]);
+  await sourceRoot.put('a', '1');
+  const { token } = await sourceRoot.logIn(ROOT, PASSWORD);
+  const logins = `--auth-jwt-token=${token} --dest-user=${ROOT}:${PASSWORD}`;
+  const mirror = source.start(`make-mirror ${target.endpoint} ${logins}`);
+  await Promise.race([untilPairs(targetRoot, '', ['a=1']), mirror.ended]);
+  mirror.interrupt();
+  t.match(await mirror.ended, { exitCode: 130, err: '' });
 });
 
 t.test('make-mirror', async (t) => {
