@@ -12,7 +12,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { bundleProgram, bundleTap } from './bundle.ts';
-import { type FileResult, runFile } from './run-file.ts';
+import { type FileResult, runFile, signalRunningFiles } from './run-file.ts';
 import { QUICK, ROOT, SUITES, selectFiles, suiteOf } from './suites.ts';
 
 /** One more than there are cores, because many tests wait for timers or the disk. */
@@ -20,6 +20,13 @@ const JOBS = Number(process.env.JOBS) || availableParallelism() + 1;
 
 /** With fewer files, filling the compile cache beforehand costs more than it saves. */
 const WARM_FILES_MIN = 50;
+
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  process.once(signal, () => {
+    signalRunningFiles(signal);
+    process.kill(process.pid, signal);
+  });
+}
 
 const selectors = process.argv.length > 2 ? process.argv.slice(2) : [QUICK];
 try {

@@ -1,6 +1,6 @@
 /** Runs one test file in a plain Node process and reads the TAP that it prints. */
 
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { nodeFlagsOf } from './suites.ts';
@@ -29,6 +29,21 @@ export type FileResult = {
   readonly seconds: number;
 };
 
+const running = new Set<ChildProcess>();
+
+/** Passes a signal on to the running tests, which do not receive the terminal's signals. */
+export function signalRunningFiles(signal: NodeJS.Signals): void {
+  for (const child of running) signalGroup(child, signal);
+}
+
+function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, signal);
+  } catch {
+    // All of its processes have exited.
+  }
+}
+
 /** Runs a file to its end. */
 export async function runFile(
   path: string,
@@ -39,7 +54,15 @@ export async function runFile(
   const env = { TAP_TIMEOUT: String(TAP_TIMEOUT_SECONDS), ...environment };
   const starter = environment.TEST_TAP === undefined ? [] : [START_FILE];
   const args = [...nodeFlagsOf(path), ...starter, path];
-  const child = spawn(process.execPath, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  // Linux shares the CPU between sessions first, where autogroups are enabled. In a session of its
+  // own, a test with a few threads is not starved by one that starts dozens.
+  const child = spawn(process.execPath, args, {
+    cwd,
+    env,
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  running.add(child);
   let tap = '';
   let stderr = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
@@ -49,13 +72,14 @@ export async function runFile(
     stderr += text;
   });
   const timer = setTimeout(() => {
-    child.kill('SIGKILL');
+    signalGroup(child, 'SIGKILL');
     // A process that the test left behind may hold the pipes open.
     child.stdout.destroy();
     child.stderr.destroy();
   }, FILE_MS_MAX);
   const [code, signal] = await once(child, 'close');
   clearTimeout(timer);
+  running.delete(child);
 
   const summary = tap.match(/^# \{ total: .*$/gm)?.at(-1) ?? '';
   const count = (name: string): number => Number(summary.match(`${name}: (\\d+)`)?.[1] ?? 0);
