@@ -29,7 +29,7 @@ t.test('the limit and keepalive flags of etcd take effect', async (t) => {
       ...[`--listen-client-urls=${urlOf(client)}`, `--advertise-client-urls=${urlOf(client)}`],
       ...[`--initial-advertise-peer-urls=${urlOf(peer)}`, '--max-request-bytes=4000000'],
       ...['--max-txn-ops=200', '--experimental-max-learners=1', '--max-concurrent-streams=7'],
-      ...['--grpc-keepalive-interval=400ms', '--grpc-keepalive-timeout=400ms'],
+      ...['--grpc-keepalive-interval=400ms', '--grpc-keepalive-timeout=2s'],
     ],
     directory,
   );

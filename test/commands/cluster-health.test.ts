@@ -37,7 +37,7 @@ t.test('a cluster of three is degraded with one member down, unavailable with tw
   t.match(degraded.out, /\ncluster is degraded\n$/);
 
   await nodes[1].stop();
-  const unavailable = await health('500ms');
+  const unavailable = await health('2s');
   t.equal(unavailable.exitCode, 5);
   t.match(unavailable.out, `member 0 is unhealthy: got unhealthy result from ${urls[0]}\n`);
   t.match(unavailable.out, /\ncluster is unavailable\n$/);

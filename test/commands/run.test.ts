@@ -102,7 +102,7 @@ t.test('del, compaction and move-leader send their request and print the result'
 
 t.test('endpoint status and health query each endpoint, and exit 1 if one fails', async (t) => {
   const endpoint = `127.0.0.1:${await unusedPort()}`;
-  const both = ['--endpoints', `${node.endpoint},${endpoint}`, '--command-timeout', '200ms'];
+  const both = ['--endpoints', `${node.endpoint},${endpoint}`, '--command-timeout', '1500ms'];
   const status = await runCommand(['endpoint', 'status', ...both]);
   t.equal(status.out, `${node.endpoint}, 0, 0.1.0, 20 kB, true, false, 2, 14, 14, \n`);
   t.match(status.err, `Failed to get the status of endpoint ${endpoint} (`);

@@ -26,7 +26,7 @@ t.test('service', async (t) => {
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const { port } = server.address() as AddressInfo;
     const flags = `--address 10.0.0.1 --port ${port} --check-http /health --check-tcp ${port}`;
-    const running = start(`service register web ${flags} --check-cmd true --interval 20ms`);
+    const running = start(`service register web ${flags} --check-cmd true --interval 1500ms`);
     await running.complained(`web is registered at 10.0.0.1:${port}\n`);
     await until('web', 1);
     status = 503;

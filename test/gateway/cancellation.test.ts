@@ -74,12 +74,12 @@ async function underWay({ client }: InProcess): Promise<number> {
 /** Asks, leaves when the node is at it, and says how much the node told all the same. */
 async function leave(
   started: InProcess,
-  begin: () => { readonly leave: () => void },
+  begin: () => { readonly leave: () => void; readonly hasLeft?: () => boolean },
 ): Promise<number> {
   const before = started.toldBytes();
-  const asker = begin();
-  while ((await underWay(started)) === 0) await nextTick();
-  asker.leave();
+  const caller = begin();
+  while ((await underWay(started)) === 0 && !caller.hasLeft?.()) await nextTick();
+  caller.leave();
   while ((await underWay(started)) > 0) await nextTick();
   return started.toldBytes() - before;
 }
@@ -115,8 +115,12 @@ t.test('range reads are cancelled when their call ends', async (t) => {
     const client = open(port, WIDE);
     t.teardown(() => client.socket.destroy());
     const told = await leave(started, () => {
-      ask(client, RANGES, [...HEADERS, ['grpc-timeout', '20m']]);
-      return { leave: () => {} };
+      const last = ask(client, RANGES, [...HEADERS, ['grpc-timeout', '20m']]).at(-1);
+      // The deadlines can pass before a poll has seen any read.
+      return {
+        leave: () => {},
+        hasLeft: () => client.frames.some((each) => each.streamId === last),
+      };
     });
     t.ok(told < most, tell(told));
   });

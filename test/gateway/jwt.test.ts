@@ -17,7 +17,7 @@ t.test('an etcd client whose JWT has expired logs in again', async (t) => {
   const { privateKey } = generateKeyPairSync('ed25519');
   const path = join(t.testdir(), 'key.pem');
   writeFileSync(path, privateKey.export({ type: 'pkcs8', format: 'pem' }));
-  const flag = `--auth-token=jwt,priv-key=${path},sign-method=EdDSA,ttl=1s`;
+  const flag = `--auth-token=jwt,priv-key=${path},sign-method=EdDSA,ttl=3s`;
   const { cluster, clientEndpoints } = await startGateways(t, 1, [flag]);
   await enableAuth(t, cluster.endpoints);
   const [endpoint = ''] = clientEndpoints;

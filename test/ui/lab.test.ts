@@ -60,9 +60,8 @@ t.test('the laboratory runs the simulator in a browser', needsBrowser(), async (
     const page = await open('scene=election&at=1');
     await page.getByLabel('Speed').selectOption('5');
     await page.getByRole('button', { name: 'Play' }).click();
-    await page.getByRole('button', { name: 'Pause' }).waitFor();
-    await page.getByRole('button', { name: 'Play' }).waitFor();
     await page.getByRole('heading', { name: /leads in term/ }).waitFor();
+    await page.getByRole('button', { name: 'Play' }).waitFor();
     const moment = page.getByLabel('Moment');
     t.equal(await moment.inputValue(), await moment.getAttribute('max'));
     await page.close();

@@ -1,5 +1,6 @@
 /** Request deadlines and the errors that they produce. */
 
+import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { ErrorCode, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
@@ -110,7 +111,9 @@ t.test('a reply after its deadline is dropped and does not affect later requests
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
 
+  await client.put('connected', '');
   await t.rejects(client.get('a', { timeoutMs: 50 }), { code: ErrorCode.DeadlineExceeded });
+  while (late.length === 0) await setImmediate();
   const answers = [client.put('b', '1'), client.put('c', '1')];
   for (const answer of late) answer();
   for (const answer of answers) t.equal((await answer).nodeId, 0);

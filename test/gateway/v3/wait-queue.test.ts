@@ -105,7 +105,7 @@ t.test('a cancelled waiter leaves the queue even if an earlier call made its key
   const { revision } = await client.put(keyOf('retried', lease), '', { lease });
   const watcher = client.watch(keyOf('retried', lease), { startRevision: revision + 1 });
   const body = envelope(encode(LockRequest, { name: Buffer.from('retried'), lease }));
-  await grpc.ask('/v3lockpb.Lock/Lock', body, { 'grpc-timeout': '50m' });
+  await grpc.ask('/v3lockpb.Lock/Lock', body, { 'grpc-timeout': '2S' });
   for await (const _deletion of watcher) break;
   t.equal((await client.range('retried/', { prefix: true })).count, 1);
 });

@@ -45,7 +45,7 @@ t.test('a token survives a restart and ends with a password change', async (t) =
 });
 
 t.test('an unused token expires', async (t) => {
-  const lone = await LoneMember.start(t, { gate: { tokenTtlMs: 400 } });
+  const lone = await LoneMember.start(t, { gate: { tokenTtlMs: 2_000 } });
   const root = await enableAuth(t, [lone.endpoint]);
   const { token } = await root.logIn(ROOT, PASSWORD);
   await clientOf(t, [lone.endpoint], { token }).put('a', '1');

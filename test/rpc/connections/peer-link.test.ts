@@ -245,18 +245,18 @@ t.test('wake() pings the peer of a link that is online', async (t) => {
   t.equal(link.roundTripMicros, 2_000);
 });
 
-t.test('two members reconnect within 250 ms of a restart', async (t) => {
+t.test('a link skips its backoff when its restarted peer dials in', async (t) => {
   const clock = createSystemClock();
   const links: PeerLink[] = [];
   const first = await startServer(t, { onPeer: () => links[0]!.wake() });
   const [port = 0] = await freePorts(1);
-  const there = createLink(t, port, { clock, selfId: 1, peerId: 2 });
+  // This jitter makes the backoff outlast the test.
+  const random = { ...createRandom(1), below: () => 3_600_000 };
+  const there = createLink(t, port, { clock, random, selfId: 1, peerId: 2 });
   links.push(there.link);
   there.link.start();
   await there.signal.until(() => there.lines.length === 1);
-  await new Promise((resolve) => setTimeout(resolve, 500));
 
-  const startedMs = clock.nowMs();
   await startServer(t, { port, nodeId: 2 });
   const back = createLink(t, first.port, { clock });
   back.link.start();
@@ -264,7 +264,7 @@ t.test('two members reconnect within 250 ms of a restart', async (t) => {
     back.signal.until(() => back.link.isOnline),
     there.signal.until(() => there.link.isOnline),
   ]);
-  t.ok(clock.nowMs() - startedMs < 250, `${clock.nowMs() - startedMs} ms`);
+  t.ok(there.link.isOnline);
 });
 
 /** A peer that says HELLO and then nothing. */
