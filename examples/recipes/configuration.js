@@ -1,12 +1,12 @@
 /**
- * Configuration that every program has at once, and that can be taken back:
+ * Live configuration with history and rollback:
  *
- *   node configuration.js                      a program that follows it; start several
+ *   node configuration.js                      follow the configuration; start several
  *   node configuration.js set colour=red size=3
- *   node configuration.js history              each version, by its revision
- *   node configuration.js rollback REVISION    as it was then, as a new version
+ *   node configuration.js history              list the versions by revision
+ *   node configuration.js rollback REVISION    write an old version as the newest
  *
- * All settings are one key, so that a change of several is seen whole or not at all.
+ * All settings are stored in one key, so a change to several of them is atomic.
  */
 
 import { connect, ErrorCode, transact } from 'kvorum';
@@ -27,7 +27,7 @@ try {
 }
 await client.close();
 
-/** What a program does that is configured. A version that it cannot read changes nothing. */
+/** Applies each version. If a version is invalid, keeps the previous settings. */
 async function follow() {
   let settings = {};
   for await (const { modRevision, value } of versions()) {
@@ -40,7 +40,7 @@ async function follow() {
   }
 }
 
-/** The version that is there, then each new one, without a gap. */
+/** Yields the current version, then each new one. */
 async function* versions() {
   for (;;) {
     const { kvs, revision } = await client.range(KEY);
@@ -49,13 +49,13 @@ async function* versions() {
       const changes = client.watch(KEY, { startRevision: revision + 1, noDelete: true });
       for await (const { events } of changes) yield* events.map(({ kv }) => kv);
     } catch (error) {
-      // What comes next was compacted while the cluster could not be reached: read anew.
+      // The next revision was compacted while the cluster was unreachable, so read again.
       if (error.code !== ErrorCode.Compacted) throw error;
     }
   }
 }
 
-/** Changes some settings. Who changes others at the same time loses nothing. */
+/** Changes some settings without overwriting concurrent changes to others. */
 async function set(...changes) {
   const { revision } = await transact(client, async (memory) => {
     const before = JSON.parse((await memory.get(KEY)) ?? '{}');

@@ -1,17 +1,17 @@
 /**
- * A job that runs every few seconds on one of many machines: start it on all of them. When the one
- * that leads is gone, the next one goes on.
+ * A periodic job that runs on one elected machine. Start it on every machine; if the leader fails,
+ * the next candidate takes over.
  *
- * A leader that is cut off stops when its lease is lost, before another one leads. One that stood
- * still cannot know: so a run counts only in a transaction that demands that its leader still leads
- * (fencing). Each time is done once; times that were missed are made up for by one run.
+ * A partitioned leader stops when its lease is lost, before another is elected. A paused leader
+ * cannot notice that, so it records each run in a transaction that checks its leadership (fencing).
+ * Each scheduled time is recorded at most once. One run makes up for any number of missed times.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createElection } from 'kvorum';
 import { connectForLong, readCommandLine } from './start.js';
 
-/** The time of the last run that counts. */
+/** The key that holds the scheduled time of the last completed run. */
 const DONE = 'cron/done';
 
 const { endpoints, every, name, takes } = readCommandLine({
@@ -58,8 +58,8 @@ async function lead({ key, token, lost }) {
 }
 
 /**
- * What is to be done. It ends when `signal` aborts. What it writes to the cluster belongs into the
- * transaction above; other stores can refuse a token that is lower than one they have seen.
+ * The job itself, which stops when `signal` aborts. Put its writes to the cluster in the
+ * transaction above. Other stores should reject a fencing token lower than one they have seen.
  */
 async function job(signal) {
   await sleep(Number(takes) * 1_000, undefined, { signal });

@@ -1,9 +1,9 @@
 /**
- * A proxy that knows where a service is: each request goes to the next of the instances that are
- * registered now (`service.js`).
+ * A round-robin proxy for the instances that `service.js` registers.
  *
- * Who crashed is skipped at once, since it takes no connection, and is off the list when its lease
- * runs out; so is who stands still. While the cluster is away the last list is used.
+ * A crashed instance is skipped immediately, because it refuses connections. A crashed or paused
+ * instance leaves the list when its lease expires. While the cluster is unreachable, the proxy uses
+ * the last list.
  */
 
 import { once } from 'node:events';
@@ -13,7 +13,7 @@ import { pipeline } from 'node:stream';
 import { watchService } from 'kvorum';
 import { connectForLong, readCommandLine } from './start.js';
 
-/** Milliseconds that an instance may take to accept a connection, and to say something. */
+/** Timeouts for connecting to an instance, and for an idle connection to it. */
 const CONNECT_MS = 1_000;
 const SILENCE_MS = 10_000;
 
@@ -37,7 +37,7 @@ const server = createServer(async (request, response) => {
   onward.on('response', (answer) => {
     const { connection, ...others } = answer.headers;
     response.writeHead(answer.statusCode, others);
-    pipeline(answer, response, () => {}); // when one ends early, so does the other
+    pipeline(answer, response, () => {}); // an error in either stream destroys both
   });
   response.on('close', () => onward.destroy());
   request.pipe(onward);
@@ -52,7 +52,7 @@ for await (const found of watchService(client, 'hello')) {
   console.log(`instances: ${instances.join(', ') || 'none'}`);
 }
 
-/** Connects to the next instance that accepts. Nothing was sent to those that do not. */
+/** Connects to the next instance that accepts. Skipping is safe, because nothing was sent yet. */
 async function reachInstance() {
   turn += 1;
   for (const [place] of instances.entries()) {

@@ -1,12 +1,12 @@
 /**
- * A queue of work for many processes, from which nothing is lost:
+ * A work queue that redelivers the items of crashed workers:
  *
  *   node queue.js add one two three
  *   node queue.js                      a worker; start several
  *
- * An item stays until it is done. Who works on it claims it by a key on a lease: when the worker
- * dies the claim goes, and the next one takes the item. So an item may be begun twice, but is done
- * once: only who still has the claim can say so.
+ * An item stays in the queue until it is completed. A worker claims it with a key attached to a
+ * lease. If the worker dies, the claim expires and another worker takes the item. An item may
+ * therefore be started twice, but is completed once, because completing it requires the claim.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -23,7 +23,7 @@ const commands = { add, work };
 if (!Object.hasOwn(commands, command)) throw new Error('say "add TEXT ..." or "work"');
 await commands[command](texts);
 
-/** Adds items. Their keys are in the order of adding, since each begins with the revision before. */
+/** Adds items. Each key starts with the current revision, so the keys sort in insertion order. */
 async function add(texts) {
   const client = connect({ endpoints });
   for (const text of texts) {
@@ -58,7 +58,7 @@ async function workOnce(client, lease) {
   console.log(succeeded ? `has done ${item.value}` : `was too late with ${item.value}`);
 }
 
-/** Claims the first item that nobody works on; waits for one. */
+/** Claims the first unclaimed item, waiting for one if necessary. */
 async function claimFirst(client, lease) {
   for (;;) {
     const claims = await client.range(CLAIMS, { prefix: true, keysOnly: true });
@@ -82,7 +82,7 @@ async function claimFirst(client, lease) {
   }
 }
 
-/** Waits until an item was added, or a claim has ended. */
+/** Waits for any change to the items or claims after `revision`. */
 async function changeAfter(client, revision) {
   const watcher = client.watch('queue/', { prefix: true, startRevision: revision + 1 });
   try {
@@ -92,7 +92,7 @@ async function changeAfter(client, revision) {
   }
 }
 
-/** What is to be done with an item. It ends when `signal` aborts: somebody else begins it then. */
+/** Processes an item. Stops when `signal` aborts, because another worker then takes the item. */
 async function job(signal) {
   await sleep(Number(takes) * 1_000, undefined, { signal });
 }

@@ -1,9 +1,9 @@
 /**
- * A web server that answers each client so many times in a while, however many of these servers
- * there are: start several.
+ * A web server with a fixed-window rate limit per client, shared by all instances. Start several.
  *
- * A client's count is a key that hangs on a lease: the cluster ends it when the time is over, and no
- * server's clock matters. When the cluster changes its leader a count may live longer, never less.
+ * Each client's counter is a key attached to a lease. The cluster expires it at the end of the
+ * window, so the servers' clocks do not matter. A leader change can extend a window, but never
+ * shortens it.
  */
 
 import { once } from 'node:events';
@@ -48,11 +48,11 @@ async function admit(who) {
       const reply = await client.compareAndSwap(key, expected, count, { ignoreLease: true });
       if (reply.succeeded) return 0;
     }
-    // Another server has counted meanwhile: look again.
+    // A concurrent request changed the counter, so retry.
   }
 }
 
-/** Begins a count, which ends by itself. Returns false if another server was first. */
+/** Creates a counter that expires with its window. Returns false if it already exists. */
 async function begin(key) {
   const { id } = await client.grantLease(Number(seconds));
   const { succeeded } = await client.compareAndSwap(key, { absent: true }, '1', { lease: id });

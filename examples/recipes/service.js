@@ -1,7 +1,7 @@
 /**
- * A web service that others find by its name: start as many as you like. `proxy.js` follows them.
+ * A web service that registers itself for discovery by `proxy.js`. Start several.
  *
- * It is registered on a lease, which is renewed while it runs: one that crashes is soon forgotten.
+ * The registration is attached to a lease, so it expires soon after a crash.
  */
 
 import { once } from 'node:events';
@@ -21,11 +21,11 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => stopping.
 while (!stopping.signal.aborted) {
   const registration = await registerService(client, 'hello', { address }, { ttlSeconds: 3 });
   console.log(`${address} is registered`);
-  // Lost when the cluster has not heard of it for 3 s: it registers anew.
+  // The registration is lost after 3 s without a renewal. The loop then registers again.
   const over = AbortSignal.any([registration.lost, stopping.signal]);
   if (!over.aborted) await once(over, 'abort');
   await registration.deregister();
 }
-// Nobody finds it any more: it answers those who have, and ends.
+// The instance is deregistered. Finish the requests in flight and exit.
 server.close();
 await client.close();

@@ -1,4 +1,4 @@
-/** How these programs start: with their flags, and a client of the cluster that they are for. */
+/** Command-line parsing and connection set-up, shared by the recipes. */
 
 import { parseArgs } from 'node:util';
 import { connect } from 'kvorum';
@@ -6,7 +6,7 @@ import { connect } from 'kvorum';
 /** The cluster that `npm start` runs. */
 const DEVELOPMENT = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 
-/** Reads `--name value`, with a default for each name, and the words besides. */
+/** Parses `--name value` flags, each with a default, and positional arguments. */
 export function readCommandLine(defaults = {}) {
   const named = Object.entries({ endpoints: DEVELOPMENT, ...defaults });
   const options = Object.fromEntries(
@@ -16,7 +16,7 @@ export function readCommandLine(defaults = {}) {
   return { ...values, endpoints: values.endpoints.split(','), words: positionals };
 }
 
-/** Connects for long: the cluster has to be there now, and may be away later for any time. */
+/** Checks that the cluster is reachable, and returns a client that waits through any outage. */
 export async function connectForLong(endpoints) {
   const client = connect({ endpoints, requestTimeoutMs: Number.POSITIVE_INFINITY });
   await client.status({ timeoutMs: 5_000 });

@@ -1,14 +1,14 @@
 /**
- * The application by HTTP:
+ * The HTTP API:
  *
  *   POST /sessions                      {title, options, description?}
  *   GET  /sessions, /sessions/ID
- *   POST /sessions/ID/votes             {option, voter}: the option's number; once for each voter
+ *   POST /sessions/ID/votes             {option, voter}: the option's number; one vote per voter
  *   POST /sessions/ID/close
  *   GET  /sessions/ID/results
- *   GET  /sessions/ID/results/stream    server-sent events: numbers as they change
+ *   GET  /sessions/ID/results/stream    live counts as server-sent events
  *
- * What was wrong with a request is said as {error}.
+ * A failed request returns {error}.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -20,7 +20,7 @@ const BODY_BYTES_MAX = 64 * 1024;
 const OPTIONS_MAX = 50;
 const TEXT_MAX = 200;
 const VOTER_MAX = 100;
-/** Results that are followed at a time, each by a watch of the cluster. */
+/** Maximum concurrent result streams. Each uses one watch. */
 const STREAMS_MAX = 1_000;
 
 const FILES = new Map([
@@ -29,7 +29,7 @@ const FILES = new Map([
   ['/page.css', ['page.css', 'text/css; charset=utf-8']],
 ]);
 
-/** Makes the listener for a server's requests. */
+/** Creates the HTTP server's request listener. */
 export function createApplication(sessions) {
   let streamCount = 0;
 
@@ -95,7 +95,7 @@ export function createApplication(sessions) {
   };
 }
 
-/** What a new session is to be. */
+/** Validates the body of a request to create a session. */
 function checkSession({ title, description = '', options }) {
   const isText = (text) => typeof text === 'string' && text.length <= TEXT_MAX;
   if (!isText(title) || title.trim() === '') {
@@ -111,7 +111,7 @@ function checkSession({ title, description = '', options }) {
   return { title, description, options };
 }
 
-/** Who votes for what. */
+/** Validates the body of a vote. */
 function checkVote({ option, voter }) {
   if (!/^[1-9]\d?$/.test(option)) throw new Refusal(400, '"option" has to be the number of one');
   if (typeof voter !== 'string' || voter === '' || voter.length > VOTER_MAX) {

@@ -1,7 +1,7 @@
 /**
  * The voting application: `npm start`, then http://localhost:5000.
  *
- * Without --endpoints it uses the development cluster of this machine, and starts it if nobody has.
+ * Without --endpoints, it uses the local development cluster and starts it if necessary.
  */
 
 import { spawn } from 'node:child_process';
@@ -37,7 +37,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
   });
 }
 
-/** Starts the three nodes of nodes.conf, unless they run; resolves when they serve. */
+/** Starts the cluster in nodes.conf unless it is running, and waits until it serves requests. */
 async function startCluster() {
   const isServing = () =>
     client.get('/votes', { timeoutMs: 1_000 }).then(
@@ -48,7 +48,7 @@ async function startCluster() {
   const root = join(import.meta.dirname, '..', '..');
   const args = [join(root, 'build/src/main.js'), 'dev', '--conf', join(root, 'nodes.conf')];
   const cluster = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit'] });
-  cluster.unref(); // it ends with this process, which does not wait for it
+  cluster.unref(); // the cluster does not keep this process alive
   process.once('exit', () => cluster.kill('SIGTERM'));
   while (!(await isServing())) {
     if (cluster.exitCode !== null) throw new Error('the nodes have ended: is one running already?');

@@ -1,13 +1,13 @@
 /**
- * Voting sessions, as keys:
+ * Voting sessions, stored in these keys:
  *
- *   /votes/sessions/ID/info         what it is about, and whether it is open, as JSON
- *   /votes/sessions/ID/options/N    what can be voted for, as JSON; N counts from 1
- *   /votes/sessions/ID/results/N    how many voted for it
- *   /votes/voters/ID/VOTER          the N that somebody voted for
+ *   /votes/sessions/ID/info         the title and whether voting is open, as JSON
+ *   /votes/sessions/ID/options/N    an option, as JSON; N starts at 1
+ *   /votes/sessions/ID/results/N    the option's vote count
+ *   /votes/voters/ID/VOTER          the N that this voter chose
  *
- * A vote and its count are written in one transaction, which demands that nobody else has counted
- * meanwhile. So no number is ever wrong, whoever votes at the same time and whichever node fails.
+ * A vote and its count are written in one transaction, which is retried if the count has changed.
+ * Counts therefore stay exact during concurrent votes and node failures.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -15,10 +15,10 @@ import { ErrorCode, transact } from 'kvorum';
 
 const SESSIONS = '/votes/sessions/';
 
-/** Votes that are counted in one transaction, which may read 128 keys. */
+/** Maximum votes per transaction. Each reads two keys, and a transaction may read 128. */
 const BATCH_MAX = 50;
 
-/** What a request cannot have, with the status of HTTP that says so. */
+/** A rejected request, with its HTTP status. */
 export class Refusal extends Error {
   constructor(status, message) {
     super(message);
@@ -48,7 +48,7 @@ export class Sessions {
     return { id, info, options };
   }
 
-  /** All sessions, the newest first. */
+  /** Returns all sessions, newest first. */
   async list() {
     const found = [];
     for await (const { kvs } of this.#client.pages(SESSIONS, { prefix: true })) {
@@ -60,7 +60,7 @@ export class Sessions {
     return found.sort((a, b) => b.created_at - a.created_at);
   }
 
-  /** One session, all of it as of one revision. */
+  /** Reads one session at a single revision. */
   async read(id) {
     const root = `${SESSIONS}${id}/`;
     const { kvs, revision } = await this.#client.range(root, { prefix: true });
@@ -75,10 +75,7 @@ export class Sessions {
     return { id, info: JSON.parse(pairs.get('info')), options, results, revision };
   }
 
-  /**
-   * Counts a vote. Who votes for the same again has voted, once: an application that got no answer
-   * may ask again.
-   */
+  /** Counts a vote. Repeating the same vote has no effect, so a caller can safely retry. */
   vote(id, option, voter) {
     return new Promise((resolve, reject) => {
       const vote = { option, voter, resolve, reject };
@@ -88,7 +85,7 @@ export class Sessions {
     });
   }
 
-  /** Nobody can vote any more. */
+  /** Closes a session to further votes. */
   async close(id) {
     const { result } = await transact(this.#client, async (memory) => {
       const info = await readInfo(memory, id);
@@ -99,15 +96,15 @@ export class Sessions {
   }
 
   /**
-   * What changes behind a revision, as it happens: numbers, and the info when the session is closed.
-   * Throws what isTooOld knows when the history does not reach back so far.
+   * Yields each change after `revision`: new counts, and the info when the session is closed.
+   * Throws an error that satisfies isTooOld if those revisions have been compacted.
    */
   async *changes(id, revision, signal) {
     const root = `${SESSIONS}${id}/`;
     const watcher = this.#client.watch(root, { prefix: true, startRevision: revision + 1 });
     signal.addEventListener('abort', () => watcher.close());
     for await (const { events } of watcher) {
-      // Several revisions may come at once; the events of one stand together.
+      // A batch may hold several revisions. Each revision's events are adjacent.
       for (let end = 1, start = 0; start < events.length; end += 1) {
         const { modRevision } = events[start].kv;
         if (events[end]?.kv.modRevision === modRevision) continue;
@@ -117,7 +114,7 @@ export class Sessions {
     }
   }
 
-  /** While some votes are counted the next ones gather: a busy session costs few transactions. */
+  /** Counts votes in batches. Votes that arrive during a transaction form the next batch. */
   async #countAll(id, votes) {
     this.#waiting.set(id, votes);
     while (votes.length > 0) {
@@ -153,7 +150,7 @@ export class Sessions {
   }
 }
 
-/** The numbers that events of a session set, and the info if they did. */
+/** Extracts the new counts, and the new info if any, from the events of one revision. */
 function readChange(root, events) {
   const results = {};
   let info;
@@ -165,7 +162,7 @@ function readChange(root, events) {
   return { results, info };
 }
 
-/** Counts one vote within a transaction, where all that it reads is known by now. */
+/** Counts one vote within a transaction that has already fetched the keys. */
 async function count(memory, id, { option, voter }, key) {
   const resultKey = `${SESSIONS}${id}/results/${option}`;
   const before = await memory.get(key);
@@ -187,12 +184,12 @@ async function readInfo(memory, id) {
   return JSON.parse(info);
 }
 
-/** Whether changes cannot be told from there on any more. */
+/** Returns true if a watch failed because its next revision was compacted. */
 export function isTooOld(error) {
   return error.code === ErrorCode.Compacted;
 }
 
-/** JSON in one line, with spaces as people write it. */
+/** Formats JSON on one line, with a space after each colon and comma. */
 function toJson(value) {
   return JSON.stringify(value, null, 1)
     .replace(/\n */g, ' ')

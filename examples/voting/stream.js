@@ -1,16 +1,16 @@
-/** Results as server-sent events: the numbers as they are, then each that changes. */
+/** Streams results as server-sent events: the current counts, then each change. */
 
 import { once } from 'node:events';
 import { isTooOld } from './sessions.js';
 
-/** Milliseconds after which a quiet stream says that it is there: proxies end silent ones. */
+/** Milliseconds between keep-alive comments, because proxies close idle streams. */
 const QUIET_MS = 15_000;
 
 /**
- * Answers until the client leaves. An event's id is the revision that it is as of: a browser that lost
- * its connection names the last one it got, and is told what came behind it, no more and no less.
+ * Streams until the client disconnects. Each event's id is its revision. A browser that reconnects
+ * sends the last id that it received, and the stream resumes without gaps or duplicates.
  *
- * @param last the id that the client names; NaN for none
+ * @param last the client's Last-Event-ID, or NaN if it sent none
  */
 export async function sendResults(sessions, id, last, response, signal) {
   let session = await sessions.read(id);
@@ -26,7 +26,7 @@ export async function sendResults(sessions, id, last, response, signal) {
       }
     } catch (error) {
       if (!isTooOld(error)) throw error;
-      // Its history is gone: it begins anew, with the numbers as they are.
+      // The history was compacted, so restart from the current counts.
       session = await sessions.read(id);
       revision = undefined;
     }

@@ -1,8 +1,8 @@
-/** The page: what is voted on, and one vote with bars that move as others vote. */
+/** The page: the list of sessions, and one session with live results. */
 
 const find = (id) => document.getElementById(id);
 
-/** Who votes here: a name that this browser keeps. */
+/** This browser's voter id, kept in local storage. */
 const voter = localStorage.voter ?? crypto.randomUUID?.() ?? String(Math.random()).slice(2);
 localStorage.voter = voter;
 
@@ -112,7 +112,7 @@ function addAnswer() {
   return input;
 }
 
-/** Runs what may fail, and says so. */
+/** Runs an action and displays its error, if any. */
 async function attempt(run) {
   try {
     await run();
