@@ -1,30 +1,32 @@
-# kvorum. Every target first installs what it needs, from package-lock.json.
+# Builds, tests and packages kvorum. Targets install their npm dependencies first.
 #
-#   make                     compile to build/, package the binary target/kvorum
-#   make run                 the development cluster of CONF=nodes.conf, data in DATA=data;
-#                            TLS=1 with certificates of its own
-#   make test                the quick suite; T=test/rpc selects, UPDATE=1 rewrites text scripts
-#   make test-all            the quick suite, then all slow ones
-#   make test-slow           all slow suites; one by name with make test-NAME: integration, cluster,
-#                            exhaustive, mutations, system, etcd, kubernetes, browser, docs,
-#                            packaging, upgrade, lifecycle
-#   make cover               the suite with coverage by file
-#   make sim                 simulated clusters; SEEDS=1000 runs so many, SEED=123 shows one,
-#                            MUTATIONS=1 says which seeds catch deliberate faults
-#   make chaos               real nodes, broken for MINUTES=5; SEED=n repeats a plan
-#   make hostile             a client's speed among hostile connections, by TLS and as a user too
-#   make fuzz                every decoder, fed damaged input; CASES=10000000 for so many
-#   make bench               measure; etcd beside kvorum where it is installed, or ETCD=path,…;
-#                            BENCH=--check tells what fell behind the ratios on record
-#   make lab                 the laboratory as files for any web server, in LAB_DIR=target/lab
-#   make screenshots         the pictures of the docs, taken anew in a browser
-#   make lint, make fmt      lint all code and type-check the source; rewrite the format
-#   make typecheck-tests     type-check the tests too
-#   make install             into $(DESTDIR)$(PREFIX), with $(DESTDIR)/etc/kvorum/nodes.conf
-#   make deb                 a Debian package in target/
-#   make uninstall           remove it again, but for configuration, logs and data
-#   make clean               remove what was built
-#   make help                this list
+#   make                     compile to build/ and package the binary target/kvorum
+#   make run                 run a development cluster (CONF=nodes.conf, DATA=data);
+#                            TLS=1 generates certificates and enables TLS
+#   make test                run the quick suite; T=test/rpc selects tests, and UPDATE=1
+#                            regenerates the expected output of text scripts
+#   make test-all            run the quick suite and all slow suites
+#   make test-slow           run all slow suites; make test-NAME runs one of: integration,
+#                            cluster, exhaustive, mutations, system, etcd, kubernetes, browser,
+#                            docs, packaging, upgrade, lifecycle
+#   make cover               run the tests and report coverage per file
+#   make sim                 run the simulator; SEEDS=1000 sets the number of seeds, SEED=123
+#                            replays one, MUTATIONS=1 lists the seeds that catch deliberate faults
+#   make chaos               inject faults into real nodes for MINUTES=5; SEED=n repeats a plan
+#   make hostile             measure a client's throughput during a flood of hostile connections
+#   make fuzz                fuzz every decoder; CASES=10000000 sets the number of cases
+#   make bench               benchmark kvorum and the installed etcd, or ETCD=path,path;
+#                            BENCH=--check reports regressions from the recorded ratios
+#   make lab                 build the Raft lab as a static site in LAB_DIR=target/lab
+#   make screenshots         regenerate the screenshots in the docs
+#   make lint                lint all code and type-check the source
+#   make fmt                 format all code
+#   make typecheck-tests     type-check the source and the tests
+#   make install             install to $(DESTDIR)$(PREFIX) and $(DESTDIR)/etc/kvorum
+#   make deb                 build a Debian package in target/
+#   make uninstall           remove the installed files, except configuration, logs and data
+#   make clean               remove the build output
+#   make help                print this list
 
 PREFIX ?= /usr/local
 DESTDIR ?=
