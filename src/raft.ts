@@ -1,6 +1,6 @@
 /**
  * The standalone Raft core (`import … from 'kvorum/raft'`). Its types are in include/raft.ts and
- * its functions in node/raft/raft.ts. docs/EMBEDDING.md shows how to build a cluster with it.
+ * its functions in node/raft/raft.ts. docs/develop/embedding.md shows how to use it.
  */
 
 export * from '../include/raft.ts';

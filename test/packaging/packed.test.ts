@@ -1,6 +1,6 @@
 /**
  * The package as a user gets it: packed, put into an empty project, imported by name. Runs every
- * example of docs/EMBEDDING.md.
+ * example of docs/develop/embedding.md.
  */
 
 import { execFile, spawn } from 'node:child_process';
@@ -40,7 +40,7 @@ async function createProject(packed: string, dependencies: readonly string[]): P
 
 /** The examples of the page: by the file name in each one's first line. */
 async function readExamples(): Promise<Map<string, string>> {
-  const page = await readFile(join(root, 'docs/EMBEDDING.md'), 'utf8');
+  const page = await readFile(join(root, 'docs/develop/embedding.md'), 'utf8');
   const blocks = page.matchAll(/```js\n\/\/ (\S+)\n([\s\S]*?)```/g);
   return new Map([...blocks].map(([, name, code]) => [name ?? '', code ?? '']));
 }
@@ -68,7 +68,7 @@ function checkTypes(file: string, how: readonly string[]): Promise<string> {
   return run(tsc, [...flags, file], project).catch((error) => error.stdout);
 }
 
-t.test('EMBEDDING.md has standalone, cluster and Raft core examples', async (t) => {
+t.test('the embedding page has standalone, cluster and Raft core examples', async (t) => {
   t.strictSame([...examples.keys()], ['alone.mjs', 'member.mjs', 'raft.mjs']);
 });
 
@@ -144,7 +144,7 @@ t.test('the package contains every file that its README mentions', async (t) => 
   const inCode = [...readme.matchAll(/`((?:docs|include)\/[\w./-]*|[A-Z]+\.md)`/g)];
   const links = [...readme.matchAll(/\]\((?!https?:|#)([^)#]+)/g)];
   const named = new Set([...inCode, ...links].map(([, path]) => path ?? ''));
-  t.ok(named.has('docs/EMBEDDING.md'));
+  t.ok(named.has('docs/develop/embedding.md'));
   for (const path of named) t.ok(existsSync(join(installed, path)), path);
 });
 

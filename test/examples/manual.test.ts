@@ -1,0 +1,113 @@
+/**
+ * Runs the examples in the README and the developer pages, each page on a new three-node cluster.
+ *
+ * A `js` block is a program, and must print what its `// prints:` comments say. If it does not call
+ * `connect`, it is given a `client`. In a `console` block, each line that starts with `$ ` is a
+ * command, and must print the lines below it, where `...` matches any text. A command that ends
+ * with `&` keeps running after its first line of output. Other blocks are not run.
+ *
+ * test/packaging/packed.test.ts runs the examples of the embedding page.
+ */
+
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+import t, { type Test } from 'tap';
+import { PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { startCluster } from '../cluster/processes.ts';
+import { freePorts } from '../free-ports.ts';
+import { SHELL_COMMAND } from '../program.ts';
+import { needs } from '../requirements.ts';
+import { createProject } from './project.ts';
+
+const PAGES = [
+  'README.md',
+  'docs/quickstart.md',
+  'docs/develop/client.md',
+  'docs/develop/recipes.md',
+  'docs/develop/etcd-clients.md',
+  'docs/develop/service-discovery.md',
+];
+
+/** The development cluster as the pages show it: three native ports, then a client port. */
+const DOCUMENTED = ['127.0.0.1:7001', '127.0.0.1:7002', '127.0.0.1:7003', '127.0.0.1:2379'];
+
+const runFile = promisify(execFile);
+
+/** Where a page's examples run. */
+type Context = {
+  readonly cwd: string;
+  readonly env: NodeJS.ProcessEnv;
+  readonly endpoints: readonly string[];
+};
+
+t.setTimeout(600_000);
+
+async function checkProgram(t: Test, code: string, context: Context): Promise<void> {
+  const { cwd, env, endpoints } = context;
+  const withClient = `
+    import { connect } from 'kvorum';
+    const client = connect(${JSON.stringify({ endpoints, requestTimeoutMs: 60_000 })});
+    ${code}
+    await client.close();
+  `;
+  const args = ['--input-type=module', '-e', code.includes('connect(') ? code : withClient];
+  const { stdout } = await runFile(process.execPath, args, { cwd, env });
+  const expected = [...code.matchAll(/\/\/ prints: (.*\n)/g)].map(([, line]) => line);
+  t.equal(stdout, expected.join(''), code.split('\n')[0]);
+}
+
+/** Runs a shell command, and returns its stdout and stderr. */
+async function runShell(t: Test, command: string, { cwd, env }: Context): Promise<string> {
+  const line = command.replace(/(?<=^|\| )(target\/)?kvorum(?= )/g, SHELL_COMMAND);
+  if (!line.endsWith('&')) {
+    return (await runFile('bash', ['-c', `exec 2>&1; ${line}`], { cwd, env })).stdout;
+  }
+  const child = spawn('bash', ['-c', `exec 2>&1 ${line.slice(0, -1)}`], { cwd, env });
+  const ended = once(child, 'exit');
+  t.teardown(async () => {
+    child.kill('SIGKILL');
+    await ended;
+  });
+  const [first] = await once(createInterface({ input: child.stdout }), 'line');
+  return first;
+}
+
+async function checkCommands(t: Test, block: string, context: Context): Promise<void> {
+  for (const step of block.split(/^\$ /m).slice(1)) {
+    const [command = '', ...output] = step.trimEnd().split('\n');
+    const parts = output.join('\n').split('...');
+    const pattern = parts.map((part) => part.replace(/[^\w\s]/g, '\\$&')).join('.*');
+    t.match(await runShell(t, command, context), new RegExp(`^${pattern}\n?$`), command);
+  }
+}
+
+for (const page of PAGES) {
+  t.test(`the examples in ${page} work as shown`, needs('etcdctl', 'curl'), async (t) => {
+    const [clientPort] = await freePorts(1);
+    const cluster = await startCluster(t, { attributes: { 0: `client=${clientPort}` } });
+    await cluster.node(0).waitFor(({ event }) => event === 'gateway started');
+    await cluster.untilVersion([0, 1, 2], PROTOCOL_VERSION);
+    const { endpoints } = cluster;
+    const env = {
+      ...process.env,
+      KVORUM_ENDPOINTS: endpoints.join(),
+      KVORUM_COMMAND_TIMEOUT: '60s',
+      ETCDCTL_API: '3',
+      ETCDCTL_COMMAND_TIMEOUT: '60s',
+    };
+    const context = { cwd: await createProject(t, 'recipes'), env, endpoints };
+
+    const actual = [...endpoints, `127.0.0.1:${clientPort}`];
+    const text = await readFile(resolve(import.meta.dirname, '../..', page), 'utf8');
+    const mapped = text.replace(/127\.0\.0\.1:\d+/g, (at) => actual[DOCUMENTED.indexOf(at)] ?? at);
+    const blocks = [...mapped.matchAll(/^```(js|console)\n([\s\S]*?)^```$/gm)];
+    t.ok(blocks.length > 0, 'the page has examples');
+    for (const [, kind, body = ''] of blocks) {
+      await (kind === 'js' ? checkProgram : checkCommands)(t, body, context);
+    }
+  });
+}
