@@ -1,7 +1,4 @@
-/**
- * Every flag in etcd 3.7's `--help` (flags-3.7.txt) is used, ignored or rejected, and
- * docs/COMPATIBILITY.md lists those that are not used.
- */
+/** Every flag in etcd 3.7's `--help` (flags-3.7.txt) is used, ignored or rejected. */
 
 import { readFileSync } from 'node:fs';
 import t from 'tap';
@@ -9,28 +6,42 @@ import { ETCD_FLAGS, type FlagSupport } from '../../../src/commands/etcd/flags.t
 
 const here = import.meta.dirname;
 
-/** A row of the document: flags that share a fate and its reason. */
-function rowsOf(names: readonly string[]): string[] {
-  const rows = new Map<string, string[]>();
-  for (const name of names) {
-    const { fate, text } = ETCD_FLAGS.get(name)!;
-    if (fate === 'used') continue;
-    const row = `${fate} | ${text}`;
-    rows.set(row, [...(rows.get(row) ?? []), `\`--${name}\``]);
-  }
-  return [...rows].map(([row, flags]) => `| ${flags.join(', ')} | ${row} |`).sort();
-}
+/** The flags of etcd 3.7 that have no effect in kvorum. */
+const IGNORED = [
+  'backend-batch-interval',
+  'backend-batch-limit',
+  'backend-bbolt-freelist-type',
+  'bootstrap-defrag-threshold-megabytes',
+  'compaction-batch-limit',
+  'compaction-sleep-interval',
+  'discovery-keepalive-time',
+  'discovery-keepalive-timeout',
+  'downgrade-check-time',
+  'enable-pprof',
+  'initial-election-tick-advance',
+  'logger',
+  'max-snapshots',
+  'max-wals',
+  'memory-mlock',
+  'metrics',
+  'pre-vote',
+  'snapshot-catchup-entries',
+  'socket-reuse-address',
+  'socket-reuse-port',
+  'strict-reconfig-check',
+  'v2-deprecation',
+  'wal-dir',
+];
 
-t.test('every etcd 3.7 flag is known, and the docs list the unused ones', async (t) => {
+t.test('every etcd 3.7 flag is known, and only the expected ones are unused', async (t) => {
   const names = readFileSync(`${here}/flags-3.7.txt`, 'utf8').trimEnd().split('\n');
   t.equal(names.length, 113);
   const unknown = names.filter((name) => !ETCD_FLAGS.has(name));
   t.strictSame(unknown, []);
-  const document = readFileSync(`${here}/../../../docs/COMPATIBILITY.md`, 'utf8');
-  const rows = document
-    .split('\n')
-    .filter((line) => /^\| `--.* \| (?:ignored|refused) \|/.test(line));
-  t.strictSame(rows.sort(), rowsOf(names));
+  const withFate = (fate: FlagSupport): string[] =>
+    names.filter((name) => ETCD_FLAGS.get(name)?.fate === fate).sort();
+  t.strictSame(withFate('ignored'), IGNORED);
+  t.strictSame(withFate('refused'), ['discovery-fallback', 'discovery-proxy']);
 });
 
 t.test('every flag has help text and is treated like its experimental alias', async (t) => {

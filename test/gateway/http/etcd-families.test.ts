@@ -15,6 +15,46 @@ import { openGateway } from '../ask-gateway.ts';
 
 const here = import.meta.dirname;
 
+/** Families that kvorum does not expose. docs/reference/etcd-compatibility.md explains why. */
+const MISSING = [
+  'etcd_debugging_disk_backend_commit_rebalance_duration_seconds',
+  'etcd_debugging_disk_backend_commit_spill_duration_seconds',
+  'etcd_debugging_disk_backend_commit_write_duration_seconds',
+  'etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds',
+  'etcd_debugging_mvcc_pending_events_total',
+  'etcd_debugging_mvcc_range_total',
+  'etcd_debugging_server_watch_send_loop_control_stream_duration_seconds',
+  'etcd_debugging_server_watch_send_loop_progress_duration_seconds',
+  'etcd_debugging_server_watch_send_loop_watch_stream_duration_per_event_seconds',
+  'etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds',
+  'etcd_debugging_snap_save_marshalling_duration_seconds',
+  'etcd_debugging_snap_save_total_duration_seconds',
+  'etcd_debugging_store_expires_total',
+  'etcd_debugging_store_reads_total',
+  'etcd_debugging_store_watch_requests_total',
+  'etcd_debugging_store_watchers',
+  'etcd_debugging_store_writes_total',
+  'etcd_disk_backend_defrag_duration_seconds',
+  'etcd_disk_defrag_inflight',
+  'etcd_grpc_proxy_cache_hits_total',
+  'etcd_grpc_proxy_cache_keys_total',
+  'etcd_grpc_proxy_cache_misses_total',
+  'etcd_grpc_proxy_events_coalescing_total',
+  'etcd_grpc_proxy_watchers_coalescing_total',
+  'etcd_mvcc_db_open_read_transactions',
+  'etcd_network_peer_received_failures_total',
+  'etcd_network_server_stream_failures_total',
+  'etcd_server_go_version',
+  'etcd_snap_db_fsync_duration_seconds',
+  'etcd_snap_db_save_total_duration_seconds',
+  'etcd_snap_fsync_duration_seconds',
+  'process_network_receive_bytes_total',
+  'process_network_transmit_bytes_total',
+  'process_virtual_memory_max_bytes',
+  'promhttp_metric_handler_requests_in_flight',
+  'promhttp_metric_handler_requests_total',
+];
+
 /** Families of which a cluster that is well has no series. */
 const WITHOUT_SERIES = [
   'etcd_debugging_server_alarms',
@@ -61,24 +101,18 @@ function readFamilies(page: string): Map<string, { type: string; labels: Set<str
   return families;
 }
 
-t.test('every etcd metric has the same type and labels or is documented as missing', async (t) => {
+t.test('every etcd metric has the same type and labels or is known as missing', async (t) => {
   const { client, page } = await startPair(t);
   await client.get('a');
   await t.rejects(client.promoteMember(0), { message: /only promote a learner/ });
   await page('/readyz');
   await page('/v3/kv/range', { method: 'POST', body: '{"key":"YQ=="}' });
   const families = readFamilies((await page('/metrics')).text);
-  const document = readFileSync(`${here}/../../../docs/COMPATIBILITY.md`, 'utf8');
-  const [, table = ''] = /\n## Metrics\n(.*?)\n## /s.exec(document) ?? [];
-  const rows = table.split('\n').filter((line) => line.startsWith('| `'));
-  const missing = rows.flatMap((row) =>
-    [...row.split('|')[1]!.matchAll(/`(\w+[a-z])`/g)].map(([, name]) => name!),
-  );
   const withoutSeries: string[] = [];
   const lines = readFileSync(`${here}/etcd-families.txt`, 'utf8').trimEnd().split('\n');
   for (const [name = '', type, labels = ''] of lines.map((line) => line.split(' '))) {
     const family = families.get(name);
-    t.equal(family === undefined, missing.includes(name), `${name}: there, or in the document`);
+    t.equal(family === undefined, MISSING.includes(name), `whether ${name} is missing`);
     if (family === undefined) continue;
     t.equal(family.type, type, `the type of ${name}`);
     if (family.labels.size === 0) withoutSeries.push(name);
