@@ -53,7 +53,8 @@ export async function startGatewayThreads(
 
 /**
  * Returns the default number of gateway threads for a core count. A node can serve about three
- * times as many reads as one thread can forward (docs/PERFORMANCE.md), and needs cores itself.
+ * times as many reads as one thread can forward, and needs cores itself. See
+ * docs/reference/performance.md.
  */
 export function threadsFor(coreCount: number): number {
   if (coreCount < 4) return 1;
