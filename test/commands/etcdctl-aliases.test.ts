@@ -2,6 +2,7 @@
 
 import t from 'tap';
 import { findClientEndpoints } from '../../src/commands/discovery/client-records.ts';
+import { readEtcdctl } from '../../src/commands/etcdctl.ts';
 import { createProtobufPrinter } from '../../src/commands/printers/protobuf-printer.ts';
 import { decode } from '../../src/etcd/protobuf/decode.ts';
 import { RangeResponse } from '../../src/etcd/schema/kv.ts';
@@ -29,10 +30,8 @@ t.test('etcdctl flags, ETCDCTL_ variables and the v2 API mode are honoured', asy
 });
 
 t.test('etcdctl mode ignores KVORUM_ENDPOINTS', async (t) => {
-  const { err } = await runCommand(['etcdctl', 'get', 'a', '--command-timeout=100ms'], {
-    environment: { KVORUM_ENDPOINTS: '127.0.0.1:1' },
-  });
-  t.notMatch(err, /127\.0\.0\.1:1:/);
+  const line = await readEtcdctl(['etcdctl', 'get', 'a'], { KVORUM_ENDPOINTS: '127.0.0.1:1' });
+  t.match(line, { environment: { KVORUM_ENDPOINTS: /^127\.0\.0\.1:2379$/ } });
 });
 
 t.test('etcd-specific commands are translated, or rejected with a reason', async (t) => {
