@@ -1,5 +1,7 @@
 #!/bin/sh
-# What belongs beside the binary: install.sh BINARY DESTDIR PREFIX. Configuration that is there stays.
+# Usage: install.sh BINARY DESTDIR PREFIX
+# Installs the systemd unit, man page, shell completions and default configuration. Existing
+# configuration files are kept.
 set -eu
 umask 022
 binary=$1

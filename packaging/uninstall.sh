@@ -1,6 +1,6 @@
 #!/bin/sh
-# What install.sh and `make install` put there, but for configuration: uninstall.sh DESTDIR PREFIX.
-# Logs and data stay too.
+# Usage: uninstall.sh DESTDIR PREFIX
+# Removes the files that `make install` installed. Keeps configuration, logs and data.
 set -eu
 root=$1$2
 share=$root/share

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Makes a Debian package's root of an installed one: control.sh ROOT. DEBFULLNAME and DEBEMAIL say
-# who builds it.
+# Usage: control.sh ROOT
+# Turns the installation in ROOT into a Debian package tree. DEBFULLNAME and DEBEMAIL set the
+# maintainer.
 set -eu
 umask 022
 root=$1
@@ -9,7 +10,7 @@ version=$("$root/usr/bin/kvorum" version | sed -n 's/^kvorum version: //p')
 maintainer="${DEBFULLNAME:-kvorum} <${DEBEMAIL:-kvorum@localhost}>"
 doc=$root/usr/share/doc/kvorum
 
-# Debian's place for what its packages complete.
+# Debian packages install zsh completions in vendor-completions.
 mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
 gzip -9n "$root/usr/share/man/man1/kvorum.1"
 install -d "$doc"
