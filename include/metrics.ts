@@ -3,7 +3,7 @@
  * same as an etcd metric has the same name, so etcd dashboards and alerts recognize it.
  *
  * Names, units and types follow Prometheus conventions: durations in seconds, sizes in bytes, and
- * counters that only increase until the process exits. docs/OPERATIONS.md lists all names.
+ * counters that only increase until the process exits. See docs/operate/monitoring.md.
  */
 
 /** The Prometheus type of a metric family. */

@@ -1,6 +1,6 @@
 /**
  * OpenTelemetry distributed tracing of gateway requests: the collector and sampling settings. The
- * spans match etcd's; see docs/OPERATIONS.md.
+ * spans match etcd's; see docs/operate/monitoring.md.
  */
 
 /** Tracing settings. */

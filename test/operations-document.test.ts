@@ -1,25 +1,41 @@
-/** The limits in docs/OPERATIONS.md match the code. */
+/** The messages and metrics that docs/operate/ tells operators to look for exist in the code. */
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import t from 'tap';
-import * as dns from '../include/dns.ts';
-import * as gateway from '../include/gateway.ts';
-import * as kvstore from '../include/kvstore.ts';
-import * as node from '../include/node.ts';
-import * as rpc from '../include/rpc.ts';
+import { readSources } from './tidy/source.ts';
 
-const document = readFileSync(resolve(import.meta.dirname, '../docs/OPERATIONS.md'), 'utf8');
-const headers: Readonly<Record<string, unknown>> = {
-  ...rpc,
-  ...kvstore,
-  ...node,
-  ...gateway,
-  ...dns,
-};
+const ROOT = resolve(import.meta.dirname, '..');
+const code = readSources(ROOT, ['include', 'src'])
+  .map(({ text }) => text)
+  .join('\n');
 
-t.test('the table of limits matches the constants in include/', async (t) => {
-  const rows = [...document.matchAll(/^\| ([A-Z_]+) \| (\d+) \|/gm)];
-  t.ok(rows.length > 10);
-  for (const [, name, value] of rows) t.equal(Number(value), headers[name!], name!);
+function readPage(name: string): string {
+  return readFileSync(resolve(ROOT, 'docs/operate', name), 'utf8');
+}
+
+/** Returns the quoted text in the first column of a page's tables, split at each `...`. */
+function messagesIn(page: string): string[] {
+  return [...page.matchAll(/^\| (`.+?) \|/gm)]
+    .flatMap(([, cell]) => [...cell!.matchAll(/`([^`]+)`/g)])
+    .flatMap(([, message]) => message!.split('...'));
+}
+
+t.test('every message on the troubleshooting page is in the code', async (t) => {
+  const messages = messagesIn(readPage('troubleshooting.md'));
+  t.ok(messages.length > 40);
+  t.strictSame(
+    messages.filter((message) => !code.includes(message)),
+    [],
+  );
+});
+
+t.test('every metric in the alert rules is in the code', async (t) => {
+  const series = readPage('monitoring.md').match(/\b(?:etcd|kvorum)_\w+/g) ?? [];
+  const families = series.map((name) => name.replace(/_bucket$/, ''));
+  t.ok(families.length > 5);
+  t.strictSame(
+    families.filter((name) => !code.includes(`'${name}'`)),
+    [],
+  );
 });

@@ -1,16 +1,16 @@
 /**
- * Runs the commands in docs/OPERATIONS.md: every line that starts with `$ ` in a code block, in
- * order, on a new three-node cluster for each chapter.
+ * Runs the commands in docs/operate/: every line that starts with `$ ` in a code block, in
+ * order, on a new three-node cluster for each page.
  *
  * A block's tag selects how it runs. `console` runs as is, `console stopped` after all nodes are
- * killed, and `console differing` after a value is corrupted differently on each node. `root` needs
- * root, systemd or a container and is skipped. Other blocks hold no commands. Addresses, ports and
- * directories are mapped to free ones; node 0 has the client port of 127.0.0.1. A server keeps
- * running in the background once it has started.
+ * killed, and `console differing` after a value is corrupted differently on each node. `sh` needs
+ * root, systemd, a container or etcd, and is skipped. Other blocks hold no commands. Addresses,
+ * ports and directories are mapped to free ones; node 0 has the client port of 127.0.0.1. A server
+ * keeps running in the background once it has started.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
@@ -23,7 +23,7 @@ import { nextTick } from './processes.ts';
 
 skipFileWithout('curl');
 
-const ROOT = resolve(import.meta.dirname, '../..');
+const PAGES = resolve(import.meta.dirname, '../../docs/operate');
 
 /** Places of the document, as endpoints and as lines of nodes.conf have them. */
 const PLACE = /(10\.0\.0\.\d+|127\.0\.0\.1)([: ])(\d+)/g;
@@ -32,7 +32,7 @@ const PLACE = /(10\.0\.0\.\d+|127\.0\.0\.1)([: ])(\d+)/g;
 const ENDPOINTS = ['10.0.0.1:7001', '10.0.0.2:7001', '10.0.0.3:7001'];
 
 /** Most blocks that are not run. */
-const ROOT_BLOCKS_MAX = 6;
+const SKIPPED_BLOCKS_MAX = 6;
 
 /** Exit code of diff where there is a difference. */
 const EXIT_DIFFERENT = 1;
@@ -43,25 +43,23 @@ const COMMAND_MS_MAX = 300_000;
 t.setTimeout(1_800_000);
 
 type Block = { readonly kind: string; readonly commands: readonly string[] };
-type Chapter = { readonly title: string; readonly blocks: readonly Block[] };
+type Page = { readonly name: string; readonly blocks: readonly Block[] };
 
 function commandsOf(text: string): string[] {
   const lines = text.replaceAll('\\\n', '').split('\n');
   return lines.filter((line) => line.startsWith('$ ')).map((line) => line.slice(2));
 }
 
-function readChapters(document: string): Chapter[] {
-  const [, ...chapters] = document.split(/^## /m);
-  return chapters.map((text) => ({
-    title: text.split('\n')[0]!,
-    blocks: [...text.matchAll(/^```(.*)\n([\s\S]*?)^```$/gm)].map(([, kind, body]) => ({
-      kind: kind!,
-      commands: commandsOf(body!),
-    })),
+async function readPage(name: string): Promise<Page> {
+  const text = await readFile(join(PAGES, name), 'utf8');
+  const blocks = [...text.matchAll(/^```(.*)\n([\s\S]*?)^```$/gm)].map(([, kind, body]) => ({
+    kind: kind!,
+    commands: commandsOf(body!),
   }));
+  return { name, blocks };
 }
 
-/** A machine for one chapter: three nodes, and whatever its commands start. */
+/** A machine for one page: three nodes, and whatever its commands start. */
 class Stage {
   readonly #directory: string;
   readonly #ports: ReadonlyMap<string, number>;
@@ -198,26 +196,26 @@ async function createStage(t: Test, commands: readonly string[]): Promise<Stage>
   return stage;
 }
 
-const document = await readFile(join(ROOT, 'docs/OPERATIONS.md'), 'utf8');
-const chapters = readChapters(document);
+const pages = await Promise.all((await readdir(PAGES)).map(readPage));
 
 t.test('every code block has a known tag, and few are skipped', async (t) => {
-  const blocks = chapters.flatMap((chapter) => chapter.blocks);
-  const known = ['console', 'console stopped', 'console differing', 'root', 'ini', 'yaml', 'json'];
+  const blocks = pages.flatMap((page) => page.blocks);
+  const executed = ['console', 'console stopped', 'console differing'];
+  const known = [...executed, 'sh', 'dockerfile', 'ini', 'yaml', 'json'];
   t.strictSame(
     blocks.map(({ kind }) => kind).filter((kind) => !known.includes(kind)),
     [],
   );
-  t.ok(blocks.filter(({ kind }) => kind === 'root').length <= ROOT_BLOCKS_MAX);
+  t.ok(blocks.filter(({ kind }) => kind === 'sh').length <= SKIPPED_BLOCKS_MAX);
   for (const { kind, commands } of blocks) {
     t.equal(commands.length > 0, kind.startsWith('console'), `${kind}: ${commands[0]}`);
   }
 });
 
-for (const { title, blocks } of chapters) {
+for (const { name, blocks } of pages) {
   const commands = blocks.flatMap((block) => block.commands);
   if (commands.length === 0) continue;
-  t.test(`the commands in "${title}" succeed`, async (t) => {
+  t.test(`the commands in ${name} succeed`, async (t) => {
     const stage = await createStage(t, commands);
     await stage.startNodes();
     t.equal(await stage.run('kvorum put /old/key value'), undefined);

@@ -2,8 +2,8 @@
  * Data directory faults: a directory is wiped, corrupted, rolled back, duplicated, or left over
  * from an earlier cluster.
  *
- * They are only injected where docs/OPERATIONS.md says that kvorum detects them: one at a time, and
- * after every member has stored the incarnations of the others.
+ * They are only injected where kvorum can detect them (docs/operate/disaster-recovery.md): one at a
+ * time, and after every member has stored the incarnations of the others.
  */
 
 import { type Message, MessageType, Role } from '../../../include/node.ts';
