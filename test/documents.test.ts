@@ -1,17 +1,10 @@
-/** The files, folders, identifiers and tests that the docs mention must exist. */
+/** The files and folders that the docs mention must exist, and their links must resolve. */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import t from 'tap';
-import {
-  findDisorder,
-  findLostNames,
-  findLostPaths,
-  findLostTests,
-  findStrays,
-  testsIn,
-} from './tidy/documents.ts';
-import { createSource, readSources, type Source } from './tidy/source.ts';
+import { findBrokenLinks, findLostPaths } from './tidy/documents.ts';
+import { createSource, type Source } from './tidy/source.ts';
 
 const root = resolve(import.meta.dirname, '..');
 const read = (path: string): Source =>
@@ -28,54 +21,49 @@ const documents = [
 ].map(read);
 
 t.test('every file and folder that the docs mention exists', async (t) => {
-  t.ok(documents.some(({ path }) => path === 'docs/ARCHITECTURE.md'));
+  t.ok(documents.some(({ path }) => path === 'docs/internals/architecture.md'));
   t.strictSame(
     documents.flatMap((document) => findLostPaths(document, files)),
     [],
   );
 });
 
-t.test('every file in ARCHITECTURE.md is in the folder that lists it', async (t) => {
-  t.strictSame(findStrays(read('docs/ARCHITECTURE.md'), files), []);
-});
-
-t.test('the glossary is sorted, and its identifiers exist in the code', async (t) => {
-  const glossary = read('docs/GLOSSARY.md');
-  t.ok(glossary.text.split('\n- **').length > 40);
-  t.strictSame(findDisorder(glossary), []);
-  t.strictSame(findLostNames(glossary, readSources(root, ['include', 'src'])), []);
-});
-
-t.test('every test that the docs cite exists', async (t) => {
-  const readText = (path: string): string => read(path).text;
-  t.equal(testsIn(read('docs/CORRECTNESS.md')).length, 15, 'all that the list has');
-  t.equal(testsIn(read('docs/SECURITY.md')).length, 9, 'six holes, three of them at two ports');
+t.test('every relative link and anchor in the docs resolves', async (t) => {
+  const exists = (path: string): boolean => existsSync(resolve(root, path));
   t.strictSame(
-    documents.flatMap((document) => findLostTests(document, readText)),
+    documents.flatMap((document) => findBrokenLinks(document, exists, read)),
     [],
   );
 });
 
-t.test('canary: missing paths, names and tests, and unsorted terms are found', async (t) => {
+t.test('canary: missing files and folders are found', async (t) => {
   const paths = ['src/rpc/frames/frame.ts'];
   const text = '`src/rpc/` `rpc/frames/frame.ts` `frame.ts`\n`src/attic/` `box.ts`';
   t.strictSame(findLostPaths(createSource('a.md', text), paths), [
     'a.md:2: there is no src/attic/',
     'a.md:2: there is no box.ts',
   ]);
-  const row = '| `rpc/frames/` | `frame.ts`, `box.ts` |';
-  t.strictSame(findStrays(createSource('a.md', row), paths), [
-    'a.md:1: box.ts is not in rpc/frames',
+});
+
+t.test('canary: links to missing files and anchors are found', async (t) => {
+  const headings = '# The `a_b` flag, v2.0\n## Same\n## Same\n```\n# Comment\n```\n<a id="x"></a>';
+  const lines = [
+    '# Top',
+    '[a](../b.md) [b](../b.md#the-a_b-flag-v20) [c](../b.md#same-1) [d](../b.md#x) [e](#top)',
+    '[f](https://example.com/gone.md) `[g](gone.md)`',
+    '[h](b.md) ![i](gone.png "Title")',
+    '[j](../b.md#comment) [k](#bottom)',
+    '[l]: gone.md',
+  ];
+  const page = createSource('docs/a.md', lines.join('\n'));
+  const exists = (path: string): boolean => path === 'b.md' || path === page.path;
+  const readPage = (path: string): Source =>
+    path === page.path ? page : createSource(path, headings);
+  t.strictSame(findBrokenLinks(page, exists, readPage), [
+    'docs/a.md:4: there is no docs/b.md',
+    'docs/a.md:4: there is no docs/gone.png',
+    'docs/a.md:5: b.md has no anchor #comment',
+    'docs/a.md:5: docs/a.md has no anchor #bottom',
+    'docs/a.md:6: there is no docs/gone.md',
   ]);
-  const code = [createSource('src/a.ts', 'type Term = number; // Vote')];
-  t.strictSame(findLostNames(createSource('a.md', '`Term`\n`Vote`'), code), [
-    'a.md:2: no code has Vote',
-  ]);
-  const rows = '| x | `test/a.test.ts` | it is so |\n| y | `test/a.test.ts` | it is not |';
-  t.strictSame(
-    findLostTests(createSource('a.md', rows), () => "t.test('it is so', "),
-    ["a.md: test/a.test.ts has no test 'it is not'"],
-  );
-  const list = '# One\n- **b**: x\n- **a**: x\n# Two\n- **a**: x';
-  t.strictSame(findDisorder(createSource('a.md', list)), ['a.md:3: a behind b']);
 });

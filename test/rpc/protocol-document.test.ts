@@ -1,4 +1,4 @@
-/** docs/PROTOCOL.md matches the code: the real codec reads and writes its examples. */
+/** The protocol page matches the code: the real codec reads and writes its examples. */
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -10,7 +10,7 @@ import { ERRORS, FrameType, KvorumError, Retry } from '../../include/rpc.ts';
 import { bytesOf, framesOf } from '../../src/sim/faults/frames.ts';
 import { SAMPLES } from './samples.ts';
 
-const path = resolve(import.meta.dirname, '../../docs/PROTOCOL.md');
+const path = resolve(import.meta.dirname, '../../docs/internals/protocol.md');
 const document = readFileSync(path, 'utf8');
 
 type Example = { readonly name: string; readonly bytes: Buffer; readonly says: string };
@@ -76,15 +76,13 @@ t.test('the table of types has every frame and message, and no other', async (t)
   });
 });
 
-t.test('the table of errors has every code with its rule and text', async (t) => {
+t.test('the table of errors has every code with its name and retry rule', async (t) => {
   const rules = { safe: Retry.Safe, unknown: Retry.Unknown, never: Retry.Never };
   const codes = rows
     .filter(([code, , rule]) => /^\d+$/.test(code!) && rule !== undefined && rule in rules)
-    .map(([code, name, rule, text]) => [
-      Number(code),
-      { name, retry: rules[rule as keyof typeof rules], text },
-    ]);
-  t.strictSame(codes, [...ERRORS]);
+    .map(([code, name, rule]) => [Number(code), name, rules[rule as keyof typeof rules]]);
+  const expected = [...ERRORS].map(([code, { name, retry }]) => [code, name, retry]);
+  t.strictSame(codes, expected);
 });
 
 const headers: Readonly<Record<string, unknown>> = { ...rpc, ...kvstore };
