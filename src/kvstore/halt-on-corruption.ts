@@ -60,3 +60,13 @@ export function beginLongRead<T extends object>(
   if (typeof begun !== 'object' || !('step' in begun)) return begun;
   return { step: () => guardRead(() => begun.step()) };
 }
+
+/** Runs a store operation. Returns `otherwise` on corruption, which the member's alarms report. */
+export function unlessCorrupt<T, E>(run: () => T, otherwise: E): T | E {
+  try {
+    return run();
+  } catch (cause) {
+    if (cause instanceof StoreCorruption) return otherwise;
+    throw cause;
+  }
+}

@@ -21,7 +21,7 @@ export async function handOver(member: Member): Promise<void> {
   const { clock, log, transport } = member.options;
   // Exclude any member that a configuration change in progress removes.
   const { voters } = member.raft.configuration;
-  const { fitness } = member.serving;
+  const { fitness } = member;
   const target =
     chooseSuccessor(member.raft, transport, (id) => voters.includes(id) && fitness.isFit(id)) ??
     chooseSuccessor(member.raft, transport, (id) => voters.includes(id));

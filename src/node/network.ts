@@ -384,7 +384,7 @@ export class Network {
     const ended = this.#member!.metrics.snapshotsSent.begin(to, clock);
     let index = 0;
     try {
-      const reader = await this.#member!.serving.snapshots.open(PEER_SNAPSHOT_LIMITS);
+      const reader = await this.#member!.snapshots.open(PEER_SNAPSHOT_LIMITS);
       index = reader.applied.index;
       peer.snapshotSizeBytes = this.#options.store.size().dbSizeInUseBytes;
       try {

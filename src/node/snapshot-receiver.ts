@@ -35,7 +35,7 @@ export class IncomingSnapshots {
         log.info('receiving a snapshot', { from, index: meta.index, term: meta.term });
         this.#current = stream;
         ended = metrics.snapshotsReceived.begin(from, clock);
-        this.#member.isRepairing = this.#member.serving.isCorrupt;
+        this.#member.isRepairing = this.#member.isCorrupt;
         this.#writer = await this.#member.store.importSnapshot();
       },
       onChunk: (chunk) => this.#writerOf(stream).write(chunk),

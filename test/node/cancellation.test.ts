@@ -63,13 +63,13 @@ function codeOf({ type, body }: { readonly type: number; readonly body: Buffer }
 
 t.test('range reads end when their client disconnects', async (t) => {
   const { lone, server } = await start(t);
-  const { serving, metrics } = lone.member;
+  const { readServer, metrics } = lone.member;
   const client = await RawClient.greet(server.port);
   const asked = Array.from({ length: RANGES }, () => ALL);
   ask(client, asked);
-  while (serving.longReadCount === 0) await nextTick();
+  while (readServer.longReadCount === 0) await nextTick();
   client.socket.destroy();
-  while (serving.longReadCount > 0) await nextTick();
+  while (readServer.longReadCount > 0) await nextTick();
   t.ok(metrics.ranges < RANGES / 2, `${metrics.ranges} of ${RANGES} were read`);
   await lone.read(ONE);
 });
@@ -92,7 +92,7 @@ t.test('a cancelled request fails once with Cancelled', async (t) => {
       [3, 0],
     ],
   );
-  t.equal(lone.member.serving.longReadCount, 0);
+  t.equal(lone.member.readServer.longReadCount, 0);
 });
 
 t.test('a CANCEL that crosses the response does not affect a reused id', async (t) => {
@@ -122,14 +122,14 @@ t.test('a write that is in the log takes effect although it is cancelled', async
 
 t.test('reads pause for a client that does not read, and others are served', async (t) => {
   const { lone, server } = await start(t);
-  const { serving, metrics } = lone.member;
+  const { readServer, metrics } = lone.member;
   const client = await RawClient.greet(server.port);
   client.socket.pause();
   ask(
     client,
     Array.from({ length: WAITING }, () => ALL),
   );
-  while (serving.longReadCount === 0) await nextTick();
+  while (readServer.longReadCount === 0) await nextTick();
   const [connection] = server.clients;
   while ((connection?.queuedBytes ?? 0) < CLIENT_QUEUED_BYTES_PAUSE) await nextTick();
 

@@ -77,7 +77,7 @@ t.test('apply halts at an entry that hits corruption', async (t) => {
   await t.test('apply halts again after a restart replays that entry', async (t) => {
     await cluster.stopNode(odd);
     const { member } = await cluster.startNode(odd);
-    while (!member.serving.isCorrupt) await nextTick();
+    while (!member.isCorrupt) await nextTick();
     await t.rejects(cluster.client([odd]).get('precious'), { code: ErrorCode.CorruptCluster });
   });
 });

@@ -311,7 +311,7 @@ function serveSnapshot(
   const rejectIfCancelled = (): void => {
     if (responder.isGone(id)) responder.reject(id, ErrorCode.Cancelled, undefined);
   };
-  member.serving.snapshots.stream(sink).then(rejectIfCancelled, (cause: unknown) => {
+  member.snapshots.stream(sink).then(rejectIfCancelled, (cause: unknown) => {
     if (!(cause instanceof KvorumError)) return connection.close();
     if (cause.code === ErrorCode.SnapshotFailed) {
       member.options.log.warn('backup failed', { reason: cause.message });
@@ -359,7 +359,7 @@ function serveWatches(
   const watches = new ClientWatches(member, sink);
   // Long reads resume when the connection drains, and end when it closes.
   const resumeReads = (): void => {
-    if (member.serving.longReadCount > 0) member.schedulePump();
+    if (member.readServer.longReadCount > 0) member.schedulePump();
   };
   connection.onDrain = () => {
     if (isPaused) watches.drained();

@@ -101,7 +101,7 @@ export class ClientResponder implements Responder {
     if (reply.type === FrameType.Range && isLargeReply(reply.body)) {
       const isGone = (): boolean => this.isGone(id);
       const large = new LargeReply(this.connection, id, reply.body, isGone);
-      return this.#member.serving.addSteps(this, id, () => large.step());
+      return this.#member.readServer.addSteps(this, id, () => large.step());
     }
     this.begin(id);
     const { writer } = this.connection;

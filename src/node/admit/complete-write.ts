@@ -19,7 +19,7 @@ export type Write = { readonly data: Buffer; readonly command: Command | OnceCom
 export function completeWrite(member: Member, write: Write): Write | undefined {
   const { data, command } = write;
   const requested = command.type === FrameType.Once ? command.command : command;
-  const { v2Clock } = member.serving;
+  const { v2Clock } = member;
   if (requested.type === FrameType.V2Write && !v2Clock.isLeading) return undefined;
   const inner = complete(member, data, requested);
   if (inner === requested) return write;
@@ -31,7 +31,7 @@ export function completeWrite(member: Member, write: Write): Write | undefined {
 
 function complete(member: Member, data: Buffer, command: Command): Command {
   if (command.type === FrameType.V2Write) {
-    const time = member.serving.v2Clock.now();
+    const time = member.v2Clock.now();
     stampV2Write(data, time);
     return { type: command.type, body: { ...command.body, time } };
   }

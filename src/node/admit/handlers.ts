@@ -52,22 +52,22 @@ export function handleWrite(
   if (rejection !== 0) return responder.reject(id, rejection, undefined);
   if (isAnonymous(member, responder)) return responder.reject(id, ErrorCode.UserEmpty, undefined);
   // Alarms can still be disarmed: if all members are corrupt, no other member could do it.
-  if (member.serving.isCorrupt && command.type !== FrameType.AlarmSet) {
+  if (member.isCorrupt && command.type !== FrameType.AlarmSet) {
     return responder.reject(id, ErrorCode.CorruptCluster, undefined);
   }
   if (member.raft.role !== Role.Leader) return member.redirect(responder, id);
-  if (limits !== LIMITS && !member.serving.versions.admitsVersion(LARGER_REQUESTS_VERSION)) {
+  if (limits !== LIMITS && !member.versions.admitsVersion(LARGER_REQUESTS_VERSION)) {
     const early = checkRequest(command);
     if (early !== 0) return responder.reject(id, early, undefined);
   }
   if (command.type === FrameType.Downgrade) {
-    const early = member.serving.versions.checkDowngrade(command.body);
+    const early = member.versions.checkDowngrade(command.body);
     if (early !== 0) return responder.reject(id, early, undefined);
   }
   // Permissions are checked at apply time. This check keeps invalid users from filling the log.
   const denial = member.store.auth.checkUser(responder.principal);
   if (denial !== 0) return responder.reject(id, denial, undefined);
-  const shortage = member.serving.fitness.admit(command, data.length);
+  const shortage = member.fitness.admit(command, data.length);
   if (shortage !== 0) return responder.reject(id, shortage, undefined);
   if (isOverloaded(member)) return responder.reject(id, ErrorCode.TooManyRequests, undefined);
   const write = completeWrite(member, { data, command });
@@ -105,9 +105,9 @@ export function rejectIfDenied(
 }
 
 /** Returns whether the member is so overloaded that another write would only time out. */
-function isOverloaded({ serving, proposals, isWriteOverdue }: Member): boolean {
+function isOverloaded({ applier, proposals, isWriteOverdue }: Member): boolean {
   return (
-    isWriteOverdue || proposals.count >= WRITES_WAITING_MAX || serving.backlog >= APPLY_BACKLOG_MAX
+    isWriteOverdue || proposals.count >= WRITES_WAITING_MAX || applier.backlog >= APPLY_BACKLOG_MAX
   );
 }
 
@@ -139,7 +139,7 @@ export function handleRead(
     rejectWhileInstalling(responder, id);
   } else {
     const receivedMs = member.latency.beginLocal(request);
-    member.serving.serveRead({ responder, id, request, term: raft.term, receivedMs });
+    member.readServer.serveLocal({ responder, id, request, term: raft.term, receivedMs });
   }
 }
 
@@ -159,7 +159,7 @@ function isLocal(request: ReadRequest): boolean {
 export function handleLeaseList(member: Member, responder: Responder, id: number): void {
   if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
   if (member.isInstalling) return rejectWhileInstalling(responder, id);
-  member.serving.serveLeaseList(responder, id);
+  member.readServer.serveLeaseList(responder, id);
 }
 
 /** Lists sessions from local state, without a ReadIndex round. */
@@ -201,7 +201,7 @@ export function handleHashKv(
 ): void {
   if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
   if (member.isInstalling) return rejectWhileInstalling(responder, id);
-  member.serving.serveHash(responder, id, revision);
+  member.readServer.serveHash(responder, id, revision);
 }
 
 /** Rejects a request because the store is unavailable while a snapshot is being installed. */
@@ -294,7 +294,7 @@ export function statusOf(member: Member): NodeStatus {
     compactRevision: Math.max(0, store.compactRevision()),
     ...store.size(),
     quotaBytes: options.maintenance.quotaBytes,
-    ...reportAlarms(member.serving.alarms),
+    ...reportAlarms(member.maintenance.alarms),
     peers: options.transport.peers(),
   };
 }

@@ -41,11 +41,11 @@ export class ClientV2Waits {
 
   /** Responds to a request, and registers a wait if it has a watch id and no result yet. */
   request(responder: Responder, id: number, request: V2WatchRequest): void {
-    const { store, serving, isStopped, isInstalling } = this.#member;
+    const { store, isStopped, isInstalling } = this.#member;
     const { watchId } = request;
     if (isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
     if (isInstalling) return rejectWhileInstalling(responder, id);
-    if (serving.isCorrupt) return responder.reject(id, ErrorCode.CorruptCluster, undefined);
+    if (this.#member.isCorrupt) return responder.reject(id, ErrorCode.CorruptCluster, undefined);
     if (this.#waiting.has(watchId)) return responder.reject(id, ErrorCode.WatchExists, undefined);
     const waiting: Waiting = {
       responder,
@@ -94,13 +94,13 @@ export class ClientV2Waits {
 
   /** Delivers a result. Authorizes again, because the user may have lost permission meanwhile. */
   #deliver(waiting: Waiting, result: V2Response): void {
-    const { store, serving } = this.#member;
+    const { store } = this.#member;
     const { responder, request } = waiting;
     const type = FrameType.V2Wait;
     const denial = store.auth.status().isEnabled
       ? authorize(store.auth, responder.principal, { type, body: request })
       : 0;
-    if (serving.isCorrupt) return this.#end(waiting, ErrorCode.CorruptCluster);
+    if (this.#member.isCorrupt) return this.#end(waiting, ErrorCode.CorruptCluster);
     if (denial !== 0) return this.#end(waiting, denial);
     if (this.#sink.isFull()) {
       this.#postponed.add(waiting);

@@ -53,7 +53,7 @@ export class ClientWatches {
     const member = this.#member;
     if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
     if (member.isInstalling) return rejectWhileInstalling(responder, id);
-    if (operation.type === FrameType.WatchCreate && member.serving.isCorrupt) {
+    if (operation.type === FrameType.WatchCreate && member.isCorrupt) {
       return responder.reject(id, ErrorCode.CorruptCluster, undefined);
     }
     this.#stream ??= this.#open();
@@ -90,13 +90,13 @@ export class ClientWatches {
     if (this.#stream === undefined) return;
     this.#stream.close();
     this.#stream = undefined;
-    this.#member.serving.reauthorizers.delete(this.#reauthorize);
+    this.#member.watchNotifier.removeClient(this.#reauthorize);
     this.#member.schedulePump();
   }
 
   #open(): WatchStream {
-    const { serving, store } = this.#member;
-    serving.reauthorizers.add(this.#reauthorize);
+    const { watchNotifier, store } = this.#member;
+    watchNotifier.addClient(this.#reauthorize);
     this.#authStatus = store.auth.status();
     const sink = this.#sink;
     return store.watches.open({

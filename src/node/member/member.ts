@@ -12,8 +12,10 @@
  */
 
 import { WATCH_PROGRESS_MS } from '../../../include/kvstore.ts';
+import type { MemoryBudget } from '../../../include/memory.ts';
 import {
   DEADLINE_CHECK_MS,
+  type LogIndex,
   type Message,
   NO_NODE,
   type NodeId,
@@ -24,50 +26,86 @@ import {
 import { ErrorCode, type MemberReport, type ReplyHeader } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Timer } from '../../base/clock.ts';
+import { memoryBudget } from '../../base/memory.ts';
+import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { encodeCommand } from '../../rpc/codecs/command.ts';
+import { Applier } from '../apply/applier.ts';
+import { BackgroundRemoval } from '../apply/background-removal.ts';
 import { Admission } from '../incarnation/admission.ts';
 import { IncarnationGuard } from '../incarnation/incarnation-guard.ts';
+import { Expiry } from '../leases/expiry.ts';
+import { V2Clock } from '../leases/v2-clock.ts';
+import type { Fitness } from '../maintenance/fitness.ts';
+import { MemberMaintenance } from '../maintenance/maintenance.ts';
+import { Throttle } from '../maintenance/throttle.ts';
 import { LeaderTransfers } from '../membership/leader-transfers.ts';
 import { Membership } from '../membership/membership.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { FirstElection } from '../peers/first-election.ts';
+import { Versions } from '../peers/versions.ts';
 import { Proposals } from '../propose/proposals.ts';
 import { Proposer } from '../propose/proposer.ts';
 import * as core from '../raft/raft.ts';
+import { LongReads } from '../read/long-reads.ts';
 import { type Read, ReadIndexQueue } from '../read/read-index-queue.ts';
+import { ReadServer } from '../read/read-server.ts';
+import { CacheInvalidator } from '../respond/cache-invalidator.ts';
 import { describeWithUnreachable, redirect } from '../respond/redirect.ts';
 import type { Responder } from '../respond/responder.ts';
+import { WatchNotifier } from '../respond/watch-notifier.ts';
+import { SnapshotExports } from '../snapshots/snapshot-exports.ts';
 import { DurableWrites } from './durable-writes.ts';
 import { logRaftEvent } from './event-log.ts';
 import { LogTrim } from './log-trim.ts';
 import type { MemberOptions } from './options.ts';
 import { RequestLatency } from './request-latency.ts';
-import { Serving } from './serving.ts';
 import { SnapshotInstaller } from './snapshot-installer.ts';
 import { Ticker } from './ticker.ts';
 
-/** A running member. Client requests reach it through admit/handlers.ts. */
+/** A running member. Client requests reach its components through admit/handlers.ts. */
 export class Member {
   readonly options: MemberOptions;
   readonly raft: core.Raft;
   readonly store: Store;
-  readonly proposals = new Proposals();
-  readonly reads: ReadIndexQueue;
   readonly metrics: NodeMetrics;
   readonly latency: RequestLatency;
+  readonly ticker: Ticker;
+
+  // The path of a write.
+  readonly versions: Versions;
   readonly proposer: Proposer;
+  readonly proposals = new Proposals();
+  readonly #writes: DurableWrites;
+  readonly applier: Applier;
+  readonly watchNotifier: WatchNotifier;
+  readonly #cacheInvalidator: CacheInvalidator;
+
+  // The path of a read.
+  readonly reads: ReadIndexQueue;
+  readonly readServer: ReadServer;
+
+  // Membership and leadership.
   readonly transfers: LeaderTransfers;
-  readonly serving: Serving;
   readonly membership: Membership;
   readonly incarnationGuard: IncarnationGuard;
   readonly #admission: Admission;
-  readonly #writes: DurableWrites;
-  readonly logTrim: LogTrim;
   readonly #firstElection: FirstElection;
-  readonly ticker: Ticker;
+  readonly fitness: Fitness;
+
+  // Background work.
+  readonly expiry: Expiry;
+  readonly v2Clock: V2Clock;
+  readonly maintenance: MemberMaintenance;
+  readonly logTrim: LogTrim;
+  readonly #removal: BackgroundRemoval;
+  readonly snapshots: SnapshotExports;
   readonly #installer: SnapshotInstaller;
+
   /** A snapshot is arriving to replace a corrupt store, so the entries after it must be kept. */
   isRepairing = false;
+  /** The newest WAL ticket for which a sync was requested. */
+  #newestTicket = 0;
   #isPumpScheduled = false;
   #isReadRejected = false;
   #isStopped = false;
@@ -76,77 +114,140 @@ export class Member {
   #isWriteOverdue = false;
 
   constructor(options: MemberOptions) {
+    const { raft, store, clock, transport, metrics, limits } = options;
+    const redirect = (responder: Responder, id: number): void => this.redirect(responder, id);
+    const header = (): ReplyHeader => this.header(store.revision());
+    const schedulePump = (): void => this.schedulePump();
+    const isOpen = (): boolean => this.#isStoreOpen;
     this.options = options;
-    this.raft = options.raft;
-    this.store = options.store;
-    this.reads = new ReadIndexQueue(options.clock);
-    this.metrics = options.metrics;
+    this.raft = raft;
+    this.store = store;
+    this.metrics = metrics;
+    this.reads = new ReadIndexQueue(clock);
     this.latency = new RequestLatency(options);
-    this.proposer = new Proposer({
+    const proposer = new Proposer({
       ...options,
       proposals: this.proposals,
-      redirect: (responder, id) => this.redirect(responder, id),
-      schedulePump: () => this.schedulePump(),
-      admits: (command) => this.serving.versions.admits(command),
-      isAuthEnabled: () => options.store.auth.status().isEnabled,
+      redirect,
+      schedulePump,
+      admits: (command) => this.versions.admits(command),
+      isAuthEnabled: () => store.auth.status().isEnabled,
     });
-    this.transfers = new LeaderTransfers({
-      raft: options.raft,
-      clock: options.clock,
-      redirect: (responder, id) => this.redirect(responder, id),
-      header: () => this.header(this.store.revision()),
-    });
-    this.#writes = new DurableWrites(options.transport.send);
+    this.proposer = proposer;
+    this.versions = new Versions({ ...options, propose: (command) => proposer.propose(command) });
+    this.transfers = new LeaderTransfers({ raft, clock, redirect, header });
+    this.#writes = new DurableWrites(transport.send);
     this.logTrim = new LogTrim(options);
-    this.#firstElection = new FirstElection(options.raft, options.transport);
-    const { raft, store, clock, transport, roster, onRemoved } = options;
+    this.#firstElection = new FirstElection(raft, transport);
     this.membership = new Membership({
-      ...{ raft, clock, transport },
-      metrics: this.metrics,
-      learnersMax: options.limits.learnersMax,
+      ...options,
+      learnersMax: limits.learnersMax,
       transfers: this.transfers,
-      roster,
       applied: () => store.applied().configuration,
-      header: () => this.header(store.revision()),
-      redirect: (responder, id) => this.redirect(responder, id),
-      onRemoved,
+      header,
+      redirect,
     });
-    this.serving = this.#createServing(options);
+
+    const memory = memoryBudget(limits);
+    const longReads = new LongReads(memory.gatheredBytesMax);
+    const maintenance = new MemberMaintenance({ ...options, proposer, longReads, schedulePump });
+    this.maintenance = maintenance;
+    this.fitness = maintenance.fitness;
+    this.v2Clock = new V2Clock(options);
+    this.expiry = new Expiry({
+      ...options,
+      v2Clock: this.v2Clock,
+      proposer,
+      reads: this.reads,
+      health: maintenance,
+    });
+    this.applier = this.#createApplier();
+    this.readServer = this.#createReadServer(longReads, memory);
+    this.watchNotifier = new WatchNotifier(store, maintenance);
+    this.#cacheInvalidator = new CacheInvalidator(options.mark);
+
+    const throttle = new Throttle(clock, () => store.applied().index + this.readServer.servedCount);
+    const { quotaBytes } = options.maintenance;
+    this.snapshots = new SnapshotExports({ ...options, throttle, quotaBytes, isOpen });
+    this.#removal = new BackgroundRemoval({
+      ...options,
+      throttle,
+      isOpen,
+      deleteStep: () => unlessCorrupt(() => this.applier.deleteStep(), false),
+      compactStep: () => unlessCorrupt(() => this.applier.compactStep(), false),
+      onStep: schedulePump,
+    });
     this.ticker = new Ticker({
       raft,
       clock,
       // A rejected ReadIndex round is retried on the next tick.
-      ticksToDue: () => (this.reads.isRoundDue ? 1 : this.serving.ticksToDue()),
-      onWoken: (lateMs) => this.metrics.recordWakeUp(lateMs, raft),
+      ticksToDue: () => (this.reads.isRoundDue ? 1 : this.expiry.ticksToDue()),
+      onWoken: (lateMs) => metrics.recordWakeUp(lateMs, raft),
       onDue: () => this.#onTick(),
     });
-    const schedulePump = (): void => this.schedulePump();
-    const { serving, membership } = this;
-    const installing = { serving, membership, isStopped: () => this.#isStopped, schedulePump };
-    this.#installer = new SnapshotInstaller({ ...options, ...installing });
+    this.#installer = new SnapshotInstaller({
+      ...options,
+      applier: this.applier,
+      health: maintenance,
+      isStopped: () => this.#isStopped,
+      onStoreReplaced: (index) => this.#onStoreReplaced(index),
+      schedulePump,
+    });
     this.incarnationGuard = new IncarnationGuard({
       ...options,
       onChanged: () => this.#scheduleAdmission(),
     });
     this.#admission = new Admission({
       ...options,
-      versions: serving.versions,
+      versions: this.versions,
       incarnationGuard: this.incarnationGuard,
     });
   }
 
-  #createServing(options: MemberOptions): Serving {
-    return new Serving({
-      ...options,
+  #createApplier(): Applier {
+    const { raft, store, clock, metrics, limits } = this.options;
+    return new Applier({
+      store,
+      clock,
+      metrics,
+      slowApplyMs: limits.slowApplyMs,
       proposals: this.proposals,
-      reads: this.reads,
-      latency: this.latency,
-      isOpen: () => !this.#isStopped && !this.isInstalling,
+      lessor: this.expiry.lessor,
       header: (revision) => this.header(revision),
-      redirect: (responder, id) => this.redirect(responder, id),
-      proposer: this.proposer,
-      onConfiguration: (entry, now) => this.membership.applied(entry, now),
-      listMembers: (responder, id) => this.membership.listMembers(responder, id),
+      configurationAt: (index) => core.configurationAt(raft, index),
+      onHashCheck: (index) => this.maintenance.beginCheck(index),
+      onConfiguration: (entry, configuration) => this.membership.applied(entry, configuration),
+      onResponded: (proposal, nowMs, isRejected) =>
+        this.latency.recordWrite(proposal, nowMs, isRejected),
+      onLost: ({ responder, id }) => {
+        metrics.proposalsFailed += 1;
+        this.redirect(responder, id);
+      },
+    });
+  }
+
+  #createReadServer(longReads: LongReads, memory: MemoryBudget): ReadServer {
+    const { store, clock, metrics } = this.options;
+    return new ReadServer({
+      context: {
+        store,
+        longReads,
+        memory,
+        lessor: this.expiry.lessor,
+        v2Clock: this.v2Clock,
+        header: (revision) => this.header(revision),
+        redirect: (responder, id) => this.redirect(responder, id),
+        isCorrupt: () => this.isCorrupt,
+        alarms: () => this.maintenance.clusterAlarms,
+        listMembers: (responder, id) => this.membership.listMembers(responder, id),
+        propose: (responder, id, command) =>
+          this.proposer.proposeFor(responder, id, encodeCommand(command), command),
+      },
+      queue: this.reads,
+      applier: this.applier,
+      clock,
+      metrics,
+      latency: this.latency,
       schedulePump: () => this.schedulePump(),
     });
   }
@@ -166,7 +267,7 @@ export class Member {
     assert(this.#progressTimer === undefined, 'a member starts once');
     const { clock, watchProgressMs = WATCH_PROGRESS_MS } = this.options;
     this.#progressTimer = clock.every(watchProgressMs, () => {
-      this.serving.notifyProgress();
+      if (this.#isStoreOpen) this.store.watches.notifyProgress();
       this.schedulePump();
     });
     this.#triggerFirstElection();
@@ -202,6 +303,15 @@ export class Member {
     return this.#installer.isInProgress;
   }
 
+  /** Whether this member's data is known to be corrupt and must not be served. */
+  get isCorrupt(): boolean {
+    return this.maintenance.isCorrupt;
+  }
+
+  get #isStoreOpen(): boolean {
+    return !this.#isStopped && !this.isInstalling;
+  }
+
   /** Returns a reply header for a revision. */
   header(revision: number): ReplyHeader {
     return {
@@ -222,7 +332,8 @@ export class Member {
 
   /** Handles a peer's report about itself. Ignores reports from non-members. */
   handleReport(from: NodeId, report: MemberReport): void {
-    if (!this.#isStopped && this.raft.progress.has(from)) this.serving.handleReport(from, report);
+    if (this.#isStopped || !this.raft.progress.has(from)) return;
+    this.maintenance.handleReport(from, report);
   }
 
   /** Handles a broken connection to a peer, whose process may have died. */
@@ -238,7 +349,7 @@ export class Member {
     if (this.#isStopped) return;
     this.ticker.catchUp();
     core.peerUnreachable(this.raft, id);
-    this.serving.peerReconnected();
+    this.maintenance.peerReconnected();
     this.#triggerFirstElection();
     this.schedulePump();
   }
@@ -276,7 +387,12 @@ export class Member {
       this.#deadlinesCheckedMs = nowMs;
       this.#expire(nowMs);
     }
-    if (!this.isInstalling && !this.#isStopped) this.serving.tick();
+    if (this.#isStoreOpen) {
+      this.expiry.tick();
+      this.maintenance.tick();
+      this.versions.tick();
+      this.snapshots.tick();
+    }
     // Time-driven work runs only as often as deadlines are checked, and in this same event-loop
     // iteration, so an idle node does almost nothing.
     const isPumpDue = isCheckDue || this.reads.isRoundDue || core.hasReady(this.raft);
@@ -300,7 +416,7 @@ export class Member {
       this.options.transport.flush();
       if (!this.isInstalling) {
         if (!this.isRepairing) this.logTrim.run();
-        this.serving.run();
+        this.#applyAndRespond();
         if (this.#admission.run()) this.schedulePump();
       }
       this.options.transport.flush();
@@ -309,6 +425,42 @@ export class Member {
       this.options.onFatal(cause);
     }
   };
+
+  /** Does one slice of the store's work, and schedules another pump if more remains. */
+  #applyAndRespond(): void {
+    this.expiry.followTerm();
+    unlessCorrupt(() => this.applier.run(), undefined);
+    this.expiry.observeStalls();
+    this.#invalidateCaches();
+    this.v2Clock.follow();
+    const isReauthorizing = this.watchNotifier.reauthorize();
+    const hasReads = this.readServer.run();
+    const hasUndelivered = this.watchNotifier.notify();
+    unlessCorrupt(() => this.#flushStore(), undefined);
+    if (hasUndelivered || this.applier.canRun || hasReads || isReauthorizing) this.schedulePump();
+    this.#removal.run();
+  }
+
+  #invalidateCaches(): void {
+    this.#cacheInvalidator.update(this.store.applied().index, this.raft.term, this.isCorrupt);
+  }
+
+  #flushStore(): void {
+    const { clock, onFatal } = this.options;
+    const beganMs = clock.nowMs();
+    this.store.flushIfDue(beganMs)?.then(() => {
+      this.metrics.flushes.observe((clock.nowMs() - beganMs) / 1_000);
+      this.schedulePump();
+    }, onFatal);
+  }
+
+  /** Updates watches and waiting requests after the snapshot at `index` is installed. */
+  #onStoreReplaced(index: LogIndex): void {
+    this.store.watches.storeReplaced();
+    this.applier.snapshotInstalled();
+    this.#invalidateCaches();
+    this.membership.snapshotInstalled(index);
+  }
 
   #processAllReady(): void {
     this.#isReadRejected = false;
@@ -334,7 +486,7 @@ export class Member {
     if (ready.messages.length > 0) transport.flush();
     if (ready.snapshot === undefined) this.#persist(ready);
     else this.#install(ready, ready.snapshot);
-    this.serving.add(ready.committed);
+    this.applier.add(ready.committed);
     this.latency.committed(ready.committed);
     for (const grant of ready.reads) this.reads.grant(grant);
     for (const round of ready.readsRefused) this.#rejectRound(round);
@@ -369,9 +521,6 @@ export class Member {
     }
     this.#writes.add(ready, ticket);
   }
-
-  /** The newest WAL ticket for which a sync was requested. */
-  #newestTicket = 0;
 
   #install(ready: Ready, meta: SnapshotMeta): void {
     this.#installer.begin(meta, () => {

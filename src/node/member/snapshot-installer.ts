@@ -3,21 +3,22 @@
  * installation has finished (Member.isInstalling).
  */
 
-import type { NodeId, SnapshotMeta } from '../../../include/node.ts';
+import type { LogIndex, NodeId, SnapshotMeta } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import type { Membership } from '../membership/membership.ts';
+import type { Applier } from '../apply/applier.ts';
 import * as core from '../raft/raft.ts';
 import type { MemberOptions } from './options.ts';
-import type { Serving } from './serving.ts';
 
 /** What a SnapshotInstaller needs from its member. */
 export type SnapshotInstallerOptions = Pick<
   MemberOptions,
   'raft' | 'store' | 'log' | 'metrics' | 'onFatal'
 > & {
-  readonly serving: Serving;
-  readonly membership: Pick<Membership, 'snapshotInstalled'>;
+  readonly applier: Pick<Applier, 'clear'>;
+  readonly health: { readonly isCorrupt: boolean };
   readonly isStopped: () => boolean;
+  /** Called when the store holds the snapshot at `index` and may be used again. */
+  readonly onStoreReplaced: (index: LogIndex) => void;
   readonly schedulePump: () => void;
 };
 
@@ -44,8 +45,8 @@ export class SnapshotInstaller {
    *   this snapshot
    */
   arrived(from: NodeId, meta: SnapshotMeta): void {
-    const { raft, serving, log, metrics } = this.#options;
-    const { isCorrupt } = serving;
+    const { raft, health, log, metrics } = this.#options;
+    const { isCorrupt } = health;
     core.stepSnapshot(raft, from, raft.term, meta);
     if (!isCorrupt) return;
     const replacesLog = raft.outbox.snapshot !== undefined;
@@ -59,16 +60,16 @@ export class SnapshotInstaller {
 
   /** Installs the snapshot. @param onInstalled called once the new store is in place, before use */
   begin({ index, term }: SnapshotMeta, onInstalled: () => void): void {
-    const { store, log, serving, membership, isStopped, schedulePump, onFatal } = this.#options;
+    const { store, log, applier, isStopped, onStoreReplaced, schedulePump, onFatal } =
+      this.#options;
     this.#isInProgress = true;
-    serving.clear();
+    applier.clear();
     log.info('installing a snapshot', { index, term });
     store.installSnapshot().then(() => {
       if (isStopped()) return;
       onInstalled();
       this.#isInProgress = false;
-      serving.snapshotInstalled();
-      membership.snapshotInstalled(index);
+      onStoreReplaced(index);
       log.info('snapshot installed', { index, revision: store.revision() });
       schedulePump();
     }, onFatal);

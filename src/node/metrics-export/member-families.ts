@@ -163,8 +163,8 @@ function diskFamilies({ metrics, options: { wal } }: Member): MetricFamily[] {
 }
 
 /** Returns the metrics of the scrub, which verifies the whole store file. */
-function scrubFamilies({ store, serving }: Member): MetricFamily[] {
-  const { readBytes, count, ageSeconds } = serving.scrub;
+function scrubFamilies({ store, maintenance }: Member): MetricFamily[] {
+  const { readBytes, count, ageSeconds } = maintenance.scrub;
   const isCorrupt = store.corruption() !== undefined;
   return [
     gauge('kvorum_store_damaged', "Whether damage was found in the store's file.", isCorrupt),
@@ -235,7 +235,7 @@ function leaseFamilies({ metrics }: Member): MetricFamily[] {
   ];
 }
 
-function loadFamilies({ metrics, raft, reads, serving }: Member): MetricFamily[] {
+function loadFamilies({ metrics, raft, reads, applier, readServer }: Member): MetricFamily[] {
   return [
     counter(
       'kvorum_leased_read_rounds_total',
@@ -259,9 +259,9 @@ function loadFamilies({ metrics, raft, reads, serving }: Member): MetricFamily[]
       'Requests refused since too many waited.',
       metrics.rejectedRequests,
     ),
-    gauge('kvorum_apply_backlog', 'Committed entries that wait to be applied.', serving.backlog),
+    gauge('kvorum_apply_backlog', 'Committed entries that wait to be applied.', applier.backlog),
     gauge('kvorum_reads_waiting', 'Reads that wait for a read index.', reads.count),
-    gauge('kvorum_reads_under_way', 'Reads that take several turns.', serving.longReadCount),
+    gauge('kvorum_reads_under_way', 'Reads that take several turns.', readServer.longReadCount),
     histogram(
       'kvorum_event_loop_delay_seconds',
       'By how much the loop is woken late.',

@@ -115,8 +115,7 @@ function isHealthy({
   isStoreCorrupted,
 }: SimNode): boolean {
   if (node === undefined || process?.isFrozen !== false) return false;
-  if (isDiverged || isStoreCorrupted || node.member.serving.isCorrupt || disk.hasStopped())
-    return false;
+  if (isDiverged || isStoreCorrupted || node.member.isCorrupt || disk.hasStopped()) return false;
   const { isFull, isHung, isLow, jitterMs, latencyMs } = options.diskCondition;
   return !isFull && !isHung && !isLow && jitterMs <= latencyMs;
 }

@@ -253,7 +253,7 @@ export class SimNode {
     const { mutationHooks, safety, random } = this.options;
     const isRight = this.isStoreCorrupted || node.member.store.corruption() === undefined;
     must(isRight, 'a sound store is not called damaged', () => `member ${this.id}`);
-    if (!node.member.serving.isCorrupt) this.#resumeWatch();
+    if (!node.member.isCorrupt) this.#resumeWatch();
     mutationHooks.settled?.(node, random);
     safety.check(this.#tracked);
   }

@@ -38,7 +38,7 @@ const ELECTED = 'a leader is elected even if only an unfit member has the latest
 
 const NEVER_ASSESSED: MutationHooks = {
   started: ({ member }) => {
-    member.serving.fitness.tick = () => {};
+    member.fitness.tick = () => {};
   },
 };
 
@@ -61,8 +61,7 @@ export const TRIALS: readonly Trial[] = [
     inject: (targets, leader) => expectReplaced(targets, leader, 'isLow', AlarmKind.NoSpace),
     mutation: 'one member that is low on space stops all puts',
     mutationHooks: {
-      started: ({ member: { serving } }) => {
-        const { fitness } = serving;
+      started: ({ member: { fitness } }) => {
         const admit = fitness.admit.bind(fitness);
         fitness.admit = (...write) =>
           fitness.clusterAlarms.length > 0 ? ErrorCode.NoSpace : admit(...write);
@@ -77,10 +76,9 @@ export const TRIALS: readonly Trial[] = [
     },
     mutation: 'a hung leader waits until it reaches a healthy majority itself',
     mutationHooks: {
-      started: ({ member: { serving } }) => {
-        const hear = serving.fitness.handleReport.bind(serving.fitness);
-        serving.fitness.handleReport = (from, report) =>
-          hear(from, { ...report, hasQuorum: false });
+      started: ({ member: { fitness } }) => {
+        const hear = fitness.handleReport.bind(fitness);
+        fitness.handleReport = (from, report) => hear(from, { ...report, hasQuorum: false });
       },
     },
   },
@@ -104,9 +102,9 @@ export const TRIALS: readonly Trial[] = [
     },
     mutation: 'a slow leader hands over to a follower that is almost as slow',
     mutationHooks: {
-      started: ({ member: { serving } }) => {
-        const hear = serving.fitness.handleReport.bind(serving.fitness);
-        serving.fitness.handleReport = (from, report) => hear(from, { ...report, latencyMs: 0 });
+      started: ({ member: { fitness } }) => {
+        const hear = fitness.handleReport.bind(fitness);
+        fitness.handleReport = (from, report) => hear(from, { ...report, latencyMs: 0 });
       },
     },
   },
@@ -137,7 +135,7 @@ export const TRIALS: readonly Trial[] = [
       first!.onEvent = (node, event) => {
         // Kill the leader before it can repair the corrupt member.
         if (event.startsWith('alarm raised')) later(targets, 1, () => leader.crash('kill'));
-        const isWrong = event.startsWith('became leader') && memberOf(node).serving.isCorrupt;
+        const isWrong = event.startsWith('became leader') && memberOf(node).isCorrupt;
         if (isWrong) later(targets, 0, () => must(false, NOT_ELECTED, () => `member ${node.id}`));
       };
     },
@@ -156,11 +154,12 @@ export const TRIALS: readonly Trial[] = [
     },
     mutation: 'a corrupt member abstains even if no other member can win',
     mutationHooks: {
-      started: ({ member: { raft, serving } }) => {
-        const tick = serving.fitness.tick.bind(serving.fitness);
-        serving.fitness.tick = () => {
+      started: ({ member }) => {
+        const { raft, fitness } = member;
+        const tick = fitness.tick.bind(fitness);
+        fitness.tick = () => {
           tick();
-          if (serving.isCorrupt) abstain(raft, true);
+          if (member.isCorrupt) abstain(raft, true);
         };
       },
     },
@@ -217,14 +216,16 @@ function expectReplaced(
   kind: ReportedAlarm['kind'],
 ): void {
   const hasAlarm = (node: SimNode): boolean =>
-    memberOf(node).serving.alarms.some((alarm) => alarm.nodeId === old.id && alarm.kind === kind);
+    memberOf(node).maintenance.alarms.some(
+      (alarm) => alarm.nodeId === old.id && alarm.kind === kind,
+    );
   injectDiskFault(targets, old, flag, FAULT_DURATION_MS);
   for (const delayMs of [3_000, FAULT_DURATION_MS - 100]) {
     later(targets, delayMs, () => {
       const leader = leaderOf(targets);
       const isReplaced = leader !== undefined && memberOf(old).raft.role !== Role.Leader;
       must(isReplaced, REPLACED, () => `member ${old.id}, after ${delayMs} ms`);
-      const isListed = memberOf(leader!).serving.fitness.clusterAlarms.some(
+      const isListed = memberOf(leader!).fitness.clusterAlarms.some(
         (alarm) => alarm.nodeId === old.id && alarm.kind === kind,
       );
       const isReported = hasAlarm(old) && isListed && !hasAlarm(leader!);

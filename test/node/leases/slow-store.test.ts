@@ -18,7 +18,7 @@ async function start(t: Test) {
   const lone = await LoneMember.start(t, {
     clock: { ...system, nowMs: () => system.nowMs() + skippedMs },
   });
-  const { store, serving } = lone.member;
+  const { store, applier, expiry } = lone.member;
   const { unflushedBytes } = store;
   for (const id of [1n, 2n]) {
     await lone.write({ type: FrameType.LeaseGrant, body: { id, ttlSeconds: TTL_SECONDS } });
@@ -33,13 +33,13 @@ async function start(t: Test) {
       lone.member.schedulePump();
     },
     committed: async (count: number) => {
-      while (serving.backlog < count) await nextTick();
+      while (applier.backlog < count) await nextTick();
     },
     /** Lets time pass in steps that are too short to look like a paused process. */
     pass: (durationMs: number) => {
       for (let leftMs = durationMs; leftMs > 0; leftMs -= 100) {
         skippedMs += 100;
-        serving.tick();
+        expiry.tick();
       }
     },
   };
@@ -52,7 +52,7 @@ t.test('a keep-alive does not wait for the store, unless its lease is being revo
   await committed(1);
   const ofRevoked = keepAlive(2n);
   t.equal(await keepAlive(1n), TTL_SECONDS);
-  t.equal(lone.member.serving.backlog, 1);
+  t.equal(lone.member.applier.backlog, 1);
   resume();
   await revoked;
   t.equal(await ofRevoked, 0);

@@ -50,7 +50,7 @@ t.test('a member with a corrupted value is detected and stops serving', async (t
   const others = [0, 1, 2].filter((id) => id !== odd);
   t.strictSame(await alarmsOf(cluster, others), [{ nodeId: odd, kind: AlarmKind.Corrupt }]);
   const { member } = cluster.nodes.get(odd)!;
-  while (!member.serving.isCorrupt) await nextTick();
+  while (!member.isCorrupt) await nextTick();
 
   const own = cluster.client([odd]);
   const refusal = { code: ErrorCode.CorruptCluster, message: 'etcdserver: corrupt cluster' };

@@ -36,7 +36,7 @@ async function startThree(t: Test): Promise<Watched> {
 
 async function untilHealed(cluster: GrowingCluster, id: number): Promise<void> {
   const { member } = cluster.nodes.get(id)!;
-  while (member.metrics.statesReplaced === 0 || member.serving.isCorrupt) await nextTick();
+  while (member.metrics.statesReplaced === 0 || member.isCorrupt) await nextTick();
 }
 
 for (const who of ['follower', 'leader'] as const) {

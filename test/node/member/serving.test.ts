@@ -263,7 +263,7 @@ t.test('a new leader counts from a checkpoint until a renewal clears it', async 
 t.test('a lease request is served only in the term in which it arrived', async (t) => {
   const lone = await LoneMember.start(t);
   await lone.write(grant(7n, 60));
-  const { serving, raft } = lone.member;
+  const { readServer, raft } = lone.member;
   for (const request of [keepAlive(7n), timeToLive(7n)]) {
     const told: string[] = [];
     const responder: Responder = {
@@ -272,8 +272,8 @@ t.test('a lease request is served only in the term in which it arrived', async (
       reject: (_id, code) => told.push(`refused ${code}`),
       redirect: () => told.push('redirected'),
     };
-    serving.serveRead({ responder, id: 1, request, term: raft.term, receivedMs: 0 });
-    serving.serveRead({ responder, id: 1, request, term: raft.term - 1, receivedMs: 0 });
+    readServer.serveLocal({ responder, id: 1, request, term: raft.term, receivedMs: 0 });
+    readServer.serveLocal({ responder, id: 1, request, term: raft.term - 1, receivedMs: 0 });
     t.strictSame(told, ['answered', `refused ${ErrorCode.NoLeader}`]);
   }
 });

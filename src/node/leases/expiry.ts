@@ -1,0 +1,75 @@
+/**
+ * Drives everything that expires: leases, sessions and v2 nodes. Only a leader whose data is intact
+ * proposes expiries. Time during which the leader is stalled does not count against leases and
+ * sessions (lease-clock.ts).
+ */
+
+import { Role } from '../../../include/node.ts';
+import type { Clock } from '../../base/clock.ts';
+import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { Proposer } from '../propose/proposer.ts';
+import { lastIndex, type Raft } from '../raft/raft.ts';
+import type { ReadIndexQueue } from '../read/read-index-queue.ts';
+import { LeaseClock } from './lease-clock.ts';
+import { Lessor, NO_TERM } from './lessor.ts';
+import type { V2Clock } from './v2-clock.ts';
+import { V2Expiry } from './v2-expiry.ts';
+
+/** What an Expiry needs from its member. */
+export type ExpiryOptions = {
+  readonly raft: Raft;
+  readonly store: Store;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly v2Clock: V2Clock;
+  readonly proposer: Pick<Proposer, 'propose'>;
+  readonly reads: Pick<ReadIndexQueue, 'inFlightSinceMs'>;
+  readonly health: { readonly isCorrupt: boolean };
+};
+
+/** The expiry timers of one member. */
+export class Expiry {
+  readonly lessor: Lessor;
+  readonly #options: ExpiryOptions;
+  readonly #leaseClock: LeaseClock;
+  readonly #v2Expiry: V2Expiry;
+
+  constructor(options: ExpiryOptions) {
+    const { raft, store, clock, v2Clock, proposer } = options;
+    this.#options = options;
+    this.#leaseClock = new LeaseClock(clock);
+    this.lessor = new Lessor({
+      store,
+      clock: this.#leaseClock,
+      propose: (command) => proposer.propose(command),
+    });
+    this.#v2Expiry = new V2Expiry({ store, raft, proposer, time: v2Clock });
+  }
+
+  /** Starts or stops the lessor as this member gains or loses leadership, or becomes corrupt. */
+  followTerm(): void {
+    const { raft, health } = this.#options;
+    const isLeading = raft.role === Role.Leader && !health.isCorrupt;
+    unlessCorrupt(() => this.lessor.setTerm(isLeading ? raft.term : NO_TERM), undefined);
+  }
+
+  /** Subtracts the time that the member has been stalled from the lease clock. */
+  observeStalls(): void {
+    const { store, raft, reads } = this.#options;
+    this.#leaseClock.observe(store.applied().index, lastIndex(raft), reads.inFlightSinceMs);
+  }
+
+  /** Returns the ticks up to and including the next one that has work. */
+  ticksToDue(): number {
+    const v2Ticks = unlessCorrupt(() => this.#v2Expiry.ticksToDue(), Number.POSITIVE_INFINITY);
+    return Math.min(this.lessor.ticksToDue(), v2Ticks);
+  }
+
+  /** Proposes the expiries that are due after one or more ticks. */
+  tick(): void {
+    this.followTerm();
+    this.observeStalls();
+    unlessCorrupt(() => this.lessor.tick(), undefined);
+    if (!this.#options.health.isCorrupt) unlessCorrupt(() => this.#v2Expiry.tick(), undefined);
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * Decides when a member's reads are served, and measures them. serve-read.ts builds the responses.
+ *
+ * A linearizable read is served once the store has applied its round's read index. A keep-alive may
+ * be served earlier, if no unapplied entry changes its lease. A serializable read is served at once.
+ */
+
+import { FrameType } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
+import type { Applier } from '../apply/applier.ts';
+import { NO_TERM } from '../leases/lessor.ts';
+import { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
+import { type RequestLatency, UNTIMED } from '../member/request-latency.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { FlowControl, Responder } from '../respond/responder.ts';
+import type { Read, ReadIndexQueue, Round } from './read-index-queue.ts';
+import {
+  type ReadContext,
+  serveHash,
+  serveKeepAliveEarly,
+  serveLeaseList,
+  serveRead,
+} from './serve-read.ts';
+
+/** What a ReadServer needs from its member. */
+export type ReadServerOptions = {
+  readonly context: Omit<ReadContext, 'onResponded'>;
+  readonly queue: ReadIndexQueue;
+  readonly applier: Pick<Applier, 'backlog' | 'canRun' | 'entryAt'>;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly metrics: NodeMetrics;
+  readonly latency: RequestLatency;
+  /** Schedules another pass of the member loop. */
+  readonly schedulePump: () => void;
+};
+
+/**
+ * Milliseconds that a keep-alive waits for a backlog that is being applied. Skipping ahead means
+ * decoding that backlog twice, which is not worth it for a short one.
+ */
+const KEEP_ALIVE_WAIT_MS = 50;
+
+/** Serves the reads of one member. */
+export class ReadServer {
+  readonly #options: ReadServerOptions;
+  readonly #context: ReadContext;
+  readonly #pendingLeases = new PendingLeaseChanges();
+  /** The completed reads of the round that is being served. */
+  readonly #completedReads: Read[] = [];
+  #isServingRound = false;
+  #servedCount = 0;
+
+  constructor(options: ReadServerOptions) {
+    this.#options = options;
+    this.#context = {
+      ...options.context,
+      onResponded: (read, round, isRejected) => this.#record(read, round, isRejected),
+    };
+  }
+
+  /** The number of reads served so far. */
+  get servedCount(): number {
+    return this.#servedCount;
+  }
+
+  /** The number of multi-step reads in progress. */
+  get longReadCount(): number {
+    return this.#context.longReads.count;
+  }
+
+  /** Serves a read from the current state, without a ReadIndex round. */
+  serveLocal(read: Read): void {
+    serveRead(this.#context, read, undefined);
+    if (this.longReadCount > 0) this.#options.schedulePump();
+  }
+
+  /** Hashes the key-value history, then responds. */
+  serveHash(responder: Responder, id: number, revision: number): void {
+    const { clock, metrics, schedulePump } = this.#options;
+    const beganMs = clock.nowMs();
+    serveHash(this.#context, responder, id, revision, () =>
+      metrics.clientHashes.observe((clock.nowMs() - beganMs) / 1_000),
+    );
+    schedulePump();
+  }
+
+  /** Responds with the ids of all leases. */
+  serveLeaseList(responder: Responder, id: number): void {
+    serveLeaseList(this.#context, responder, id);
+  }
+
+  /** Schedules `step` like a long read, one call at a time, until it returns true. */
+  addSteps(flow: FlowControl, id: number, step: () => boolean): void {
+    this.#context.longReads.addSteps(flow, id, step);
+    this.#options.schedulePump();
+  }
+
+  /** Serves the reads that are due, and steps the long ones. Returns whether work remains. */
+  run(): boolean {
+    const { store, longReads } = this.#context;
+    // A halted store applies no more entries, so release all granted reads to be rejected.
+    const index = store.isHalted() ? Number.POSITIVE_INFINITY : store.applied().index;
+    for (;;) {
+      const round = this.#options.queue.takeReady(index);
+      if (round === undefined) break;
+      this.#serveRound(round);
+    }
+    const isScanning = unlessCorrupt(() => this.#serveKeepAlives(), false);
+    return longReads.step() || isScanning;
+  }
+
+  /** Serves a round's reads. They are timed together: a clock reading costs as much as a read. */
+  #serveRound(round: Round): void {
+    const { latency, clock } = this.#options;
+    const beganMs = clock.nowMs();
+    this.#isServingRound = true;
+    for (const read of round.reads) serveRead(this.#context, read, round);
+    this.#isServingRound = false;
+    latency.recordReadBatch(this.#completedReads, round, beganMs, clock.nowMs());
+    this.#completedReads.length = 0;
+  }
+
+  /** Serves keep-alives that only wait for the store. Returns whether it needs another pump. */
+  #serveKeepAlives(): boolean {
+    const { queue, applier, clock } = this.#options;
+    const { store, lessor } = this.#context;
+    if (applier.backlog === 0 || lessor.term === NO_TERM) return false;
+    const waitMs = applier.canRun ? KEEP_ALIVE_WAIT_MS : 0;
+    if (!queue.hasKeepAlives(clock.nowMs() - waitMs)) return false;
+    const pending = this.#pendingLeases;
+    const hasMore = pending.scan(store.applied().index, (index) => applier.entryAt(index));
+    queue.offerKeepAlives(pending.scannedIndex, (read, round) =>
+      serveKeepAliveEarly(this.#context, read, round, pending),
+    );
+    return hasMore;
+  }
+
+  #record(read: Read, round: Round | undefined, isRejected: boolean): void {
+    const { latency, clock, metrics } = this.#options;
+    this.#servedCount += 1;
+    if (read.request.type === FrameType.Range) metrics.ranges += 1;
+    if (this.#isServingRound && !isRejected) this.#completedReads.push(read);
+    else if (read.receivedMs !== UNTIMED) latency.read(read, round, clock.nowMs(), isRejected);
+  }
+}
