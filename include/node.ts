@@ -8,6 +8,7 @@ import type { LogIndex, NodeId, Role, Term } from './raft.ts';
 
 export * from './audit.ts';
 export * from './raft.ts';
+export * from './raft-message.ts';
 
 /** One line of nodes.conf. */
 export type NodeConfig = {

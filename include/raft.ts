@@ -118,8 +118,8 @@ export type MessageType = (typeof MessageType)[keyof typeof MessageType];
 export const NO_ENTRIES: readonly Entry[] = Object.freeze([]);
 
 /**
- * A message between two cores. All types share one shape, so that the code that handles them stays
- * monomorphic. Unused fields are 0, false or NO_ENTRIES.
+ * A message between two cores, with the fields of the wire format. All types share one shape.
+ * Unused fields are 0, false or NO_ENTRIES.
  *
  * - PreVote, Vote: `index` and `logTerm` identify the candidate's last entry. `context` 1 marks a
  *   leadership transfer.
@@ -243,8 +243,8 @@ export type SnapshotWanted = { readonly to: NodeId };
  *
  * The caller owns the arrays; the core never reads or modifies them again.
  */
-export type Ready = {
-  readonly messages: readonly Message[];
+export type Ready<M = Message> = {
+  readonly messages: readonly M[];
   readonly hardState: HardState | undefined;
   /** False when only `commit` changed, which needs no sync of its own. */
   readonly mustSync: boolean;
@@ -261,7 +261,7 @@ export type Ready = {
    */
   readonly snapshot: SnapshotMeta | undefined;
   readonly entries: readonly Entry[];
-  readonly messagesAfterSync: readonly Message[];
+  readonly messagesAfterSync: readonly M[];
   readonly committed: readonly Entry[];
   readonly reads: readonly ReadGrant[];
   /** Ids passed to readIndex that failed (leadership lost, or no leader). Retry these reads. */

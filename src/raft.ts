@@ -1,7 +1,39 @@
 /**
  * The standalone Raft core (`import … from 'kvorum/raft'`). Its types are in include/raft.ts and
  * its functions in node/raft/raft.ts. docs/develop/embedding.md shows how to use it.
+ *
+ * Messages cross this boundary in their packed layout (base/raft-message.ts), which programs
+ * serialize field by field. `step` and `ready` below shadow the core's functions to convert them.
  */
+
+import type { CoreReady } from '../include/node.ts';
+import type { Message, Ready } from '../include/raft.ts';
+import { packMessage, unpackMessage } from './base/raft-message.ts';
+import * as core from './node/raft/raft.ts';
 
 export * from '../include/raft.ts';
 export * from './node/raft/raft.ts';
+
+/**
+ * Processes one message from another member.
+ *
+ * @param message borrowed; its entries are retained without being copied
+ */
+export function step(raft: core.Raft, message: Message): void {
+  core.step(raft, unpackMessage(message));
+}
+
+/** Returns all pending work. The Ready type documents the order in which to do it. */
+export function ready(raft: core.Raft): Ready {
+  const output = core.ready(raft);
+  if (hasNoMessages(output)) return output;
+  return {
+    ...output,
+    messages: output.messages.map(packMessage),
+    messagesAfterSync: output.messagesAfterSync.map(packMessage),
+  };
+}
+
+function hasNoMessages(output: CoreReady): output is Ready<never> {
+  return output.messages.length === 0 && output.messagesAfterSync.length === 0;
+}

@@ -15,9 +15,9 @@ import type { Limits } from '../../include/limits.ts';
 import type { Log } from '../../include/log.ts';
 import type { MetricFamily } from '../../include/metrics.ts';
 import {
+  type CoreMessage,
   INCARNATIONS_VERSION,
   type MemberRecord,
-  type Message,
   type NodeId,
   type PeerStatus,
   Role,
@@ -349,7 +349,7 @@ export class Network {
     return this.#member?.logTrim.versionMin ?? this.#options.store.clusterVersion();
   }
 
-  readonly #receive = (message: Message): void => {
+  readonly #receive = (message: CoreMessage): void => {
     this.transport.traffic.received(message);
     this.#member?.receive(message);
   };

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import t from 'tap';
 import { CLUSTER, CLUSTER_SECRET_BYTES } from '../../include/kvstore.ts';
-import { EntryType, type Message, MessageType } from '../../include/node.ts';
+import { type CoreMessage, EntryType, MessageType } from '../../include/node.ts';
 import {
   ConnectionRole,
   ErrorCode,
@@ -20,6 +20,7 @@ import {
   PROTOCOL_VERSION,
 } from '../../include/rpc.ts';
 import { PEER_SERVER_NAME } from '../../include/tls.ts';
+import { emptyMessage } from '../../src/base/raft-message.ts';
 import { createRandom } from '../../src/base/random.ts';
 import { decodeError, writeHello, writePing } from '../../src/rpc/codecs/connection.ts';
 import { writeMessage } from '../../src/rpc/codecs/raft.ts';
@@ -111,12 +112,14 @@ const helloOf = (role: ConnectionRole, nodeId: number, targetId = 0): Hello => (
 });
 
 /** An entry as a leader of a later term sends it. */
-function forgedAppend(from: number): Message {
+function forgedAppend(from: number): CoreMessage {
   const { term, lastIndex: index } = before[0]!;
   const data = Buffer.from([FrameType.Compact, 0, 0, 0, 0, 0, 0, 0, 1]);
   return {
-    ...{ type: MessageType.Append, from, to: 0, term: term + 1, index, logTerm: term },
-    ...{ commit: index + 1, context: 0, reject: false, hint: 0 },
+    ...emptyMessage(MessageType.Append, from, 0, term + 1),
+    logIndex: index,
+    logTerm: term,
+    commit: index + 1,
     entries: [{ index: index + 1, term: term + 1, type: EntryType.Command, data }],
   };
 }

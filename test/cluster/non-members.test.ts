@@ -4,7 +4,13 @@
  */
 
 import t, { type Test } from 'tap';
-import { EntryType, type Message, MessageType, NO_ENTRIES } from '../../include/node.ts';
+import {
+  type CoreMessage,
+  EntryType,
+  type Message,
+  MessageType,
+  NO_ENTRIES,
+} from '../../include/node.ts';
 import {
   ConnectionRole,
   ErrorCode,
@@ -12,6 +18,7 @@ import {
   PROTOCOL_VERSION,
   type StatusReply,
 } from '../../include/rpc.ts';
+import { unpackMessage } from '../../src/base/raft-message.ts';
 import {
   decodeHello,
   decodeStamp,
@@ -48,7 +55,7 @@ async function claim(cluster: ProcessCluster, from: number, to: number): Promise
 }
 
 /** Sends messages and waits until the node has read them. */
-async function say(stranger: RawClient, messages: readonly Message[]): Promise<void> {
+async function say(stranger: RawClient, messages: readonly CoreMessage[]): Promise<void> {
   for (const message of messages) stranger.write((writer) => writeMessage(writer, message));
   const stamp = stranger.frames.length + 1;
   stranger.write((writer) => writePing(writer, stamp));
@@ -59,9 +66,14 @@ async function say(stranger: RawClient, messages: readonly Message[]): Promise<v
   }
 }
 
-function message(type: MessageType, from: number, to: number, fields: Partial<Message>): Message {
+function message(
+  type: MessageType,
+  from: number,
+  to: number,
+  fields: Partial<Message>,
+): CoreMessage {
   const empty = { term: 0, index: 0, logTerm: 0, commit: 0, context: 0, reject: false, hint: 0 };
-  return { type, from, to, ...empty, entries: NO_ENTRIES, ...fields };
+  return unpackMessage({ type, from, to, ...empty, entries: NO_ENTRIES, ...fields });
 }
 
 /** The body of a put of the log. */
@@ -72,7 +84,7 @@ function putData(key: string, value: string): Buffer {
   return Buffer.concat([head, Buffer.from(key + value)]);
 }
 
-function replies(to: number, term: number): Message[] {
+function replies(to: number, term: number): CoreMessage[] {
   return [
     MessageType.PreVoteReply,
     MessageType.VoteReply,

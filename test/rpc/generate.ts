@@ -3,10 +3,10 @@
 import type { KeyValue } from '../../include/kvstore.ts';
 import {
   type Configuration,
+  type CoreMessage,
   type Entry,
   type EntryType,
   type MemberGoal,
-  type Message,
   MessageType,
   NO_ENTRIES,
   NO_NODE,
@@ -14,6 +14,7 @@ import {
   type Roster,
 } from '../../include/node.ts';
 import type { ReplyHeader } from '../../include/rpc.ts';
+import { unpackMessage } from '../../src/base/raft-message.ts';
 import type { Random } from '../../src/base/random.ts';
 
 export function drawBytes(random: Random, most = 40): Buffer {
@@ -113,7 +114,7 @@ export function drawPeer(random: Random): PeerStatus {
 }
 
 /** An Append or any other message; entries follow each other as in a log. */
-export function drawMessage(random: Random, type: MessageType): Message {
+export function drawMessage(random: Random, type: MessageType): CoreMessage {
   const index = random.below(1_000_000);
   const logTerm = random.below(1_000);
   const entries: Entry[] = [];
@@ -127,7 +128,7 @@ export function drawMessage(random: Random, type: MessageType): Message {
       data: drawBytes(random),
     });
   }
-  return {
+  return unpackMessage({
     type,
     from: drawNode(random),
     to: drawNode(random),
@@ -139,5 +140,5 @@ export function drawMessage(random: Random, type: MessageType): Message {
     reject: drawFlag(random),
     hint: drawCounter(random),
     entries: entries.length === 0 ? NO_ENTRIES : entries,
-  };
+  });
 }

@@ -15,6 +15,7 @@ import {
   PROTOCOL_VERSION,
   type Request,
 } from '../../include/rpc.ts';
+import { packMessage, unpackMessage } from '../../src/base/raft-message.ts';
 import type { Random } from '../../src/base/random.ts';
 import { generateIncarnation } from '../../src/node/incarnation/own-incarnation.ts';
 import { decodeCommand, encodeCommand } from '../../src/rpc/codecs/command.ts';
@@ -313,15 +314,16 @@ const proposals: Sample<unknown>[] = [
   asked,
 ];
 
+/** In the packed layout, whose fields are those of the protocol's byte table. */
 const messages: Sample<unknown>[] = Object.entries(MessageType)
   .filter(([, type]) => type !== MessageType.Snapshot)
   .map(([name, type]) =>
     sample({
       name,
       type,
-      draw: (random) => drawMessage(random, type),
-      write: (writer, _id, message) => writeMessage(writer, message),
-      decode: (buffer, start, end) => decodeMessage(type, buffer, start, end),
+      draw: (random) => packMessage(drawMessage(random, type)),
+      write: (writer, _id, message) => writeMessage(writer, unpackMessage(message)),
+      decode: (buffer, start, end) => packMessage(decodeMessage(type, buffer, start, end)),
       isCutRefused: true,
     }),
   );

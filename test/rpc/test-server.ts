@@ -2,7 +2,7 @@
 
 import type { Test } from 'tap';
 import type { Log, LogFields, LogLevel } from '../../include/log.ts';
-import type { Message, NodeId } from '../../include/node.ts';
+import type { CoreMessage, NodeId } from '../../include/node.ts';
 import type { CloseReason, KvorumError } from '../../include/rpc.ts';
 import type { Connection } from '../../src/rpc/connections/connection.ts';
 import { listen, type Server, type ServerOptions } from '../../src/rpc/connections/server.ts';
@@ -60,7 +60,7 @@ export type TestServer = {
   readonly signal: Signal;
   readonly clients: Connection[];
   readonly peers: NodeId[];
-  readonly messages: Message[];
+  readonly messages: CoreMessage[];
   readonly losses: Loss[];
   readonly lines: LogLine[];
 };

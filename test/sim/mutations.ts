@@ -10,7 +10,7 @@ import {
   Table,
   type WatchHub,
 } from '../../include/kvstore.ts';
-import { type Message, MessageType, NO_NODE, Role, TERM_MAX } from '../../include/node.ts';
+import { type CoreMessage, MessageType, NO_NODE, Role, TERM_MAX } from '../../include/node.ts';
 import type { Disk } from '../../src/node/disk/disk.ts';
 import type { Member } from '../../src/node/member/member.ts';
 import { entryAt, lastTermOf, sizeOf } from '../../src/node/raft/log.ts';
@@ -207,14 +207,14 @@ function forgetTerm(raft: Raft): void {
 }
 
 /** Attributes a non-member's message to a member: the leader if known, otherwise any peer. */
-function attributeToMember(raft: Raft, message: Message): Message {
+function attributeToMember(raft: Raft, message: CoreMessage): CoreMessage {
   if (raft.progress.has(message.from)) return message;
   const leader = raft.leader === raft.id ? NO_NODE : raft.leader;
   const from = leader === NO_NODE ? raft.others[0]?.id : leader;
   return from === undefined ? message : { ...message, from };
 }
 
-function onReceive(member: Member, change: (message: Message) => Message): void {
+function onReceive(member: Member, change: (message: CoreMessage) => CoreMessage): void {
   const receive = member.receive.bind(member);
   member.receive = (message) => receive(change(message));
 }

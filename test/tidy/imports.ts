@@ -39,7 +39,7 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   sim: ['base', 'rpc', 'kvstore', 'node', 'node/raft', 'client', 'gateway'],
   main: ['commands'],
   kvorum: ['base', 'rpc', 'node', 'client'],
-  raft: ['node/raft'],
+  raft: ['base', 'node/raft'],
 };
 
 /** The modules that are a file in src/ itself: what starts there is said at ENTRIES. */

@@ -5,23 +5,23 @@
  * Invariant: tickets ascend, so a sync releases a prefix. Messages are sent in creation order.
  */
 
-import type { Message, Ready } from '../../../include/node.ts';
+import type { CoreMessage, CoreReady } from '../../../include/node.ts';
 import { Ring } from '../../base/ring.ts';
 
 type Waiting = {
   readonly ticket: number;
   /** The Raft core's number for the write, or 0 if the core does not wait for it. */
   readonly writeNumber: number;
-  readonly messages: readonly Message[];
+  readonly messages: readonly CoreMessage[];
 };
 
 /** The writes of a member that are not synced yet. */
 export class DurableWrites {
   readonly #waiting = new Ring<Waiting>();
-  readonly #send: (message: Message) => void;
+  readonly #send: (message: CoreMessage) => void;
 
   /** @param send called for each message once the write that it depends on is durable */
-  constructor(send: (message: Message) => void) {
+  constructor(send: (message: CoreMessage) => void) {
     this.#send = send;
   }
 
@@ -31,7 +31,7 @@ export class DurableWrites {
   }
 
   /** Queues the part of a Ready that needs a sync. @param ticket the newest WAL ticket to sync */
-  add(ready: Ready, ticket: number): void {
+  add(ready: CoreReady, ticket: number): void {
     const messages = ready.messagesAfterSync;
     if (ready.writeNumber === 0 && this.#waiting.count === 0) {
       for (const message of messages) this.#send(message);

@@ -14,12 +14,12 @@
 import { WATCH_PROGRESS_MS } from '../../../include/kvstore.ts';
 import type { MemoryBudget } from '../../../include/memory.ts';
 import {
+  type CoreMessage,
+  type CoreReady,
   DEADLINE_CHECK_MS,
   type LogIndex,
-  type Message,
   NO_NODE,
   type NodeId,
-  type Ready,
   type SnapshotMeta,
   WRITE_WAIT_MAX_MS,
 } from '../../../include/node.ts';
@@ -323,7 +323,7 @@ export class Member {
   }
 
   /** Handles a Raft message from a peer. */
-  receive(message: Message): void {
+  receive(message: CoreMessage): void {
     if (this.#isStopped) return;
     this.ticker.catchUp();
     core.step(this.raft, message);
@@ -473,7 +473,7 @@ export class Member {
     }
   }
 
-  #processReady(ready: Ready): void {
+  #processReady(ready: CoreReady): void {
     const { transport, log } = this.options;
     // Log before sending, so that the logs of several nodes show events in causal order.
     for (const event of ready.events) {
@@ -511,7 +511,7 @@ export class Member {
     }
   }
 
-  #persist(ready: Ready): void {
+  #persist(ready: CoreReady): void {
     const { hardState, entries, mustSync } = ready;
     let ticket = this.#newestTicket;
     if (hardState !== undefined || entries.length > 0) {
@@ -522,7 +522,7 @@ export class Member {
     this.#writes.add(ready, ticket);
   }
 
-  #install(ready: Ready, meta: SnapshotMeta): void {
+  #install(ready: CoreReady, meta: SnapshotMeta): void {
     this.#installer.begin(meta, () => {
       this.#newestTicket = this.options.wal.saveSnapshot(meta);
       this.#persist(ready);

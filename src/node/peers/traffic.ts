@@ -3,7 +3,7 @@
  * comparison and no memory.
  */
 
-import { type Message, MessageType, type NodeId } from '../../../include/node.ts';
+import { type CoreMessage, MessageType, type NodeId } from '../../../include/node.ts';
 import { OBSERVED_MS, type ObservedTraffic } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 
@@ -26,12 +26,12 @@ export class Traffic {
   }
 
   /** Counts an outgoing message. */
-  sent(message: Message): void {
+  sent(message: CoreMessage): void {
     if (this.#counts !== undefined) count(this.#counts, message.to, message, 0);
   }
 
   /** Counts an incoming message. */
-  received(message: Message): void {
+  received(message: CoreMessage): void {
     if (this.#counts !== undefined) count(this.#counts, message.from, message, 1);
   }
 
@@ -59,7 +59,7 @@ export class Traffic {
 function count(
   counts: Map<NodeId, Float64Array>,
   peer: NodeId,
-  { type, reject }: Message,
+  { type, reject }: CoreMessage,
   direction: number,
 ): void {
   let ofPeer = counts.get(peer);

@@ -3,7 +3,13 @@
  * simulator with a queue in virtual time.
  */
 
-import type { LogIndex, MemberRecord, Message, NodeId, PeerStatus } from '../../../include/node.ts';
+import type {
+  CoreMessage,
+  LogIndex,
+  MemberRecord,
+  NodeId,
+  PeerStatus,
+} from '../../../include/node.ts';
 import type { KvorumError, MemberReport } from '../../../include/rpc.ts';
 import type { Traffic } from './traffic.ts';
 
@@ -13,7 +19,7 @@ export type OnSnapshotDone = (isDelivered: boolean, index: LogIndex) => void;
 /** How a member reaches the others. */
 export type Transport = {
   /** Queues a message. It is dropped if the peer is unreachable, which Raft tolerates. */
-  readonly send: (message: Message) => void;
+  readonly send: (message: CoreMessage) => void;
   /** Sends a report to a peer. It is dropped if the peer is unreachable, so repeat it. */
   readonly report: (to: NodeId, report: MemberReport) => void;
   /** Sends everything queued in this event-loop iteration now, to peers and to clients. */

@@ -6,7 +6,7 @@
  * A member votes for one candidate per term, whose log must be at least as up to date as its own.
  */
 
-import type { Message, NodeId } from '../../../include/node.ts';
+import type { CoreMessage, NodeId } from '../../../include/node.ts';
 import { MessageType, NO_INCARNATION, NO_NODE, Role } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { lastIndexOf, lastTermOf } from './log.ts';
@@ -52,7 +52,7 @@ export function countOwnVote(raft: Raft): void {
 }
 
 /** Replies to a PreVote or Vote for the current or a higher term, from any candidate. */
-export function handleVoteRequest(raft: Raft, message: Message): void {
+export function handleVoteRequest(raft: Raft, message: CoreMessage): void {
   const isPreVote = message.type === MessageType.PreVote;
   // A learner votes too, and the candidate decides whether that counts. An entry that the learner
   // lacks may have promoted it, and every election might need its vote (thesis 4.2.1).
@@ -81,7 +81,7 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
 }
 
 /** Counts a reply to the current pre-vote or election. Only each voter's first reply counts. */
-export function handleVoteReply(raft: Raft, message: Message): void {
+export function handleVoteReply(raft: Raft, message: CoreMessage): void {
   const isPreVote = message.type === MessageType.PreVoteReply;
   if (raft.role !== (isPreVote ? Role.PreCandidate : Role.Candidate)) return;
   const isCurrentCampaign = message.term === raft.term + (isPreVote && !message.reject ? 1 : 0);
@@ -114,7 +114,7 @@ function requestVotes(raft: Raft, type: MessageType, context: number): void {
     if (peer.isLearner) continue;
     const message = createMessage(raft, type, peer.id);
     if (type === MessageType.PreVote) message.term = raft.term + 1;
-    message.index = lastIndexOf(raft.log);
+    message.logIndex = lastIndexOf(raft.log);
     message.logTerm = lastTermOf(raft.log);
     message.context = context;
     send(raft, message);
@@ -128,10 +128,10 @@ function wouldMiscount(raft: Raft, candidate: NodeId): boolean {
 }
 
 /** Returns whether the candidate's log is up to date: by last term, then length (thesis 3.6.1). */
-function isUpToDate(raft: Raft, message: Message): boolean {
+function isUpToDate(raft: Raft, message: CoreMessage): boolean {
   const lastTerm = lastTermOf(raft.log);
   if (message.logTerm !== lastTerm) return message.logTerm > lastTerm;
-  return message.index >= lastIndexOf(raft.log);
+  return message.logIndex >= lastIndexOf(raft.log);
 }
 
 function castVote(raft: Raft, candidate: NodeId): void {

@@ -15,7 +15,7 @@
  * from the leader, the leader must not serve, and steps down.
  */
 
-import type { Entry, LogIndex, Message } from '../../../include/node.ts';
+import type { CoreMessage, Entry, LogIndex, MutableMessage } from '../../../include/node.ts';
 import { MessageType } from '../../../include/node.ts';
 import {
   entryAt,
@@ -36,15 +36,12 @@ export const CONTEXT_LOG_MISMATCH = 1;
 /** Means that the sender does not compare logs. Real sums are sent with 1 added. */
 const NO_SUM = 0;
 
-/** Returns the index at which an Append's comparison starts, and the sum from there to `index`. */
-export function hashRangeFor(
-  log: Log,
-  progress: Progress,
-  index: LogIndex,
-): { readonly hint: LogIndex; readonly context: number } {
+/** On a leader: adds to an Append the hash sum of the earlier entries that both logs hold. */
+export function addHashSum(log: Log, progress: Progress, append: MutableMessage): void {
   const from = Math.max(log.startIndex, progress.heldFrom);
-  if (from >= index || log.checksum === undefined) return { hint: 0, context: NO_SUM };
-  return { hint: from, context: sumBetween(log, from, index) + 1 };
+  if (from >= append.logIndex || log.checksum === undefined) return;
+  append.hashFromIndex = from;
+  append.context = sumBetween(log, from, append.logIndex) + 1;
 }
 
 /**
@@ -52,13 +49,13 @@ export function hashRangeFor(
  *
  * @returns false if they differ; the Append has then been rejected
  */
-export function verifyLogHashes(raft: Raft, message: Message): boolean {
+export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
   const { log } = raft;
-  const { index, hint, context, entries } = message;
+  const { logIndex: index, hashFromIndex: from, context, entries } = message;
   const isComparable =
-    context !== NO_SUM && log.checksum !== undefined && hint >= log.startIndex && hint < index;
+    context !== NO_SUM && log.checksum !== undefined && from >= log.startIndex && from < index;
   if (isComparable && index <= lastIndexOf(log) && termAt(log, index) === message.logTerm) {
-    const own = sumBetween(log, hint, index);
+    const own = sumBetween(log, from, index);
     const isSame = own === context - 1;
     // After a mismatch, keep rejecting until a comparison covers all locally committed entries.
     if (!isSame || (raft.isContradicted && index < log.commitIndex)) {
@@ -90,7 +87,7 @@ export function hasDifferentContent(log: Log, entry: Entry): boolean {
 /** Rejects an Append because of a content mismatch, and emits an event the first time. */
 function rejectMismatch(
   raft: Raft,
-  message: Message,
+  message: CoreMessage,
   index: LogIndex,
   hash: number,
   otherHash: number,
@@ -99,8 +96,8 @@ function rejectMismatch(
   raft.isContradicted = true;
   const reply = createMessage(raft, MessageType.AppendReply, message.from);
   reply.reject = true;
-  reply.index = message.index;
-  reply.hint = raft.log.commitIndex;
+  reply.rejectedIndex = message.logIndex;
+  reply.rejectHint = raft.log.commitIndex;
   reply.logTerm = termAt(raft.log, raft.log.commitIndex);
   reply.context = CONTEXT_LOG_MISMATCH;
   send(raft, reply);
@@ -109,7 +106,7 @@ function rejectMismatch(
 
 function reportMismatch(
   raft: Raft,
-  { from }: Message,
+  { from }: CoreMessage,
   index: LogIndex,
   hash: number,
   otherHash: number,

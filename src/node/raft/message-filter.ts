@@ -17,7 +17,7 @@
  * elections could have reached it: at most TERM_JUMP_MAX per election timeout.
  */
 
-import type { Configuration, Message, NodeId } from '../../../include/node.ts';
+import type { Configuration, CoreMessage, NodeId } from '../../../include/node.ts';
 import {
   MessageType,
   NEWCOMER_PATIENCE,
@@ -27,7 +27,7 @@ import {
 import type { Raft } from './state.ts';
 
 /** Returns whether a message should be processed, given its sender. */
-export function acceptsSender(raft: Raft, message: Message): boolean {
+export function acceptsSender(raft: Raft, message: CoreMessage): boolean {
   if (isMember(raft, message.from) || raft.progress.size === 0) return true;
   const { roster } = raft.configuration;
   if (roster !== undefined && message.from < roster.nextId) return false; // A removed member.
@@ -49,7 +49,7 @@ export function acceptsSender(raft: Raft, message: Message): boolean {
  * carry the sender's term. A reply can have a higher term than its request only if it is a
  * rejection.
  */
-export function mayCarryHigherTerm({ type, reject }: Message): boolean {
+export function mayCarryHigherTerm({ type, reject }: CoreMessage): boolean {
   switch (type) {
     case MessageType.Vote:
     case MessageType.Append:
@@ -67,7 +67,7 @@ export function mayCarryHigherTerm({ type, reject }: Message): boolean {
 }
 
 /** Returns whether elections could have reached the message's term; emits an event if not. */
-export function isTermPlausible(raft: Raft, { from, term }: Message): boolean {
+export function isTermPlausible(raft: Raft, { from, term }: CoreMessage): boolean {
   const isJoining = raft.progress.size === 0;
   const termMax = isJoining ? TERM_USABLE_MAX : raft.windowTerm + TERM_JUMP_MAX;
   if (term <= Math.min(termMax, TERM_USABLE_MAX)) return true;

@@ -9,29 +9,15 @@
  * Only this file decides which queue a message takes.
  */
 
-import type { Message, MessageType, NodeId } from '../../../include/node.ts';
-import { NO_ENTRIES, MessageType as Type } from '../../../include/node.ts';
+import type { CoreMessage, MessageType, MutableMessage, NodeId } from '../../../include/node.ts';
+import { MessageType as Type } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
+import { emptyMessage } from '../../base/raft-message.ts';
 import type { Raft } from './state.ts';
-
-/** A mutable message under construction. */
-export type MutableMessage = { -readonly [Field in keyof Message]: Message[Field] };
 
 /** Creates a message in the current term, with all other fields empty. */
 export function createMessage(raft: Raft, type: MessageType, to: NodeId): MutableMessage {
-  return {
-    type,
-    from: raft.id,
-    to,
-    term: raft.term,
-    index: 0,
-    logTerm: 0,
-    commit: 0,
-    context: 0,
-    reject: false,
-    hint: 0,
-    entries: NO_ENTRIES,
-  };
+  return emptyMessage(type, raft.id, to, raft.term);
 }
 
 /** Queues a message for sending and takes ownership of the draft. */
@@ -47,17 +33,18 @@ export function send(raft: Raft, message: MutableMessage): void {
   // event-loop iteration replies once.
   const last = messagesAfterSync.at(-1);
   if (last !== undefined && isSameAcknowledgement(last, message)) {
-    if (message.index > last.index) messagesAfterSync[messagesAfterSync.length - 1] = message;
+    if (message.matchIndex > last.matchIndex)
+      messagesAfterSync[messagesAfterSync.length - 1] = message;
     return;
   }
   messagesAfterSync.push(message);
 }
 
-function needsSync(message: Message): boolean {
+function needsSync(message: CoreMessage): boolean {
   if (message.type === Type.Vote) return true;
   return !message.reject && (message.type === Type.VoteReply || message.type === Type.AppendReply);
 }
 
-function isSameAcknowledgement(a: Message, b: Message): boolean {
+function isSameAcknowledgement(a: CoreMessage, b: CoreMessage): boolean {
   return a.type === Type.AppendReply && b.type === a.type && b.to === a.to && b.term === a.term;
 }

@@ -23,7 +23,7 @@
  * leader does not reply within an election timeout. A leader's round fails when it steps down.
  */
 
-import type { LogIndex, Message } from '../../../include/node.ts';
+import type { CoreMessage, LogIndex } from '../../../include/node.ts';
 import { MessageType, NO_NODE, READS_WAITING_MAX, Role } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { createMessage, send } from './message.ts';
@@ -75,7 +75,7 @@ export function confirmReadRound(raft: Raft): void {
 }
 
 /** On a leader: queues another member's ReadIndex request. */
-export function handleReadIndex(raft: Raft, message: Message): void {
+export function handleReadIndex(raft: Raft, message: CoreMessage): void {
   assert(raft.role === Role.Leader, 'a leader answers reads', raft.role);
   if (raft.reads.open.length >= READS_WAITING_MAX) {
     rejectRemoteRead(raft, message);
@@ -85,17 +85,17 @@ export function handleReadIndex(raft: Raft, message: Message): void {
 }
 
 /** Rejects another member's ReadIndex request. */
-export function rejectRemoteRead(raft: Raft, request: Message): void {
+export function rejectRemoteRead(raft: Raft, request: CoreMessage): void {
   replyTo(raft, { from: request.from, id: request.context }, undefined);
 }
 
 /** On a follower: handles the leader's reply to a round. Replies to older rounds are ignored. */
-export function handleReadIndexReply(raft: Raft, message: Message): void {
+export function handleReadIndexReply(raft: Raft, message: CoreMessage): void {
   const { reads } = raft;
   if (message.from !== raft.leader || message.context !== reads.sequence) return;
   if (reads.running.length === 0) return;
   if (message.reject) rejectRunningReads(raft);
-  else grantRunningReads(raft, message.index);
+  else grantRunningReads(raft, message.readIndex);
 }
 
 /** On a follower: advances the running round's timeout by one tick. */
@@ -172,7 +172,7 @@ function replyTo(raft: Raft, read: PendingRead, index: LogIndex | undefined): vo
   const message = createMessage(raft, MessageType.ReadIndexReply, read.from);
   message.context = read.id;
   message.reject = index === undefined;
-  message.index = index ?? 0;
+  message.readIndex = index ?? 0;
   send(raft, message);
 }
 

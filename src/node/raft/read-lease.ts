@@ -16,9 +16,8 @@
  * not count towards the lease.
  */
 
-import type { Message } from '../../../include/node.ts';
+import type { CoreMessage, MutableMessage } from '../../../include/node.ts';
 import { CLOCK_RATIO_MAX, LEASE_KEPT_MS, TICK_MS } from '../../../include/node.ts';
-import type { MutableMessage } from './message.ts';
 import type { Progress } from './progress.ts';
 import { quorumValue } from './quorum.ts';
 import type { Raft } from './state.ts';
@@ -47,25 +46,25 @@ export function requestPromise(
   if (lease.promiseMs === 0 || isLearner || lease.nowMs - lease.readMs > LEASE_KEPT_MS) {
     return false;
   }
-  heartbeat.index = Math.floor(lease.nowMs);
-  heartbeat.hint = lease.promiseMs;
+  heartbeat.leaderClockMs = Math.floor(lease.nowMs);
+  heartbeat.promiseMs = lease.promiseMs;
   return true;
 }
 
 /** On a follower: promises the requested duration, up to its own limit, in a heartbeat reply. */
-export function givePromise({ lease }: Raft, heartbeat: Message, reply: MutableMessage): void {
-  const promisedMs = Math.min(heartbeat.hint, lease.promiseMs);
+export function givePromise({ lease }: Raft, heartbeat: CoreMessage, reply: MutableMessage): void {
+  const promisedMs = Math.min(heartbeat.promiseMs, lease.promiseMs);
   if (promisedMs === 0) return;
   lease.boundUntilMs = Math.max(lease.boundUntilMs, lease.nowMs + promisedMs);
-  reply.index = heartbeat.index;
-  reply.hint = promisedMs;
+  reply.leaderClockMs = heartbeat.leaderClockMs;
+  reply.promiseMs = promisedMs;
 }
 
 /** On a leader: records the promise in a heartbeat reply, if there is one. */
-export function recordPromise({ lease }: Raft, progress: Progress, reply: Message): void {
-  const promisedMs = Math.min(reply.hint, lease.promiseMs);
-  if (promisedMs === 0 || reply.index > lease.nowMs) return;
-  const untilMs = reply.index + promisedMs / CLOCK_RATIO_MAX;
+export function recordPromise({ lease }: Raft, progress: Progress, reply: CoreMessage): void {
+  const promisedMs = Math.min(reply.promiseMs, lease.promiseMs);
+  if (promisedMs === 0 || reply.leaderClockMs > lease.nowMs) return;
+  const untilMs = reply.leaderClockMs + promisedMs / CLOCK_RATIO_MAX;
   progress.promisedUntilMs = Math.max(progress.promisedUntilMs, untilMs);
 }
 

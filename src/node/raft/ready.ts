@@ -7,7 +7,7 @@
  * hasReady stays true while more remain.
  */
 
-import type { Entry, HardState, LogIndex, Ready, SnapshotMeta } from '../../../include/node.ts';
+import type { CoreReady, Entry, HardState, LogIndex, SnapshotMeta } from '../../../include/node.ts';
 import { COMMITTED_BYTES_MAX, NO_ENTRIES, Role } from '../../../include/node.ts';
 import { advanceOwnMatch } from './commit.ts';
 import { countOwnVote } from './election.ts';
@@ -21,7 +21,7 @@ import { finishWrites, startWrite } from './writes.ts';
 const NONE: readonly never[] = Object.freeze([]);
 
 /** The empty Ready. */
-const IDLE: Ready = Object.freeze({
+const IDLE: CoreReady = Object.freeze({
   messages: NONE,
   hardState: undefined,
   mustSync: false,
@@ -42,7 +42,7 @@ export function hasReady(raft: Raft): boolean {
 }
 
 /** Returns all pending work. The Ready type documents the order in which to do it. */
-export function ready(raft: Raft): Ready {
+export function ready(raft: Raft): CoreReady {
   if (isChangeDue(raft)) continueChange(raft);
   if (isReadRoundDue(raft)) startReadRound(raft);
   if (raft.areAppendsDue) flushAppends(raft);
@@ -58,7 +58,7 @@ export function ready(raft: Raft): Ready {
   const entries =
     writes.handedIndex < lastIndex ? sliceLog(log, writes.handedIndex + 1, lastIndex) : NO_ENTRIES;
   const writeNumber = mustSync ? startWrite(writes, lastIndex, writes.handedHardState) : 0;
-  const output: Ready = {
+  const output: CoreReady = {
     messages: take(outbox, 'messages'),
     hardState,
     mustSync,

@@ -13,7 +13,7 @@ import { MessageType, NO_ENTRIES, NO_NODE, ProgressState, Role } from '../../../
 import { assert } from '../../base/assert.ts';
 import { addInflight, isFull } from './inflights.ts';
 import { boundSlice, lastIndexOf, sizeOf, sliceLog, termAt } from './log.ts';
-import { hashRangeFor } from './log-comparison.ts';
+import { addHashSum } from './log-comparison.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import { becomeSnapshot } from './progress.ts';
@@ -111,19 +111,18 @@ function requestSnapshot(raft: Raft, progress: Progress): void {
 
 function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): void {
   const message = createMessage(raft, MessageType.Append, progress.id);
-  message.index = progress.next - 1;
-  message.logTerm = termAt(raft.log, message.index);
+  message.logIndex = progress.next - 1;
+  message.logTerm = termAt(raft.log, message.logIndex);
   message.commit = raft.log.commitIndex;
   // Heartbeats reveal the loss of committed entries, and this flag the loss of the others.
   const isProbe = progress.state === ProgressState.Probe;
-  message.reject = isProbe && message.index === progress.match && message.index > message.commit;
-  const { hint, context } = hashRangeFor(raft.log, progress, message.index);
-  message.hint = hint;
-  message.context = context;
+  message.reject =
+    isProbe && message.logIndex === progress.match && message.logIndex > message.commit;
+  addHashSum(raft.log, progress, message);
   message.entries = entries;
   progress.commitSent = message.commit;
   progress.isAppendOwed = false;
-  assert(message.logTerm >= 0, 'what precedes an Append is in the log', message.index);
+  assert(message.logTerm >= 0, 'what precedes an Append is in the log', message.logIndex);
   send(raft, message);
 }
 

@@ -8,9 +8,9 @@
 
 import type {
   Configuration,
+  CoreMessage,
   DirectoryClaim,
   LogIndex,
-  Message,
   NodeId,
   RaftEvent,
   RaftOptions,
@@ -80,8 +80,8 @@ export type ReadLease = {
 
 /** What the next Ready will hand out. */
 export type Outbox = {
-  messages: Message[];
-  messagesAfterSync: Message[];
+  messages: CoreMessage[];
+  messagesAfterSync: CoreMessage[];
   snapshot: SnapshotMeta | undefined;
   reads: ReadGrant[];
   readsRefused: number[];

@@ -5,7 +5,7 @@
  * A message that contradicts committed entries changes no entry: see data-loss.ts.
  */
 
-import type { Entry, LogIndex, Message, SnapshotMeta } from '../../../include/node.ts';
+import type { CoreMessage, Entry, LogIndex, SnapshotMeta } from '../../../include/node.ts';
 import { EntryType, MessageType, Role, TERM_MAX } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { decodeConfiguration } from '../../base/configuration.ts';
@@ -36,7 +36,7 @@ import { truncateWrites } from './writes.ts';
 /** Handles a message from the leader of the current term. */
 export function stepFollower(
   raft: Raft,
-  message: Message,
+  message: CoreMessage,
   snapshot: SnapshotMeta | undefined,
 ): void {
   assert(raft.role === Role.Follower, 'a follower follows', raft.role);
@@ -54,7 +54,7 @@ export function stepFollower(
       return;
     case MessageType.ReadIndexReply:
       // A read index is the leader's commit index, and that entry is from the leader's term.
-      if (message.reject || checkCommitted(raft, message.index, message.term)) {
+      if (message.reject || checkCommitted(raft, message.readIndex, message.term)) {
         handleReadIndexReply(raft, message);
       }
       return;
@@ -64,29 +64,29 @@ export function stepFollower(
   }
 }
 
-function handleAppend(raft: Raft, message: Message): void {
+function handleAppend(raft: Raft, message: CoreMessage): void {
   const { log } = raft;
   if (!isWellFormed(message)) return;
-  if (message.reject && !checkAcknowledged(raft, message.index, message.logTerm)) return;
-  if (message.index > log.commitIndex && termAt(log, message.index) !== message.logTerm) {
+  if (message.reject && !checkAcknowledged(raft, message.logIndex, message.logTerm)) return;
+  if (message.logIndex > log.commitIndex && termAt(log, message.logIndex) !== message.logTerm) {
     rejectAppend(raft, message);
     return;
   }
-  if (!checkCommitted(raft, message.index, message.logTerm)) return;
+  if (!checkCommitted(raft, message.logIndex, message.logTerm)) return;
   const last = message.entries.at(-1);
   if (last !== undefined && !checkCommitted(raft, last.index, last.term)) return;
   if (!verifyLogHashes(raft, message)) return;
 
   const conflict = findConflict(raft, message.entries);
   if (conflict < message.entries.length) {
-    const index = message.index + conflict + 1;
+    const index = message.logIndex + conflict + 1;
     if (index <= log.commitIndex) {
       markDiverged(raft, index);
       return;
     }
     truncateAndAppend(raft, message.entries, conflict, index);
   }
-  const lastNewIndex = message.index + message.entries.length;
+  const lastNewIndex = message.logIndex + message.entries.length;
   commitTo(log, Math.min(message.commit, lastNewIndex));
   acknowledge(raft, Math.max(lastNewIndex, log.commitIndex));
 }
@@ -127,25 +127,25 @@ function truncateAndAppend(
  * Rejects an Append with a hint: the last local entry at or before the Append's index whose term is
  * not higher than the Append's logTerm. Each round trip thus skips a whole term (Raft paper 5.3).
  */
-function rejectAppend(raft: Raft, message: Message): void {
+function rejectAppend(raft: Raft, message: CoreMessage): void {
   const { log } = raft;
   const reply = createMessage(raft, MessageType.AppendReply, message.from);
   reply.reject = true;
-  reply.index = message.index;
-  reply.hint = lastIndexWithin(log, log.commitIndex, message.index, message.logTerm);
-  reply.logTerm = termAt(log, reply.hint);
+  reply.rejectedIndex = message.logIndex;
+  reply.rejectHint = lastIndexWithin(log, log.commitIndex, message.logIndex, message.logTerm);
+  reply.logTerm = termAt(log, reply.rejectHint);
   send(raft, reply);
 }
 
 function acknowledge(raft: Raft, index: LogIndex): void {
   assert(index <= lastIndexOf(raft.log), 'what is acknowledged is in the log', index);
   const reply = createMessage(raft, MessageType.AppendReply, raft.leader);
-  reply.index = index;
-  reply.hint = raft.log.startIndex;
+  reply.matchIndex = index;
+  reply.startIndex = raft.log.startIndex;
   send(raft, reply);
 }
 
-function handleHeartbeat(raft: Raft, message: Message): void {
+function handleHeartbeat(raft: Raft, message: CoreMessage): void {
   // The leader sends no commit index beyond what this member has acknowledged.
   if (!checkAcknowledged(raft, message.commit, message.logTerm)) return;
   if (!raft.isContradicted) commitTo(raft.log, message.commit);
@@ -156,7 +156,7 @@ function handleHeartbeat(raft: Raft, message: Message): void {
   send(raft, reply);
 }
 
-function handleSnapshot(raft: Raft, message: Message, snapshot: SnapshotMeta): void {
+function handleSnapshot(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta): void {
   const { log, writes } = raft;
   if (snapshot.index > TERM_MAX || snapshot.term > message.term) return;
   if (snapshot.index <= log.commitIndex) {
@@ -180,11 +180,11 @@ function handleSnapshot(raft: Raft, message: Message, snapshot: SnapshotMeta): v
 }
 
 /**
- * Returns whether an Append is valid: its entries are consecutive after `index`, their terms
+ * Returns whether an Append is valid: its entries are consecutive after `logIndex`, their terms
  * neither decrease nor exceed the message's term, and its configurations can be decoded.
  */
-function isWellFormed(message: Message): boolean {
-  let { index, logTerm: term } = message;
+function isWellFormed(message: CoreMessage): boolean {
+  let { logIndex: index, logTerm: term } = message;
   if (index + message.entries.length > TERM_MAX) return false;
   for (const entry of message.entries) {
     if (entry.index !== index + 1 || entry.term < term) return false;

@@ -4,7 +4,7 @@
  * 6.4).
  */
 
-import type { Message } from '../../../include/node.ts';
+import type { CoreMessage } from '../../../include/node.ts';
 import { MessageType, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { advanceCommit } from './commit.ts';
@@ -28,7 +28,7 @@ import type { Raft } from './state.ts';
 import { continueTransfer } from './transfer.ts';
 
 /** Handles a message from a member in the current term. */
-export function stepLeader(raft: Raft, message: Message): void {
+export function stepLeader(raft: Raft, message: CoreMessage): void {
   assert(raft.role === Role.Leader, 'a leader leads', raft.role);
   const progress = raft.progress.get(message.from);
   if (progress === undefined) return;
@@ -53,10 +53,10 @@ export function stepLeader(raft: Raft, message: Message): void {
   }
 }
 
-function handleAcknowledgement(raft: Raft, progress: Progress, message: Message): void {
-  const { index } = message;
+function handleAcknowledgement(raft: Raft, progress: Progress, message: CoreMessage): void {
+  const index = message.matchIndex;
   if (index > lastIndexOf(raft.log)) return;
-  progress.heldFrom = message.hint;
+  progress.heldFrom = message.startIndex;
   progress.differs = false;
   const hasAdvanced = advanceMatch(progress, index);
   if (progress.match >= raft.log.commitIndex) progress.keptFrom = NOT_RETAINED;
@@ -102,16 +102,16 @@ function mismatchOf(progress: Progress): number {
  * Handles a rejected Append. The member's hint skips terms that only its log has. Looking up the
  * hint's term in the leader's log skips terms that only the leader has.
  */
-function handleRejection(raft: Raft, progress: Progress, message: Message): void {
+function handleRejection(raft: Raft, progress: Progress, message: CoreMessage): void {
   const { log } = raft;
   const hint =
-    message.hint <= log.startIndex
-      ? message.hint
-      : lastIndexWithin(log, log.startIndex, message.hint, message.logTerm);
-  if (decrementNext(progress, message.index, hint)) raft.areAppendsDue = true;
+    message.rejectHint <= log.startIndex
+      ? message.rejectHint
+      : lastIndexWithin(log, log.startIndex, message.rejectHint, message.logTerm);
+  if (decrementNext(progress, message.rejectedIndex, hint)) raft.areAppendsDue = true;
 }
 
-function handleHeartbeatReply(raft: Raft, progress: Progress, message: Message): void {
+function handleHeartbeatReply(raft: Raft, progress: Progress, message: CoreMessage): void {
   // No AppendReply since the last heartbeat suggests lost messages. With a full window or a probe
   // in flight, replication would stall forever, so send one Append to find out.
   const isBehind = progress.match < lastIndexOf(raft.log);

@@ -7,7 +7,7 @@
  * non-members (message-filter.ts).
  */
 
-import type { Message, NodeId, SnapshotMeta, Term } from '../../../include/node.ts';
+import type { CoreMessage, NodeId, SnapshotMeta, Term } from '../../../include/node.ts';
 import { MessageType, NO_NODE, Role } from '../../../include/node.ts';
 import { CONTEXT_TRANSFER, handleVoteReply, handleVoteRequest } from './election.ts';
 import { createMessage, send } from './message.ts';
@@ -24,7 +24,7 @@ import { stepLeader } from './step-leader.ts';
  *
  * @param message borrowed; its entries are retained without being copied
  */
-export function step(raft: Raft, message: Message): void {
+export function step(raft: Raft, message: CoreMessage): void {
   dispatch(raft, message, undefined);
 }
 
@@ -39,13 +39,13 @@ export function stepSnapshot(raft: Raft, from: NodeId, term: Term, snapshot: Sna
   const message = createMessage(raft, MessageType.Snapshot, raft.id);
   message.from = from;
   message.term = term;
-  message.index = snapshot.index;
+  message.logIndex = snapshot.index;
   message.logTerm = snapshot.term;
   dispatch(raft, message, snapshot);
 }
 
 /** Dispatches a message. A Snapshot message installs nothing unless `snapshot` is given. */
-function dispatch(raft: Raft, message: Message, snapshot: SnapshotMeta | undefined): void {
+function dispatch(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta | undefined): void {
   if (message.to !== raft.id || message.from === raft.id) return;
   if (!acceptsSender(raft, message)) return;
   if (raft.lostPeers.size > 0) raft.lostPeers.delete(message.from);
@@ -87,7 +87,7 @@ function dispatch(raft: Raft, message: Message, snapshot: SnapshotMeta | undefin
 }
 
 /** Adopts a message's higher term, except for pre-votes. Returns false to ignore the message. */
-function handleHigherTerm(raft: Raft, message: Message): boolean {
+function handleHigherTerm(raft: Raft, message: CoreMessage): boolean {
   const { type, reject } = message;
   // A PreVote and a granted reply carry a proposed term that no member has entered yet.
   const isPreVote = type === MessageType.PreVote || (type === MessageType.PreVoteReply && !reject);
@@ -131,7 +131,7 @@ function isInLeaderLease(raft: Raft): boolean {
  * leader of the lower term could continue forever, while this member ignores it and is ignored by
  * its followers.
  */
-function rejectStaleTerm(raft: Raft, message: Message): void {
+function rejectStaleTerm(raft: Raft, message: CoreMessage): void {
   switch (message.type) {
     case MessageType.Append:
     case MessageType.Heartbeat:
@@ -151,14 +151,14 @@ function rejectStaleTerm(raft: Raft, message: Message): void {
   }
 }
 
-function sendRejection(raft: Raft, type: MessageType, message: Message): void {
+function sendRejection(raft: Raft, type: MessageType, message: CoreMessage): void {
   const reply = createMessage(raft, type, message.from);
   reply.reject = true;
   send(raft, reply);
 }
 
 /** Records contact with this term's leader. Returns false if the term has a different leader. */
-function recordLeaderContact(raft: Raft, message: Message): boolean {
+function recordLeaderContact(raft: Raft, message: CoreMessage): boolean {
   if (raft.leader !== message.from && raft.leader !== NO_NODE) return false;
   if (raft.role === Role.Follower) followLeader(raft, message.from);
   else becomeFollower(raft, raft.term, message.from, 'a leader was heard of');

@@ -7,14 +7,20 @@
  */
 
 import {
+  type CoreMessage,
   type Entry,
   EntryType,
-  type Message,
   MessageType,
   NO_ENTRIES,
   type NodeId,
 } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import {
+  emptyMessage,
+  packedHintOf,
+  packedIndexOf,
+  setPackedFields,
+} from '../../base/raft-message.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import { allocateEntryMemory } from '../frames/entry-memory.ts';
 import type { FrameWriter } from '../frames/writer.ts';
@@ -30,16 +36,16 @@ export function isMessageType(type: number): boolean {
 }
 
 /** Writes a message as one frame. */
-export function writeMessage(writer: FrameWriter, message: Message): void {
+export function writeMessage(writer: FrameWriter, message: CoreMessage): void {
   writer.begin(message.type, 0);
   writer.node(message.from);
   writer.node(message.to);
   writer.u64(message.term);
-  writer.u64(message.index);
+  writer.u64(packedIndexOf(message));
   writer.u64(message.logTerm);
   writer.u64(message.commit);
   writer.u64(message.context);
-  writer.u64(message.hint);
+  writer.u64(packedHintOf(message));
   writer.flag(message.reject);
   const entries = message.entries;
   writer.u32(entries.length);
@@ -55,7 +61,12 @@ export function writeMessage(writer: FrameWriter, message: Message): void {
  *
  * @throws KvorumError FrameUnknown, FrameMalformed
  */
-export function decodeMessage(type: number, buffer: Buffer, start: number, end: number): Message {
+export function decodeMessage(
+  type: number,
+  buffer: Buffer,
+  start: number,
+  end: number,
+): CoreMessage {
   if (!isMessageType(type)) {
     throw new KvorumError(
       ErrorCode.FrameUnknown,
@@ -77,19 +88,14 @@ export function decodeMessage(type: number, buffer: Buffer, start: number, end: 
   body.close();
   if (count > 0 && type !== MessageType.Append)
     throw malformed('entries', 'only an Append has any');
-  return {
-    type: type as MessageType,
-    from,
-    to,
-    term,
-    index,
-    logTerm,
-    commit,
-    context,
-    reject,
-    hint,
-    entries,
-  };
+  const message = emptyMessage(type as MessageType, from, to, term);
+  message.logTerm = logTerm;
+  message.commit = commit;
+  message.context = context;
+  message.reject = reject;
+  message.entries = entries;
+  setPackedFields(message, index, hint);
+  return message;
 }
 
 /**
@@ -104,7 +110,7 @@ export function decodeMessageBetween(
   buffer: Buffer,
   start: number,
   end: number,
-): Message {
+): CoreMessage {
   const message = decodeMessage(type, buffer, start, end);
   if (message.from !== from) throw malformed('from', `${message.from} is not ${from}`);
   if (message.to !== to) throw malformed('to', `${message.to} is not ${to}`);

@@ -15,7 +15,7 @@
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import { ROUND_TRIP_SECONDS_BOUNDS } from '../../../include/metrics.ts';
-import type { Message, NodeId } from '../../../include/node.ts';
+import type { CoreMessage, NodeId } from '../../../include/node.ts';
 import {
   CloseReason,
   ConnectionRole,
@@ -72,7 +72,7 @@ export type PeerLinkOptions = {
   /** Without it the link neither sends nor reads introductions. */
   readonly introducer?: Introducer | undefined;
   /** Receives a Raft message, already checked to be from the peer and to this member. */
-  readonly onMessage: (message: Message) => void;
+  readonly onMessage: (message: CoreMessage) => void;
   /** The peer's cluster was restored from this member's list of members, under another id. */
   readonly onRestored?: ((clusterId: bigint) => void) | undefined;
   /** The peer refused this member's connection, permanently or until the cause is fixed. */
@@ -182,7 +182,7 @@ export class PeerLink {
    * @param message borrowed: it is encoded at once
    * @returns false if it was dropped because the peer is offline or too slow
    */
-  send(message: Message): boolean {
+  send(message: CoreMessage): boolean {
     if (!this.#isOnline) {
       this.#droppedCount += 1;
       return false;

@@ -15,9 +15,9 @@ import type { Duplex } from 'node:stream';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import {
+  type CoreMessage,
   INCARNATIONS_VERSION,
   type Introduction,
-  type Message,
   NO_NODE,
   type NodeId,
 } from '../../../include/node.ts';
@@ -111,7 +111,7 @@ export type ServerOptions = {
   /** A peer has connected: it is up, so dial it at once (PeerLink.wake). */
   readonly onPeer: (nodeId: NodeId) => void;
   /** Receives a Raft message, already checked to be from the connected peer and to this node. */
-  readonly onMessage: (message: Message) => void;
+  readonly onMessage: (message: CoreMessage) => void;
   /** Receives a peer's report about itself. */
   readonly onReport: (from: NodeId, report: MemberReport) => void;
   /** A peer's connection has ended. */
@@ -227,7 +227,7 @@ export class Server {
    * Sends a message to a peer that cannot be dialled, over the connection that the peer opened.
    * Drops the message if there is no such connection or its queue is full.
    */
-  sendOnInboundLink(message: Message): void {
+  sendOnInboundLink(message: CoreMessage): void {
     const connection = this.#peerSlots.linkOf(message.to);
     if (connection === undefined || connection.queuedBytes > PEER_QUEUED_BYTES_MAX) return;
     if (!this.#unintroduced.has(connection)) writeMessage(connection.writer, message);

@@ -6,7 +6,7 @@
  * time, and after every member has stored the incarnations of the others.
  */
 
-import { type Message, MessageType, Role } from '../../../include/node.ts';
+import { type CoreMessage, MessageType, Role } from '../../../include/node.ts';
 import { ConnectionRole, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import type { Random } from '../../base/random.ts';
 import { committedConfiguration } from '../../node/incarnation/introductions.ts';
@@ -178,7 +178,7 @@ function connectAsEarlierCluster(targets: FaultTargets, random: Random): string 
   const { clusterId } = target.options.cluster;
   const hello = { version: PROTOCOL_VERSION, role: ConnectionRole.Peer, clusterId };
   const claim = { incarnation: 1, isRejoining: false, isUpgraded: false, recorded: 2 };
-  const isAppend = ({ type }: Message): boolean => type === MessageType.Append;
+  const isAppend = ({ type }: CoreMessage): boolean => type === MessageType.Append;
   const append = forgeMessages(raft, raft.term + 10).find(isAppend)!;
   wire.write(bytesOf((w) => writeHello(w, { ...hello, nodeId: absent.id, targetId: raft.id })));
   wire.write(bytesOf((w) => writeIntroduction(w, { ...claim, cluster: identity - 1 })));

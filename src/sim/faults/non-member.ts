@@ -8,6 +8,7 @@
  */
 
 import {
+  type CoreMessage,
   EntryType,
   type Message,
   MessageType,
@@ -15,6 +16,7 @@ import {
   TERM_USABLE_MAX,
 } from '../../../include/node.ts';
 import { ConnectionRole, ERRORS, FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import { unpackMessage } from '../../base/raft-message.ts';
 import type { Random } from '../../base/random.ts';
 import { lastIndexOf, lastTermOf } from '../../node/raft/log.ts';
 import type { Raft } from '../../node/raft/raft.ts';
@@ -59,7 +61,7 @@ export function injectNonMember(
 }
 
 /** Returns messages that would do harm if a member sent them. */
-export function forgeMessages(raft: Raft, term: number): Message[] {
+export function forgeMessages(raft: Raft, term: number): CoreMessage[] {
   const index = lastIndexOf(raft.log);
   const logTerm = lastTermOf(raft.log);
   const entry = { index: index + 1, term, type: EntryType.Command, data: FORGED };
@@ -85,7 +87,7 @@ export function forgeMessages(raft: Raft, term: number): Message[] {
   ];
   const empty = { index: 0, logTerm: 0, commit: 0, context: 0, reject: false, hint: 0 };
   const ends = { from: NON_MEMBER_ID, to: raft.id, term, entries: NO_ENTRIES };
-  return fields.map((some) => ({ ...empty, ...ends, ...some }));
+  return fields.map((some) => unpackMessage({ ...empty, ...ends, ...some }));
 }
 
 /**

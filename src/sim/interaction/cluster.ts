@@ -9,16 +9,17 @@
 import { crc32 } from 'node:zlib';
 import type {
   Configuration,
+  CoreMessage,
+  CoreReady,
   Entry,
   HardState,
-  Message,
   NodeId,
   RaftOptions,
-  Ready,
   SnapshotMeta,
 } from '../../../include/node.ts';
-import { EntryType, MessageType, NO_ENTRIES, NO_NODE } from '../../../include/node.ts';
+import { EntryType, MessageType, NO_NODE } from '../../../include/node.ts';
 import { decodeConfiguration } from '../../base/configuration.ts';
+import { emptyMessage } from '../../base/raft-message.ts';
 import type { Raft } from '../../node/raft/raft.ts';
 import {
   configurationAt,
@@ -40,7 +41,7 @@ export type Member = {
   raft: Raft;
   readonly disk: Disk;
   /** Readys whose sync is still to come. */
-  unsynced: Ready[];
+  unsynced: CoreReady[];
   /** What was applied, by index - 1. */
   applied: string[];
   /** A snapshot that has arrived and that the core may take. */
@@ -52,7 +53,7 @@ export type Member = {
 export type ArrivedSnapshot = { readonly meta: SnapshotMeta; readonly applied: readonly string[] };
 
 /** A message on its way, with a snapshot if it is of that type. */
-export type Parcel = { readonly message: Message; readonly snapshot?: ArrivedSnapshot };
+export type Parcel = { readonly message: CoreMessage; readonly snapshot?: ArrivedSnapshot };
 
 /** The tuning that all members share. */
 export type ClusterSettings = Omit<
@@ -135,7 +136,7 @@ export function memberOf(cluster: Cluster, id: NodeId): Member {
 }
 
 /** Takes one Ready and does all of it that needs no disk. */
-export function takeReady(cluster: Cluster, member: Member): Ready | undefined {
+export function takeReady(cluster: Cluster, member: Member): CoreReady | undefined {
   if (!member.isUp || !hasReady(member.raft)) return undefined;
   const output = ready(member.raft);
   for (const message of output.messages) cluster.wire.push({ message });
@@ -269,19 +270,9 @@ export function sendSnapshot(cluster: Cluster, member: Member, to: NodeId): void
   const index = applied.length;
   const term = index === raft.log.startIndex ? raft.log.startTerm : termOfEntry(raft, index);
   const meta: SnapshotMeta = { index, term, configuration: configurationAt(raft, index) };
-  const message: Message = {
-    type: MessageType.Snapshot,
-    from: member.id,
-    to,
-    term: raft.term,
-    index,
-    logTerm: term,
-    commit: 0,
-    context: 0,
-    reject: false,
-    hint: 0,
-    entries: NO_ENTRIES,
-  };
+  const message = emptyMessage(MessageType.Snapshot, member.id, to, raft.term);
+  message.logIndex = index;
+  message.logTerm = term;
   cluster.wire.push({ message, snapshot: { meta, applied: applied.slice() } });
 }
 
@@ -291,7 +282,7 @@ function termOfEntry(raft: Raft, index: number): number {
   return entry.term;
 }
 
-function writeToDisk(disk: Disk, output: Ready): void {
+function writeToDisk(disk: Disk, output: CoreReady): void {
   if (output.snapshot !== undefined) {
     disk.snapshot = output.snapshot;
     disk.entries = [];

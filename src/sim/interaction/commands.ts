@@ -37,6 +37,7 @@ import {
   TICK_MS,
   TransferResult,
 } from '../../../include/node.ts';
+import { unpackMessage } from '../../base/raft-message.ts';
 import {
   changeConfiguration,
   compact,
@@ -351,7 +352,7 @@ function stepMessage(session: Session, words: Words): string[] {
     hint: number('hint'),
     entries: (named.get('entries') ?? '').split(',').filter(Boolean).map(entryFrom),
   };
-  deliver(session.cluster, { message });
+  deliver(session.cluster, { message: unpackMessage(message) });
   return [];
 }
 

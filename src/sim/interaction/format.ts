@@ -1,12 +1,12 @@
 /** Formats the output of the Raft core for the interaction scripts, one item per line. */
 
 import type {
+  CoreMessage,
+  CoreReady,
   Entry,
   HardState,
-  Message,
   NodeId,
   RaftEvent,
-  Ready,
   Role,
 } from '../../../include/node.ts';
 import { EntryType, MessageType, NO_NODE, ProgressState } from '../../../include/node.ts';
@@ -42,37 +42,38 @@ export function formatEntry(entry: Entry): string {
 }
 
 /** A message with the fields that its type uses. */
-export function formatMessage(message: Message): string {
-  const { type, from, to, term, index, logTerm, commit, context, reject, hint, entries } = message;
+export function formatMessage(message: CoreMessage): string {
+  const { type, from, to, term, logIndex, logTerm, commit, context, reject, entries } = message;
+  const { leaderClockMs, promiseMs } = message;
   const head = `${from}->${to} ${typeName(type)} term=${term}`;
   const refused = reject ? ' REFUSED' : '';
   const differs = context === 0 ? '' : ' DIFFERS';
   switch (type) {
     case MessageType.PreVote:
     case MessageType.Vote:
-      return `${head} last=${index}/${logTerm}${context === 0 ? '' : ' transfer'}`;
+      return `${head} last=${logIndex}/${logTerm}${context === 0 ? '' : ' transfer'}`;
     case MessageType.Append: {
       const list = entries.length === 0 ? '' : ` [${entries.map(formatEntry).join(', ')}]`;
-      return `${head} prev=${index}/${logTerm} commit=${commit}${list}`;
+      return `${head} prev=${logIndex}/${logTerm} commit=${commit}${list}`;
     }
     case MessageType.AppendReply:
       return reject
-        ? `${head} index=${index}${refused} hint=${hint}/${logTerm}${differs}`
-        : `${head} index=${index}`;
+        ? `${head} index=${message.rejectedIndex}${refused} hint=${message.rejectHint}/${logTerm}${differs}`
+        : `${head} index=${message.matchIndex}`;
     case MessageType.Heartbeat: {
       const quiet = reject ? ' quiet' : '';
-      const asked = hint === 0 ? '' : ` clock=${index} asks=${hint}ms`;
+      const asked = promiseMs === 0 ? '' : ` clock=${leaderClockMs} asks=${promiseMs}ms`;
       return `${head} commit=${commit}${context === 0 ? '' : ` read=${context}`}${asked}${quiet}`;
     }
     case MessageType.HeartbeatReply:
     case MessageType.ReadIndex: {
-      const promised = hint === 0 ? '' : ` clock=${index} promises=${hint}ms`;
+      const promised = promiseMs === 0 ? '' : ` clock=${leaderClockMs} promises=${promiseMs}ms`;
       return `${head}${context === 0 ? '' : ` read=${context}`}${promised}`;
     }
     case MessageType.ReadIndexReply:
-      return `${head} read=${context}${refused}${reject ? '' : ` index=${index}`}`;
+      return `${head} read=${context}${refused}${reject ? '' : ` index=${message.readIndex}`}`;
     case MessageType.Snapshot:
-      return `${head} snapshot=${index}/${logTerm}`;
+      return `${head} snapshot=${logIndex}/${logTerm}`;
     default:
       return `${head}${refused}`;
   }
@@ -114,7 +115,7 @@ export function formatEvent(id: NodeId, event: RaftEvent): string {
 }
 
 /** What a Ready means to clients and operators: events, applied entries, reads, snapshots. */
-export function formatOutcome(id: NodeId, output: Ready): string[] {
+export function formatOutcome(id: NodeId, output: CoreReady): string[] {
   const lines = output.events.map((event) => formatEvent(id, event));
   if (output.snapshot !== undefined) {
     const { index, term } = output.snapshot;
@@ -130,7 +131,7 @@ export function formatOutcome(id: NodeId, output: Ready): string[] {
 }
 
 /** All of a Ready. */
-export function formatReady(id: NodeId, output: Ready): string[] {
+export function formatReady(id: NodeId, output: CoreReady): string[] {
   const lines = formatOutcome(id, output);
   const { hardState, entries, writeNumber } = output;
   if (hardState !== undefined || entries.length > 0) {

@@ -1,7 +1,7 @@
 /** Decodes the Raft messages in flight on the simulated network, for display in the laboratory. */
 
 import { type Intervention, LAB_DELAY_MS, type LabMessage } from '../../../include/laboratory.ts';
-import { type Message, NO_ENTRIES } from '../../../include/node.ts';
+import { type CoreMessage, NO_ENTRIES } from '../../../include/node.ts';
 import { summarizeEntry } from '../../node/state-machine/entry-summary.ts';
 import { decodeMessage, isMessageType } from '../../rpc/codecs/raft.ts';
 import { FrameReader } from '../../rpc/frames/reader.ts';
@@ -80,7 +80,7 @@ export class InFlightMessages {
 }
 
 /** Formats a message with a summary of its entries. */
-function textOf(message: Message): string {
+function textOf(message: CoreMessage): string {
   const entries = message.entries.map(summarizeEntry).join(', ');
   const head = formatMessage({ ...message, entries: NO_ENTRIES });
   return entries === '' ? head : `${head} [${entries}]`;

@@ -1,6 +1,6 @@
 /** Converts Raft state and messages to the views that the gateway sends for a live cluster. */
 
-import { type Entry, type Message, NO_NODE, TICK_MS } from '../../../include/node.ts';
+import { type CoreMessage, type Entry, NO_NODE, TICK_MS } from '../../../include/node.ts';
 import { OBSERVED_ENTRIES_MAX } from '../../../include/observation.ts';
 import type { RaftMemberView, RaftMessageView } from '../../../include/raft-view.ts';
 import {
@@ -37,7 +37,7 @@ export function viewMember(
 }
 
 /** Returns the view of a message: its sender, receiver and kind. */
-export function viewMessage({ type, from, to, reject }: Message): RaftMessageView {
+export function viewMessage({ type, from, to, reject }: CoreMessage): RaftMessageView {
   const [kind, isReply] = MESSAGE_CATEGORIES[type];
   return { from, to, kind, isReply, isRefusal: isRejectionReply(type, reject), count: 1 };
 }

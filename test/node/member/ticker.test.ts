@@ -4,11 +4,11 @@ import t from 'tap';
 import {
   DEADLINE_CHECK_MS,
   MessageType,
-  NO_NODE,
   Role,
   TICK_MS,
   TICKS_SLEPT_MAX,
 } from '../../../include/node.ts';
+import { emptyMessage } from '../../../src/base/raft-message.ts';
 import { Ticker } from '../../../src/node/member/ticker.ts';
 import * as core from '../../../src/node/raft/raft.ts';
 import { createCluster, DEFAULT_SETTINGS, memberOf } from '../../../src/sim/interaction/cluster.ts';
@@ -114,10 +114,7 @@ t.test('a stopped ticker never fires', async (t) => {
 });
 
 function heartbeat(): Parameters<typeof core.step>[1] {
-  return {
-    ...{ type: MessageType.Heartbeat, from: 2, to: 1, term: 1, index: 0, logTerm: 0, commit: 0 },
-    ...{ entries: [], reject: false, context: 0, hint: NO_NODE },
-  };
+  return emptyMessage(MessageType.Heartbeat, 2, 1, 1);
 }
 
 t.test('a ticker that is stopped from onDue never fires again', async (t) => {

@@ -2,7 +2,8 @@
 
 import t from 'tap';
 import type { PeerStatus } from '../../../include/node.ts';
-import { MessageType, NO_ENTRIES, Role } from '../../../include/node.ts';
+import { MessageType, Role } from '../../../include/node.ts';
+import { emptyMessage } from '../../../src/base/raft-message.ts';
 import { FirstElection } from '../../../src/node/peers/first-election.ts';
 import { type Raft, step, tick } from '../../../src/node/raft/raft.ts';
 import { createCluster, DEFAULT_SETTINGS, memberOf } from '../../../src/sim/interaction/cluster.ts';
@@ -50,9 +51,7 @@ t.test('reachable members stagger their campaigns', async (t) => {
 
 t.test('a member that has heard from a leader does not campaign early', async (t) => {
   const { raft, reach } = start(2);
-  const nothing = { index: 0, logTerm: 0, commit: 0, context: 0, reject: false, hint: 0 };
-  const heartbeat = { type: MessageType.Heartbeat, from: 1, to: 2, term: 1, ...nothing };
-  step(raft, { ...heartbeat, entries: NO_ENTRIES });
+  step(raft, emptyMessage(MessageType.Heartbeat, 1, 2, 1));
   reach(3);
   t.equal(raft.leader, 1);
   t.ok(ticksToCampaign(raft) >= SETTINGS.electionTicks);

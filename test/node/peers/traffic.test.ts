@@ -1,13 +1,14 @@
 /** Raft messages are counted only while there is an observer. */
 
 import t from 'tap';
-import { type Message, MessageType, NO_ENTRIES } from '../../../include/node.ts';
+import { type CoreMessage, MessageType } from '../../../include/node.ts';
 import { OBSERVED_MS } from '../../../include/rpc.ts';
+import { emptyMessage } from '../../../src/base/raft-message.ts';
 import { Traffic } from '../../../src/node/peers/traffic.ts';
 
-const message = (changes: Partial<Message>): Message => ({
-  ...{ type: MessageType.Vote, from: 1, to: 2, term: 1, index: 0, logTerm: 0, commit: 0 },
-  ...{ context: 0, reject: false, hint: 0, entries: NO_ENTRIES, ...changes },
+const message = (changes: Partial<CoreMessage>): CoreMessage => ({
+  ...emptyMessage(MessageType.Vote, 1, 2, 1),
+  ...changes,
 });
 
 t.test('messages are counted by peer and type, and only while observed', async (t) => {

@@ -7,7 +7,7 @@
  * runChaos(seed, {}) reproduces a run exactly.
  */
 
-import type { Entry, Message, NodeId, Ready } from '../../../include/node.ts';
+import type { CoreMessage, CoreReady, Entry, NodeId } from '../../../include/node.ts';
 import {
   EntryType,
   MessageType,
@@ -17,6 +17,7 @@ import {
   Role,
 } from '../../../include/node.ts';
 import { assert } from '../../../src/base/assert.ts';
+import { unpackMessage } from '../../../src/base/raft-message.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
 import type { Raft } from '../../../src/node/raft/raft.ts';
 import {
@@ -263,7 +264,7 @@ function take(world: World, member: Member): void {
   if (output !== undefined) noteOutput(world, member, output);
 }
 
-function noteOutput(world: World, member: Member, output: Ready): void {
+function noteOutput(world: World, member: Member, output: CoreReady): void {
   if (output.snapshot !== undefined) world.snapshots += 1;
   world.grants += output.reads.length;
   for (const { type } of output.committed) {
@@ -313,13 +314,13 @@ function watch(world: World, member: Member): void {
 }
 
 /** A message that no member would send, of a term that is none: never later than what is known. */
-function senseless(world: World, to: NodeId): Message {
+function senseless(world: World, to: NodeId): CoreMessage {
   const { random } = world;
   const { term } = memberOf(world.cluster, to).raft;
   const type = ALL_TYPES[random.below(ALL_TYPES.length)]!;
   const isHarmful = type === MessageType.Vote || type === MessageType.VoteReply;
   const entry: Entry = { index: random.below(30), term, type: EntryType.Empty, data: Buffer.of() };
-  return {
+  return unpackMessage({
     type,
     // Of a stranger, so that no member's word is forged.
     from: 50 + random.below(5),
@@ -332,7 +333,7 @@ function senseless(world: World, to: NodeId): Message {
     reject: random.below(2) === 0,
     hint: random.below(50),
     entries: random.below(2) === 0 ? NO_ENTRIES : [entry],
-  };
+  });
 }
 
 function pickMember({ cluster, random }: World): Member {

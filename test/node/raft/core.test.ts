@@ -7,12 +7,12 @@ import {
   EntryType,
   FAST_CAMPAIGNS_MAX,
   MessageType,
-  NO_ENTRIES,
   NO_NODE,
   ProposeResult,
   READS_WAITING_MAX,
   Role,
 } from '../../../include/node.ts';
+import { emptyMessage } from '../../../src/base/raft-message.ts';
 import { compactTo } from '../../../src/node/raft/compact.ts';
 import type { Raft } from '../../../src/node/raft/raft.ts';
 import {
@@ -103,19 +103,7 @@ t.test('a proposal is appended without copying its buffer', async (t) => {
 t.test('a follower appends received entries without copying them', async (t) => {
   const raft = follower({});
   const entry = { index: 1, term: 1, type: EntryType.Command, data: command(3) };
-  step(raft, {
-    type: MessageType.Append,
-    from: 2,
-    to: 1,
-    term: 1,
-    index: 0,
-    logTerm: 0,
-    commit: 0,
-    context: 0,
-    reject: false,
-    hint: 0,
-    entries: [entry],
-  });
+  step(raft, { ...emptyMessage(MessageType.Append, 2, 1, 1), entries: [entry] });
   t.equal(ready(raft).entries[0], entry);
 });
 
@@ -176,32 +164,19 @@ t.test('reads are accepted up to their limit and rejected beyond it', async (t) 
 
 t.test('a ReadIndex request from a peer is rejected at the read limit', async (t) => {
   const { raft } = leaderAlone({});
-  const asked = { index: 0, logTerm: 0, commit: 0, reject: false, hint: 0, entries: NO_ENTRIES };
   // A learner joins, so that somebody else may ask.
   const progress = raft.progress.get(1)!;
   raft.progress.set(2, { ...progress, id: 2, isLearner: true });
   for (let id = 1; id <= READS_WAITING_MAX; id += 1) readIndex(raft, id);
   const { term } = raft;
-  step(raft, { type: MessageType.ReadIndex, from: 2, to: 1, term, context: 5, ...asked });
+  step(raft, { ...emptyMessage(MessageType.ReadIndex, 2, 1, term), context: 5 });
   const [reply] = ready(raft).messages;
   t.match(reply, { type: MessageType.ReadIndexReply, to: 2, context: 5, reject: true });
 });
 
 t.test('fast election retries after leader loss are bounded', async (t) => {
   const raft = follower({ electionTicks: 1_000, lostLeaderStaggerTicks: 2 });
-  const heartbeat = {
-    type: MessageType.Heartbeat,
-    from: 2,
-    to: 1,
-    term: 1,
-    index: 0,
-    logTerm: 0,
-    commit: 0,
-    context: 0,
-    reject: false,
-    hint: 0,
-    entries: NO_ENTRIES,
-  };
+  const heartbeat = emptyMessage(MessageType.Heartbeat, 2, 1, 1);
   step(raft, heartbeat);
   peerLost(raft, 2);
   ready(raft);

@@ -1,7 +1,8 @@
 /** A follower detects rollback and divergence when the leader's messages contradict its log. */
 
 import t from 'tap';
-import { EntryType, type Message, MessageType, NO_ENTRIES } from '../../../include/node.ts';
+import { type CoreMessage, EntryType, MessageType } from '../../../include/node.ts';
+import { emptyMessage } from '../../../src/base/raft-message.ts';
 import * as core from '../../../src/node/raft/raft.ts';
 import { DEFAULT_SETTINGS } from '../../../src/sim/interaction/cluster.ts';
 
@@ -29,27 +30,26 @@ function follower(): core.Raft {
 }
 
 /** Steps a message of leader 1 in term 2. @returns the findings and whether it answered */
-function hear(raft: core.Raft, type: MessageType, fields: Partial<Message>) {
-  const empty = { index: 0, logTerm: 0, commit: 0, context: 0, reject: false, hint: 0 };
-  core.step(raft, { ...empty, type, from: 1, to: 2, term: 2, entries: NO_ENTRIES, ...fields });
+function hear(raft: core.Raft, type: MessageType, fields: Partial<CoreMessage>) {
+  core.step(raft, { ...emptyMessage(type, 1, 2, 2), ...fields });
   const { events, messages, messagesAfterSync } = core.ready(raft);
   const found = events.map(({ kind }) => kind).filter((kind) => kind !== 'leader');
   return { found, isAnswered: messages.length + messagesAfterSync.length > 0 };
 }
 
 const { Append, Heartbeat, ReadIndexReply, PreVote } = MessageType;
-const CASES: readonly (readonly [string, MessageType, Partial<Message>, string[]])[] = [
+const CASES: readonly (readonly [string, MessageType, Partial<CoreMessage>, string[]])[] = [
   ['a commit index within the log', Heartbeat, { commit: 14, logTerm: 1 }, []],
   ['a commit index beyond the log', Heartbeat, { commit: 15, logTerm: 2 }, ['rolled-back']],
   ['a commit index over a stale tail', Heartbeat, { commit: 14, logTerm: 2 }, ['rolled-back']],
-  ['a probe beyond the log', Append, { index: 15, logTerm: 2 }, []],
-  ['an acknowledged probe', Append, { index: 15, logTerm: 2, reject: true }, ['rolled-back']],
-  ['an old probe of compacted entries', Append, { index: 5, logTerm: 1 }, []],
-  ['a different committed entry', Append, { index: 12, logTerm: 2 }, ['committed-conflict']],
+  ['a probe beyond the log', Append, { logIndex: 15, logTerm: 2 }, []],
+  ['an acknowledged probe', Append, { logIndex: 15, logTerm: 2, reject: true }, ['rolled-back']],
+  ['an old probe of compacted entries', Append, { logIndex: 5, logTerm: 1 }, []],
+  ['a different committed entry', Append, { logIndex: 12, logTerm: 2 }, ['committed-conflict']],
   [
     'a later term among compacted entries',
     Append,
-    { index: 5, logTerm: 1, entries: [entry(6, 2)] },
+    { logIndex: 5, logTerm: 1, entries: [entry(6, 2)] },
     ['committed-conflict'],
   ],
 ];
@@ -66,17 +66,19 @@ t.test('a read index that points at an earlier term grants no read', async (t) =
   const raft = follower();
   hear(raft, Heartbeat, {});
   core.readIndex(raft, 1);
-  const [{ context }] = core.ready(raft).messages as [Message];
-  t.match(hear(raft, ReadIndexReply, { context, index: 11 }), { found: ['committed-conflict'] });
+  const [{ context }] = core.ready(raft).messages as [CoreMessage];
+  t.match(hear(raft, ReadIndexReply, { context, readIndex: 11 }), {
+    found: ['committed-conflict'],
+  });
   t.equal(raft.reads.running.length, 1);
 });
 
 t.test('a diverged member reports once, and neither replies nor campaigns', async (t) => {
   const raft = follower();
-  const conflict = { index: 12, logTerm: 2 };
+  const conflict = { logIndex: 12, logTerm: 2 };
   hear(raft, Append, conflict);
   t.strictSame(hear(raft, Append, conflict), { found: [], isAnswered: false });
   for (let count = 0; count < 100; count += 1) core.tick(raft);
   t.strictSame(core.ready(raft).messages, []);
-  t.equal(hear(raft, PreVote, { from: 3, term: 3, index: 20, logTerm: 2 }).isAnswered, false);
+  t.equal(hear(raft, PreVote, { from: 3, term: 3, logIndex: 20, logTerm: 2 }).isAnswered, false);
 });

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { EntryType, type Message, MessageType } from '../../../include/node.ts';
+import { type CoreMessage, EntryType, MessageType } from '../../../include/node.ts';
 import {
   ConnectionRole,
   ERROR_TEXT_BYTES_MAX,
@@ -112,10 +112,10 @@ t.test('an empty ERROR gets the default text, and a malformed one is rejected', 
   t.throws(() => decodeError(notText, 0, 3), { code: ErrorCode.FrameMalformed });
 });
 
-const append: Message = {
+const append: CoreMessage = {
   ...drawMessage(createRandom(1), MessageType.Append),
   term: 7,
-  index: 10,
+  logIndex: 10,
   logTerm: 5,
   entries: [
     { index: 11, term: 5, type: EntryType.Command, data: Buffer.from('one') },
@@ -132,9 +132,9 @@ t.test('the entries of an Append share one buffer, copied out of the frame', asy
   t.equal(read.entries[0]?.data.buffer, read.entries[1]?.data.buffer);
 });
 
-const wrongMessages: readonly (readonly [string, Message])[] = [
-  ['entries that leave a gap', { ...append, index: 9 }],
-  ['entries that overlap', { ...append, index: 11 }],
+const wrongMessages: readonly (readonly [string, CoreMessage])[] = [
+  ['entries that leave a gap', { ...append, logIndex: 9 }],
+  ['entries that overlap', { ...append, logIndex: 11 }],
   ['an entry of a later term than its sender', { ...append, term: 6 }],
   ['an entry of an earlier term than the one before', { ...append, logTerm: 6 }],
   ['an entry of term 0', { ...append, logTerm: 0, entries: [{ ...entry, term: 0 }] }],

@@ -1,0 +1,43 @@
+/**
+ * A Raft message as the core and the member loop see it. Exported by include/node.ts.
+ *
+ * The wire format and the public Message type (include/raft.ts) pack several values into `index`
+ * and `hint`, depending on the message type. Here each value has its own field, and
+ * src/base/raft-message.ts maps between the two layouts.
+ */
+
+import type { LogIndex, Message, Ready } from './raft.ts';
+
+/**
+ * A message between two cores. All types share one shape, so that the code that handles them stays
+ * monomorphic. A field that a type does not use is 0. Message documents the remaining fields.
+ */
+export type CoreMessage = Omit<Message, 'index' | 'hint'> & {
+  /**
+   * The index of the entry whose term is `logTerm`. PreVote, Vote: the candidate's last entry.
+   * Append: the entry before `entries`. Snapshot: the last entry that the snapshot covers.
+   */
+  readonly logIndex: LogIndex;
+  /** Append: `context` sums the entry hashes after this index, up to `logIndex`. */
+  readonly hashFromIndex: LogIndex;
+  /** Accepting AppendReply: the last index at which the sender's log matches the leader's. */
+  readonly matchIndex: LogIndex;
+  /** Accepting AppendReply: the index before the sender's first in-memory entry. */
+  readonly startIndex: LogIndex;
+  /** Rejecting AppendReply: the `logIndex` of the rejected Append. */
+  readonly rejectedIndex: LogIndex;
+  /** Rejecting AppendReply: the highest index that may match. `logTerm` is its term. */
+  readonly rejectHint: LogIndex;
+  /** ReadIndexReply: the index that must be applied before the reads are served. */
+  readonly readIndex: LogIndex;
+  /** Heartbeat: the leader's clock when it requested a promise. HeartbeatReply: the same value. */
+  readonly leaderClockMs: number;
+  /** Heartbeat: the duration of the requested read lease promise. HeartbeatReply: the given one. */
+  readonly promiseMs: number;
+};
+
+/** A message under construction. */
+export type MutableMessage = { -readonly [Field in keyof CoreMessage]: CoreMessage[Field] };
+
+/** A Ready as the member loop sees it. */
+export type CoreReady = Ready<CoreMessage>;

@@ -1,0 +1,127 @@
+/**
+ * Maps between the two layouts of a Raft message: CoreMessage, which has one field per meaning, and
+ * the packed layout of the wire format and of `kvorum/raft`, which has `index` and `hint`.
+ *
+ *   type                       index           hint
+ *   AppendReply                matchIndex      startIndex
+ *   AppendReply with reject    rejectedIndex   rejectHint
+ *   Heartbeat, HeartbeatReply  leaderClockMs   promiseMs
+ *   ReadIndexReply             readIndex       hashFromIndex
+ *   all others                 logIndex        hashFromIndex
+ *
+ * A field that a type does not use is carried along, so unpacking and packing loses nothing.
+ */
+
+import {
+  type CoreMessage,
+  type Message,
+  MessageType,
+  type MutableMessage,
+  NO_ENTRIES,
+  type NodeId,
+  type Term,
+} from '../../include/node.ts';
+
+/** Creates a message with all other fields empty. Every message starts here, so all share a shape. */
+export function emptyMessage(
+  type: MessageType,
+  from: NodeId,
+  to: NodeId,
+  term: Term,
+): MutableMessage {
+  return {
+    type,
+    from,
+    to,
+    term,
+    logIndex: 0,
+    logTerm: 0,
+    commit: 0,
+    context: 0,
+    reject: false,
+    hashFromIndex: 0,
+    matchIndex: 0,
+    startIndex: 0,
+    rejectedIndex: 0,
+    rejectHint: 0,
+    readIndex: 0,
+    leaderClockMs: 0,
+    promiseMs: 0,
+    entries: NO_ENTRIES,
+  };
+}
+
+/** Returns the `index` of a message in the packed layout. */
+export function packedIndexOf(message: CoreMessage): number {
+  switch (message.type) {
+    case MessageType.AppendReply:
+      return message.reject ? message.rejectedIndex : message.matchIndex;
+    case MessageType.Heartbeat:
+    case MessageType.HeartbeatReply:
+      return message.leaderClockMs;
+    case MessageType.ReadIndexReply:
+      return message.readIndex;
+    default:
+      return message.logIndex;
+  }
+}
+
+/** Returns the `hint` of a message in the packed layout. */
+export function packedHintOf(message: CoreMessage): number {
+  switch (message.type) {
+    case MessageType.AppendReply:
+      return message.reject ? message.rejectHint : message.startIndex;
+    case MessageType.Heartbeat:
+    case MessageType.HeartbeatReply:
+      return message.promiseMs;
+    default:
+      return message.hashFromIndex;
+  }
+}
+
+/** Stores a packed `index` and `hint` in the fields that they stand for. Set `reject` first. */
+export function setPackedFields(message: MutableMessage, index: number, hint: number): void {
+  switch (message.type) {
+    case MessageType.AppendReply:
+      if (message.reject) {
+        message.rejectedIndex = index;
+        message.rejectHint = hint;
+      } else {
+        message.matchIndex = index;
+        message.startIndex = hint;
+      }
+      return;
+    case MessageType.Heartbeat:
+    case MessageType.HeartbeatReply:
+      message.leaderClockMs = index;
+      message.promiseMs = hint;
+      return;
+    case MessageType.ReadIndexReply:
+      message.readIndex = index;
+      message.hashFromIndex = hint;
+      return;
+    default:
+      message.logIndex = index;
+      message.hashFromIndex = hint;
+  }
+}
+
+/** Converts a message to the packed layout. The entries are shared. */
+export function packMessage(message: CoreMessage): Message {
+  const { type, from, to, term, logTerm, commit, context, reject, entries } = message;
+  const index = packedIndexOf(message);
+  const hint = packedHintOf(message);
+  return { type, from, to, term, index, logTerm, commit, context, reject, hint, entries };
+}
+
+/** Converts a message from the packed layout. The entries are shared. */
+export function unpackMessage(packed: Message): CoreMessage {
+  const message = emptyMessage(packed.type, packed.from, packed.to, packed.term);
+  message.logTerm = packed.logTerm;
+  message.commit = packed.commit;
+  message.context = packed.context;
+  message.reject = packed.reject;
+  message.entries = packed.entries;
+  setPackedFields(message, packed.index, packed.hint);
+  return message;
+}
