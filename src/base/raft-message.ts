@@ -22,7 +22,7 @@ import {
   type Term,
 } from '../../include/node.ts';
 
-/** Creates a message with all other fields empty. Every message starts here, so all share a shape. */
+/** Creates a message with all other fields empty. All messages share this one shape. */
 export function emptyMessage(
   type: MessageType,
   from: NodeId,

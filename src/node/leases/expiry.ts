@@ -10,7 +10,6 @@ import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Proposer } from '../propose/proposer.ts';
 import { lastIndex, type Raft } from '../raft/raft.ts';
-import type { ReadIndexQueue } from '../read/read-index-queue.ts';
 import { LeaseClock } from './lease-clock.ts';
 import { Lessor, NO_TERM } from './lessor.ts';
 import type { V2Clock } from './v2-clock.ts';
@@ -23,7 +22,8 @@ export type ExpiryOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly v2Clock: V2Clock;
   readonly proposer: Pick<Proposer, 'propose'>;
-  readonly reads: Pick<ReadIndexQueue, 'inFlightSinceMs'>;
+  /** When the unconfirmed ReadIndex round began; infinite if there is none. */
+  readonly reads: { readonly inFlightSinceMs: number };
   readonly health: { readonly isCorrupt: boolean };
 };
 

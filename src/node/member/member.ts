@@ -115,8 +115,6 @@ export class Member {
 
   constructor(options: MemberOptions) {
     const { raft, store, clock, transport, metrics, limits } = options;
-    const redirect = (responder: Responder, id: number): void => this.redirect(responder, id);
-    const header = (): ReplyHeader => this.header(store.revision());
     const schedulePump = (): void => this.schedulePump();
     const isOpen = (): boolean => this.#isStoreOpen;
     this.options = options;
@@ -125,28 +123,14 @@ export class Member {
     this.metrics = metrics;
     this.reads = new ReadIndexQueue(clock);
     this.latency = new RequestLatency(options);
-    const proposer = new Proposer({
-      ...options,
-      proposals: this.proposals,
-      redirect,
-      schedulePump,
-      admits: (command) => this.versions.admits(command),
-      isAuthEnabled: () => store.auth.status().isEnabled,
-    });
+    const proposer = this.#createProposer();
     this.proposer = proposer;
     this.versions = new Versions({ ...options, propose: (command) => proposer.propose(command) });
-    this.transfers = new LeaderTransfers({ raft, clock, redirect, header });
+    this.transfers = this.#createTransfers();
     this.#writes = new DurableWrites(transport.send);
     this.logTrim = new LogTrim(options);
     this.#firstElection = new FirstElection(raft, transport);
-    this.membership = new Membership({
-      ...options,
-      learnersMax: limits.learnersMax,
-      transfers: this.transfers,
-      applied: () => store.applied().configuration,
-      header,
-      redirect,
-    });
+    this.membership = this.#createMembership();
 
     const memory = memoryBudget(limits);
     const longReads = new LongReads(memory.gatheredBytesMax);
@@ -169,14 +153,7 @@ export class Member {
     const throttle = new Throttle(clock, () => store.applied().index + this.readServer.servedCount);
     const { quotaBytes } = options.maintenance;
     this.snapshots = new SnapshotExports({ ...options, throttle, quotaBytes, isOpen });
-    this.#removal = new BackgroundRemoval({
-      ...options,
-      throttle,
-      isOpen,
-      deleteStep: () => unlessCorrupt(() => this.applier.deleteStep(), false),
-      compactStep: () => unlessCorrupt(() => this.applier.compactStep(), false),
-      onStep: schedulePump,
-    });
+    this.#removal = this.#createRemoval(throttle);
     this.ticker = new Ticker({
       raft,
       clock,
@@ -201,6 +178,37 @@ export class Member {
       ...options,
       versions: this.versions,
       incarnationGuard: this.incarnationGuard,
+    });
+  }
+
+  #createProposer(): Proposer {
+    return new Proposer({
+      ...this.options,
+      proposals: this.proposals,
+      redirect: (responder, id) => this.redirect(responder, id),
+      schedulePump: () => this.schedulePump(),
+      admits: (command) => this.versions.admits(command),
+      isAuthEnabled: () => this.store.auth.status().isEnabled,
+    });
+  }
+
+  #createTransfers(): LeaderTransfers {
+    return new LeaderTransfers({
+      raft: this.raft,
+      clock: this.options.clock,
+      redirect: (responder, id) => this.redirect(responder, id),
+      header: () => this.header(this.store.revision()),
+    });
+  }
+
+  #createMembership(): Membership {
+    return new Membership({
+      ...this.options,
+      learnersMax: this.options.limits.learnersMax,
+      transfers: this.transfers,
+      applied: () => this.store.applied().configuration,
+      header: () => this.header(this.store.revision()),
+      redirect: (responder, id) => this.redirect(responder, id),
     });
   }
 
@@ -249,6 +257,17 @@ export class Member {
       metrics,
       latency: this.latency,
       schedulePump: () => this.schedulePump(),
+    });
+  }
+
+  #createRemoval(throttle: Throttle): BackgroundRemoval {
+    return new BackgroundRemoval({
+      ...this.options,
+      throttle,
+      isOpen: () => this.#isStoreOpen,
+      deleteStep: () => unlessCorrupt(() => this.applier.deleteStep(), false),
+      compactStep: () => unlessCorrupt(() => this.applier.compactStep(), false),
+      onStep: () => this.schedulePump(),
     });
   }
 

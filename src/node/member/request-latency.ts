@@ -25,15 +25,18 @@ import type { Clock } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
 import { type NodeMetrics, REQUEST_NAMES } from '../metrics/node-metrics.ts';
 import type { Proposal } from '../propose/proposals.ts';
-import type { Read, ReadRequest, ReadStage, Round } from '../read/read-index-queue.ts';
+import {
+  type Read,
+  type ReadRequest,
+  type ReadStage,
+  type Round,
+  UNTIMED,
+} from '../read/read-index-queue.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 import { IndexTimestamps } from './index-timestamps.ts';
 
 /** Maximum characters of a key in a log line. */
 const KEY_CHARACTERS_MAX = 64;
-
-/** The `receivedMs` of a read that is not timed. */
-export const UNTIMED = -1;
 
 /** Milliseconds per phase. Undefined for a phase that has not begun. */
 type Phases = Readonly<Record<string, number | undefined>>;

@@ -38,6 +38,9 @@ export type ReadRequest = Extract<
   }
 >;
 
+/** The `receivedMs` of a read that is not timed. */
+export const UNTIMED = -1;
+
 /** One waiting read. */
 export type Read = {
   readonly responder: Responder;

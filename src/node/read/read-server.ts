@@ -2,19 +2,18 @@
  * Decides when a member's reads are served, and measures them. serve-read.ts builds the responses.
  *
  * A linearizable read is served once the store has applied its round's read index. A keep-alive may
- * be served earlier, if no unapplied entry changes its lease. A serializable read is served at once.
+ * be served earlier, if no unapplied entry changes its lease. A serializable read never waits.
  */
 
+import type { Entry, LogIndex } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
-import type { Applier } from '../apply/applier.ts';
 import { NO_TERM } from '../leases/lessor.ts';
 import { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
-import { type RequestLatency, UNTIMED } from '../member/request-latency.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
-import type { Read, ReadIndexQueue, Round } from './read-index-queue.ts';
+import { type Read, type ReadIndexQueue, type Round, UNTIMED } from './read-index-queue.ts';
 import {
   type ReadContext,
   serveHash,
@@ -23,14 +22,27 @@ import {
   serveRead,
 } from './serve-read.ts';
 
+/** The committed entries that wait to be applied (apply/applier.ts). */
+type ApplyBacklog = {
+  readonly backlog: number;
+  readonly canRun: boolean;
+  entryAt(index: LogIndex): Entry | undefined;
+};
+
+/** Records how long reads took (member/request-latency.ts). */
+type ReadLatency = {
+  read(read: Read, round: Round | undefined, nowMs: number, isRejected: boolean): void;
+  recordReadBatch(reads: readonly Read[], round: Round, beganMs: number, nowMs: number): void;
+};
+
 /** What a ReadServer needs from its member. */
 export type ReadServerOptions = {
   readonly context: Omit<ReadContext, 'onResponded'>;
   readonly queue: ReadIndexQueue;
-  readonly applier: Pick<Applier, 'backlog' | 'canRun' | 'entryAt'>;
+  readonly applier: ApplyBacklog;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly metrics: NodeMetrics;
-  readonly latency: RequestLatency;
+  readonly latency: ReadLatency;
   /** Schedules another pass of the member loop. */
   readonly schedulePump: () => void;
 };

@@ -5,13 +5,12 @@
 
 import type { LogIndex, Term } from '../../../include/node.ts';
 import type { StateVersion } from '../../rpc/connections/state-version.ts';
-import { NO_TERM } from '../leases/lessor.ts';
 
 /** Increments a member's state version whenever its responses may change. */
 export class CacheInvalidator {
   readonly #version: StateVersion;
   #index: LogIndex = 0;
-  #term: Term = NO_TERM;
+  #term: Term = 0;
   #isCorrupt = false;
 
   constructor(version: StateVersion) {

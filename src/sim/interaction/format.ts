@@ -56,10 +56,12 @@ export function formatMessage(message: CoreMessage): string {
       const list = entries.length === 0 ? '' : ` [${entries.map(formatEntry).join(', ')}]`;
       return `${head} prev=${logIndex}/${logTerm} commit=${commit}${list}`;
     }
-    case MessageType.AppendReply:
+    case MessageType.AppendReply: {
+      const hint = `hint=${message.rejectHint}/${logTerm}`;
       return reject
-        ? `${head} index=${message.rejectedIndex}${refused} hint=${message.rejectHint}/${logTerm}${differs}`
+        ? `${head} index=${message.rejectedIndex}${refused} ${hint}${differs}`
         : `${head} index=${message.matchIndex}`;
+    }
     case MessageType.Heartbeat: {
       const quiet = reject ? ' quiet' : '';
       const asked = promiseMs === 0 ? '' : ` clock=${leaderClockMs} asks=${promiseMs}ms`;

@@ -10,10 +10,11 @@ import {
 } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/base/random.ts';
-import { RequestLatency, UNTIMED } from '../../../src/node/member/request-latency.ts';
+import { RequestLatency } from '../../../src/node/member/request-latency.ts';
 import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
 import type { Proposal } from '../../../src/node/propose/proposals.ts';
 import type { Read, ReadRequest } from '../../../src/node/read/read-index-queue.ts';
+import { UNTIMED } from '../../../src/node/read/read-index-queue.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 import { drawPut, drawRange } from '../../rpc/codecs/generate-requests.ts';
 
