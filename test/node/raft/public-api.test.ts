@@ -30,8 +30,8 @@ function createCore(id: number): api.Raft {
 
 /** Sends a message through JSON, as a program's own transport might. */
 function throughJson(message: api.Message): api.Message {
-  return JSON.parse(JSON.stringify(message), (key, value) =>
-    key === 'data' ? Buffer.from(value) : value,
+  return JSON.parse(JSON.stringify(message), (_key, value) =>
+    value.type === 'Buffer' ? Buffer.from(value.data) : value,
   );
 }
 
