@@ -173,6 +173,6 @@ t.test('the manual page names every command', async (t) => {
   const named = new Set(page.match(/[\w-]+/g));
   t.strictSame(
     commands.filter((word) => !named.has(word)),
-    ['version'],
+    [],
   );
 });
